@@ -113,7 +113,8 @@ fn every_link_leads_somewhere() {
 #[test]
 fn every_action_of_the_api_has_its_line() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let document = std::fs::read_to_string(root.join("node/src/api/openapi.json")).expect("the document");
+    let document =
+        std::fs::read_to_string(root.join("node/server/src/api/openapi.json")).expect("the document");
     let document: Value = serde_json::from_str(&document).expect("JSON");
     let paths = document["paths"].as_object().expect("paths").keys();
     let actions: BTreeSet<String> = paths

@@ -9,13 +9,15 @@ use std::path::Path;
 
 use regex::Regex;
 
-const CRATES: [&str; 6] = [
+const CRATES: [&str; 8] = [
     "node/deal/src",
     "node/ledger/src",
     "node/meters/src",
-    "node/src",
+    "node/server/src",
     "node/study/src",
     "raft/src",
+    "sim/checkers/src",
+    "sim/src",
 ];
 
 /// Which modules each one uses, and where it says so first.

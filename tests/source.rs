@@ -11,6 +11,7 @@ fn every_file_of_tests_is_part_of_its_program() {
         "tests",
         "node/deal/tests",
         "node/ledger/tests",
+        "node/meters/tests",
         "node/study/tests",
         "sim/tests",
     ] {

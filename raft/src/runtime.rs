@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::FutureExt as _;
+use futures::future::BoxFuture;
 use openraft_rt::deterministic_rng::DeterministicRng;
 use openraft_rt_tokio::TokioRuntime;
 use tokio::task::JoinHandle;
@@ -55,19 +56,21 @@ impl Seeds {
     where
         F: Future<Output = ()> + Send + 'static,
     {
+        self.spawn_boxed(Box::pin(future))
+    }
+
+    /// Not generic: tokio's machinery is compiled anew for each type of task.
+    fn spawn_boxed(&self, future: BoxFuture<'static, ()>) -> JoinHandle<()> {
         let faults = self.faults.clone();
-        self.spawn_for_peer(async move {
+        self.spawn_for_peer(Box::pin(async move {
             if AssertUnwindSafe(future).catch_unwind().await.is_err() {
                 faults.panic("a task of the replica");
             }
-        })
+        }))
     }
 
     /// The same for one that serves a single peer: if it panics, that connection breaks, and the next one gets a new task.
-    pub(crate) fn spawn_for_peer<F>(&self, future: F) -> JoinHandle<()>
-    where
-        F: Future<Output = ()> + Send + 'static,
-    {
+    pub(crate) fn spawn_for_peer(&self, future: BoxFuture<'static, ()>) -> JoinHandle<()> {
         let stop = self.stop.clone();
         let stoppable = async move {
             tokio::select! {

@@ -9,16 +9,14 @@ mod read;
 mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
 
 pub use self::expect::Expect;
 pub use self::read::{CaseError, load, parse};
-use gridseal::falsify::{Falsify, Wrong};
+use server::falsify::{Falsify, Wrong};
 
 use crate::faults::{Fault, Plan};
 use crate::report::Report;
 use crate::rng::{PerMillion, Rng};
-use crate::scenario;
 use crate::workload::Mix;
 
 /// One run, and what is expected of it.
@@ -146,11 +144,6 @@ impl Case {
         }
         plan.finish(self.nodes);
         plan
-    }
-
-    /// Runs it.
-    pub fn run(&self) -> io::Result<Report> {
-        scenario::run(self, &[])
     }
 
     /// The expectations that are not met, each with the reason; promises, which are expected always, aside.

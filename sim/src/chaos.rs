@@ -45,10 +45,10 @@ use checkers::Violation;
 use checkers::history::History;
 use checkers::wal::Platter;
 use clap::Args;
-use gridseal::config::{Cluster, Timing};
-use gridseal::identity;
-use gridseal::say;
 use parking_lot::Mutex;
+use server::config::{Cluster, Timing};
+use server::identity;
+use server::say;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::clock::Time;

@@ -7,26 +7,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::Violation;
-use ed25519_dalek::SigningKey;
-use gridseal::api::backend::NodeStatus;
-use gridseal::config::Cluster;
-use gridseal::falsify::Falsify;
-use gridseal::gateway::{Backend as _, Gateway};
-use gridseal::seams::Seams;
-use gridseal::start::{NodeConfig, start};
-use ledger::{Digest, Genesis, NodeId, PublicKey, Timestamp};
+use ledger::{Digest, Genesis, NodeId, Timestamp};
 use parking_lot::Mutex;
+use server::api::backend::NodeStatus;
+use server::config::Cluster;
+use server::falsify::Falsify;
+use server::gateway::{Backend as _, Gateway};
+use server::seams::Seams;
+use server::start::{NodeConfig, start};
 
 use crate::case::Case;
 use crate::clock::EPOCH_MS;
+use crate::founding::EPOCH_LENGTH_MS;
+pub use crate::founding::{key, node_key, peer, public};
 use crate::host::{Machine, Program, ip};
 use crate::http::API_PORT;
 use crate::rng::{PerMillion, Rng};
 use crate::timeline::{self, Role, What};
 use crate::trace;
 
-/// The port nodes listen on for each other.
-const PEER_PORT: u16 = 4000;
 /// How long a node may take to notice that its own ledger computes wrongly, in milliseconds in which it hears of entries: of
 /// packed batches it notices when they are sealed, or by what the others sign, and for that it must hear of them.
 const NOTICED_WITHIN_MS: u64 = 10_000;
@@ -34,8 +33,6 @@ const NOTICED_WITHIN_MS: u64 = 10_000;
 const HEARS_MS: u64 = 1_000;
 /// How often what a node says of itself is looked at, in milliseconds.
 const LOOK: Duration = Duration::from_millis(20);
-/// Length of an epoch; not related to virtual time, since the clients name epochs themselves.
-pub(crate) const EPOCH_LENGTH_MS: u64 = 900_000;
 
 /// What is seen of the nodes from within.
 #[derive(Default)]
@@ -319,31 +316,6 @@ impl Drawn {
         }
         self.alarms = status.alarms.len();
     }
-}
-
-/// The keys that a node signs with, one after the other.
-pub fn node_key(seed: u64, node: NodeId, renewed: u64) -> SigningKey {
-    match renewed {
-        0 => key(seed, "node", node),
-        n => key(seed, &format!("node, renewed {n} times,"), node),
-    }
-}
-
-/// Where a node's peers reach it.
-pub fn peer(node: NodeId) -> String {
-    format!("{}:{PEER_PORT}", ip(node))
-}
-
-/// The keys of a seed's cluster: of `node` so and so, of `gateway` 0, of `admin` 0.
-pub fn key(seed: u64, whose: &str, id: u64) -> SigningKey {
-    let mut bytes = [0; 32];
-    Rng::fork(seed, &format!("key of {whose} {id}")).fill(&mut bytes);
-    SigningKey::from_bytes(&bytes)
-}
-
-/// The public half.
-pub fn public(key: &SigningKey) -> PublicKey {
-    PublicKey(key.verifying_key().to_bytes())
 }
 
 async fn node(common: Common, machine: Machine) -> Result<(), String> {

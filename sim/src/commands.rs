@@ -1,6 +1,5 @@
 //! What the commands of `sim` do, where that is more than a call.
 
-use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -12,11 +11,13 @@ use serde_json::json;
 use crate::bench::{self, BenchArgs};
 use crate::case::{self, Case};
 use crate::explore::{self, ExploreArgs};
+pub use crate::output::can_write;
+use crate::output::named;
 use crate::report::Report;
 use crate::run::Around;
 use crate::shrink::ShrinkArgs;
 use crate::{bare, html, mutants, scenario, story};
-use gridseal::say;
+use server::say;
 
 /// What a seed runs.
 #[derive(Args, Clone, Debug)]
@@ -167,21 +168,6 @@ pub fn mutants(args: &mutants::Options) -> io::Result<bool> {
         false => say!("{outcome}"),
     }
     Ok(outcome.ok())
-}
-
-/// Before a run, which takes a while: whether what is to be written behind it can be.
-pub fn can_write(path: Option<&Path>) -> io::Result<()> {
-    let Some(path) = path else { return Ok(()) };
-    let is_new = !path.exists();
-    let mut tried = File::options().create(true).append(true).open(path).map(drop);
-    if is_new && tried.is_ok() {
-        tried = std::fs::remove_file(path);
-    }
-    tried.map_err(|e| named(path, &e))
-}
-
-fn named(path: &Path, e: &io::Error) -> io::Error {
-    io::Error::new(e.kind(), format!("{} can't be written: {e}", path.display()))
 }
 
 fn load(file: &Path) -> io::Result<Case> {

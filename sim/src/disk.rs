@@ -30,9 +30,9 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 
 use self::file::File;
-pub use self::file::Loss;
 pub use self::mount::Mount;
 use self::names::{FileId, Names};
+pub use crate::faults::Loss;
 use crate::rng::{PerMillion, Rng};
 
 /// What goes wrong with a disk, and how fast it is when nothing does.

@@ -9,8 +9,18 @@ pub mod words;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::disk::Loss;
 use crate::rng::{PerMillion, Rng};
+
+/// What becomes of a disk's changes that were not synced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Loss {
+    /// All are kept: the process died, the machine did not.
+    Nothing,
+    /// All are lost: nothing had been written back yet.
+    Everything,
+    /// Each is kept, lost or torn, on its own: some had been.
+    Some,
+}
 
 /// One thing that happens to the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gridseal::client::stream::StreamClient;
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::{Request, StatusCode};
@@ -17,6 +16,7 @@ use ledger::roster::{Row, Rows};
 use ledger::{Epoch, RosterBatch};
 use raft::Network;
 use serde_json::Value;
+use server::client::stream::StreamClient;
 use sha2::{Digest, Sha256};
 
 use crate::host::ip;

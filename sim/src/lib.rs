@@ -18,7 +18,7 @@ compile_error!(
     "the simulator needs `--cfg tokio_unstable` (see .cargo/config.toml): without it tokio's scheduler is not \
      seeded, and a seed would not mean one run. An environment's RUSTFLAGS overrides the file: unset it."
 );
-pub mod admin;
+
 mod aftermath;
 mod alone;
 pub mod bare;
@@ -34,16 +34,17 @@ pub mod disk;
 pub mod entropy;
 pub mod explore;
 pub mod faults;
+mod founding;
 pub mod host;
 pub mod html;
 pub mod http;
 pub mod mutants;
 pub mod network;
 pub mod observer;
+mod output;
 mod product;
 pub mod report;
 pub mod rng;
-pub mod rogue;
 pub mod run;
 pub mod scenario;
 pub mod shrink;
@@ -53,3 +54,5 @@ pub mod trace;
 pub mod watchdog;
 pub mod workload;
 pub mod world;
+
+pub use workload::{admin, rogue};

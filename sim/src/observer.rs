@@ -16,10 +16,10 @@ use checkers::recovery::View;
 use checkers::upkeep::{self, Upkeep};
 use checkers::wal::Platter;
 use checkers::watch::{Conclusion, Glance, Watch};
-use gridseal::api::backend::NodeStatus;
-use gridseal::archive::ArchiveStatus;
-use gridseal::config::{self, Cluster};
-use gridseal::gateway::{Backend as _, Gateway};
+use server::api::backend::NodeStatus;
+use server::archive::ArchiveStatus;
+use server::config::{self, Cluster};
+use server::gateway::{Backend as _, Gateway};
 
 use crate::clock::EPOCH_MS;
 use crate::cluster::{Seen, Shared};

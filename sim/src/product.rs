@@ -44,7 +44,7 @@ impl Subject for Product {
                 }
                 contents.push(content);
             }
-            let frozen = gridseal::archive::decode(epoch, ledger.bounds(), &contents);
+            let frozen = server::archive::decode(epoch, ledger.bounds(), &contents);
             ledger.thaw(&frozen.map_err(|error| format!("epoch {epoch}: {error}"))?);
         }
         Ok(Product(ledger))

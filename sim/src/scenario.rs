@@ -45,6 +45,13 @@ const HELD_MS: u64 = 45_000;
 /// Virtual time for which a run with a planted bug goes on after the first complaint.
 const AWAITED_MS: u64 = 15_000;
 
+impl Case {
+    /// Runs it.
+    pub fn run(&self) -> io::Result<Report> {
+        run(self, &[])
+    }
+}
+
 /// Runs a case. After a broken promise it goes on until one of the awaited checkers has complained, or for [`AWAITED_MS`]: with a
 /// planted bug it counts who notices. If none is awaited the first complaint ends it.
 pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {

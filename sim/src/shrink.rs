@@ -15,8 +15,8 @@ use clap::Args;
 
 use crate::case::{Case, Expect};
 use crate::child::{self, Outcome};
-use crate::commands;
 use crate::faults::Fault;
+use crate::output;
 use crate::workload::Mix;
 
 /// Makes a failing seed or case as small as it gets.
@@ -73,7 +73,7 @@ impl ShrinkArgs {
             .out
             .clone()
             .unwrap_or_else(|| format!("failed-{}.toml", case.seed).into());
-        commands::can_write(Some(&out))?;
+        output::can_write(Some(&out))?;
         let draft = out.with_extension("draft");
         #[expect(
             clippy::disallowed_methods,
@@ -342,7 +342,7 @@ fn fewer<T: Clone>(mut items: Vec<T>, mut enough: impl FnMut(&[T]) -> bool) {
 
 #[cfg(test)]
 mod tests {
-    use gridseal::falsify::{Falsify, Wrong};
+    use server::falsify::{Falsify, Wrong};
 
     use super::*;
 

@@ -5,11 +5,12 @@
 //! through other nodes, a few times, and then its outcome stays unknown. Some answered ones are sent again on
 //! purpose: the answer must be the same.
 //!
-//! Meanwhile an admin carries out the plan's orders ([`crate::admin`]), and a rogue tries what must not work.
+//! Meanwhile an admin carries out the plan's orders ([`admin`]), and a rogue tries what must not work.
 //!
 //! When the faults are over, [`run`] asks of the cluster what SPEC promises of a healthy one: that every node takes
 //! writes, that everything can be sealed, that every block is certified; and notes what each node then shows.
 
+pub mod admin;
 mod blunder;
 mod chase;
 mod client;
@@ -19,6 +20,7 @@ mod look;
 mod mix;
 mod newer;
 mod questions;
+pub mod rogue;
 pub mod roster;
 mod stream;
 mod tardy;
@@ -35,16 +37,16 @@ use std::time::Duration;
 use checkers::history::History;
 use parking_lot::Mutex;
 
+use self::admin::Admin;
 use self::client::Client;
 use self::community::Community;
 pub use self::mix::Mix;
-use crate::admin::Admin;
+use self::rogue::Rogue;
 use crate::clock::Time;
 use crate::faults::Fault;
 use crate::host::{Machine, Program};
 use crate::http::Http;
 use crate::rng::Rng;
-use crate::rogue::Rogue;
 
 /// The first epoch that is settled.
 const FIRST_EPOCH: u64 = 1_000;
@@ -109,7 +111,7 @@ pub struct Options {
 pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
     let load = Arc::new(options);
     Rc::new(move |machine: Machine| {
-        let gateway = crate::cluster::key(load.seed, "gateway", 0);
+        let gateway = crate::founding::key(load.seed, "gateway", 0);
         let (load, history) = (Arc::clone(&load), Arc::clone(&history));
         Box::pin(run(
             load,

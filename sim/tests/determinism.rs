@@ -3,22 +3,21 @@
 
 use std::collections::BTreeSet;
 use std::process::Command;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
-use parking_lot::Mutex;
-use sim::bare;
 use sim::case::Case;
 use sim::run::Around;
+use sim::{bare, child};
 
-/// What `sim` prints for this seed, as JSON.
-fn child(command: &str, seed: u64) -> serde_json::Value {
+/// The simulator that was built with the tests.
+const SIM: &str = env!("CARGO_BIN_EXE_sim");
+
+/// What a simulator says the trace of this seed is.
+fn trace(sim: &str, command: &str, seed: u64) -> String {
     let seed = seed.to_string();
     let args = [command, "--seed", &seed, "--virtual-s", "4", "--json"];
-    let out = Command::new(env!("CARGO_BIN_EXE_sim"))
-        .args(args)
-        .output()
-        .expect("sim runs");
-    serde_json::from_slice(&out.stdout).expect("one JSON object")
+    let out = Command::new(sim).args(args).output().expect("sim runs");
+    let report: serde_json::Value = serde_json::from_slice(&out.stdout).expect("one JSON object");
+    report["trace"].as_str().expect("a trace").to_owned()
 }
 
 // One test function: runs in one process are equal only if they begin with equal remainders of tokio's task ids,
@@ -44,23 +43,27 @@ fn one_seed_is_one_run_in_one_process() {
 
 #[test]
 fn one_seed_is_one_run_in_two_processes_and_two_seeds_are_two() {
-    let seeds: Vec<(&str, u64)> = (0..24)
-        .map(|seed| ("raft", seed))
-        .chain((0..12).map(|seed| ("run", seed)))
-        .collect();
-    let next = AtomicUsize::new(0);
-    let traces = Mutex::new(BTreeSet::new());
-    std::thread::scope(|scope| {
-        for _ in 0..2 {
-            scope.spawn(|| {
-                while let Some((command, seed)) = seeds.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    let [first, second] = [(); 2].map(|()| child(command, *seed)["trace"].clone());
-                    assert!(first.is_string(), "{command} --seed {seed} has no trace");
-                    assert_eq!(first, second, "{command} --seed {seed}");
-                    traces.lock().insert(first.to_string());
-                }
-            });
-        }
+    compare([SIM, SIM], 2, 1);
+}
+
+/// What `.ci/run` simulates with is optimised, and has the bugs in it. While none is planted it must be the simulator of these sources.
+#[test]
+#[ignore = "needs the simulator that `sim mutants` builds"]
+fn the_simulator_with_bugs_runs_as_this_one_and_repeats_many_seeds() {
+    let with_bugs = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/mutants/checked/sim");
+    compare([SIM, with_bugs], 1, 2);
+    compare([with_bugs, with_bugs], 24, 12);
+}
+
+/// Has both run so many seeds of replicas alone, and so many of the product.
+fn compare(sims: [&str; 2], replicas: u64, product: u64) {
+    let seeds = (0..replicas).map(|seed| ("raft", seed));
+    let seeds = seeds.chain((0..product).map(|seed| ("run", seed)));
+    let traces = child::each(seeds, 2, |(command, seed)| {
+        let [first, second] = sims.map(|sim| trace(sim, command, seed));
+        assert_eq!(first, second, "{command} --seed {seed}");
+        Ok(first)
     });
-    assert_eq!(traces.into_inner().len(), seeds.len(), "two seeds are one run");
+    let traces = BTreeSet::from_iter(traces.expect("no error"));
+    assert_eq!(traces.len() as u64, replicas + product, "two seeds are one run");
 }

@@ -71,7 +71,17 @@ pub struct Value {
 /// are named in the summary. `name` is the file's: its stem is the meter where nothing else names one.
 pub fn read(
     name: &str,
-    input: impl Read,
+    mut input: impl Read,
+    options: &Options,
+    sink: &mut dyn FnMut(Value),
+) -> Result<Summary, Error> {
+    read_any(name, &mut input, options, sink)
+}
+
+/// Not generic: every crate that reads would compile all formats again, those of spreadsheets too.
+fn read_any(
+    name: &str,
+    input: &mut dyn Read,
     options: &Options,
     sink: &mut dyn FnMut(Value),
 ) -> Result<Summary, Error> {

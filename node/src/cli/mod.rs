@@ -33,7 +33,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Parser, Subcommand};
 
-pub use demo::WEEK;
+pub use data::WEEK;
 
 /// What `--help` ends with.
 const AFTER: &str = "\

@@ -53,7 +53,7 @@ impl Node {
 
     fn log(&self) -> Result<(), Failure> {
         let filter = match std::env::var("GRIDSEAL_LOG") {
-            Ok(directives) => EnvFilter::try_new(&directives)
+            Ok(directives) => EnvFilter::try_new(with_server(&directives))
                 .map_err(|error| Failure::Usage(format!("GRIDSEAL_LOG={directives:?}: {error}")))?,
             // openraft warns of each heartbeat that a missing peer didn't get: ten lines a second.
             Err(_) => EnvFilter::new("info,openraft=error"),
@@ -212,4 +212,28 @@ async fn stdin_ended() {
     let mut input = tokio::io::stdin();
     let mut ignored = [0; 64];
     while input.read(&mut ignored).await.is_ok_and(|read| read > 0) {}
+}
+
+/// What is asked of `gridseal::MODULE` is asked of the crate that this module comes from, as well.
+fn with_server(directives: &str) -> String {
+    let of_modules = directives
+        .split(',')
+        .filter_map(|one| one.strip_prefix("gridseal::"));
+    of_modules.fold(directives.to_owned(), |all, one| {
+        format!("{all},gridseal_server::{one}")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_module_is_logged_by_the_name_that_the_library_gives_it() {
+        let filter = EnvFilter::new(with_server("warn,gridseal::gateway=debug"));
+        tracing::subscriber::with_default(tracing_subscriber::fmt().with_env_filter(filter).finish(), || {
+            assert!(tracing::enabled!(target: "gridseal_server::gateway::peers", tracing::Level::DEBUG));
+            assert!(!tracing::enabled!(target: "gridseal_server::api", tracing::Level::DEBUG));
+        });
+    }
 }

@@ -114,7 +114,7 @@ impl Caller {
         let addr = addr.to_owned();
         self.context
             .seeds
-            .spawn_for_peer(async move { run_line(&context, peer, &addr, rx).await });
+            .spawn_for_peer(Box::pin(async move { run_line(&context, peer, &addr, rx).await }));
         lines.insert(key, tx.clone());
         tx
     }

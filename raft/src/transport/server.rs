@@ -42,7 +42,7 @@ pub(crate) async fn serve(mut listener: Box<dyn Listener>, served: Arc<Served>) 
                 served
                     .context
                     .seeds
-                    .spawn_for_peer(async move { connection.run(stream, addr).await });
+                    .spawn_for_peer(Box::pin(async move { connection.run(stream, addr).await }));
             }
             Err(error) => {
                 tracing::warn!(%error, "can't accept a connection");

@@ -10,7 +10,7 @@ use crate::history::History;
 use crate::oracle::book::Book;
 use crate::oracle::digest::{Hash, hex};
 use crate::oracle::proof;
-use crate::subject::Subject;
+use crate::oracle::subject::Subject;
 
 /// Judges the proofs that nodes show in the end by the log.
 pub fn check<S: Subject>(history: &History, book: &Book) -> Vec<String> {

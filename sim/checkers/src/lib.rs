@@ -32,12 +32,13 @@ pub mod reads;
 pub mod recovery;
 pub mod replay;
 pub mod states;
-pub mod subject;
 pub mod tokens;
 pub mod told;
 pub mod upkeep;
 pub mod wal;
 pub mod watch;
+
+pub use oracle::subject;
 
 use serde::Serialize;
 

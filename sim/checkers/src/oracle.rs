@@ -15,4 +15,5 @@ pub mod judge;
 pub mod model;
 mod one;
 pub mod proof;
+pub mod subject;
 mod two;

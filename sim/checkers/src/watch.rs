@@ -19,7 +19,7 @@ use crate::Violation;
 use crate::history::{History, Outcome};
 use crate::oracle::digest::Hash;
 use crate::oracle::judge::Payload;
-use crate::subject::Subject;
+use crate::oracle::subject::Subject;
 
 /// Complaints of one checker that are kept: a broken promise is often broken a thousand times.
 const KEPT: usize = 5;

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
 
-use gridseal::falsify::{Falsify, Wrong};
 use serde::Deserialize;
+use server::falsify::{Falsify, Wrong};
 use toml::Spanned;
 
 use super::{Case, Expect};

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use gridseal::falsify::{Falsify, Wrong};
+use server::falsify::{Falsify, Wrong};
 
 use super::Case;
 use crate::faults::duration::duration;

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::plan::Class;
 use crate::clock::Time;
-use gridseal::say;
+use server::say;
 
 /// What happens, line by line.
 #[derive(Clone, Debug)]

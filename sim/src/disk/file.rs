@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
+use super::Loss;
 use super::pages::{PAGE, Pages};
 use crate::rng::{PerMillion, Rng};
 
@@ -51,17 +52,6 @@ impl Change {
             to.set_len(end);
         }
     }
-}
-
-/// What becomes of the changes that were not synced.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Loss {
-    /// All are kept: the process died, the machine did not.
-    Nothing,
-    /// All are lost: nothing had been written back yet.
-    Everything,
-    /// Each is kept, lost or torn, on its own: some had been.
-    Some,
 }
 
 /// A file.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::file::Loss;
+use super::Loss;
 use crate::rng::{PerMillion, Rng};
 
 /// The number of a file, whatever its name.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use super::{Fault, Plan};
-use crate::disk::Loss;
+use crate::faults::Loss;
 use crate::rng::{PerMillion, Rng};
 
 /// A cluster has at least so many voters,

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::{Fault, Plan, Way};
-use crate::disk::Loss;
+use crate::faults::Loss;
 use crate::rng::{PerMillion, Rng};
 
 /// Adds what this seed has of them to a plan.

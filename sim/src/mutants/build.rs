@@ -22,14 +22,13 @@ pub(super) fn build() -> io::Result<PathBuf> {
     }
     fs::create_dir_all(&copy)?;
     write(&root, &copy, &changed)?;
-    // The profile is the tests' on purpose: openraft checks its followers' logs in debug assertions only. So is the
-    // selection, a test included: crates of the registry then have the features that they have for the tests, and
-    // whoever has built those can copy them here instead of building them again (as `.ci/run` does).
+    // The selection is the tests' on purpose, a test included: crates of the registry then have the features that they have
+    // for the tests, and whoever has built those can copy them here instead of building them again (as `.ci/run` does).
     let manifest = copy.join("Cargo.toml").to_string_lossy().into_owned();
     let mut selection = vec!["--manifest-path", &manifest];
-    selection.extend("--quiet --workspace --bin sim --test fits".split(' '));
+    selection.extend("--quiet --profile checked --workspace --bin sim --test fits".split(' '));
     cargo::build(&selection, &target)?;
-    Ok(target.join("debug/sim"))
+    Ok(target.join("checked/sim"))
 }
 
 /// The manifests of the crates to which these files belong.

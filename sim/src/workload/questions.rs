@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::client::{Client, judge};
 use super::trade::IDLE_AUDITOR;
 use super::{FIRST_EPOCH, IDLE, LATE_EPOCHS};
-use crate::cluster::EPOCH_LENGTH_MS;
+use crate::founding::EPOCH_LENGTH_MS;
 use crate::http::Answer;
 use checkers::history::{Operation, Outcome, Reported};
 

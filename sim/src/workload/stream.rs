@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use checkers::history::{Repeat, Reported};
-use gridseal::client::stream::StreamClient;
-use gridseal::stream::Reply;
 use ledger::digest::digest;
 use ledger::{Epoch, GramsCo2, Nonce, Settlement, Timestamp, Wh};
 use serde_json::{Value, json};
+use server::client::stream::StreamClient;
+use server::stream::Reply;
 
 use super::client::Client;
 use crate::http::{Answer, Http, Silence};

@@ -1,7 +1,7 @@
 //! The community week that ships with the product: 170 meters of one low-voltage grid, quarter-hour by quarter-hour, and
 //! contracts between its photovoltaics and their neighbours.
 
-use gridseal::cli::WEEK;
+use data::WEEK;
 use serde_json::{Value, json};
 
 /// The street that the meters belong to.

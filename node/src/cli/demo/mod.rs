@@ -21,7 +21,6 @@ use super::table::thousands;
 use crate::client::Client;
 use crate::say;
 use book::Book;
-pub use week::WEEK;
 pub(super) use week::Week;
 
 /// Runs the demonstration, or what is missing of it, and prints what it shows. `epochs` limits the week.

@@ -3,8 +3,7 @@
 //! SimBench-derived (LV3.101, scenario 1, 6–12 June 2016); `node/data/README.md` has source and licence. The
 //! file is part of the binary.
 
-/// The week as it ships: a line a quarter-hour, a column a meter.
-pub const WEEK: &str = include_str!("../../../data/simbench-lv3.101-2016w23.csv");
+use data::WEEK;
 
 /// Which way a meter counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use super::answer::Answer;
 use super::book::{self, Book};
 use super::digest::hex;
 use super::entry::{Action, Nonce};
-use crate::subject::{Applied, Subject};
+use crate::oracle::subject::{Applied, Subject};
 
 /// What a committed log entry holds.
 #[derive(Clone, Debug, PartialEq, Eq)]

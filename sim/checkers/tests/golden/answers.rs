@@ -13,13 +13,13 @@ use checkers::oracle::book::Book;
 use checkers::oracle::judge::Payload;
 use ed25519_dalek::Signer as _;
 use futures::future::{BoxFuture, ready};
-use gridseal::api::backend::{Backend, NodeStatus, Receipt, Unanswered};
-use gridseal::archive::ArchiveStatus;
-use gridseal::config::Cluster as Config;
-use gridseal::order::{Done, NotDone, Order};
 use ledger::{Action, Envelope, Epoch, Ledger, Nonce, PublicKey, Signature};
 use parking_lot::RwLock;
 use serde_json::{Map, Value, json};
+use server::api::backend::{Backend, NodeStatus, Receipt, Unanswered};
+use server::archive::ArchiveStatus;
+use server::config::Cluster as Config;
+use server::order::{Done, NotDone, Order};
 use tower::ServiceExt as _;
 
 use super::common::{Cluster, node_key, public, script};
@@ -153,7 +153,7 @@ impl Node {
         let showing = Showing(Arc::new(RwLock::new(cluster.ledger)));
         Node {
             book: Judged::of(&log).book,
-            router: gridseal::api::router(Arc::new(showing), &Config::shipped()),
+            router: server::api::router(Arc::new(showing), &Config::shipped()),
         }
     }
 

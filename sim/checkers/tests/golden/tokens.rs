@@ -5,9 +5,9 @@ use checkers::oracle::book::Book;
 use checkers::oracle::digest::{TYP_BLOCK, base64url, protected};
 use checkers::tokens;
 use ed25519_dalek::{Signer as _, SigningKey};
-use gridseal::jwt::{Claims, issue};
 use ledger::Signature;
 use serde_json::{Value, json};
+use server::jwt::{Claims, issue};
 
 use super::common::public;
 use super::log::{Fixture, key};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gridseal::falsify::Falsify;
+use server::falsify::Falsify;
 
 use crate::case::Case;
 use crate::faults::Fault;

@@ -6,8 +6,8 @@ use serde::Deserialize;
 
 use super::Takes::{Alone, Back, Jumps, Late, Loses, Node, Nodes, Pair, Side, Time, Way};
 use super::{END, NAMES, names};
-use crate::disk::Loss;
 use crate::faults::Fault;
+use crate::faults::Loss;
 use crate::faults::duration::{Written, duration, read_duration};
 
 /// A step of a scenario file, as written.

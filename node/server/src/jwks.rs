@@ -7,13 +7,13 @@ use serde_json::{Value, json};
 use crate::identity::{self, key_x};
 
 /// The set of these keys.
-pub(crate) fn set(keys: impl IntoIterator<Item = (u64, PublicKey)>) -> Value {
+pub fn set(keys: impl IntoIterator<Item = (u64, PublicKey)>) -> Value {
     let keys = keys.into_iter().map(|(node, key)| jwk(Some(node), &key));
     json!({ "keys": keys.collect::<Value>() })
 }
 
 /// A public key as a JWK; `node` is this project's own member, which others ignore.
-pub(crate) fn jwk(node: Option<u64>, key: &PublicKey) -> Value {
+pub fn jwk(node: Option<u64>, key: &PublicKey) -> Value {
     let mut jwk = json!({"kty": "OKP", "crv": "Ed25519", "alg": "EdDSA", "use": "sig",
         "kid": thumbprint(key), "x": key_x(key)});
     if let Some(node) = node {
@@ -23,7 +23,7 @@ pub(crate) fn jwk(node: Option<u64>, key: &PublicKey) -> Value {
 }
 
 /// The nodes' keys of such a set.
-pub(crate) fn parse(text: &str) -> Result<Vec<(u64, PublicKey)>, String> {
+pub fn parse(text: &str) -> Result<Vec<(u64, PublicKey)>, String> {
     let set: Value = serde_json::from_str(text).map_err(|error| format!("not JSON: {error}"))?;
     let keys = set["keys"]
         .as_array()

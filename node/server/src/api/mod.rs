@@ -90,7 +90,7 @@ use error::Fault;
 use room::Room;
 use route::{Access, Route};
 
-pub(crate) use route::takes_text;
+pub use route::takes_text;
 
 /// What one request may ask for.
 #[derive(Clone, Copy, Debug)]
@@ -128,7 +128,7 @@ impl Edge {
 }
 
 /// Whether `service.action` changes nothing, however often it is asked. One that this build doesn't know may.
-pub(crate) fn reads(name: &str) -> bool {
+pub fn reads(name: &str) -> bool {
     let route = name
         .split_once('.')
         .and_then(|(service, action)| route::find(service, action));

@@ -17,7 +17,7 @@ use super::{Broken, Order, Suffered};
 /// What the parent of a node says to it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Reply {
+pub enum Reply {
     /// To an order, or to none: what is broken by now, or why not.
     Answer(Result<Broken, String>),
     /// What is broken from now on.
@@ -39,9 +39,7 @@ impl Parent {
     ///
     /// # Errors
     /// Standard input is no socket.
-    pub(crate) fn at_standard_input(
-        node: NodeId,
-    ) -> io::Result<(Parent, Suffered, impl Future<Output = ()>)> {
+    pub fn at_standard_input(node: NodeId) -> io::Result<(Parent, Suffered, impl Future<Output = ()>)> {
         let socket = Blocking::from(io::stdin().as_fd().try_clone_to_owned()?);
         // Whatever isn't one has no address.
         socket.local_addr()?;
@@ -68,7 +66,7 @@ impl Parent {
 }
 
 /// A line.
-pub(crate) fn written(what: &impl Serialize) -> Vec<u8> {
+pub fn written(what: &impl Serialize) -> Vec<u8> {
     // Whatever is said here can be written.
     let mut line = serde_json::to_vec(what).unwrap_or_default();
     line.push(b'\n');

@@ -10,17 +10,17 @@ use std::time::Duration;
 
 use checkers::history::History;
 use ed25519_dalek::SigningKey;
-use gridseal::gateway::sign_envelope;
-use gridseal::stream::Reply;
 use ledger::canonical::Canonical as _;
 use ledger::{Action, AssetId, Digest, Envelope, Epoch, GramsCo2, Label, Settlement, Timestamp, Wh, jws};
 use parking_lot::Mutex;
 use serde_json::json;
+use server::gateway::sign_envelope;
+use server::stream::Reply;
 
+use super::Options;
 use crate::clock::{EPOCH_MS, Time};
 use crate::http::{Answer, Http};
 use crate::rng::{PerMillion, Rng};
-use crate::workload::Options;
 
 /// How long an answer may take.
 const PATIENCE: Duration = Duration::from_secs(3);

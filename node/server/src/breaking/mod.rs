@@ -14,10 +14,9 @@ use ledger::NodeId;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-pub(crate) use disk::SlowDisk;
-pub(crate) use network::CutNetwork;
-pub use parent::Parent;
-pub(crate) use parent::{Reply, written};
+pub use disk::SlowDisk;
+pub use network::CutNetwork;
+pub use parent::{Parent, Reply, written};
 
 /// What can be done to a node. The first three, and mending, also to the link between two.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]
@@ -71,7 +70,8 @@ enum Way {
 }
 
 impl Broken {
-    pub(crate) fn has(&self, node: NodeId, harm: Harm) -> bool {
+    /// Whether the node suffers this.
+    pub fn has(&self, node: NodeId, harm: Harm) -> bool {
         self.nodes.get(&node).is_some_and(|harms| harms.contains(&harm))
     }
 
@@ -88,7 +88,7 @@ impl Broken {
 
 /// What a node's own seams suffer, as its parent last said.
 #[derive(Clone, Debug)]
-pub(crate) struct Suffered {
+pub struct Suffered {
     node: NodeId,
     broken: watch::Receiver<Broken>,
 }

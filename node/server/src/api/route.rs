@@ -228,7 +228,7 @@ pub(crate) fn find(service: &str, action: &str) -> Option<&'static Route> {
 }
 
 /// Whether an action's parameter (`assetId`, `balancerule.to`) is text: then what looks like a number is some name's digits.
-pub(crate) fn takes_text(action: &str, parameter: &str) -> bool {
+pub fn takes_text(action: &str, parameter: &str) -> bool {
     let mut path = parameter.split('.');
     let name = path.next().unwrap_or_default();
     let route = all().find(|route| route.name == action);

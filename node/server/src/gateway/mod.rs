@@ -157,7 +157,7 @@ impl Gateway {
     }
 
     /// Lets the one who started this node break it on purpose.
-    pub(crate) fn let_break(&self, parent: Parent) {
+    pub fn let_break(&self, parent: Parent) {
         // It has one parent.
         let _ = self.inner.parent.set(parent);
     }

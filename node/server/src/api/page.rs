@@ -1,4 +1,4 @@
-//! The page at `/`: who delivered energy to whom, and how the nodes are. Its files lie in `node/src/page` and are served as they are;
+//! The page at `/`: who delivered energy to whom, and how the nodes are. Its files lie in `node/server/src/page` and are served as they are;
 //! it asks this node's own API, and loads nothing from elsewhere.
 
 use axum::body::Body;

@@ -48,12 +48,12 @@ impl Parts {
         name: &'static str,
         part: impl Future<Output = ()> + Send + 'static,
     ) -> JoinHandle<()> {
-        tokio::spawn(self.clone().keep(name, part))
+        tokio::spawn(self.clone().keep(name, part.boxed()))
     }
 
     /// The same on this thread, which must run a `LocalSet`.
     pub(crate) fn run_here(&self, name: &'static str, part: impl Future<Output = ()> + 'static) {
-        tokio::task::spawn_local(self.clone().keep(name, part));
+        tokio::task::spawn_local(self.clone().keep(name, part.boxed_local()));
     }
 
     /// Runs an actor, like [`Parts::run_here`].
@@ -89,6 +89,7 @@ impl Parts {
         self.stopping.subscribe()
     }
 
+    /// Parts come boxed, so that this and tokio's machinery around it are compiled twice, and not for each of them.
     async fn keep(self, name: &'static str, part: impl Future<Output = ()>) {
         let mut part = Box::pin(AssertUnwindSafe(part).catch_unwind());
         let ended = (&mut part).await;

@@ -9,20 +9,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ed25519_dalek::{Signer as _, SigningKey};
-use gridseal::gateway::sign_envelope;
-use gridseal::order::{self, Order, Task};
 use ledger::canonical::Canonical as _;
 use ledger::{Action, Digest, Signature, Timestamp, jws};
 use serde_json::{Value, json};
+use server::gateway::sign_envelope;
+use server::order::{self, Order, Task};
 
+use super::Options;
 use crate::clock::{EPOCH_MS, Time};
-use crate::cluster::{node_key, peer, public};
 use crate::faults::Fault;
+use crate::founding::{node_key, peer, public};
 use crate::http::{Answer, Http};
 use crate::rng::{PerMillion, Rng};
 use crate::timeline::{self, What};
 use crate::trace;
-use crate::workload::Options;
 use checkers::history::History;
 
 /// An envelope's life, in milliseconds.

@@ -1,6 +1,7 @@
 //! A small client of a cluster's HTTP API: keeps connections, goes on to the next node, follows the leader.
 //!
 //! ```no_run
+//! # use gridseal_server as gridseal;
 //! # async fn example() -> Result<(), gridseal::client::Error> {
 //! use std::time::Duration;
 //! use gridseal::client::{Ask, Client};

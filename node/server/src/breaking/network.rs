@@ -12,13 +12,15 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use super::{Suffered, Way};
 
 /// The network between the nodes. Clients come in where they always do.
-pub(crate) struct CutNetwork<N> {
-    pub(crate) inner: N,
-    pub(crate) suffered: Suffered,
+pub struct CutNetwork<N> {
+    /// The real one.
+    pub inner: N,
+    /// Says what is cut.
+    pub suffered: Suffered,
     /// Where clients come in.
-    pub(crate) clients: String,
+    pub clients: String,
     /// Where the nodes are. Whoever dials sees to a link that is cut: only he knows whom he speaks to.
-    pub(crate) peers: BTreeMap<String, NodeId>,
+    pub peers: BTreeMap<String, NodeId>,
 }
 
 impl<N: Network> Network for CutNetwork<N> {

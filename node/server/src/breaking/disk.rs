@@ -14,9 +14,11 @@ use super::Suffered;
 const WHILE: Duration = Duration::from_millis(200);
 
 /// The disk of a node.
-pub(crate) struct SlowDisk<D> {
-    pub(crate) inner: D,
-    pub(crate) suffered: Suffered,
+pub struct SlowDisk<D> {
+    /// The real one.
+    pub inner: D,
+    /// Says when it is slow.
+    pub suffered: Suffered,
 }
 
 struct SlowFile {

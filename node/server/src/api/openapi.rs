@@ -1,7 +1,7 @@
 //! The OpenAPI document: made of the table that routes, so it can't say anything else than what is served.
 //!
 //! It is checked in as `openapi.json`, so that a change of the API shows in a diff; a test says when it is out of
-//! date, and `UPDATE=1 cargo test -p gridseal openapi` writes it. The named answers stand in `schemas.json`; the tests hold
+//! date, and `UPDATE=1 cargo test -p gridseal-server openapi` writes it. The named answers stand in `schemas.json`; the tests hold
 //! every answer against them.
 
 use std::collections::BTreeMap;
@@ -286,14 +286,14 @@ mod tests {
 
     #[test]
     fn the_document_that_is_checked_in_is_the_one_that_the_table_makes() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/node/src/api/openapi.json");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/api/openapi.json");
         if std::env::var_os("UPDATE").is_some() {
             std::fs::write(path, DOCUMENT.as_str()).expect("writable");
         }
         let there = std::fs::read_to_string(path).expect("checked in");
         assert!(
             there == *DOCUMENT,
-            "openapi.json is out of date; run: UPDATE=1 cargo test -p gridseal openapi"
+            "openapi.json is out of date; run: UPDATE=1 cargo test -p gridseal-server openapi"
         );
     }
 

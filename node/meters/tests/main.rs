@@ -1,0 +1,7 @@
+//! Meter files as their readers' callers see them.
+
+mod cases;
+mod fuzz;
+mod houses;
+mod layouts;
+mod portals;
