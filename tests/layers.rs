@@ -110,7 +110,8 @@ fn uses(source: &str) -> Uses {
 
 /// The names in `one`, or in `{one, other}`.
 fn names(list: &str) -> impl Iterator<Item = &str> {
-    list.split(|c: char| !c.is_alphanumeric() && c != '_')
+    let names = list.split(|c: char| !c.is_alphanumeric() && c != '_');
+    names.filter(|name| !name.is_empty())
 }
 
 fn regex(pattern: &str) -> Regex {

@@ -50,7 +50,7 @@ fn one_seed_is_one_run_in_two_processes_and_two_seeds_are_two() {
 #[test]
 #[ignore = "needs the simulator that `sim mutants` builds"]
 fn the_simulator_with_bugs_runs_as_this_one_and_repeats_many_seeds() {
-    let with_bugs = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/mutants/checked/sim");
+    let with_bugs = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/mutants/debug/sim");
     compare([SIM, with_bugs], 1, 2);
     compare([with_bugs, with_bugs], 24, 12);
 }

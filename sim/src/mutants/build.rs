@@ -26,9 +26,9 @@ pub(super) fn build() -> io::Result<PathBuf> {
     // for the tests, and whoever has built those can copy them here instead of building them again (as `.ci/run` does).
     let manifest = copy.join("Cargo.toml").to_string_lossy().into_owned();
     let mut selection = vec!["--manifest-path", &manifest];
-    selection.extend("--quiet --profile checked --workspace --bin sim --test fits".split(' '));
+    selection.extend("--quiet --config checked.toml --workspace --bin sim --test fits".split(' '));
     cargo::build(&selection, &target)?;
-    Ok(target.join("checked/sim"))
+    Ok(target.join("debug/sim"))
 }
 
 /// The manifests of the crates to which these files belong.
