@@ -15,6 +15,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use crate::child;
 pub use hunt::{Control, Verdict};
 pub use list::{FAMILIES, MUTANTS, Mutant};
 
@@ -59,13 +60,20 @@ impl Outcome {
 
 /// Hunts for all of them; `tell` hears of each as it ends.
 pub fn run(options: &Options, tell: impl Fn(&Verdict) + Sync) -> io::Result<Outcome> {
-    let chosen = list::choose(&options.only, options.families)?;
+    let mut chosen = list::choose(&options.only, options.families)?;
     let binary = match &options.binary {
         Some(binary) => binary.clone(),
         None => build::build()?,
     };
+    let aimed = child::each(&chosen, options.jobs, |mutant| hunt::aimed(&binary, mutant))?;
+    let aimed: Vec<Verdict> = aimed.into_iter().flatten().inspect(&tell).collect();
+    chosen.retain(|mutant| aimed.iter().all(|verdict| verdict.name != mutant.name));
     let run = |run, plant: Option<&str>| hunt::run(&binary, run, plant);
-    hunt::all(run, &chosen, options.max_seeds, options.jobs, &tell)
+    let mut outcome = hunt::all(run, &chosen, options.max_seeds, options.jobs, &tell)?;
+    outcome.verdicts.extend(aimed);
+    let place = |verdict: &Verdict| MUTANTS.iter().position(|mutant| mutant.name == verdict.name);
+    outcome.verdicts.sort_by_key(place);
+    Ok(outcome)
 }
 
 /// Plants a bug in this process, and says which it is.
@@ -101,11 +109,15 @@ pub fn reached() -> BTreeMap<&'static str, u64> {
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let checker = self.checker.as_deref().unwrap_or("nobody");
+        let run = match self.aimed {
+            true => "its case".to_owned(),
+            false => format!("seed {}", self.seed),
+        };
         match self.caught {
             true => write!(
                 f,
-                "{:<30} caught: seed {}, {:.1} s, by \"{checker}\"",
-                self.name, self.seed, self.virtual_s
+                "{:<30} caught: {run}, {:.1} s, by \"{checker}\"",
+                self.name, self.virtual_s
             )?,
             false => {
                 let expected = self.expected.join("\" or \"");
@@ -139,7 +151,7 @@ impl fmt::Display for Outcome {
         let mut seeds: Vec<u64> = self
             .verdicts
             .iter()
-            .filter(|v| v.caught)
+            .filter(|v| v.caught && !v.aimed)
             .map(|v| v.seed + 1)
             .collect();
         seeds.sort_unstable();

@@ -2,8 +2,10 @@
 //!
 //! Each seed runs without a bug first, once for all of them. Nothing may fire then; and since a seed decides
 //! everything, a bug whose code that run never reached would change nothing in it, and is not tried there.
+//! What few seeds show has a case that is aimed at it, and that is tried first.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 use std::time::Duration;
@@ -25,6 +27,8 @@ pub struct Verdict {
     pub caught: bool,
     /// The seed of that run; of the last one if it was not caught.
     pub seed: u64,
+    /// Whether that run was the bug's own case, and no seed as it is drawn.
+    pub aimed: bool,
     /// Virtual seconds until it was noticed, or until the last run ended.
     pub virtual_s: f64,
     /// Who noticed: the checker named for it, or, if only others did, the first of those.
@@ -101,6 +105,32 @@ pub(super) fn all(
     Ok(super::Outcome { verdicts, control })
 }
 
+/// Tries the case that is aimed at a bug, `sim/planted/cases/NAME.toml`. `None` if there is none, or it doesn't show the bug any more.
+///
+/// # Errors
+/// As [`run`]; or the case breaks a promise without the bug.
+pub(super) fn aimed(binary: &Path, mutant: &Mutant) -> io::Result<Option<Verdict>> {
+    let case = format!(
+        "{}/planted/cases/{}.toml",
+        env!("CARGO_MANIFEST_DIR"),
+        mutant.name
+    );
+    if !Path::new(&case).exists() {
+        return Ok(None);
+    }
+    let replay = |plant| start(binary, vec!["replay".into(), (&case).into()], plant);
+    if let Some(broken) = replay(None)?.violations.first() {
+        return Err(io::Error::other(format!(
+            "{case}, without a bug: {}",
+            broken.what
+        )));
+    }
+    let mut verdict = Verdict::open(mutant);
+    verdict.aimed = true;
+    verdict.judge(&replay(Some(mutant.name))?);
+    Ok(verdict.caught.then_some(verdict))
+}
+
 /// Runs one in a process of its own.
 ///
 /// # Errors
@@ -112,6 +142,10 @@ pub(super) fn run(binary: &Path, (seed, joiner): Run, plant: Option<&str>) -> io
     if joiner {
         args.push("--joiner".into());
     }
+    start(binary, args, plant)
+}
+
+fn start(binary: &Path, mut args: Vec<OsString>, plant: Option<&str>) -> io::Result<Outcome> {
     if let Some(name) = plant {
         args.extend(["--plant".into(), name.into()]);
     }
@@ -129,6 +163,7 @@ impl Verdict {
             name: mutant.name,
             caught: false,
             seed: 0,
+            aimed: false,
             virtual_s: 0.0,
             checker: None,
             expected_checker: mutant.expected.first().copied().unwrap_or_default(),

@@ -188,7 +188,7 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(5, "approvals-kept", &["oracle", "alarm"], "an approval is not spent by the seal that it was given for"),
     mutant(5, "autoseal-not-fetched", &["state machine safety", "replay", "agreement", "alarm"], "the epoch that a settlement seals is not fetched from the archive"),
     mutant(5, "batch-in-part", &["oracle"], "what precedes a refused settlement in its batch is booked"),
-    mutant(5, "moved-asset-stays", &["oracle"], "an asset that gets another upstream stays below the old one as well"),
+    mutant(5, "moved-asset-stays", &["oracle", "replay"], "an asset that gets another upstream stays below the old one as well"),
     mutant(5, "approvals-of-anyone", &["oracle"], "approvals of auditors count whom the rule does not name any more"),
     mutant(5, "names-equal-in-sixteen", &["oracle"], "an epoch is sealed in the order of the first sixteen bytes of names, and then of their coming"),
     mutant(5, "type-forgotten", &["answers"], "an asset that is changed without a word of its type has none any more"),
