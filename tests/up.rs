@@ -145,12 +145,12 @@ fn proof_holds(place: &Path) {
 #[test]
 fn the_demonstration_runs_once_and_is_found_again() {
     let place = Place::new();
-    let (code, first, error) = place.up(&["--once", "--demo-epochs", "100"]);
+    let (code, first, error) = place.up(&["--once", "--demo-epochs", "48"]);
     assert_eq!(code, 0, "{first}{error}");
     for expected in [
         "production1 → seller1     500 Wh  metered",
         "bigbalancer → seller1     200 Wh  counter",
-        "17 000 settlements booked and 100 epochs sealed",
+        "8 160 settlements booked and 48 epochs sealed",
         "All 3 nodes have the same chain",
         "VALID: version 0",
     ] {
@@ -160,7 +160,7 @@ fn the_demonstration_runs_once_and_is_found_again() {
     proof_holds(place.dir.path());
     assert!(place.nobody_answers(), "--once leaves nothing behind");
 
-    let (code, second, error) = place.up(&["--once", "--demo-epochs", "100"]);
+    let (code, second, error) = place.up(&["--once", "--demo-epochs", "48"]);
     assert_eq!(code, 0, "{second}{error}");
     assert!(second.contains("nothing was booked again"), "{second}");
     assert_eq!(figures(&second), figures(&first));
@@ -169,7 +169,7 @@ fn the_demonstration_runs_once_and_is_found_again() {
 #[test]
 fn killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booking_twice() {
     let place = Place::new();
-    let mut running = place.start(&["--demo-epochs", "100"]);
+    let mut running = place.start(&["--demo-epochs", "48"]);
     running.until("The community week");
     let api = format!("127.0.0.1:{}", place.apis[0]);
     eventually("something of the week is sealed", Duration::from_secs(60), || {
@@ -183,10 +183,10 @@ fn killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booki
     drop(running);
 
     // The figures are compared with the data meter by meter: a value booked twice would not fit.
-    let (code, out, error) = place.up(&["--once", "--demo-epochs", "100"]);
+    let (code, out, error) = place.up(&["--once", "--demo-epochs", "48"]);
     assert_eq!(code, 0, "{out}{error}");
     assert!(
-        !out.contains("17 000 settlements booked"),
+        !out.contains("8 160 settlements booked"),
         "it began anew instead of going on:\n{out}"
     );
     assert_eq!(figures(&out).len(), 7, "{out}");

@@ -20,10 +20,10 @@ fn trace(sim: &str, command: &str, seed: u64) -> String {
     report["trace"].as_str().expect("a trace").to_owned()
 }
 
-// One test function: runs in one process are equal only if they begin with equal remainders of tokio's task ids,
-// which other tests at the same time would shift (see `sim::world`).
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn one_seed_is_one_run_in_one_process() {
+    let _alone = crate::SIMULATING.lock();
     let around = Around::default();
     for seed in [1, 2] {
         let case = Case::of_seed(seed, 5, 12_000);

@@ -11,6 +11,7 @@ fn replicas(seed: u64, lying_disks: bool) -> Report {
         lying_disks,
         ..Case::of_seed(seed, 5, 15_000)
     };
+    let _alone = crate::SIMULATING.lock();
     let run = Around::default().run(seed, || bare::run(&case));
     run.expect("a run")
 }
@@ -26,6 +27,7 @@ fn blackout(seed: u64, lying_disks: bool) -> Report {
         steps: Plan::blackout(3, 5_000, 8_000).steps,
         ..Case::default()
     };
+    let _alone = crate::SIMULATING.lock();
     let run = Around::default().run(seed, || case.run());
     run.expect("a run")
 }
@@ -39,6 +41,7 @@ fn noticed_by(report: &Report) -> Vec<&'static str> {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn replicas_keep_their_promises() {
     for seed in 1..=4 {
         let report = replicas(seed, false);
@@ -48,6 +51,7 @@ fn replicas_keep_their_promises() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn replicas_on_lying_disks_are_noticed() {
     for seed in 1..=4 {
         let report = replicas(seed, true);
@@ -60,6 +64,7 @@ fn replicas_on_lying_disks_are_noticed() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_product_survives_a_blackout_and_lying_disks_are_noticed() {
     let honest = blackout(1, false);
     assert!(honest.ok, "{}", honest.tell());

@@ -40,6 +40,7 @@ fn a_mistake_in_a_file_is_said_with_its_line() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_failing_run_is_shrunk_replayed_and_drawn() {
     let dir = dir();
     let path = |name: &str| dir.path().join(name).display().to_string();
