@@ -149,6 +149,10 @@ fn an_admin_adopts_rules_from_the_command_line() {
     let data = cluster.data();
     let (code, _, error) = cluster.cli(&["rules", "adopt", "3", "--data", &data]);
     assert_eq!(code, 1, "{error}");
+    assert!(
+        error.contains("knows rules 1 to 2, and rules 1 are in force"),
+        "{error}"
+    );
     // Each node says first what it knows.
     let said = crate::common::eventually("all nodes know the newest rules", Duration::from_secs(60), || {
         let (_, said, _) = cluster.cli(&["rules", "show"]);

@@ -53,6 +53,14 @@ impl Rules {
                 say!("Rules {} are in force.{}", rules["in_force"], hint(&rules));
             }
             Action::Adopt { rules } => {
+                let known = known(&client).await?;
+                let newest = &known["newest"];
+                if rules == 0 || newest.as_u64().is_some_and(|newest| newest < rules.into()) {
+                    return Err(Failure::Refused(format!(
+                        "there are no rules {rules}: this cluster knows rules 1 to {newest}, and rules {} are in force",
+                        known["in_force"]
+                    )));
+                }
                 let answer = adopt(&client, &self.by.data, rules).await?;
                 if self.by.json {
                     return call::print(&answer, false);
