@@ -62,7 +62,7 @@ async fn conform(builder: Builder) {
         .expect("the suite passes");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn in_memory() {
     conform(Builder {
         on_files: false,
@@ -71,7 +71,7 @@ async fn in_memory() {
     .await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn with_nothing_cached_and_tiny_segments() {
     let policy = LogPolicy {
         segment_bytes: 4 << 10,

@@ -338,6 +338,11 @@ impl MemoryFile {
     }
 }
 
+/// Appends zeros up to `len`. Unoptimised, `resize` would write them one by one.
+fn grow(bytes: &mut Vec<u8>, len: usize) {
+    bytes.append(&mut vec![0; len.saturating_sub(bytes.len())]);
+}
+
 impl DiskFile for MemoryFile {
     fn size(&self) -> BoxFuture<'_, io::Result<u64>> {
         let size = self.disk.0.lock().inodes[self.inode].current.len() as u64;
@@ -359,9 +364,7 @@ impl DiskFile for MemoryFile {
         self.change(move |inode| {
             let start = usize::try_from(offset).expect("a small file");
             let end = start + data.len();
-            if inode.current.len() < end {
-                inode.current.resize(end, 0);
-            }
+            grow(&mut inode.current, end);
             inode.current[start..end].copy_from_slice(&data);
         })
     }
@@ -387,12 +390,7 @@ impl DiskFile for MemoryFile {
     }
 
     fn allocate(&self, len: u64) -> BoxFuture<'_, io::Result<()>> {
-        self.change(move |inode| {
-            let len = usize::try_from(len).expect("a small file");
-            if inode.current.len() < len {
-                inode.current.resize(len, 0);
-            }
-        })
+        self.change(move |inode| grow(&mut inode.current, usize::try_from(len).expect("a small file")))
     }
 
     fn truncate(&self, len: u64) -> BoxFuture<'_, io::Result<()>> {

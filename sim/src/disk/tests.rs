@@ -380,71 +380,40 @@ fn a_lying_disk_loses_what_it_called_synced() {
     });
 }
 
-/// For every byte of a file: what it may be after a crash. Past the end means absent.
+/// What a file may be after a crash: each byte as in one of its states since the last sync, where past the end means zero.
 struct Model {
     live: Vec<u8>,
-    may: Vec<BTreeSet<u8>>,
-    /// The lengths it may have: at least, at most.
-    len: (usize, usize),
+    earlier: Vec<Vec<u8>>,
 }
 
 impl Model {
-    fn new() -> Self {
-        Model {
-            live: Vec::new(),
-            may: Vec::new(),
-            len: (0, 0),
-        }
+    fn synced(live: Vec<u8>) -> Self {
+        let earlier = Vec::new();
+        Model { live, earlier }
     }
 
     fn write(&mut self, offset: usize, data: &[u8]) {
         let end = offset + data.len();
-        if self.live.len() < end {
-            self.live.resize(end, 0);
-        }
+        self.set_len(self.live.len().max(end));
         self.live[offset..end].copy_from_slice(data);
-        self.len.1 = self.len.1.max(end);
-        if self.may.len() < end {
-            self.may.resize(end, BTreeSet::from([0]));
-        }
-        for (at, byte) in (offset..).zip(data) {
-            self.may[at].insert(*byte);
-        }
     }
 
     fn set_len(&mut self, len: usize) {
+        self.earlier.push(self.live.clone());
         self.live.resize(len, 0);
-        self.len = (self.len.0.min(len), self.len.1.max(len));
-        if self.may.len() < len {
-            self.may.resize(len, BTreeSet::from([0]));
-        }
-        // What was cut may come back as zero.
-        for may in &mut self.may[len..] {
-            may.insert(0);
-        }
     }
 
-    fn sync(&mut self) {
-        self.may = self.live.iter().map(|byte| BTreeSet::from([*byte])).collect();
-        self.len = (self.live.len(), self.live.len());
-    }
-
-    fn check(&mut self, found: &[u8], seed: u64) {
+    fn check(&self, found: &[u8], seed: u64) {
+        let states = || [&self.live].into_iter().chain(&self.earlier);
+        let len = found.len();
         assert!(
-            (self.len.0..=self.len.1).contains(&found.len()),
-            "seed {seed}: length {} is none of {:?}",
-            found.len(),
-            self.len
+            states().any(|state| state.len() <= len) && states().any(|state| state.len() >= len),
+            "seed {seed}: it never was about {len} bytes long"
         );
         for (at, byte) in found.iter().enumerate() {
-            assert!(
-                self.may[at].contains(byte),
-                "seed {seed}: byte {at} is {byte}, none of {:?}",
-                self.may[at]
-            );
+            let was = states().any(|state| state.get(at).unwrap_or(&0) == byte);
+            assert!(was, "seed {seed}: byte {at} never was {byte}");
         }
-        self.live = found.to_vec();
-        self.sync();
     }
 }
 
@@ -457,7 +426,7 @@ fn no_byte_is_ever_anything_but_synced_or_written_since() {
             let disk = disk(seed);
             let mut mount = disk.mount();
             let mut file = create(&mount, "f").await;
-            let mut model = Model::new();
+            let mut model = Model::synced(Vec::new());
             for _ in 0..60 {
                 match rng.below(10) {
                     0..=4 => {
@@ -481,7 +450,7 @@ fn no_byte_is_ever_anything_but_synced_or_written_since() {
                     }
                     7 | 8 => {
                         file.sync().await.unwrap();
-                        model.sync();
+                        model.earlier.clear();
                     }
                     _ => {
                         let loss = *rng.pick(&[Loss::Nothing, Loss::Everything, Loss::Some, Loss::Some]);
@@ -496,6 +465,7 @@ fn no_byte_is_ever_anything_but_synced_or_written_since() {
                             assert_eq!(found, before, "seed {seed}");
                         }
                         model.check(&found, seed);
+                        model = Model::synced(found);
                     }
                 }
                 assert_eq!(
