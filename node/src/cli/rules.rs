@@ -57,7 +57,7 @@ impl Rules {
                 let newest = &known["newest"];
                 if rules == 0 || newest.as_u64().is_some_and(|newest| newest < rules.into()) {
                     return Err(Failure::Refused(format!(
-                        "there are no rules {rules}: this cluster knows rules 1 to {newest}, and rules {} are in force",
+                        "there are no rules {rules}: the node knows rules 1 to {newest}, and rules {} are in force",
                         known["in_force"]
                     )));
                 }
