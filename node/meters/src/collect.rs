@@ -37,6 +37,7 @@ struct Totals {
     estimated: u64,
     drawn: bool,
     fed_in: bool,
+    is_rounded: bool,
     /// What rounding left over, and in which hour.
     rest: (i64, Energy),
 }
@@ -138,6 +139,8 @@ impl<'a> Collector<'a> {
             open.estimated |= estimated;
         }
         series.totals.exact.0 += amount.0;
+        series.totals.is_rounded |=
+            end - start > EPOCH_SECONDS && amount != Energy::watt_hours(amount.rounded());
         Ok(())
     }
 
@@ -165,6 +168,7 @@ impl<'a> Collector<'a> {
                 (false, false) => Way::Idle,
             };
             summary.covered.add(&series.meter, way, &series.seen);
+            summary.rounded |= series.totals.is_rounded;
             meters.insert(series.meter);
             let Totals {
                 exact,
@@ -217,6 +221,7 @@ impl Totals {
     ) {
         let drawn = self.whole(epoch, open);
         self.rounded += drawn;
+        self.is_rounded |= open.amount != Energy::watt_hours(drawn);
         self.values += 1;
         self.estimated += u64::from(open.estimated);
         self.drawn |= drawn > 0;

@@ -45,7 +45,7 @@ pub use heading::{Flow, Names};
 pub use number::Mark;
 pub use options::{Column, Options, Role, Says, Values};
 pub use stamp::DateOrder;
-pub use summary::Summary;
+pub use summary::{Assumption, Skipped, Summary};
 
 /// What a meter counted in one quarter-hour.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]

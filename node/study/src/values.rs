@@ -183,11 +183,8 @@ impl Values {
             });
         }
         covered.join(&summary.covered);
-        let ignored = match &summary.ignored[..] {
-            [] => String::new(),
-            ignored => format!("; not taken: {}", ignored.join(", ")),
-        };
-        self.notes.push(format!("{name}: {summary}{ignored}"));
+        let lines = [vec![format!("{name}: {summary}")], summary.notes()].concat();
+        self.notes.push(lines.join("; "));
         Ok(file)
     }
 

@@ -43,7 +43,7 @@ pub(super) struct Layout {
     /// The first day of a profile that has only times, as 2026-05-12.
     #[arg(long, value_name = "DAY")]
     first_day: Option<String>,
-    /// A file that says all this, and what each column is: see docs/studies.md.
+    /// A file that says all this, and what each column is: see docs/meter-files.md.
     #[arg(long, value_name = "FILE")]
     layout: Option<PathBuf>,
 }

@@ -130,8 +130,8 @@ fn describe(path: &Path, summary: &Summary) {
             summary.began_anew
         );
     }
-    if !summary.ignored.is_empty() {
-        note!("  not taken: {}", summary.ignored.join(", "));
+    for line in summary.notes() {
+        note!("  {line}");
     }
     for problem in &summary.problems {
         note!("  {problem}");
