@@ -3,29 +3,42 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use jiff::tz::TimeZone;
+
 use crate::covered::{Epochs, Way};
 use crate::energy::{EPOCH_SECONDS, Energy, epoch_of, spread};
+use crate::recent::Recent;
+use crate::rounding::Rounding;
 use crate::{Problem, Summary, Value};
 
 /// Longest time that one reading may cover and still say what each quarter-hour was, not what it may have been.
 const LONGEST_MEASURED: i64 = 3_600;
 
-/// Takes amounts in any order, adds up what falls into an epoch, and rounds once.
+/// Takes amounts in any order, adds up what falls into an epoch, and rounds once. An amount that comes again unchanged
+/// counts once.
 pub(crate) struct Collector<'a> {
     sink: &'a mut dyn FnMut(Value),
     series: Vec<Series>,
     places: BTreeMap<(String, String), usize>,
+    /// A number for each meter.
+    meters: BTreeMap<String, usize>,
+    rounding: Rounding,
+    /// How many readings all series remember.
+    remembered: usize,
+    repeated: u64,
     began_anew: u64,
 }
 
 struct Series {
     meter: Arc<str>,
+    meter_number: usize,
     label: Arc<str>,
     /// Epochs that the last amount touched: the next may add to them.
     open: BTreeMap<i64, Open>,
     /// From when to when the last amount was.
     last: (i64, i64),
     seen: Epochs,
+    recent: Recent,
     totals: Totals,
 }
 
@@ -37,15 +50,10 @@ struct Totals {
     estimated: u64,
     drawn: bool,
     fed_in: bool,
-    is_rounded: bool,
-    /// What rounding left over, and in which hour.
-    rest: (i64, Energy),
 }
 
 struct Open {
     amount: Energy,
-    /// How many amounts it was put together from.
-    parts: u32,
     estimated: bool,
     line: u64,
 }
@@ -73,8 +81,17 @@ impl<'a> Collector<'a> {
             sink,
             series: Vec::new(),
             places: BTreeMap::new(),
+            meters: BTreeMap::new(),
+            rounding: Rounding::new(),
+            remembered: 0,
+            repeated: 0,
             began_anew: 0,
         }
+    }
+
+    /// Sets the time zone at whose midnight the rounding carry restarts. The default is UTC.
+    pub(crate) fn use_zone(&mut self, zone: TimeZone) {
+        self.rounding.use_zone(zone);
     }
 
     /// The place of what a meter counts under a label.
@@ -85,12 +102,15 @@ impl<'a> Collector<'a> {
             .entry((meter.to_owned(), label.to_owned()))
             .or_insert(next);
         if place == next {
+            let next_meter = self.meters.len();
             self.series.push(Series {
                 meter: meter.into(),
+                meter_number: *self.meters.entry(meter.to_owned()).or_insert(next_meter),
                 label: label.into(),
                 open: BTreeMap::new(),
                 last: (0, 0),
                 seen: Epochs::default(),
+                recent: Recent::default(),
                 totals: Totals::default(),
             });
         }
@@ -106,42 +126,58 @@ impl<'a> Collector<'a> {
         estimated: bool,
         line: u64,
     ) -> Result<(), Twice> {
-        let Self {
-            sink, series: all, ..
-        } = self;
-        let series = &mut all[series];
-        if start < series.last.1 && end > series.last.0 {
-            return Err(Twice {
-                epoch: epoch_of(start),
-            });
+        let series = &mut self.series[series];
+        let (first, last) = (epoch_of(start), epoch_of(end - 1).max(epoch_of(start)));
+        let overlaps = start < series.last.1 && end > series.last.0;
+        let known = (first..=last).find(|epoch| series.seen.has(*epoch));
+        if known.is_some() && series.recent.contains((start, end), amount) {
+            self.repeated += 1;
+            return Ok(());
+        }
+        let is_closed = |epoch: &i64| series.seen.has(*epoch) && !series.open.contains_key(epoch);
+        let closed = known.and_then(|known| (known..=last).find(is_closed));
+        if let Some(epoch) = closed.or(overlaps.then_some(first)) {
+            return Err(Twice { epoch });
         }
         series.last = (start, end);
-        let last = epoch_of(end - 1);
-        let done = |epoch: &i64| *epoch < epoch_of(start) || *epoch > last;
-        for (epoch, open) in series.open.extract_if(.., |epoch, _| done(epoch)) {
-            series
-                .totals
-                .close(sink, &series.meter, &series.label, epoch, &open);
+        series.recent.remember((start, end), amount);
+        self.remembered += 1;
+        if self.remembered > Recent::MOST {
+            self.remembered -= series.recent.forget(start);
         }
+        series.close(self.sink, &mut self.rounding, |epoch| {
+            epoch < first || epoch > last
+        });
+        series.totals.exact.0 += amount.0;
+        // A long reading is rounded as a whole, so that its quarter-hours add up to it.
+        let amount = match end - start > EPOCH_SECONDS {
+            true => Energy::watt_hours(self.rounding.whole(series.meter_number, start, amount)),
+            false => amount,
+        };
         let estimated = estimated || end - start > LONGEST_MEASURED;
         for (epoch, part) in spread(start, end, amount) {
-            if !series.open.contains_key(&epoch) && !series.seen.mark(epoch) {
-                return Err(Twice { epoch });
-            }
+            series.seen.mark(epoch);
             let open = series.open.entry(epoch).or_insert(Open {
                 amount: Energy(0),
-                parts: 0,
                 estimated: false,
                 line,
             });
             open.amount.0 += part.0;
-            open.parts += 1;
             open.estimated |= estimated;
         }
-        series.totals.exact.0 += amount.0;
-        series.totals.is_rounded |=
-            end - start > EPOCH_SECONDS && amount != Energy::watt_hours(amount.rounded());
         Ok(())
+    }
+
+    /// The epochs that a series has values for.
+    #[allow(dead_code, reason = "used by the next change")]
+    pub(crate) fn epochs(&self, series: usize) -> &Epochs {
+        &self.series[series].seen
+    }
+
+    /// The watt-hours of a series in a span, if its readings fill the span and are still remembered.
+    #[allow(dead_code, reason = "used by the next change")]
+    pub(crate) fn sum(&self, series: usize, span: (i64, i64)) -> Option<f64> {
+        self.series[series].recent.sum(span)
     }
 
     /// A counter shows less than before.
@@ -149,16 +185,16 @@ impl<'a> Collector<'a> {
         self.began_anew += 1;
     }
 
-    pub(crate) fn finish(self, summary: &mut Summary) {
-        let Self { sink, series, .. } = self;
+    pub(crate) fn finish(mut self, summary: &mut Summary) {
         summary.began_anew += self.began_anew;
+        if self.repeated > 0 {
+            let plural = if self.repeated == 1 { "" } else { "s" };
+            let what = format!("{} repeated value{plural}", self.repeated);
+            summary.skip(what, "identical to an earlier row");
+        }
         let mut meters = std::collections::BTreeSet::new();
-        for mut series in series {
-            for (epoch, open) in std::mem::take(&mut series.open) {
-                series
-                    .totals
-                    .close(sink, &series.meter, &series.label, epoch, &open);
-            }
+        for mut series in self.series {
+            series.close(self.sink, &mut self.rounding, |_| true);
             let Some((first, last)) = series.seen.range() else {
                 continue;
             };
@@ -168,7 +204,6 @@ impl<'a> Collector<'a> {
                 (false, false) => Way::Idle,
             };
             summary.covered.add(&series.meter, way, &series.seen);
-            summary.rounded |= series.totals.is_rounded;
             meters.insert(series.meter);
             let Totals {
                 exact,
@@ -177,7 +212,6 @@ impl<'a> Collector<'a> {
                 estimated,
                 drawn,
                 fed_in,
-                ..
             } = series.totals;
             summary.values += values;
             summary.estimated += estimated;
@@ -187,52 +221,30 @@ impl<'a> Collector<'a> {
             summary.first = Some(summary.first.map_or(first, |other| other.min(first)));
             summary.last = Some(summary.last.map_or(last, |other| other.max(last)));
         }
+        summary.rounded |= self.rounding.has_rounded;
         summary.meters = meters.len() as u64;
     }
 }
 
-impl Totals {
-    /// Whole watt-hours. Where a file's steps are shorter than a quarter-hour, the quarters of an hour add up to it; each hour begins
-    /// anew, so that a file that begins later says the same. A value that stands for itself is rounded for itself, and a half goes up
-    /// and down in turn.
-    fn whole(&mut self, epoch: i64, open: &Open) -> i64 {
-        if open.parts == 1 {
-            return open.amount.rounded_in_turn(epoch % 2 == 0);
+impl Series {
+    /// Hands the open epochs that are done to the sink.
+    fn close(&mut self, sink: &mut dyn FnMut(Value), rounding: &mut Rounding, is_done: impl Fn(i64) -> bool) {
+        for (epoch, open) in self.open.extract_if(.., |epoch, _| is_done(*epoch)) {
+            let drawn = rounding.whole(self.meter_number, epoch * EPOCH_SECONDS, open.amount);
+            let totals = &mut self.totals;
+            totals.rounded = totals.rounded.saturating_add(drawn);
+            totals.values += 1;
+            totals.estimated += u64::from(open.estimated);
+            totals.drawn |= drawn > 0;
+            totals.fed_in |= drawn < 0;
+            sink(Value {
+                meter: Arc::clone(&self.meter),
+                label: Arc::clone(&self.label),
+                epoch: epoch.unsigned_abs(),
+                drawn,
+                estimated: open.estimated,
+                line: open.line,
+            });
         }
-        let hour = epoch.div_euclid(4);
-        let rest = if self.rest.0 == hour {
-            self.rest.1
-        } else {
-            Energy(0)
-        };
-        let exact = Energy(open.amount.0 + rest.0);
-        let whole = exact.nearest();
-        self.rest = (hour, Energy(exact.0 - Energy::watt_hours(whole).0));
-        whole
-    }
-
-    fn close(
-        &mut self,
-        sink: &mut dyn FnMut(Value),
-        meter: &Arc<str>,
-        label: &Arc<str>,
-        epoch: i64,
-        open: &Open,
-    ) {
-        let drawn = self.whole(epoch, open);
-        self.rounded += drawn;
-        self.is_rounded |= open.amount != Energy::watt_hours(drawn);
-        self.values += 1;
-        self.estimated += u64::from(open.estimated);
-        self.drawn |= drawn > 0;
-        self.fed_in |= drawn < 0;
-        sink(Value {
-            meter: Arc::clone(meter),
-            label: Arc::clone(label),
-            epoch: epoch.unsigned_abs(),
-            drawn,
-            estimated: open.estimated,
-            line: open.line,
-        });
     }
 }

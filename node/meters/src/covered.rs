@@ -29,6 +29,11 @@ impl Epochs {
         is_new
     }
 
+    pub(crate) fn has(&self, epoch: i64) -> bool {
+        let word = self.words.get(&epoch.div_euclid(64));
+        word.is_some_and(|word| word >> epoch.rem_euclid(64) & 1 == 1)
+    }
+
     /// The first and the last.
     pub(crate) fn range(&self) -> Option<(i64, i64)> {
         let (first, low) = self.words.first_key_value()?;
@@ -140,8 +145,7 @@ pub struct Clock(TimeZone);
 impl Clock {
     /// The clock of a zone; UTC if there is none of this name.
     pub fn of(zone: Option<&str>) -> Self {
-        let zone = zone.and_then(|zone| TimeZone::get(zone).ok());
-        Self(zone.unwrap_or(TimeZone::UTC))
+        Self(zone.and_then(crate::zone::named).unwrap_or(TimeZone::UTC))
     }
 
     /// What it shows when an epoch begins.

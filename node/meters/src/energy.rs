@@ -27,13 +27,8 @@ impl Energy {
         i64::try_from((self.0 + WATT_HOUR / 2).div_euclid(WATT_HOUR)).unwrap_or(i64::MAX)
     }
 
-    /// Whole watt-hours; a half is rounded away from zero or towards it.
-    pub(crate) fn rounded_in_turn(self, away: bool) -> i64 {
-        let is_half = self.0 % WATT_HOUR * 2 == WATT_HOUR * self.0.signum();
-        if is_half && !away {
-            return i64::try_from(self.0 / WATT_HOUR).unwrap_or(i64::MAX);
-        }
-        self.rounded()
+    pub(crate) fn is_whole(self) -> bool {
+        self.0 % WATT_HOUR == 0
     }
 
     /// In watt-hours, for sums that people read.

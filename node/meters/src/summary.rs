@@ -190,11 +190,16 @@ impl fmt::Display for Summary {
             write!(f, " ({name}, after the file)")?;
         }
         if let (Some(first), Some(last)) = (self.first, self.last) {
-            let zone = TimeZone::get(&self.zone).unwrap_or(TimeZone::UTC);
+            let zone = crate::zone::named(&self.zone).unwrap_or(TimeZone::UTC);
             let day =
                 |epoch: i64| Timestamp::from_second(epoch * EPOCH_SECONDS).map(|at| zone.to_datetime(at));
             if let (Ok(first), Ok(last)) = (day(first), day(last)) {
-                let (from, to) = (first.strftime("%-d %b"), last.strftime("%-d %b %Y"));
+                let from = if first.year() == last.year() {
+                    "%-d %b"
+                } else {
+                    "%-d %b %Y"
+                };
+                let (from, to) = (first.strftime(from), last.strftime("%-d %b %Y"));
                 if first.date() == last.date() {
                     write!(f, ", {to}")?;
                 } else {

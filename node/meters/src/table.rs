@@ -71,6 +71,7 @@ pub(crate) fn read(
         };
         if !new.is_empty() {
             finish(&mut tables, into, summary);
+            into.use_zone(crate::zone::named(&summary.zone).unwrap_or(jiff::tz::TimeZone::UTC));
             (tables, is_found, last) = (new, true, Some(row.cells.clone()));
             unheard.retain(|name| !heading.cells.iter().any(|cell| cell.trim() == name.as_str()));
             continue;

@@ -1,5 +1,13 @@
 //! Which clock a file goes by, told by its words and by how countries number their metering points.
 
+use jiff::tz::{Offset, TimeZone};
+
+/// The zone that a summary names: `Europe/Vienna`, or a fixed offset as `UTC+10`.
+pub(crate) fn named(name: &str) -> Option<TimeZone> {
+    let fixed = || Offset::from_hours(name.strip_prefix("UTC")?.parse().ok()?).ok();
+    TimeZone::get(name).ok().or_else(|| fixed().map(TimeZone::fixed))
+}
+
 /// Words of languages whose countries keep one time. All but Portugal's keep the same.
 const ZONES: &[(&str, &str)] = &[
     ("alkuaika", "Europe/Helsinki"),

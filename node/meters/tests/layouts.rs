@@ -209,7 +209,7 @@ fn what_can_be_read_in_two_ways_is_asked() {
 #[test]
 fn bad_rows_are_named_and_the_others_read() {
     let summary = reads(
-        "Zeit;Verbrauch (kWh)\n01.06.2026 00:00;0,1\n01.06.2026 00:15;kaputt\n01.06.2026 00:75;0,1\n01.06.2026 00:30;0,1\n01.06.2026 00:30;0,1\n",
+        "Zeit;Verbrauch (kWh)\n01.06.2026 00:00;0,1\n01.06.2026 00:15;kaputt\n01.06.2026 00:75;0,1\n01.06.2026 00:30;0,1\n01.06.2026 00:30;0,2\n",
         "",
         &[(JUNE, 100), (JUNE + 2, 100)],
     );

@@ -5,3 +5,4 @@ mod fuzz;
 mod houses;
 mod layouts;
 mod portals;
+mod rounding;
