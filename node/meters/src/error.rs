@@ -14,7 +14,7 @@ pub enum Error {
     NoTable,
     /// It is XML or HTML of another kind.
     #[error(
-        "this is no feed of Green Button, the only XML that is read: does the portal offer a table (CSV, Excel)?"
+        "no meter readings in this XML or HTML (Green Button, SDAT, ConsumptionRecord and HTML tables are supported): does the portal offer a table (CSV, Excel)?"
     )]
     NoFeed,
     /// A table's rows are whole days.
@@ -33,6 +33,17 @@ pub enum Error {
         /// What is wrong there.
         message: String,
     },
+    /// An archive or a workbook is damaged, or the files in an archive cannot be read together.
+    #[error("{0}")]
+    Unreadable(String),
+    /// It exceeds one of the limits on size.
+    #[error("too large: more than {limit} {what}; check the file, or split it")]
+    TooLarge {
+        /// The largest permitted number.
+        limit: u64,
+        /// What is counted.
+        what: &'static str,
+    },
     /// Two readings are possible, and only the user can tell.
     #[error("{question}: say {flag}")]
     Ask {
@@ -48,6 +59,22 @@ impl Error {
         Self::Broken {
             line,
             message: message.into(),
+        }
+    }
+
+    pub(crate) fn truncated(line: u64, evidence: &str) -> Self {
+        Self::broken(
+            line,
+            format!("the file is truncated ({evidence}): download it again"),
+        )
+    }
+
+    /// This error, with the name of the file in an archive that caused it.
+    pub(crate) fn in_file(self, name: &str) -> Self {
+        match self {
+            Self::Ask { question, flag } => Self::ask(format!("{name}: {question}"), flag),
+            Self::TooLarge { .. } => self,
+            other => Self::Unreadable(format!("{name}: {other}")),
         }
     }
 

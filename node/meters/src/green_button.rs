@@ -1,215 +1,251 @@
-//! Green Button, the XML of North American utilities: entries that refer to one another by links.
+//! Green Button (ESPI), the XML of North American utilities.
 
-use std::collections::BTreeMap;
-use std::io::BufRead;
+mod feed;
 
-use quick_xml::events::Event;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Read;
 
-use crate::Summary;
-use crate::collect::Collector;
+use crate::channels::{Channel, Channels, Direction, Raw};
 use crate::energy::Unit;
-use crate::error::{Error, Problem};
-use crate::heading::Flow;
-use crate::number::Decimal;
+use crate::error::Error;
+use crate::options::Says;
+use crate::xml;
+use feed::{Block, Entry, Feed, Links, ReadingType};
 
-/// What a block's numbers mean.
-#[derive(Clone, Copy, Default)]
-struct ReadingType {
-    flow: i64,
-    power_of_ten: i32,
-    unit: i64,
-    commodity: i64,
+const WATT_HOURS: i32 = 72;
+const WATTS: i32 = 38;
+const REVERSE: i32 = 19;
+/// Forward minus reverse.
+const NET: i32 = 4;
+/// Forward plus reverse.
+const TOTAL: i32 = 20;
+const AVERAGE: i32 = 2;
+
+/// An entry with readings of active electric energy or power.
+struct Series<'a> {
+    entry: &'a Entry,
+    point: &'a str,
+    kind: ReadingType,
+    unit: Unit,
 }
 
-#[derive(Clone, Copy, Default)]
-struct Reading {
-    start: i64,
-    duration: i64,
-    value: i64,
-    quality: i64,
-}
-
-/// One entry of the feed, as far as it is read.
-#[derive(Default)]
-struct Entry {
-    own: String,
-    related: Vec<String>,
-    reading_type: Option<ReadingType>,
-    readings: Vec<Reading>,
-}
-
-/// Values are in the order of the file; a type may stand behind the values that it is of.
-pub(crate) fn read(
-    input: impl BufRead,
-    name: &str,
-    into: &mut Collector<'_>,
-    summary: &mut Summary,
-) -> Result<(), Error> {
-    summary.layout = "Green Button".to_owned();
-    let mut reader = quick_xml::Reader::from_reader(input);
-    let (mut types, mut meter_readings, mut blocks) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
-    let (mut buffer, mut text, mut entry) = (Vec::new(), String::new(), Entry::default());
-    let mut path: Vec<String> = Vec::new();
-    loop {
-        buffer.clear();
-        let broken = |error: quick_xml::Error| Error::broken(0, format!("no XML that can be read: {error}"));
-        match reader.read_event_into(&mut buffer).map_err(broken)? {
-            Event::Start(tag) => {
-                let tag_name = tag.local_name().as_ref().to_owned();
-                match tag_name.as_str() {
-                    "entry" => entry = Entry::default(),
-                    "ReadingType" => entry.reading_type = Some(ReadingType::default()),
-                    "IntervalReading" => entry.readings.push(Reading::default()),
-                    "link" => link(&tag, &mut entry),
-                    _ => {}
-                }
-                path.push(tag_name);
-                text.clear();
-            }
-            Event::Empty(tag) if tag.local_name().as_ref() == "link" => link(&tag, &mut entry),
-            Event::Text(part) => text.push_str(&part.xml10_content()),
-            Event::End(_) => {
-                let ended = path.pop().unwrap_or_default();
-                if ended == "entry" {
-                    let entry = std::mem::take(&mut entry);
-                    if let Some(reading_type) = entry.reading_type {
-                        types.insert(entry.own, reading_type);
-                    } else if entry.readings.is_empty() {
-                        meter_readings.insert(entry.own, entry.related);
-                    } else {
-                        blocks.push((entry.own, entry.readings));
-                    }
-                } else if let Ok(number) = text.trim().parse() {
-                    field(&mut entry, &ended, path.last().map(String::as_str), number);
-                }
-                text.clear();
-            }
-            Event::Eof => break,
-            _ => {}
+/// Returns whether the feed has any reading types or readings.
+pub(crate) fn read(input: &mut dyn Read, file: &str, out: &mut Channels<'_>) -> Result<bool, Error> {
+    let mut feed = Feed::default();
+    xml::read(input, &mut feed)?;
+    feed.end_entry();
+    let has_readings = |entry: &&Entry| entry.blocks.iter().any(|block| !block.readings.is_empty());
+    if !feed.entries.iter().any(|entry| has_readings(&entry)) {
+        return if feed.is_atom {
+            Ok(false)
+        } else {
+            Err(Error::NoFeed)
+        };
+    }
+    "Green Button".clone_into(&mut out.summary.layout);
+    let links = Links::of(&feed.entries);
+    let mut all = Vec::new();
+    for entry in feed.entries.iter().filter(has_readings) {
+        all.extend(series(entry, &links, out)?);
+    }
+    let energies = all
+        .iter()
+        .filter(|one| !one.unit.is_power() && one.kind.flow != TOTAL);
+    let energies: BTreeSet<_> = energies.map(|one| (one.point, direction(one.kind))).collect();
+    let mut meters = BTreeMap::new();
+    for one in &all {
+        let has = |direction| energies.contains(&(one.point, direction));
+        let name = name(one.kind, one.unit);
+        if one.unit.is_power() && (has(direction(one.kind)) || has(Direction::Net)) {
+            out.summary.skip(name, "power beside energy");
+        } else if one.kind.flow == TOTAL
+            && [Direction::Drawn, Direction::FedIn, Direction::Net]
+                .into_iter()
+                .any(has)
+        {
+            out.summary.skip(name, "the sum of both directions");
+        } else if out.options.registers.get(&name) == Some(&Says::Ignore) {
+            out.summary.skip(name, "the layout ignores it");
+        } else {
+            let next = meters.len() + 1;
+            let meter = match *meters.entry(one.point).or_insert(next) {
+                1 => out.unnamed_meter(file),
+                number => format!("{}-{number}", out.unnamed_meter(file)),
+            };
+            add(one, meter, name, out)?;
         }
     }
-    if blocks.is_empty() && types.is_empty() {
-        return Err(Error::NoFeed);
+    Ok(true)
+}
+
+/// Lists the entry as skipped unless it has active electric energy or mean power.
+fn series<'a>(
+    entry: &'a Entry,
+    links: &Links<'a>,
+    out: &mut Channels<'_>,
+) -> Result<Option<Series<'a>>, Error> {
+    let (point, service) = links.usage_point(entry);
+    let what = || match point {
+        "" => "readings".to_owned(),
+        point => format!(
+            "readings of {}",
+            point.rfind("UsagePoint").map_or(point, |at| &point[at..])
+        ),
+    };
+    if service.is_some_and(|service| service != 0) {
+        out.summary.skip(what(), "not electricity");
+        return Ok(None);
     }
-    let mut points = Vec::new();
-    for (own, readings) in blocks {
-        // /UsagePoint/1/MeterReading/1/IntervalBlock/1 belongs to the entry above it.
-        let of = own
-            .rfind("/IntervalBlock")
-            .map(|at| &own[..at])
-            .unwrap_or_default();
-        let related = meter_readings
-            .get(of)
-            .into_iter()
-            .flatten()
-            .find_map(|link| types.get(link));
-        let Some(kind) = related.or_else(|| types.values().next().filter(|_| types.len() == 1)) else {
-            return Err(Error::broken(
-                0,
-                format!("nothing says what the values of {own:?} are"),
-            ));
-        };
-        let point = own.split("/MeterReading").next().unwrap_or_default().to_owned();
-        let place = points
-            .iter()
-            .position(|known| *known == point)
-            .unwrap_or_else(|| {
-                points.push(point);
-                points.len() - 1
-            });
-        let meter = if place == 0 {
-            name.to_owned()
-        } else {
-            format!("{name}-{}", place + 1)
-        };
-        book(&meter, *kind, &readings, into, summary);
+    let kind = links.reading_type(entry).ok_or_else(|| {
+        let message = format!(
+            "the values of {:?} are not linked to exactly one ReadingType",
+            entry.own
+        );
+        Error::broken(entry.line, message)
+    })?;
+    let mut readings = entry.blocks.iter().flat_map(|block| &block.readings);
+    let is_long = readings.any(|reading| reading.duration.unwrap_or(kind.interval.into()) > 3_600);
+    let (code, reason) = match (kind.commodity, kind.unit, kind.flow) {
+        (..0 | 3.., ..) => (format!("commodity {}", kind.commodity), "not electricity"),
+        (_, unit, _) if !matches!(unit, 0 | WATT_HOURS | WATTS) => {
+            (format!("uom {unit}"), "not active energy")
+        }
+        (.., flow) if !matches!(flow, 0 | 1 | NET | REVERSE | TOTAL) => {
+            (format!("flowDirection {flow}"), "neither drawn nor fed in")
+        }
+        // 8 and 9 are maximum and minimum.
+        (_, WATTS, _) if matches!(kind.qualifier, 8 | 9) || is_long && kind.qualifier != AVERAGE => {
+            ("uom 38".to_owned(), "peak demand")
+        }
+        _ => {
+            return Ok(Some(Series {
+                entry,
+                point,
+                kind,
+                unit: unit(kind, service.is_some(), out)?,
+            }));
+        }
+    };
+    out.summary.skip(format!("{} with {code}", what()), reason);
+    Ok(None)
+}
+
+fn unit(kind: ReadingType, is_electric: bool, out: &mut Channels<'_>) -> Result<Unit, Error> {
+    match (kind.unit, out.options.unit) {
+        (WATT_HOURS, _) => Ok(Unit::Wh),
+        (WATTS, _) => Ok(Unit::W),
+        (_, Some(unit)) => Ok(unit),
+        _ if is_electric || kind.commodity != 0 => {
+            out.summary
+                .assume("readings without a unit are in Wh", "--unit kWh");
+            Ok(Unit::Wh)
+        }
+        _ => Err(Error::ask(
+            "the feed gives no unit and does not state that its readings are electricity",
+            "--unit Wh or --unit kWh if they are",
+        )),
+    }
+}
+
+fn direction(kind: ReadingType) -> Direction {
+    match kind.flow {
+        REVERSE => Direction::FedIn,
+        NET => Direction::Net,
+        _ => Direction::Drawn,
+    }
+}
+
+/// Bulk quantity, continuous cumulative, cumulative and summation are what a meter's dial shows.
+fn is_counter(kind: ReadingType, unit: Unit) -> bool {
+    matches!(kind.accumulation, 1..=3 | 9) && !unit.is_power()
+}
+
+fn name(kind: ReadingType, unit: Unit) -> String {
+    let flow = match kind.flow {
+        REVERSE => "received",
+        NET => "net",
+        TOTAL => "total",
+        _ => "delivered",
+    };
+    match (is_counter(kind, unit), unit.is_power()) {
+        (true, _) => format!("{flow} counter"),
+        (_, true) => format!("{flow} power"),
+        _ => flow.to_owned(),
+    }
+}
+
+fn add(series: &Series<'_>, meter: String, name: String, out: &mut Channels<'_>) -> Result<(), Error> {
+    let kind = series.kind;
+    let mut direction = direction(kind);
+    if matches!(kind.flow, 0 | TOTAL) {
+        match out.options.flow {
+            Some(flow) => direction = flow.into(),
+            None => out
+                .summary
+                .assume("readings without a direction were drawn", "--flow fed-in"),
+        }
+    }
+    let label = if direction == Direction::FedIn {
+        "received"
+    } else {
+        "delivered"
+    };
+    let place = out.open(Channel {
+        meter,
+        direction,
+        is_counter: is_counter(kind, series.unit),
+        label: label.to_owned(),
+        name: name.clone(),
+        ..Channel::default()
+    })?;
+    for block in &series.entry.blocks {
+        add_block(block, series, (place, &name), out)?;
     }
     Ok(())
 }
 
-fn link(tag: &quick_xml::events::BytesStart<'_>, entry: &mut Entry) {
-    let attribute = |name: &str| {
-        let found = tag.try_get_attribute(name).ok().flatten();
-        found.map(|found| found.value.into_owned()).unwrap_or_default()
-    };
-    match attribute("rel").as_str() {
-        "self" => entry.own = attribute("href"),
-        "related" => entry.related.push(attribute("href")),
-        _ => {}
+fn add_block(
+    block: &Block,
+    series: &Series<'_>,
+    (place, name): (usize, &str),
+    out: &mut Channels<'_>,
+) -> Result<(), Error> {
+    let kind = series.kind;
+    // A reading without a time of its own follows the previous one.
+    let mut next = block.start;
+    for reading in &block.readings {
+        let start = reading.start.or(next);
+        let duration = reading.duration.or(Some(kind.interval.into()));
+        let duration =
+            duration.filter(|seconds| *seconds > 0 || *seconds == 0 && is_counter(kind, series.unit));
+        next = start
+            .zip(duration)
+            .and_then(|(start, seconds)| start.checked_add(seconds));
+        let number = reading.value.map(|value| value.power_of_ten(kind.power_of_ten));
+        let fault = match (reading.invalid, number, start.zip(next)) {
+            (Some(field), ..) => format!("its {field} is not a number"),
+            (_, None, _) => {
+                out.summary.skip(format!("values of {name}"), "empty");
+                continue;
+            }
+            (_, _, None) => "it has no start or no duration".to_owned(),
+            (_, Some(None), _) => "more energy than any meter counts".to_owned(),
+            (_, Some(Some(number)), Some(span)) => {
+                let raw = Raw {
+                    line: reading.line,
+                    span,
+                    number,
+                    unit: series.unit,
+                    estimated: reading
+                        .estimated
+                        .unwrap_or(feed::is_estimate(kind.default_quality)),
+                    issued: None,
+                };
+                out.add(place, &raw)?;
+                continue;
+            }
+        };
+        out.problem(reading.line, format!("(reading) {fault}"));
     }
-}
-
-fn field(entry: &mut Entry, name: &str, inside: Option<&str>, number: i64) {
-    if let Some(kind) = &mut entry.reading_type {
-        match name {
-            "flowDirection" => kind.flow = number,
-            "powerOfTenMultiplier" => kind.power_of_ten = i32::try_from(number).unwrap_or(0),
-            "uom" => kind.unit = number,
-            "commodity" => kind.commodity = number,
-            _ => {}
-        }
-    }
-    if let Some(reading) = entry.readings.last_mut() {
-        match (name, inside) {
-            ("start", Some("timePeriod")) => reading.start = number,
-            ("duration", Some("timePeriod")) => reading.duration = number,
-            ("value", _) => reading.value = number,
-            ("quality", _) => reading.quality = number,
-            _ => {}
-        }
-    }
-}
-
-fn book(
-    meter: &str,
-    kind: ReadingType,
-    readings: &[Reading],
-    into: &mut Collector<'_>,
-    summary: &mut Summary,
-) {
-    // Units by their number in IEC 61968: 72 Wh, 38 W. Gas and water are other commodities.
-    let unit = match kind.unit {
-        72 | 0 => Unit::Wh,
-        38 => Unit::W,
-        _ => return,
-    };
-    if !matches!(kind.commodity, 0..=2) {
-        return;
-    }
-    let (flow, label) = if kind.flow == 19 {
-        (Flow::FedIn, "received")
-    } else {
-        (Flow::Drawn, "delivered")
-    };
-    summary.unit = Some(unit);
-    let series = into.series(meter, label);
-    for (place, reading) in readings.iter().enumerate() {
-        let line = place as u64 + 1;
-        let result = (|| {
-            let seconds = Some(reading.duration)
-                .filter(|seconds| *seconds > 0)
-                .ok_or("it has no duration")?;
-            summary.step = seconds;
-            let amount = Decimal::whole(reading.value)
-                .power_of_ten(kind.power_of_ten)
-                .and_then(|number| unit.energy(number, seconds));
-            let amount = flow.direct(amount.ok_or("more energy than any meter counts")?);
-            // 14 is estimated, 7 to 11 other substitutes.
-            let estimated = matches!(reading.quality, 7..=11 | 14);
-            into.add(
-                series,
-                (reading.start, reading.start + seconds),
-                amount,
-                estimated,
-                line,
-            )
-            .map_err(|twice| twice.problem(line).reason)
-        })();
-        if let Err(reason) = result {
-            summary.problem(Problem {
-                line,
-                reason: format!("(reading) {reason}"),
-            });
-        }
-    }
+    Ok(())
 }

@@ -1,24 +1,30 @@
 //! Files of metered energy, as grid operators, meters and research give them, read into watt-hours a quarter-hour.
 //!
 //! ```text
-//! bytes ─┬─ CSV, spreadsheet ─ rows ─ layout (what the columns are) ─ register (when each value was) ─┐
-//!        └─ MSCONS, NEM12, Green Button ──────────────────────────────────────────────────────────────┴─ collect ─ values
+//! bytes ─ format ─┬─ CSV, spreadsheet ─ rows ─ layout (what the columns are) ─ register (when each value was) ─┐
+//!    (or archive) └─ MSCONS, NEM12, Green Button, SDAT, ConsumptionRecord ─ channels (each energy once) ───────┴─ collect ─ values
 //! ```
 //!
-//! What always holds: a file is read once, from its beginning, in memory that doesn't grow with its length (spreadsheets and
-//! Green Button aside); amounts stay exact until all that falls into a quarter-hour is added up; where two readings are
+//! What always holds: a file is read once, from its beginning, in bounded memory (`limits`);
+//! amounts stay exact until all that falls into a quarter-hour is added up; where two readings are
 //! possible, the answer is [`Error::Ask`] and never a guess.
 //!
 //! Absent on purpose: the ledger, HTTP, and any opinion on whose meter it is.
 
+mod archive;
+mod channels;
 mod collect;
+mod consumption_record;
 mod covered;
+mod edifact;
 mod energy;
 mod error;
+mod format;
 mod green_button;
 mod heading;
 mod known;
 mod layout;
+mod limits;
 mod mscons;
 mod nem12;
 mod number;
@@ -31,15 +37,17 @@ mod registers;
 mod rounding;
 mod row;
 mod rows;
+mod sdat;
+mod sheet;
 mod stamp;
 mod summary;
 mod table;
+mod xml;
 mod zone;
 
-use std::io::{BufRead, BufReader, Read};
+use std::io::Read;
 use std::sync::Arc;
 
-use collect::Collector;
 pub use covered::{Clock, Covered};
 pub use energy::{EPOCH_SECONDS, Unit};
 pub use error::{Error, Problem};
@@ -77,38 +85,7 @@ pub fn read(
     options: &Options,
     sink: &mut dyn FnMut(Value),
 ) -> Result<Summary, Error> {
-    read_any(name, &mut input, options, sink)
-}
-
-/// Not generic: every crate that reads would compile all formats again, those of spreadsheets too.
-fn read_any(
-    name: &str,
-    input: &mut dyn Read,
-    options: &Options,
-    sink: &mut dyn FnMut(Value),
-) -> Result<Summary, Error> {
-    let mut input = BufReader::with_capacity(rows::SNIFFED, input);
-    let mut summary = Summary::default();
-    let mut into = Collector::new(sink);
-    let start = input.fill_buf()?;
-    let start = start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(start);
-    let text = String::from_utf8_lossy(&start[..start.len().min(400)])
-        .trim_start()
-        .to_owned();
-    if start.starts_with(b"PK\x03\x04") || start.starts_with(b"\xd0\xcf\x11\xe0") {
-        table::read(rows::sheets(input)?, name, options, &mut into, &mut summary)?;
-    } else if text.starts_with("UNA") || text.starts_with("UNB+") {
-        mscons::read(input, options, &mut into, &mut summary)?;
-    } else if text.starts_with("100,NEM12") || text.starts_with("200,") {
-        nem12::read(input, &mut into, &mut summary)?;
-    } else if text.starts_with('<') {
-        let stem = options.meter.clone().unwrap_or_else(|| stem(name));
-        green_button::read(input, &stem, &mut into, &mut summary)?;
-    } else {
-        table::read(rows::csv(input)?, name, options, &mut into, &mut summary)?;
-    }
-    into.finish(&mut summary);
-    Ok(summary)
+    format::read(name, &mut input, options, sink)
 }
 
 fn stem(name: &str) -> String {

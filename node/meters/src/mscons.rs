@@ -1,233 +1,451 @@
-//! MSCONS, the EDIFACT message that German, Swiss and Austrian operators exchange values in.
+//! MSCONS, the EDIFACT message in which German, Swiss and Austrian operators exchange meter values.
+
+mod time;
 
 use std::io::BufRead;
 
-use crate::Summary;
-use crate::collect::Collector;
+use jiff::tz::TimeZone;
+
+use crate::channels::{Channel, Channels, ObisFields, Raw};
+use crate::edifact::{Segment, Segments};
 use crate::energy::Unit;
-use crate::error::{Error, Problem};
-use crate::heading::{unit, words};
-use crate::number::{Decimal, Mark};
-use crate::options::Options;
-use crate::registers::{Counts, Registers};
-use crate::stamp::{Moment, Written};
+use crate::error::Error;
+use crate::number::Decimal;
+use crate::stamp::{Clock, Moment};
 use crate::zone;
+use time::Times;
 
-/// The characters that mean something, as `UNA` declares them.
-struct Marks {
-    component: u8,
-    element: u8,
-    decimal: Mark,
-    release: u8,
-    end: u8,
+/// From `UNH` to `UNT`.
+#[derive(Default)]
+struct Message {
+    first_segment: u64,
+    /// Why none of its values are taken.
+    skipped: Option<(String, &'static str)>,
+    issued: Option<i64>,
+    zone: Option<TimeZone>,
+    /// Whether the time of a value followed from its position.
+    has_positions: bool,
+    location: Location,
 }
 
-impl Default for Marks {
-    fn default() -> Self {
-        Self {
-            component: b':',
-            element: b'+',
-            decimal: Mark::Point,
-            release: b'?',
-            end: b'\'',
-        }
-    }
+/// From `LOC` to the next location.
+#[derive(Default)]
+struct Location {
+    meter: Option<String>,
+    /// A balancing group, a grid area or a profile.
+    other: Option<String>,
+    device: String,
+    times: Times,
+    item: Option<Item>,
 }
 
-impl Marks {
-    /// Reads to the end of a segment.
-    fn segment(&self, input: &mut impl BufRead) -> std::io::Result<Option<Vec<Vec<String>>>> {
-        let mut bytes = Vec::new();
-        loop {
-            if input.read_until(self.end, &mut bytes)? == 0 {
-                break;
-            }
-            let released = bytes[..bytes.len() - 1]
-                .iter()
-                .rev()
-                .take_while(|byte| **byte == self.release)
-                .count()
-                % 2
-                == 1;
-            if bytes.last() != Some(&self.end) || !released {
-                break;
-            }
-        }
-        if bytes.iter().all(u8::is_ascii_whitespace) {
-            return Ok(None);
-        }
-        if bytes.last() == Some(&self.end) {
-            bytes.pop();
-        }
-        let mut elements = vec![vec![Vec::new()]];
-        let mut bytes = bytes.into_iter().skip_while(u8::is_ascii_whitespace);
-        while let Some(byte) = bytes.next() {
-            let element = elements.last_mut().expect("there is always one");
-            if byte == self.element {
-                elements.push(vec![Vec::new()]);
-            } else if byte == self.component {
-                element.push(Vec::new());
-            } else {
-                let byte = if byte == self.release {
-                    bytes.next().unwrap_or(byte)
-                } else {
-                    byte
-                };
-                element.last_mut().expect("there is always one").push(byte);
-            }
-        }
-        let text = |part: Vec<u8>| String::from_utf8_lossy(&part).into_owned();
-        Ok(Some(
-            elements
-                .into_iter()
-                .map(|element| element.into_iter().map(text).collect())
-                .collect(),
-        ))
-    }
+/// From `LIN` to the next one: the values of one register.
+#[derive(Default)]
+struct Item {
+    register: String,
+    unit: String,
+    times: Times,
+    /// Values so far, and where the last one ended.
+    count: i64,
+    last_end: Option<i64>,
+    /// The unit code of the last value, and what it means.
+    target: Option<(String, Option<Target>)>,
 }
 
-struct Value {
-    segment: u64,
-    number: Result<Decimal, String>,
+#[derive(Clone, Copy)]
+struct Target {
+    place: usize,
     unit: Unit,
-    estimated: bool,
-    start: Option<i64>,
-    end: Option<i64>,
+    is_counter: bool,
 }
 
-/// Segments count as lines: the whole message may be one.
-pub(crate) fn read(
-    mut input: impl BufRead,
-    options: &Options,
-    into: &mut Collector<'_>,
-    summary: &mut Summary,
-) -> Result<(), Error> {
-    let mut marks = Marks::default();
-    if input.fill_buf()?.starts_with(b"UNA") {
-        let mut una = [0; 9];
-        input.read_exact(&mut una)?;
-        marks = Marks {
-            component: una[3],
-            element: una[4],
-            decimal: if una[5] == b',' { Mark::Comma } else { Mark::Point },
-            release: una[6],
-            end: una[8],
-        };
-    }
-    summary.layout = "MSCONS".to_owned();
-    summary.unit = Some(Unit::KWh);
-    let mut registers = Registers::new(&options.registers);
-    let (mut meter, mut register) = (String::new(), String::new());
-    let mut value: Option<Value> = None;
-    let mut number = 0;
-    while let Some(segment) = marks.segment(&mut input)? {
-        number += 1;
-        let part = |element: usize, component: usize| {
-            segment
-                .get(element)
-                .and_then(|element| element.get(component))
-                .map(String::as_str)
-                .unwrap_or_default()
-        };
-        match part(0, 0) {
-            "DTM" => {
-                let Some(value) = &mut value else { continue };
-                let moment = moment(part(1, 1));
-                match part(1, 0) {
-                    "163" => value.start = moment,
-                    "164" => value.end = moment,
-                    _ => {}
-                }
-                continue;
+/// A `QTY` segment with the times that follow it.
+struct Quantity {
+    segment: Segment,
+    times: Times,
+    fault: Option<String>,
+}
+
+struct Reader<'a, 'b> {
+    file: &'a str,
+    out: &'a mut Channels<'b>,
+    message: Message,
+    quantity: Option<Quantity>,
+    last_meter: Option<String>,
+}
+
+pub(crate) fn read(input: impl BufRead, file: &str, out: &mut Channels<'_>) -> Result<(), Error> {
+    "MSCONS".clone_into(&mut out.summary.layout);
+    let mut segments = Segments::new(input);
+    let mut reader = Reader {
+        file,
+        out,
+        message: Message::default(),
+        quantity: None,
+        last_meter: None,
+    };
+    let (mut in_interchange, mut in_message, mut has_message) = (false, false, false);
+    while let Some(segment) = segments.next()? {
+        match segment.tag() {
+            "UNB" | "UNH" | "UNZ" if in_message => return Err(segments.truncated("a message has no UNT")),
+            "UNB" if in_interchange => return Err(segments.truncated("an interchange has no UNZ")),
+            "UNB" if segment.part(11, 0) == "1" => {
+                return Err(Error::broken(
+                    segment.number,
+                    "this is a test interchange (UNB ends in the test indicator 1): ask the sender for the real values",
+                ));
             }
-            "STS" => continue,
-            _ => book(value.take(), &meter, &register, &mut registers, into, summary),
-        }
-        match part(0, 0) {
-            "LOC" if part(1, 0) == "172" => {
-                part(2, 0).clone_into(&mut meter);
-                if let Some(zone) = zone::of_meter(&meter) {
-                    zone.clone_into(&mut summary.zone);
-                }
-            }
-            "PIA" => part(2, 0).clone_into(&mut register),
-            "QTY" => {
-                let text = part(1, 1);
-                value = Some(Value {
-                    segment: number,
-                    number: Decimal::parse(text, marks.decimal)
-                        .ok_or_else(|| format!("{text:?} is no number")),
-                    unit: words(part(1, 2))
-                        .first()
-                        .and_then(|word| unit(word))
-                        .unwrap_or(Unit::KWh),
-                    // 220 is a measured value; 67 a substitute, 187 and 201 a forecast and a proposal.
-                    estimated: part(1, 0) != "220",
-                    start: None,
-                    end: None,
-                });
+            "UNB" => in_interchange = true,
+            "UNZ" => in_interchange = false,
+            "UNH" => (in_message, has_message) = (true, true),
+            "UNT" => in_message = false,
+            "QTY" if !in_message => {
+                return Err(Error::broken(
+                    segment.number,
+                    "a value outside a message (UNH to UNT)",
+                ));
             }
             _ => {}
         }
+        reader.take(segment)?;
     }
-    book(value, &meter, &register, &mut registers, into, summary);
-    for register in registers.passed_over() {
-        summary.ignore(register.clone());
+    if in_message || in_interchange || !has_message {
+        return Err(segments.truncated("it does not end with UNT and UNZ"));
     }
     Ok(())
 }
 
-fn moment(text: &str) -> Option<i64> {
-    match Written::parse(text, None)?.moment(None)? {
-        Moment::Exact(seconds) => Some(seconds),
-        // Format 203 has no offset: since 2022 such times are UTC.
-        Moment::Local(local) => jiff::tz::TimeZone::UTC
-            .to_timestamp(local)
-            .ok()
-            .map(|at| at.as_second()),
+impl Reader<'_, '_> {
+    fn take(&mut self, segment: Segment) -> Result<(), Error> {
+        match segment.tag() {
+            "DTM" => return self.time(&segment),
+            "STS" => return Ok(()),
+            _ => self.finish_quantity()?,
+        }
+        let message = &mut self.message;
+        let location = &mut message.location;
+        match (segment.tag(), segment.part(1, 0)) {
+            ("UNH", _) => {
+                let kind = segment.part(2, 0);
+                *message = Message {
+                    first_segment: segment.number,
+                    skipped: (!matches!(kind, "MSCONS" | ""))
+                        .then(|| (format!("{kind} message"), "only MSCONS is supported")),
+                    ..Message::default()
+                };
+            }
+            ("BGM", _) if segment.part(3, 0) == "1" => {
+                let what = format!("message {}", segment.part(2, 0));
+                message.skipped = Some((what, "a cancellation; it removes nothing that was imported"));
+            }
+            ("UNT", declared) => {
+                if let Some((what, reason)) = message.skipped.take() {
+                    self.out.summary.skip(what, reason);
+                }
+                let count = segment.number + 1 - message.first_segment;
+                if message.has_positions && declared.parse().is_ok_and(|declared: u64| declared > count) {
+                    return Err(Error::broken(
+                        segment.number,
+                        format!(
+                            "UNT counts {declared} segments, but the message has {count}: a lost value would shift the times of all later ones"
+                        ),
+                    ));
+                }
+            }
+            ("NAD", _) if location.item.is_some() => *location = Location::default(),
+            ("LOC", _) => self.locate(&segment)?,
+            ("RFF", "MG") => segment.part(1, 1).clone_into(&mut location.device),
+            ("LIN", _) => {
+                location.item = Some(Item {
+                    register: segment.part(3, 0).to_owned(),
+                    ..Item::default()
+                });
+            }
+            ("PIA", function) => {
+                let item = location.item.get_or_insert_default();
+                if item.count > 0 {
+                    *item = Item::default();
+                }
+                if function == "5" || item.register.is_empty() {
+                    item.register = register(&segment);
+                }
+            }
+            ("MEA", "AAZ") => segment
+                .part(3, 0)
+                .clone_into(&mut location.item.get_or_insert_default().unit),
+            ("QTY", _) if message.skipped.is_none() => {
+                self.quantity = Some(Quantity {
+                    segment,
+                    times: Times::default(),
+                    fault: None,
+                });
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn locate(&mut self, segment: &Segment) -> Result<(), Error> {
+        let location = &mut self.message.location;
+        // Swiss messages have the id in the fourth component.
+        let id = [segment.part(2, 0), segment.part(2, 3)];
+        let id = id.into_iter().find(|id| !id.is_empty());
+        if !matches!(segment.part(1, 0), "172" | "90") {
+            // Directly after a metering point, it only says where that belongs.
+            if location.item.is_some() || location.meter.is_none() {
+                *location = Location {
+                    other: Some(format!("LOC+{} {}", segment.part(1, 0), id.unwrap_or_default())),
+                    ..Location::default()
+                };
+            }
+            return Ok(());
+        }
+        *location = Location {
+            meter: id.map(str::to_owned),
+            ..Location::default()
+        };
+        if let Some(zone) = id.and_then(zone::of_meter) {
+            zone.clone_into(&mut self.out.summary.zone);
+        }
+        if self.last_meter != location.meter {
+            self.last_meter.clone_from(&location.meter);
+            self.out.boundary()?;
+        }
+        Ok(())
+    }
+
+    fn time(&mut self, segment: &Segment) -> Result<(), Error> {
+        let message = &mut self.message;
+        if let Some(quantity) = &mut self.quantity {
+            if segment.part(1, 0) == "163" && quantity.times.start.is_some() {
+                quantity.fault = Some("it has two start times".to_owned());
+            } else if let Err(fault) = quantity.times.read(segment) {
+                quantity.fault = Some(fault);
+            }
+        } else if segment.part(1, 0) == "137" {
+            let utc = Clock::new(TimeZone::UTC);
+            message.issued = time::moment(segment.part(1, 1)).and_then(|at| time::seconds(at, None, &utc));
+        } else if let Some(zone) = time::declared_zone(segment) {
+            message.zone = Some(zone);
+        } else {
+            let location = &mut message.location;
+            let times = location
+                .item
+                .as_mut()
+                .map_or(&mut location.times, |item| &mut item.times);
+            // Most values have their own times. Those that need this one are reported as having none.
+            if times.read(segment).is_err() {
+                (times.start, times.step) = (None, None);
+            }
+        }
+        Ok(())
+    }
+
+    fn finish_quantity(&mut self) -> Result<(), Error> {
+        let Some(quantity) = self.quantity.take() else {
+            return Ok(());
+        };
+        let mut item = self.message.location.item.take().unwrap_or_default();
+        self.add(&quantity, &mut item)?;
+        item.count += 1;
+        self.message.location.item = Some(item);
+        Ok(())
+    }
+
+    fn add(&mut self, quantity: &Quantity, item: &mut Item) -> Result<(), Error> {
+        let segment = &quantity.segment;
+        let (qualifier, text, code) = (segment.part(1, 0), segment.part(1, 1), segment.part(1, 2));
+        if item.target.as_ref().is_none_or(|(known, _)| known != code) {
+            let target = self.target(item, code, segment.number)?;
+            item.target = Some((code.to_owned(), target));
+        }
+        let Some((_, Some(target))) = item.target else {
+            return Ok(());
+        };
+        let span = self.span(quantity, item, target.is_counter)?;
+        if let Ok(Some((_, end))) = span {
+            item.last_end = Some(end);
+        }
+        let gap = match qualifier {
+            "20" | "Z30" => Some("marked unusable or missing"),
+            "31" => Some("an annual estimate"),
+            _ if text.is_empty() => Some("empty"),
+            _ if span == Ok(None) => Some("counter readings without a time of day"),
+            _ => None,
+        };
+        if let Some(reason) = gap {
+            self.out
+                .summary
+                .skip(format!("values of {}", item.register), reason);
+            return Ok(());
+        }
+        // Both decimal marks are in use whatever UNA declares, and numbers have no thousands separators.
+        let number = Decimal::plain(&text.replace(',', "."));
+        match (span, number) {
+            (Ok(Some(span)), Some(number)) => {
+                let raw = Raw {
+                    line: segment.number,
+                    span,
+                    number,
+                    unit: target.unit,
+                    // True, delivered and period quantities; the others are substitutes, proposals and forecasts.
+                    estimated: !matches!(qualifier, "220" | "46" | "136"),
+                    issued: self.message.issued,
+                };
+                return self.out.add(target.place, &raw);
+            }
+            (Err(reason), _) => self.out.problem(segment.number, format!("(segment) {reason}")),
+            _ => self
+                .out
+                .problem(segment.number, format!("(segment) {text:?} is not a number")),
+        }
+        Ok(())
+    }
+
+    /// Where an item's values with this unit code belong; `None` if they are skipped.
+    fn target(&mut self, item: &Item, code: &str, line: u64) -> Result<Option<Target>, Error> {
+        let location = &self.message.location;
+        if let Some(other) = &location.other {
+            self.out.summary.skip(other, "not a metering point");
+            return Ok(None);
+        }
+        let code = if code.is_empty() { &item.unit } else { code }.to_ascii_uppercase();
+        let register = &item.register;
+        if OTHER_UNITS.contains(&code.as_str()) {
+            self.out
+                .summary
+                .skip(format!("{register} in {code}"), "not active energy");
+            return Ok(None);
+        }
+        let meter = location.meter.clone();
+        let meter = meter.unwrap_or_else(|| self.out.unnamed_meter(self.file));
+        let Some(channel) = self.out.obis_register(&meter, register)? else {
+            return Ok(None);
+        };
+        let unit = match code.as_str() {
+            "" if ObisFields::of(register).is_some_and(|fields| fields.is_power()) => {
+                self.out.options.unit.unwrap_or_else(|| {
+                    let what = format!("{register} is mean power in kW");
+                    self.out.summary.assume(what, "--unit kWh");
+                    Unit::KW
+                })
+            }
+            "" | "KWH" => Unit::KWh,
+            "WHR" | "WH" => Unit::Wh,
+            "MWH" => Unit::MWh,
+            "WTT" | "W" => Unit::W,
+            "KWT" | "KW" => Unit::KW,
+            "MAW" | "MW" => Unit::MW,
+            _ => {
+                let reason =
+                    format!("(segment) {register} has the unknown unit {code:?}; KWH or KWT is expected");
+                self.out.problem(line, reason);
+                return Ok(None);
+            }
+        };
+        let is_counter = channel.is_counter && !unit.is_power();
+        let name = match &location.device {
+            // The readings of two devices have no meaningful difference.
+            device if is_counter && !device.is_empty() => format!("{register} of device {device}"),
+            _ if unit.is_power() => format!("{} in {unit}", channel.name),
+            _ => channel.name.clone(),
+        };
+        let channel = Channel {
+            is_counter,
+            name,
+            preference: if unit.is_power() {
+                u8::MAX
+            } else {
+                channel.preference
+            },
+            ..channel
+        };
+        Ok(Some(Target {
+            place: self.out.open(channel)?,
+            unit,
+            is_counter,
+        }))
+    }
+
+    /// The time of a value, or what is wrong with it; `None` for a counter's reading without one.
+    fn span(&mut self, quantity: &Quantity, item: &Item, is_counter: bool) -> Result<Span, Error> {
+        if let Some(fault) = &quantity.fault {
+            return Ok(Err(fault.clone()));
+        }
+        let (own, outer) = (quantity.times, item.times.or(self.message.location.times));
+        let step = own.step.or(outer.step);
+        let span = match (own.start, outer.start.zip(step), own.or(outer).instant()) {
+            (Some(from), ..) => {
+                let clock = self.clock(&[Some(from), own.end], quantity)?;
+                time::seconds(from, item.last_end, &clock).and_then(|start| match own.end {
+                    Some(until) => Some((start, time::end(start, from, until, &clock)?)),
+                    None => Some((start, start + step?)),
+                })
+            }
+            (None, Some((first, step)), _) if own.end.is_none() && own.instant().is_none() => {
+                self.message.has_positions = true;
+                let clock = self.clock(&[Some(first), outer.end], quantity)?;
+                let start = time::seconds(first, None, &clock).map(|first| first + item.count * step);
+                let last = outer.end.and_then(|end| time::seconds(end, start, &clock));
+                if start.zip(last).is_some_and(|(start, last)| start >= last) {
+                    return Ok(Err("more values than the period has intervals".to_owned()));
+                }
+                start.map(|start| (start, start + step))
+            }
+            (None, _, Some(at)) if is_counter => {
+                let clock = self.clock(&[Some(at)], quantity)?;
+                let after = item.last_end.map(|last| last + 1);
+                return Ok(Ok(time::seconds(at, after, &clock).map(|at| (at, at))));
+            }
+            _ if is_counter => return Ok(Ok(None)),
+            _ => None,
+        };
+        let span = span.filter(|(start, end)| start < end || is_counter && start == end);
+        Ok(span
+            .map(Some)
+            .ok_or_else(|| "it has no start before its end".to_owned()))
+    }
+
+    /// The clock for these times; asks if one has no offset.
+    fn clock(&mut self, moments: &[Option<Moment>], quantity: &Quantity) -> Result<Clock, Error> {
+        const FLAG: &str = "--time-zone, as in --time-zone Europe/Berlin or --time-zone UTC";
+        let is_local = moments
+            .iter()
+            .any(|moment| matches!(moment, Some(Moment::Local(_))));
+        let zone = match (&self.message.zone, &self.out.options.time_zone) {
+            _ if !is_local => TimeZone::UTC,
+            (Some(declared), _) => declared.clone(),
+            (None, Some(name)) => {
+                self.out.summary.zone.clone_from(name);
+                TimeZone::get(name)
+                    .map_err(|_| Error::ask(format!("no time zone is called {name:?}"), FLAG))?
+            }
+            (None, None) => {
+                let line = quantity.segment.number;
+                return Err(Error::ask(
+                    format!("line {line}: the times have no offset from UTC"),
+                    FLAG,
+                ));
+            }
+        };
+        Ok(Clock::new(zone))
     }
 }
 
-fn book(
-    value: Option<Value>,
-    meter: &str,
-    register: &str,
-    registers: &mut Registers,
-    into: &mut Collector<'_>,
-    summary: &mut Summary,
-) {
-    let Some(value) = value else { return };
-    let result = (|| {
-        let flow = match registers.counts(meter, register)? {
-            Counts::Nothing => return Ok(()),
-            Counts::Energy(flow) => {
-                flow.ok_or_else(|| format!("{register:?} says neither drawn nor fed in"))?
-            }
-        };
-        let (start, end) = value
-            .start
-            .zip(value.end)
-            .filter(|(start, end)| start < end)
-            .ok_or("it has no start before its end")?;
-        summary.step = end - start;
-        let amount = value
-            .unit
-            .energy(value.number?, end - start)
-            .ok_or("more energy than any meter counts")?;
-        let series = into.series(meter, register);
-        into.add(
-            series,
-            (start, end),
-            flow.direct(amount),
-            value.estimated,
-            value.segment,
-        )
-        .map_err(|twice| twice.problem(value.segment).reason)
-    })();
-    if let Err(reason) = result {
-        summary.problem(Problem {
-            line: value.segment,
-            reason: format!("(segment) {reason}"),
-        });
+type Span = Result<Option<(i64, i64)>, String>;
+
+/// Reactive and apparent energy and power, irradiance, wind speed, percent, volumes, temperature, voltage and current.
+const OTHER_UNITS: &[&str] = &[
+    "K3", "KVARH", "KVR", "KVAR", "K5", "MAH", "MAR", "KVA", "KVAH", "C79", "D54", "MTS", "P1", "MTQ", "M3",
+    "NM3", "LTR", "CEL", "VLT", "AMP",
+];
+
+/// The register that `PIA` names. Some senders do not release the colon of an OBIS code.
+fn register(segment: &Segment) -> String {
+    let (first, second) = (segment.part(2, 0), segment.part(2, 1));
+    if first.contains('-') && !first.contains(':') && ObisFields::of(second).is_some() {
+        format!("{first}:{second}")
+    } else {
+        first.to_owned()
     }
 }

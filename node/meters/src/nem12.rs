@@ -1,176 +1,301 @@
-//! NEM12, the Australian market's files: a line a day and register, by a clock that is ten hours ahead of UTC all year.
+//! NEM12, the Australian market's interval data: one line per day and channel, in UTC+10 all year.
 
-use std::io::BufRead;
+use std::io::Read;
 
-use crate::Summary;
-use crate::collect::Collector;
-use crate::error::{Error, Problem};
-use crate::heading::{Flow, unit, words};
-use crate::number::{Decimal, Mark};
-use crate::stamp::Written;
+use crate::channels::{Channel, Channels, Direction, Raw};
+use crate::energy::Unit;
+use crate::error::Error;
+use crate::heading::unit;
+use crate::number::Decimal;
+use crate::rows::{Row, Rows};
+use crate::stamp::{Moment, Written};
 
 const OFFSET: i64 = 10 * 3_600;
+const DAY: i64 = 86_400;
+/// Fields of a 300 record after its values: quality, reason code and text, update time, load time.
+const TRAILING_FIELDS: usize = 5;
 
-/// What a 200 record says of the days that follow it.
-struct Register {
-    series: usize,
-    unit: crate::Unit,
-    flow: Flow,
+/// What a 200 record states about the days that follow it.
+struct Stream {
+    place: usize,
+    name: String,
+    unit: Unit,
     step: i64,
 }
 
-/// A 300 record, whose qualities may follow.
+/// A 300 record, whose qualities may follow in 400 records.
 struct Day {
     line: u64,
     midnight: i64,
+    updated: Option<i64>,
     values: Vec<Option<Decimal>>,
-    estimated: Vec<bool>,
+    qualities: Vec<Quality>,
 }
 
-pub(crate) fn read(
-    input: impl BufRead,
-    into: &mut Collector<'_>,
-    summary: &mut Summary,
-) -> Result<(), Error> {
-    summary.layout = "NEM12".to_owned();
-    summary.zone = "UTC+10".to_owned();
-    let mut reader = csv::ReaderBuilder::new()
-        .has_headers(false)
-        .flexible(true)
-        .from_reader(input);
-    let mut register: Option<Register> = None;
-    let mut day: Option<Day> = None;
-    for record in reader.records() {
-        let record = record
-            .map_err(|error| Error::broken(error.position().map_or(0, csv::Position::line), "no text"))?;
-        let line = record.position().map_or(0, csv::Position::line);
-        let cell = |place: usize| record.get(place).unwrap_or_default().trim();
-        if cell(0) != "400" {
-            book(day.take(), register.as_ref(), into, summary);
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Quality {
+    Actual,
+    Estimated,
+    /// No data: the value is a placeholder.
+    Null,
+}
+
+impl Quality {
+    /// A flag with an optional method number: `A`, `E52`, `F14`. `V` refers to the 400 records.
+    fn of(text: &str) -> Option<Self> {
+        let (flag, method) = text.split_at_checked(1)?;
+        if method.len() > 2 || !method.bytes().all(|byte| byte.is_ascii_digit()) {
+            return None;
         }
-        match cell(0) {
-            "200" => register = open(line, &cell, into, summary)?,
-            "300" => {
-                let Some(register) = &register else { continue };
-                day = self::day(line, &record, register.step, summary);
+        match flag.to_ascii_uppercase().as_str() {
+            "A" | "V" => Some(Self::Actual),
+            "E" | "S" | "F" => Some(Self::Estimated),
+            "N" => Some(Self::Null),
+            _ => None,
+        }
+    }
+}
+
+/// Whether a file that starts with this text is in the market's format (NEM12 or NEM13).
+pub(crate) fn is_start(text: &str) -> bool {
+    let line = text.lines().next().unwrap_or_default();
+    let fields: Vec<&str> = line
+        .split(',')
+        .map(|field| field.trim_matches([' ', '"']))
+        .collect();
+    match fields[..] {
+        ["100", version, ..] => version.to_ascii_uppercase().starts_with("NEM1"),
+        ["200", _, ..] => true,
+        _ => false,
+    }
+}
+
+fn cell(row: &Row, place: usize) -> &str {
+    row.cells.get(place).map_or("", |cell| cell.trim())
+}
+
+pub(crate) fn read(input: impl Read, out: &mut Channels<'_>) -> Result<(), Error> {
+    "NEM12".clone_into(&mut out.summary.layout);
+    "UTC+10".clone_into(&mut out.summary.zone);
+    let mut rows = Rows::separated_by_commas(input)?;
+    // `Some(None)`: the days that follow are skipped.
+    let mut stream: Option<Option<Stream>> = None;
+    let mut day: Option<Day> = None;
+    let mut meter = String::new();
+    let (mut needs_end, mut last) = (false, Row::default());
+    while let Some(row) = rows.next()? {
+        let kind = cell(&row, 0).trim_matches('\u{1a}');
+        if kind.is_empty() && row.cells.iter().skip(1).all(|cell| cell.trim().is_empty()) {
+            continue;
+        }
+        if kind != "400" {
+            book(day.take(), stream.as_ref(), out)?;
+        }
+        match (kind, &stream) {
+            ("100", _) if !cell(&row, 1).eq_ignore_ascii_case("NEM12") => {
+                let message = format!(
+                    "{:?} has no interval values: ask for the NEM12 file",
+                    cell(&row, 1)
+                );
+                return Err(Error::broken(row.line, message));
             }
-            "400" => {
-                if let Some(day) = &mut day {
-                    let range = cell(1).parse::<usize>().ok().zip(cell(2).parse::<usize>().ok());
-                    let quality = is_estimate(cell(3));
-                    let parts =
-                        range.and_then(|(first, last)| day.estimated.get_mut(first.checked_sub(1)?..last));
-                    match parts {
-                        Some(parts) => parts.fill(quality),
-                        None => summary.problem(Problem {
-                            line,
-                            reason: "its intervals aren't those of a day".to_owned(),
-                        }),
-                    }
+            ("100", _) => (needs_end, stream) = (true, None),
+            ("200", _) => {
+                if meter != cell(&row, 1) {
+                    cell(&row, 1).clone_into(&mut meter);
+                    out.boundary()?;
+                }
+                stream = Some(open(&row, out)?);
+            }
+            ("300", None) => {
+                return Err(Error::broken(
+                    row.line,
+                    "a 300 record needs a 200 record before it",
+                ));
+            }
+            ("300", Some(Some(stream))) => match parse_day(&row, stream.step) {
+                Ok(parsed) => day = Some(parsed),
+                Err(reason) => out.problem(row.line, reason),
+            },
+            ("400", _) => {
+                if day.as_mut().is_some_and(|day| set_quality(day, &row).is_none()) {
+                    out.problem(
+                        row.line,
+                        "a 400 record needs intervals of its day and a quality flag",
+                    );
+                    day = None;
                 }
             }
-            "100" | "500" | "900" | "" => {}
-            other => return Err(Error::broken(line, format!("{other:?} is no record of NEM12"))),
+            ("900", _) => needs_end = false,
+            ("300" | "500", _) => {}
+            (other, _) => {
+                return Err(Error::broken(
+                    row.line,
+                    format!("{other:?} is not a NEM12 record"),
+                ));
+            }
         }
+        last = row;
     }
-    book(day, register.as_ref(), into, summary);
-    Ok(())
+    let is_complete = match cell(&last, 0) {
+        "100" | "200" => false,
+        "300" | "400" => last.cells.iter().any(|cell| Quality::of(cell.trim()).is_some()),
+        _ => true,
+    };
+    if !is_complete {
+        return Err(Error::truncated(last.line, "its last record is incomplete"));
+    }
+    // Extracts from customer portals have neither a 100 nor a 900 record.
+    if needs_end {
+        out.problem(
+            last.line,
+            "the file is truncated: it does not end with a 900 record",
+        );
+    }
+    book(day, stream.as_ref(), out)
 }
 
-/// Registers of anything but energy are passed over.
-fn open<'r>(
-    line: u64,
-    cell: &impl Fn(usize) -> &'r str,
-    into: &mut Collector<'_>,
-    summary: &mut Summary,
-) -> Result<Option<Register>, Error> {
-    let suffix = cell(4);
-    let flow = match suffix.chars().next() {
-        Some('E') => Flow::Drawn,
-        Some('B') => Flow::FedIn,
-        _ => return Ok(None),
+fn open(row: &Row, out: &mut Channels<'_>) -> Result<Option<Stream>, Error> {
+    let (meter, suffix, unit_name) = (cell(row, 1), cell(row, 4), cell(row, 7));
+    let lower = unit_name.to_ascii_lowercase();
+    let Some(unit) = unit(&lower) else {
+        let is_other = lower.contains("va") || ["v", "kv", "a", "ka", "pf"].contains(&lower.as_str());
+        if is_other || channel(suffix).is_none() && !suffix.is_empty() {
+            out.summary
+                .skip(suffix, format!("{unit_name} is not active energy"));
+            return Ok(None);
+        }
+        return Err(Error::broken(
+            row.line,
+            format!("the unit is {unit_name:?}, not Wh, kWh or MWh"),
+        ));
     };
-    let Some(unit) = words(cell(7)).first().and_then(|word| unit(word)) else {
+    if meter.is_empty() {
+        return Err(Error::broken(row.line, "the 200 record has no NMI"));
+    }
+    let default = match suffix.chars().next() {
+        Some('J' | 'K' | 'L' | 'P' | 'Q' | 'R' | 'X' | 'S' | 'T' | 'U' | 'G' | 'H' | 'M' | 'V') => {
+            Some(Err("the suffix is not one of active energy"))
+        }
+        _ => channel(suffix).map(Ok),
+    };
+    let Some(channel) = out.register(meter, suffix, default)? else {
         return Ok(None);
     };
-    let minutes: i64 = cell(8).parse().unwrap_or(0);
-    if !matches!(minutes, 5 | 15 | 30) {
-        return Err(Error::broken(
-            line,
-            format!("an interval has 5, 15 or 30 minutes, not {:?}", cell(8)),
-        ));
-    }
-    summary.unit = Some(unit);
-    summary.step = minutes * 60;
-    Ok(Some(Register {
-        series: into.series(cell(1), suffix),
+    let minutes = cell(row, 8).parse::<i64>().ok();
+    let Some(minutes) = minutes.filter(|minutes| *minutes > 0 && 60 % minutes == 0) else {
+        let message = format!("an interval has 5, 15 or 30 minutes, not {:?}", cell(row, 8));
+        return Err(Error::broken(row.line, message));
+    };
+    Ok(Some(Stream {
+        name: channel.name.clone(),
+        place: out.open(channel)?,
         unit,
-        flow,
         step: minutes * 60,
     }))
 }
 
-fn day(line: u64, record: &csv::StringRecord, step: i64, summary: &mut Summary) -> Option<Day> {
-    let mut fail = |reason: String| {
-        summary.problem(Problem { line, reason });
-        None
+/// The letter of a suffix gives the direction and the source (main meter, mean of main and check meter, check meter); the
+/// rest numbers the meter element.
+fn channel(suffix: &str) -> Option<Channel> {
+    let (letter, element) = suffix.split_at_checked(1)?;
+    let (direction, preference) = match letter.to_ascii_uppercase().as_str() {
+        "E" => (Direction::Drawn, 0),
+        "D" => (Direction::Drawn, 1),
+        "F" => (Direction::Drawn, 2),
+        "B" => (Direction::FedIn, 0),
+        "A" => (Direction::FedIn, 1),
+        "C" => (Direction::FedIn, 2),
+        "N" => (Direction::Net, 0),
+        _ => return None,
     };
-    let date = record.get(1).unwrap_or_default();
-    let Some(date) = Written::parse(date, None).and_then(|written| written.date) else {
-        return fail(format!("{date:?} is no date"));
-    };
-    let count = usize::try_from(86_400 / step).ok()?;
-    let mut values = Vec::with_capacity(count);
-    for place in 0..count {
-        let cell = record.get(2 + place).unwrap_or_default();
-        let value = Decimal::parse(cell, Mark::Point);
-        if value.is_none() && !cell.trim().is_empty() {
-            return fail(format!("{cell:?} is no number; a day has {count} of them here"));
-        }
-        values.push(value);
-    }
-    let quality = record.get(2 + count).unwrap_or_default();
-    let midnight = jiff::tz::TimeZone::UTC.to_timestamp(date.to_datetime(jiff::civil::Time::midnight()));
-    Some(Day {
-        line,
-        midnight: midnight.ok()?.as_second() - OFFSET,
-        values,
-        estimated: vec![is_estimate(quality); count],
+    // Elements add up like tariffs, and a net stream may be the total of several.
+    let element = u8::from_str_radix(element, 36).unwrap_or(0).saturating_add(1);
+    Some(Channel {
+        direction,
+        preference,
+        tariff: if direction == Direction::Net && element <= 2 {
+            0
+        } else {
+            element
+        },
+        ..Channel::default()
     })
 }
 
-/// `A` is measured, `F` final; `E…` is estimated, `S…` a substitute.
-fn is_estimate(quality: &str) -> bool {
-    quality.trim().starts_with(['E', 'S'])
+fn parse_day(row: &Row, step: i64) -> Result<Day, String> {
+    let market_time = |text: &str| match Written::parse(text, None)?.moment(None)? {
+        Moment::Local(local) => Some(jiff::tz::Offset::UTC.to_timestamp(local).ok()?.as_second() - OFFSET),
+        Moment::Exact(_) => None,
+    };
+    let date = cell(row, 1);
+    let midnight = market_time(date).filter(|at| (at + OFFSET) % DAY == 0);
+    let midnight = midnight.ok_or_else(|| format!("{date:?} is not a date"))?;
+    let count = usize::try_from(DAY / step).unwrap_or(0);
+    let fields: Vec<&str> = row.cells.iter().skip(2).map(|cell| cell.trim()).collect();
+    let flag = fields.iter().position(|field| Quality::of(field).is_some());
+    let filled = fields
+        .iter()
+        .rposition(|field| !field.is_empty())
+        .map_or(0, |last| last + 1);
+    let fits_without_flag = fields.len() >= count
+        && filled <= count + TRAILING_FIELDS
+        && fields
+            .get(count)
+            .is_none_or(|field| Decimal::plain(field).is_none());
+    let found = flag.unwrap_or(if fits_without_flag { count } else { filled });
+    if found != count || flag.is_none() && !fits_without_flag {
+        let minutes = step / 60;
+        return Err(format!(
+            "the day has {found} values, but intervals of {minutes} minutes need {count}"
+        ));
+    }
+    let value = |field: &&str| match Decimal::plain(field) {
+        None if !field.is_empty() => Err(format!("{field:?} is not a number")),
+        value => Ok(value),
+    };
+    let quality = match cell(row, 2 + count) {
+        "" => Quality::Actual,
+        text => Quality::of(text).ok_or_else(|| format!("{text:?} is not a quality flag"))?,
+    };
+    Ok(Day {
+        line: row.line,
+        midnight,
+        updated: market_time(cell(row, 2 + count + 3)),
+        values: fields[..count].iter().map(value).collect::<Result<_, _>>()?,
+        qualities: vec![quality; count],
+    })
 }
 
-fn book(day: Option<Day>, register: Option<&Register>, into: &mut Collector<'_>, summary: &mut Summary) {
-    let (Some(day), Some(register)) = (day, register) else {
-        return;
+fn set_quality(day: &mut Day, row: &Row) -> Option<()> {
+    let (first, last): (usize, usize) = (cell(row, 1).parse().ok()?, cell(row, 2).parse().ok()?);
+    let quality = Quality::of(cell(row, 3))?;
+    day.qualities.get_mut(first.checked_sub(1)?..last)?.fill(quality);
+    Some(())
+}
+
+fn book(day: Option<Day>, stream: Option<&Option<Stream>>, out: &mut Channels<'_>) -> Result<(), Error> {
+    let (Some(day), Some(Some(stream))) = (day, stream) else {
+        return Ok(());
     };
-    let mut start = day.midnight;
-    for (value, estimated) in day.values.into_iter().zip(day.estimated) {
-        let span = (start, start + register.step);
-        start = span.1;
-        let Some(value) = value else { continue };
-        let added = register.unit.energy(value, register.step).map(|amount| {
-            into.add(
-                register.series,
-                span,
-                register.flow.direct(amount),
-                estimated,
-                day.line,
-            )
-        });
-        match added {
-            Some(Ok(())) => {}
-            Some(Err(twice)) => return summary.problem(twice.problem(day.line)),
-            None => {
-                return summary.problem(Problem {
-                    line: day.line,
-                    reason: "more energy than any meter counts".to_owned(),
-                });
-            }
-        }
+    if day.qualities.contains(&Quality::Null) {
+        out.summary
+            .skip(format!("values of {}", stream.name), "marked as null");
     }
+    for ((value, quality), index) in day.values.into_iter().zip(day.qualities).zip(0..) {
+        let Some(number) = value.filter(|_| quality != Quality::Null) else {
+            continue;
+        };
+        let start = day.midnight + index * stream.step;
+        let raw = Raw {
+            line: day.line,
+            span: (start, start + stream.step),
+            number,
+            unit: stream.unit,
+            estimated: quality == Quality::Estimated,
+            issued: day.updated,
+        };
+        out.add(stream.place, &raw)?;
+    }
+    Ok(())
 }

@@ -76,14 +76,6 @@ pub(crate) struct Decimal {
 impl Decimal {
     const MOST_DIGITS: usize = 24;
 
-    /// A whole number.
-    pub(crate) const fn whole(number: i64) -> Self {
-        Self {
-            mantissa: number as i128,
-            scale: 0,
-        }
-    }
-
     /// Reads a number with this decimal mark. Spaces, apostrophes and the other mark may group the digits.
     pub(crate) fn parse(text: &str, mark: Mark) -> Option<Self> {
         let text = text.trim();

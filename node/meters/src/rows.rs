@@ -1,14 +1,14 @@
-//! Rows of a table, from CSV in any encoding or from a spreadsheet.
+//! Rows of a table, and CSV as their source.
 
 use std::collections::VecDeque;
-use std::io::{BufRead, Read};
+use std::io::Read;
 
 use csv::ByteRecord;
-use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1250, WINDOWS_1252};
-use encoding_rs_io::DecodeReaderBytesBuilder;
+use encoding_rs::{Encoding, WINDOWS_1250, WINDOWS_1252};
 
 use crate::error::Error;
 use crate::heading::words;
+use crate::limits;
 use crate::quantity::Quantity;
 
 /// One line of a table.
@@ -24,6 +24,11 @@ pub(crate) struct Row {
 impl Row {
     pub(crate) fn is_empty(&self) -> bool {
         !self.cells.iter().any(|cell| is_said(cell))
+    }
+
+    /// Roughly the memory that it takes.
+    fn bytes(&self) -> usize {
+        self.cells.iter().map(|cell| 48 + cell.len()).sum()
     }
 }
 
@@ -41,56 +46,78 @@ type Source<'a> = Box<dyn Iterator<Item = Result<Row, Error>> + 'a>;
 pub(crate) struct Rows<'a> {
     source: Source<'a>,
     ahead: VecDeque<Row>,
+    /// Roughly the memory that `ahead` takes.
+    ahead_bytes: usize,
+    count: u64,
+    /// Rows since the last one with a number or a date.
+    text_rows: u64,
 }
 
 impl<'a> Rows<'a> {
+    /// Of very wide rows, fewer are read ahead than asked for.
+    const MAX_AHEAD_BYTES: usize = 200 << 20;
+
     pub(crate) fn new(source: impl Iterator<Item = Result<Row, Error>> + 'a) -> Self {
         Self {
             source: Box::new(source),
             ahead: VecDeque::new(),
+            ahead_bytes: 0,
+            count: 0,
+            text_rows: 0,
         }
     }
 
+    pub(crate) fn separated_by_commas(input: impl Read + 'a) -> Result<Self, Error> {
+        delimited(input, |_| b',')
+    }
+
     pub(crate) fn next(&mut self) -> Result<Option<Row>, Error> {
-        match self.ahead.pop_front() {
-            Some(row) => Ok(Some(row)),
-            None => self.source.next().transpose(),
-        }
+        let Some(row) = self.ahead.pop_front() else {
+            return self.read();
+        };
+        self.ahead_bytes -= row.bytes();
+        Ok(Some(row))
     }
 
     /// The next rows, at most so many.
     pub(crate) fn peek(&mut self, most: usize) -> Result<impl Iterator<Item = &Row>, Error> {
-        while self.ahead.len() < most {
-            match self.source.next().transpose()? {
-                Some(row) => self.ahead.push_back(row),
-                None => break,
-            }
+        while self.ahead.len() < most && self.ahead_bytes < Self::MAX_AHEAD_BYTES {
+            let Some(row) = self.read()? else { break };
+            self.ahead_bytes += row.bytes();
+            self.ahead.push_back(row);
         }
         Ok(self.ahead.iter().take(most))
+    }
+
+    fn read(&mut self) -> Result<Option<Row>, Error> {
+        let Some(row) = self.source.next().transpose()? else {
+            return Ok(None);
+        };
+        self.count += 1;
+        limits::ROWS.check(self.count)?;
+        if row
+            .cells
+            .iter()
+            .any(|cell| cell.trim_start().starts_with(|c: char| c.is_ascii_digit()))
+        {
+            self.text_rows = 0;
+        } else if !row.is_empty() {
+            self.text_rows += 1;
+            limits::TEXT_ROWS.check(self.text_rows)?;
+        }
+        Ok(Some(row))
     }
 }
 
 /// How many bytes tell what separates columns.
 pub(crate) const SNIFFED: usize = 64 * 1024;
 
-/// CSV: any separator, UTF-8, UTF-16 or Windows' letters.
-pub(crate) fn csv<'a>(mut input: impl BufRead + 'a) -> Result<Rows<'a>, Error> {
-    let start = input.fill_buf()?;
-    let zeros = |offset: usize| {
-        start
-            .iter()
-            .skip(offset)
-            .step_by(2)
-            .take(64)
-            .filter(|byte| **byte == 0)
-            .count()
-    };
-    let encoding = match (zeros(0), zeros(1)) {
-        (0..16, 16..) => Some(UTF_16LE),
-        (16.., 0..16) => Some(UTF_16BE),
-        _ => None,
-    };
-    let mut text = DecodeReaderBytesBuilder::new().encoding(encoding).build(input);
+/// CSV with any separator, in UTF-8 or a Windows code page.
+pub(crate) fn csv<'a>(input: impl Read + 'a) -> Result<Rows<'a>, Error> {
+    delimited(input, separator)
+}
+
+fn delimited<'a>(mut text: impl Read + 'a, separator: fn(&[u8]) -> u8) -> Result<Rows<'a>, Error> {
     let mut start = Vec::new();
     text.by_ref().take(SNIFFED as u64).read_to_end(&mut start)?;
     let separator = separator(&start);
@@ -104,22 +131,24 @@ pub(crate) fn csv<'a>(mut input: impl BufRead + 'a) -> Result<Rows<'a>, Error> {
         .has_headers(false)
         .flexible(true)
         .delimiter(separator)
-        .from_reader(std::io::Cursor::new(start).chain(text));
+        .from_reader(std::io::Cursor::new(start).chain(text).take(0));
     let mut record = ByteRecord::new();
-    Ok(Rows::new(std::iter::from_fn(move || {
-        match reader.read_byte_record(&mut record) {
-            Ok(false) => None,
-            Ok(true) => Some(Ok(Row {
-                line: line(&record, reader.position().line(), returns),
-                cells: record.iter().map(|cell| decoded(cell, letters)).collect(),
-                sheet: None,
-            })),
-            Err(error) => Some(Err(match error.into_kind() {
-                csv::ErrorKind::Io(error) => Error::Io(error),
-                other => Error::broken(0, format!("{other:?}")),
-            })),
+    let mut next = move || {
+        reader.get_mut().set_limit(limits::LINE.max + 1);
+        let is_read = reader
+            .read_byte_record(&mut record)
+            .map_err(std::io::Error::from)?;
+        limits::COLUMNS.check(record.len())?;
+        if reader.get_ref().limit() == 0 {
+            return Err(limits::LINE.exceeded());
         }
-    })))
+        Ok(is_read.then(|| Row {
+            line: line(&record, reader.position().line(), returns),
+            cells: record.iter().map(|cell| decoded(cell, letters)).collect(),
+            sheet: None,
+        }))
+    };
+    Ok(Rows::new(std::iter::from_fn(move || next().transpose())))
 }
 
 /// The line that a record begins with, when the reader has counted `until` so many. It skips empty lines before a record, and counts the
@@ -168,51 +197,4 @@ fn separator(start: &[u8]) -> u8 {
         .collect();
     let most = |mark: &u8| lines.iter().filter(|line| line.contains(mark)).count() * 2 > lines.len();
     [b';', b'\t', b'|'].into_iter().find(most).unwrap_or(b',')
-}
-
-/// All sheets of a workbook (`xlsx`, `xls`, `ods`), one after the other.
-pub(crate) fn sheets<'a>(mut input: impl Read) -> Result<Rows<'a>, Error> {
-    use calamine::{Data, Reader as _};
-
-    let mut bytes = Vec::new();
-    input.read_to_end(&mut bytes)?;
-    let broken =
-        |error: calamine::Error| Error::broken(0, format!("no spreadsheet that can be read: {error}"));
-    let mut book = calamine::open_workbook_auto_from_rs(std::io::Cursor::new(bytes)).map_err(broken)?;
-    let mut rows = Vec::new();
-    for name in book.sheet_names() {
-        let range = book.worksheet_range(&name).map_err(broken)?;
-        let first = range.start().map_or(0, |(row, _)| u64::from(row));
-        for (place, cells) in range.rows().enumerate() {
-            let text = |cell: &Data| match cell {
-                Data::DateTime(moment) => written(moment),
-                other => other.to_string(),
-            };
-            rows.push(Ok(Row {
-                line: first + place as u64 + 1,
-                cells: cells.iter().map(text).collect(),
-                sheet: (place == 0).then(|| name.clone()),
-            }));
-        }
-    }
-    Ok(Rows::new(rows.into_iter()))
-}
-
-/// A spreadsheet's date or time, to the second: it counts days as a fraction that is never quite right.
-fn written(moment: &calamine::ExcelDateTime) -> String {
-    let (year, month, day, hour, minute, second, milli) = moment.to_ymd_hms_milli();
-    let second =
-        i64::from(hour) * 3_600 + i64::from(minute) * 60 + i64::from(second) + i64::from(milli >= 500);
-    let clock = |date| crate::stamp::at(date, second).map(|at| at.strftime("%Y-%m-%d %H:%M:%S").to_string());
-    let date = i16::try_from(year).ok().and_then(|year| {
-        jiff::civil::Date::new(year, i8::try_from(month).ok()?, i8::try_from(day).ok()?).ok()
-    });
-    let text = date.and_then(clock).unwrap_or_default();
-    let value = moment.as_f64();
-    // Below one there is no day, and without a fraction no time.
-    match text.split_once(' ') {
-        Some((_, time)) if value < 1.0 => time.to_owned(),
-        Some((date, "00:00:00")) if value.fract() == 0.0 => date.to_owned(),
-        _ => text,
-    }
 }

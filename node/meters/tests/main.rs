@@ -1,6 +1,7 @@
 //! Meter files as their readers' callers see them.
 
 mod cases;
+mod formats;
 mod fuzz;
 mod houses;
 mod layouts;

@@ -103,7 +103,7 @@ fn registers_that_count_the_same_again_or_something_else_are_left_out() {
 fn reactive_energy_and_gas_are_no_energy_in_mscons() {
     let message = |code: &str| {
         format!(
-            "UNB+UNOC:3'LOC+172+M'PIA+5+{code}:SRW'QTY+220:0.4'DTM+163:202605312200?+00:303'DTM+164:202605312215?+00:303'"
+            "UNH+1+MSCONS'LOC+172+M'PIA+5+{code}:SRW'QTY+220:0.4'DTM+163:202605312200?+00:303'DTM+164:202605312215?+00:303'UNT+7+1'"
         )
     };
     reads(&message("1-1?:1.29.0"), "", &[("M", JUNE, 400)]);

@@ -1,0 +1,176 @@
+//! Zip archives: all files in them are read as one, and nothing is written to disk.
+
+mod merge;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::io::{Cursor, Read};
+use std::path::Path;
+
+use crate::channels::Channels;
+use crate::collect::Collector;
+use crate::error::Error;
+use crate::format::{self, File};
+use crate::options::Options;
+use crate::{Summary, Value, limits};
+use merge::Merge;
+
+pub(crate) type Archive = zip::ZipArchive<Cursor<Vec<u8>>>;
+
+/// Extensions of files that accompany meter files.
+const DOCUMENTS: &[&str] = &[
+    "pdf", "doc", "docx", "odt", "rtf", "md", "png", "jpg", "jpeg", "gif", "svg", "css", "js", "xsl", "xslt",
+    "xsd",
+];
+
+pub(crate) fn damaged(error: zip::result::ZipError) -> Error {
+    Error::Unreadable(format!(
+        "the zip archive or workbook is damaged, truncated or encrypted: {error}"
+    ))
+}
+
+/// Checks the declared sizes. The zip library refuses to unpack more than a file declares.
+pub(crate) fn open(bytes: Vec<u8>) -> Result<Archive, Error> {
+    let archive = Archive::new(Cursor::new(bytes)).map_err(damaged)?;
+    limits::MEMBERS.check(archive.len())?;
+    let mut size = 0_u64;
+    for index in 0..archive.len() {
+        size = size.saturating_add(archive.by_index_data(index).map_err(damaged)?.size());
+    }
+    limits::UNPACKED.check(size)?;
+    if archive.has_duplicate_names() {
+        return Err(Error::Unreadable(
+            "the zip archive has two files of the same name".to_owned(),
+        ));
+    }
+    Ok(archive)
+}
+
+struct Reader<'a, 'b> {
+    channels: Channels<'a>,
+    merge: &'a RefCell<Merge<'b>>,
+    has_meter_file: bool,
+    /// Totals over nested archives and workbooks.
+    members: usize,
+    unpacked: u64,
+}
+
+pub(crate) fn read(
+    archive: Archive,
+    options: &Options,
+    sink: &mut dyn FnMut(Value),
+    summary: &mut Summary,
+) -> Result<(), Error> {
+    let merge = RefCell::new(Merge::new(sink));
+    // The standard formats share one collector, because a later file may revise an earlier one.
+    let mut standard = |value| merge.borrow_mut().add(Merge::STANDARD, value);
+    let mut reader = Reader {
+        channels: Channels::new(options, Collector::new(&mut standard), summary),
+        merge: &merge,
+        has_meter_file: false,
+        members: 0,
+        unpacked: 0,
+    };
+    reader.archive(archive, "", 1)?;
+    if !reader.has_meter_file {
+        return Err(Error::Unreadable(
+            "the zip archive has no file of interval values".to_owned(),
+        ));
+    }
+    reader.channels.finish()?;
+    merge.borrow_mut().finish(summary)
+}
+
+impl Reader<'_, '_> {
+    fn archive(&mut self, mut archive: Archive, folder: &str, level: u32) -> Result<(), Error> {
+        limits::NESTING.check(level)?;
+        let mut paths = BTreeMap::new();
+        for index in 0..archive.len() {
+            let entry = archive.by_index_data(index).map_err(damaged)?;
+            let path = entry.name().map_err(damaged)?.replace('\\', "/");
+            let is_hidden = |part: &str| part == "__MACOSX" || part.starts_with("._") || part == ".DS_Store";
+            self.members += 1;
+            self.unpacked = self.unpacked.saturating_add(entry.size());
+            if !path.ends_with('/') && entry.size() > 0 && !path.split('/').any(is_hidden) {
+                paths.insert((format!("{folder}{path}"), index), crate::stem(&path));
+            }
+        }
+        limits::MEMBERS.check(self.members)?;
+        limits::UNPACKED.check(self.unpacked)?;
+        let mut folders = BTreeMap::<&str, Vec<_>>::new();
+        for ((path, _), stem) in &paths {
+            folders.entry(stem).or_default().push(Path::new(path).parent());
+        }
+        folders.values_mut().for_each(Vec::dedup);
+        for ((path, index), stem) in &paths {
+            let extension = Path::new(path)
+                .extension()
+                .unwrap_or_default()
+                .to_ascii_lowercase();
+            if DOCUMENTS.iter().any(|known| extension == *known) {
+                self.channels.summary.skip(path, "not a meter file");
+                continue;
+            }
+            if paths.len() > 1 {
+                self.merge.borrow_mut().expect_several();
+            }
+            // A file's name may become its meter's id: files of the same name in different folders are different meters.
+            let name = match level == 1 && folders[stem.as_str()].len() == 1 {
+                true => path.clone(),
+                false => path.replace('/', "-"),
+            };
+            let mut input = archive.by_index(*index).map_err(damaged)?;
+            match self.file(&mut input, path, &name, level) {
+                Err(Error::OnlyDays(_)) if paths.len() > 1 => {
+                    self.channels.summary.skip(path, "only daily values")
+                }
+                Err(Error::NoTable | Error::NoFeed) if paths.len() > 1 && is_note(&name) => {
+                    self.channels.summary.skip(path, "not a meter file");
+                }
+                result => result.map_err(|error| error.in_file(path))?,
+            }
+            self.merge.borrow_mut().check()?;
+        }
+        Ok(())
+    }
+
+    fn file(&mut self, input: &mut dyn Read, path: &str, name: &str, level: u32) -> Result<(), Error> {
+        let options = self.channels.options;
+        match format::open(input, options)? {
+            File::Archive(inner) => {
+                let folder = Path::new(path).with_extension("");
+                return self.archive(inner, &format!("{}/", folder.display()), level + 1);
+            }
+            File::Table(rows) => {
+                let source = self.merge.borrow_mut().source(path);
+                let summary = &mut *self.channels.summary;
+                let earlier = summary.problems.len();
+                let mut sink = |value| self.merge.borrow_mut().add(source, value);
+                format::read_table(rows, name, options, &mut sink, summary)?;
+                for problem in &mut summary.problems[earlier..] {
+                    problem.reason.insert_str(0, &format!("{path}: "));
+                }
+            }
+            File::Standard(format, mut input) => {
+                self.channels.boundary()?;
+                self.channels.begin_file(path);
+                if !format.read(&mut input, name, &mut self.channels)? {
+                    self.channels.summary.skip(path, "a feed without readings");
+                    return Ok(());
+                }
+            }
+        }
+        self.has_meter_file = true;
+        Ok(())
+    }
+}
+
+/// Whether a file in which nothing was recognised is prose by its name. Any other may be meter values in an unknown layout.
+fn is_note(name: &str) -> bool {
+    let name = crate::stem(name).to_lowercase();
+    [
+        "readme", "liesmich", "lisezmoi", "license", "licence", "info", "note", "hinweis",
+    ]
+    .iter()
+    .any(|word| name.contains(word))
+}

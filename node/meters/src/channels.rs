@@ -1,0 +1,376 @@
+//! Readings of the standard formats, held per channel until it is clear which channels count the same energy.
+
+mod counter;
+mod overlap;
+
+use std::collections::BTreeMap;
+
+use crate::Summary;
+use crate::collect::Collector;
+use crate::energy::{EPOCH_SECONDS, Energy, Flow, Unit};
+use crate::error::{Error, Problem};
+use crate::heading::Heading;
+use crate::limits;
+use crate::number::Decimal;
+use crate::obis::Obis;
+use crate::options::{Options, Says};
+use overlap::Taken;
+
+/// With more readings than this in memory, they are booked at the next boundary between meters.
+const BATCH: usize = 1_000_000;
+/// 1980 to 2200, in Unix seconds.
+const PLAUSIBLE_TIMES: std::ops::Range<i64> = 315_532_800..7_258_118_400;
+const MAX_WATT_HOURS: i64 = 10_000_000_000_000;
+const HOUR: i64 = 3_600;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Direction {
+    #[default]
+    Drawn,
+    FedIn,
+    /// Drawn minus fed in.
+    Net,
+}
+
+impl From<Flow> for Direction {
+    fn from(flow: Flow) -> Self {
+        match flow {
+            Flow::Drawn => Self::Drawn,
+            Flow::FedIn => Self::FedIn,
+        }
+    }
+}
+
+/// One series of readings of a meter.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Channel {
+    pub(crate) meter: String,
+    /// Channels of different circuits add up. Within a circuit, each direction counts once.
+    pub(crate) circuit: String,
+    pub(crate) direction: Direction,
+    /// 0 is the total; different tariffs above 0 add up.
+    pub(crate) tariff: u8,
+    /// 0 is all the metered energy. Higher ones are parts of it, taken only where no lower one exists.
+    pub(crate) measure: u8,
+    /// Decides between channels that are equal in everything else; the lowest is taken.
+    pub(crate) preference: u8,
+    /// The file declares the numbers to be a counter's readings.
+    pub(crate) is_counter: bool,
+    /// The label of its values.
+    pub(crate) label: String,
+    /// Its name in messages.
+    pub(crate) name: String,
+}
+
+/// A reading as the file has it.
+pub(crate) struct Raw {
+    pub(crate) line: u64,
+    /// Start and end in Unix seconds; equal for a counter's reading at one moment.
+    pub(crate) span: (i64, i64),
+    pub(crate) number: Decimal,
+    pub(crate) unit: Unit,
+    pub(crate) estimated: bool,
+    /// When the value was issued. A later value replaces an earlier one for the same time.
+    pub(crate) issued: Option<i64>,
+}
+
+#[derive(Clone, Copy)]
+struct Reading {
+    start: i64,
+    end: i64,
+    amount: Energy,
+    line: u64,
+    /// 0 if unknown.
+    issued: i64,
+    /// Index into [`Channels::files`].
+    file: u32,
+    estimated: bool,
+}
+
+impl Reading {
+    fn seconds(&self) -> i64 {
+        self.end - self.start
+    }
+}
+
+/// Takes the readings of a file, or of all files in an archive, and books each energy once.
+pub(crate) struct Channels<'a> {
+    pub(crate) options: &'a Options,
+    pub(crate) summary: &'a mut Summary,
+    into: Collector<'a>,
+    places: BTreeMap<Channel, usize>,
+    pending: Vec<Vec<Reading>>,
+    held: usize,
+    /// What has been booked, by meter and circuit.
+    taken: BTreeMap<(String, String), Vec<Taken>>,
+    opened: usize,
+    /// Quarter-hours that long readings were spread over.
+    spread: i64,
+    /// Prefixes for problems: empty, or the name of a file in an archive.
+    files: Vec<String>,
+}
+
+impl<'a> Channels<'a> {
+    pub(crate) fn new(options: &'a Options, into: Collector<'a>, summary: &'a mut Summary) -> Self {
+        Self {
+            options,
+            summary,
+            into,
+            places: BTreeMap::new(),
+            pending: Vec::new(),
+            held: 0,
+            taken: BTreeMap::new(),
+            opened: 0,
+            spread: 0,
+            files: vec![String::new()],
+        }
+    }
+
+    /// The following readings come from this file of an archive.
+    pub(crate) fn begin_file(&mut self, name: &str) {
+        self.files.push(format!("{name}: "));
+    }
+
+    pub(crate) fn problem(&mut self, line: u64, reason: impl std::fmt::Display) {
+        let reason = format!("{}{reason}", self.files[self.files.len() - 1]);
+        self.summary.problem(Problem { line, reason });
+    }
+
+    fn reject(&mut self, reading: &Reading, reason: &str) {
+        self.summary.problem(Problem {
+            line: reading.line,
+            reason: format!("{}{reason}", self.files[reading.file as usize]),
+        });
+    }
+
+    /// The meter's id where the file has none.
+    pub(crate) fn unnamed_meter(&mut self, file: &str) -> String {
+        let stem = || self.summary.called.insert(crate::stem(file)).clone();
+        self.options.meter.clone().unwrap_or_else(stem)
+    }
+
+    /// A register whose name the layout's `registers` may list. `default` is the format's own reading of it: a channel, the
+    /// reason to skip it, or `None` if its direction is unknown.
+    pub(crate) fn register(
+        &mut self,
+        meter: &str,
+        name: &str,
+        default: Option<Result<Channel, &str>>,
+    ) -> Result<Option<Channel>, Error> {
+        let separate = |direction| Channel {
+            circuit: name.to_owned(),
+            direction,
+            ..Channel::default()
+        };
+        let told = |direction| match default.clone() {
+            Some(Ok(channel)) => Ok(Channel { direction, ..channel }),
+            _ => Ok(separate(direction)),
+        };
+        let channel = match (self.options.registers.get(name), &default, self.options.flow) {
+            (Some(Says::Drawn), ..) => told(Direction::Drawn),
+            (Some(Says::FedIn), ..) => told(Direction::FedIn),
+            (Some(Says::Ignore), ..) => Err("the layout ignores it"),
+            (None, Some(default), _) => default.clone(),
+            (None, None, Some(flow)) => Ok(separate(flow.into())),
+            (None, None, None) => {
+                return Err(Error::ask(
+                    format!("the register {name:?} of {meter} could be drawn or fed in"),
+                    format!(
+                        "--flow drawn or --flow fed-in, or --layout FILE with registers = {{ {} = \"drawn\" }} (or \"fed-in\", \"ignore\")",
+                        toml::Value::from(name)
+                    ),
+                ));
+            }
+        };
+        let name = if name.is_empty() { "energy" } else { name };
+        Ok(match channel {
+            Ok(channel) => Some(Channel {
+                meter: meter.to_owned(),
+                label: name.to_owned(),
+                name: name.to_owned(),
+                ..channel
+            }),
+            Err(reason) => {
+                self.summary.skip(name, reason);
+                None
+            }
+        })
+    }
+
+    /// A register that is named by an OBIS code, or by words.
+    pub(crate) fn obis_register(&mut self, meter: &str, name: &str) -> Result<Option<Channel>, Error> {
+        let heading = Heading::read(name);
+        let channel = |flow: Flow| match (heading.obis, ObisFields::of(name)) {
+            (Some(Obis::Energy(_, measure)), Some(fields)) => Channel {
+                circuit: fields.circuit(),
+                direction: flow.into(),
+                tariff: fields.tariff,
+                measure: measure as u8,
+                preference: u8::MAX - fields.kind,
+                is_counter: fields.kind == 8,
+                ..Channel::default()
+            },
+            _ => Channel {
+                circuit: name.to_owned(),
+                direction: flow.into(),
+                ..Channel::default()
+            },
+        };
+        let default = match heading.is_derived() {
+            true => Some(Err("not active energy drawn or fed in at the meter")),
+            false => heading.flow().map(|flow| Ok(channel(flow))),
+        };
+        self.register(meter, name, default)
+    }
+
+    /// The place to add a channel's readings to, valid until the next [`Self::boundary`].
+    pub(crate) fn open(&mut self, channel: Channel) -> Result<usize, Error> {
+        let next = self.pending.len();
+        let place = *self.places.entry(channel).or_insert(next);
+        if place == next {
+            self.opened += 1;
+            limits::CHANNELS.check(self.opened)?;
+            self.pending.push(Vec::new());
+        }
+        Ok(place)
+    }
+
+    pub(crate) fn add(&mut self, place: usize, raw: &Raw) -> Result<(), Error> {
+        let (start, end) = raw.span;
+        if !PLAUSIBLE_TIMES.contains(&start) || end < start {
+            self.problem(raw.line, "its time is not an interval between 1980 and 2200");
+            return Ok(());
+        }
+        limits::check_reading(end - start)?;
+        let max = Energy::watt_hours(MAX_WATT_HOURS).0;
+        let amount = raw.unit.energy(raw.number, end - start);
+        let Some(amount) = amount.filter(|amount| (-max..=max).contains(&amount.0)) else {
+            self.problem(raw.line, "more energy than any meter counts");
+            return Ok(());
+        };
+        self.held += 1;
+        limits::READINGS.check(self.held)?;
+        if self.summary.unit.is_none_or(Unit::is_power) {
+            self.summary.unit = Some(raw.unit);
+        }
+        self.pending[place].push(Reading {
+            start,
+            end,
+            amount,
+            line: raw.line,
+            issued: raw.issued.unwrap_or(0),
+            file: u32::try_from(self.files.len() - 1).unwrap_or(0),
+            estimated: raw.estimated,
+        });
+        Ok(())
+    }
+
+    /// Another meter or file begins: a large file is booked in batches here, so that memory stays bounded.
+    pub(crate) fn boundary(&mut self) -> Result<(), Error> {
+        if self.held > BATCH { self.flush() } else { Ok(()) }
+    }
+
+    pub(crate) fn finish(mut self) -> Result<(), Error> {
+        self.flush()?;
+        self.into.finish(self.summary);
+        Ok(())
+    }
+
+    fn flush(&mut self) -> Result<(), Error> {
+        let mut pending = std::mem::take(&mut self.pending);
+        let mut circuits = BTreeMap::<_, Vec<_>>::new();
+        for (channel, place) in std::mem::take(&mut self.places) {
+            let key = (channel.meter.clone(), channel.circuit.clone());
+            let readings = std::mem::take(&mut pending[place]);
+            circuits.entry(key).or_default().push((channel, readings));
+        }
+        self.held = 0;
+        let mut labels = BTreeMap::<_, Vec<Reading>>::new();
+        for (key, channels) in circuits {
+            let mut taken = self.taken.remove(&key).unwrap_or_default();
+            limits::METER_CHANNELS.check(channels.len() + taken.len())?;
+            let channels = counter::amounts(channels, self)?;
+            for (channel, readings) in overlap::once_each(channels, &mut taken, self) {
+                let label = labels.entry((channel.meter, channel.label)).or_default();
+                label.extend(readings);
+            }
+            self.taken.insert(key, taken);
+        }
+        for reading in labels.values().flatten().filter(|one| one.seconds() > HOUR) {
+            limits::check_reading(reading.seconds())?;
+            self.spread += reading.seconds() / EPOCH_SECONDS;
+        }
+        limits::SPREAD.check(self.spread)?;
+        let zone = crate::zone::named(&self.summary.zone);
+        self.into.use_zone(zone.unwrap_or(jiff::tz::TimeZone::UTC));
+        for ((meter, label), readings) in labels {
+            self.book(&meter, &label, readings);
+        }
+        Ok(())
+    }
+
+    fn book(&mut self, meter: &str, label: &str, mut readings: Vec<Reading>) {
+        readings.sort_by_key(|reading| reading.start);
+        let Some(step) = readings.get(readings.len() / 2).map(Reading::seconds) else {
+            return;
+        };
+        if self.summary.step == 0 || step < self.summary.step {
+            self.summary.step = step;
+        }
+        let series = self.into.series(meter, label);
+        for one in readings {
+            let span = (one.start, one.end);
+            if let Err(twice) = self.into.add(series, span, one.amount, one.estimated, one.line) {
+                self.reject(&one, &twice.problem(one.line).reason);
+            }
+        }
+    }
+}
+
+/// The fields of an OBIS code `a-b:c.d.e` that tell apart registers of the same direction.
+pub(crate) struct ObisFields {
+    input: u8,
+    kind: u8,
+    tariff: u8,
+}
+
+impl ObisFields {
+    pub(crate) fn of(name: &str) -> Option<Self> {
+        name.split([' ', '*']).find_map(|word| {
+            let (prefix, code) = word.rsplit_once(':').unwrap_or(("", word));
+            let mut fields = code.split('.').map(|field| field.parse::<u8>().ok());
+            let (_, kind) = (fields.next()??, fields.next()??);
+            let input = prefix.rsplit_once('-').and_then(|(_, input)| input.parse().ok());
+            Some(Self {
+                input: input.unwrap_or(0),
+                kind,
+                tariff: fields.next().flatten().unwrap_or(0),
+            })
+        })
+    }
+
+    /// Mean or instantaneous power.
+    pub(crate) fn is_power(&self) -> bool {
+        matches!(self.kind, 4 | 5 | 7)
+    }
+
+    /// Inputs 2 to 64 are further meters; the others are different names for the first.
+    fn circuit(&self) -> String {
+        match self.input {
+            2..=64 => self.input.to_string(),
+            _ => String::new(),
+        }
+    }
+}
+
+impl Decimal {
+    /// A number of a machine format: a decimal point and no thousands separators.
+    pub(crate) fn plain(text: &str) -> Option<Self> {
+        let is_plain = |byte: u8| byte.is_ascii_digit() || b".+-eE".contains(&byte);
+        Self::parse(text, crate::number::Mark::Point).filter(|_| text.bytes().all(is_plain))
+    }
+
+    pub(crate) fn is_zero(self) -> bool {
+        self.times(1_000_000_000) == Some(0)
+    }
+}

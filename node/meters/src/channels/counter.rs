@@ -1,0 +1,128 @@
+//! From a counter's readings to the energy between them.
+
+use super::{Channel, Channels, Direction, Reading};
+use crate::energy::{Energy, Flow};
+use crate::error::Error;
+use crate::heading::Names;
+
+/// With this many readings, numbers that often fall are certainly not a counter's.
+const ENOUGH: usize = 8;
+const AS_AMOUNTS: &str = "--layout FILE with counter = false";
+
+/// The channels of one circuit as signed amounts over intervals.
+pub(super) fn amounts(
+    channels: Vec<(Channel, Vec<Reading>)>,
+    out: &mut Channels<'_>,
+) -> Result<Vec<(Channel, Vec<Reading>)>, Error> {
+    let with_amounts: Vec<Direction> = channels
+        .iter()
+        .filter(|(channel, readings)| !channel.is_counter && !readings.is_empty())
+        .map(|(channel, _)| channel.direction)
+        .collect();
+    let mut all = Vec::new();
+    for (channel, mut readings) in channels {
+        if channel.is_counter && !readings.is_empty() {
+            readings = of_counter(&channel, readings, with_amounts.contains(&channel.direction), out)?;
+        }
+        readings.retain(|reading| {
+            if reading.seconds() == 0 {
+                out.reject(reading, "it has no duration");
+            }
+            reading.seconds() > 0
+        });
+        if channel.direction == Direction::FedIn {
+            for reading in &mut readings {
+                reading.amount = Flow::FedIn.direct(reading.amount);
+            }
+        }
+        if !readings.is_empty() {
+            all.push((channel, readings));
+        }
+    }
+    Ok(all)
+}
+
+/// Some senders declare amounts to be a counter's readings. `is_redundant`: another channel has amounts of the same direction.
+fn of_counter(
+    channel: &Channel,
+    mut readings: Vec<Reading>,
+    is_redundant: bool,
+    out: &mut Channels<'_>,
+) -> Result<Vec<Reading>, Error> {
+    readings.sort_by_key(|reading| (reading.end, std::cmp::Reverse(reading.issued)));
+    let name = &channel.name;
+    let has_intervals = readings.iter().all(|reading| reading.seconds() > 0);
+    let falls = readings
+        .windows(2)
+        .filter(|pair| pair[1].amount < pair[0].amount)
+        .count();
+    // A counter falls when the meter is replaced, and a net counter whenever energy is fed in.
+    let is_doubtful =
+        readings.len() == 1 || channel.direction != Direction::Net && falls * 10 >= readings.len();
+    match out.options.counter {
+        Some(false) if has_intervals => return Ok(readings),
+        None if has_intervals && is_doubtful && is_redundant => {
+            out.summary.skip(name, "counter readings beside interval values");
+            return Ok(Vec::new());
+        }
+        None if has_intervals && is_doubtful && readings.len() >= ENOUGH && falls > 1 => {
+            let what = format!("{name} holds amounts, as its values often fall");
+            out.summary.assume(what, "--counter");
+            return Ok(readings);
+        }
+        None if has_intervals && is_doubtful => {
+            return Err(Error::ask(
+                format!("{name} is declared a counter, but could hold the energy of each interval"),
+                format!("--counter, or {AS_AMOUNTS}"),
+            ));
+        }
+        _ => {}
+    }
+    let at_start = out.options.stamp == Some(Names::Start);
+    let amounts = differences(channel, &readings, at_start, out);
+    if amounts.is_empty() {
+        out.summary
+            .skip(name, "a counter needs two readings to give energy");
+    } else if has_intervals && out.options.stamp.is_none() {
+        let what = format!("{name} was read at the end of each interval");
+        out.summary.assume(what, "--stamp start");
+    }
+    Ok(amounts)
+}
+
+fn differences(
+    channel: &Channel,
+    readings: &[Reading],
+    at_start: bool,
+    out: &mut Channels<'_>,
+) -> Vec<Reading> {
+    let time = |reading: &Reading| if at_start { reading.start } else { reading.end };
+    let steps = readings.windows(2).map(|pair| time(&pair[1]) - time(&pair[0]));
+    let mut steps: Vec<i64> = steps.filter(|step| *step > 0).collect();
+    steps.sort_unstable();
+    let usual = steps.get(steps.len().saturating_sub(1) / 2).copied().unwrap_or(0);
+    let mut amounts = Vec::new();
+    let mut before = &readings[0];
+    for reading in &readings[1..] {
+        let (start, end) = (time(before), time(reading));
+        if end <= start {
+            if reading.amount != before.amount && !super::overlap::is_replaced(reading, before) {
+                out.reject(reading, "the counter has another reading for the same time");
+            }
+            continue;
+        }
+        if reading.amount < before.amount && channel.direction != Direction::Net {
+            out.into.began_anew();
+        } else {
+            amounts.push(Reading {
+                start,
+                end,
+                amount: Energy(reading.amount.0 - before.amount.0),
+                estimated: reading.estimated || before.estimated || end - start > usual * 3 / 2,
+                ..*reading
+            });
+        }
+        before = reading;
+    }
+    amounts
+}

@@ -1,0 +1,182 @@
+//! Recognises a file's format by its first bytes and passes it to the right reader.
+
+use std::io::{BufReader, Cursor, Read};
+
+use encoding_rs::{UTF_16BE, UTF_16LE};
+use encoding_rs_io::DecodeReaderBytesBuilder;
+
+use crate::archive::{self, Archive};
+use crate::channels::Channels;
+use crate::collect::Collector;
+use crate::error::Error;
+use crate::options::Options;
+use crate::rows::{self, Rows};
+use crate::{Summary, Value, consumption_record, green_button, limits, mscons, nem12, sdat, sheet, table};
+
+/// A file whose format is known.
+pub(crate) enum File<'a> {
+    Archive(Archive),
+    Table(Rows<'a>),
+    Standard(Standard, Box<dyn Read + 'a>),
+}
+
+/// The formats that a specification defines.
+#[derive(Clone, Copy)]
+pub(crate) enum Standard {
+    Mscons,
+    Nem12,
+    GreenButton,
+    Sdat,
+    ConsumptionRecord,
+}
+
+impl Standard {
+    /// Returns `false` for a Green Button feed without readings, such as one with the customer's address.
+    pub(crate) fn read(
+        self,
+        input: &mut dyn Read,
+        name: &str,
+        out: &mut Channels<'_>,
+    ) -> Result<bool, Error> {
+        match self {
+            Self::Mscons => mscons::read(BufReader::new(input), name, out)?,
+            Self::Nem12 => nem12::read(input, out)?,
+            Self::GreenButton => return green_button::read(input, name, out),
+            Self::Sdat => sdat::read(input, out)?,
+            Self::ConsumptionRecord => consumption_record::read(input, out)?,
+        }
+        Ok(true)
+    }
+}
+
+/// Not generic: every crate that reads would compile all formats again.
+pub(crate) fn read(
+    name: &str,
+    input: &mut dyn Read,
+    options: &Options,
+    sink: &mut dyn FnMut(Value),
+) -> Result<Summary, Error> {
+    let mut summary = Summary::default();
+    match open(input, options)? {
+        File::Archive(archive) => archive::read(archive, options, sink, &mut summary)?,
+        File::Table(rows) => read_table(rows, name, options, sink, &mut summary)?,
+        File::Standard(format, mut input) => {
+            let mut channels = Channels::new(options, Collector::new(sink), &mut summary);
+            if !format.read(&mut input, name, &mut channels)? {
+                return Err(Error::NoFeed);
+            }
+            channels.finish()?;
+        }
+    }
+    if let Some((first, last)) = summary.first.zip(summary.last) {
+        limits::check_span((last - first) * crate::EPOCH_SECONDS)?;
+    }
+    Ok(summary)
+}
+
+pub(crate) fn read_table(
+    rows: Rows<'_>,
+    name: &str,
+    options: &Options,
+    sink: &mut dyn FnMut(Value),
+    summary: &mut Summary,
+) -> Result<(), Error> {
+    let mut into = Collector::new(sink);
+    table::read(rows, name, options, &mut into, summary)?;
+    into.finish(summary);
+    Ok(())
+}
+
+pub(crate) fn open<'a>(input: &'a mut dyn Read, options: &Options) -> Result<File<'a>, Error> {
+    let (start, input) = peek(input, 128)?;
+    if start.starts_with(b"\xd0\xcf\x11\xe0") {
+        let bytes = read_whole(input, limits::PACKED)?;
+        return Ok(File::Table(sheet::xls(bytes, options)?));
+    }
+    if start.starts_with(b"PK\x03\x04") || start.starts_with(b"PK\x05\x06") {
+        let archive = archive::open(read_whole(input, limits::PACKED)?)?;
+        return Ok(match sheet::Packed::of(&archive) {
+            Some(kind) => File::Table(kind.rows(archive, options)?),
+            None => File::Archive(archive),
+        });
+    }
+    let (start, mut input) = peek(without_utf16(&start, input), rows::SNIFFED)?;
+    let text = String::from_utf8_lossy(&start);
+    let text = text.trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
+    let is_edifact = ["UNB+", "UNH+"].iter().any(|tag| text.starts_with(tag))
+        || text
+            .strip_prefix("UNA")
+            .is_some_and(|rest| rest.starts_with(|c: char| !c.is_alphanumeric()));
+    let format = if is_edifact {
+        Standard::Mscons
+    } else if nem12::is_start(text) {
+        Standard::Nem12
+    } else if text.starts_with('<') {
+        match first_known_element(text) {
+            Some(Markup::Html) => return Ok(File::Table(sheet::html(&read_whole(input, limits::HTML)?)?)),
+            Some(Markup::Spreadsheet) => {
+                return Ok(File::Table(sheet::spreadsheet_xml(&mut input, options)?));
+            }
+            Some(Markup::Standard(format)) => format,
+            None => Standard::GreenButton,
+        }
+    } else {
+        return Ok(File::Table(rows::csv(input)?));
+    };
+    Ok(File::Standard(format, Box::new(input)))
+}
+
+/// The first bytes, and a reader that still has them.
+fn peek<R: Read>(mut input: R, count: usize) -> Result<(Vec<u8>, impl Read + use<R>), Error> {
+    let mut start = Vec::new();
+    input.by_ref().take(count as u64).read_to_end(&mut start)?;
+    Ok((start.clone(), Cursor::new(start).chain(input)))
+}
+
+fn read_whole(input: impl Read, limit: limits::Limit) -> Result<Vec<u8>, Error> {
+    let mut bytes = Vec::new();
+    input.take(limit.max + 1).read_to_end(&mut bytes)?;
+    limit.check(bytes.len())?;
+    Ok(bytes)
+}
+
+/// Converts UTF-16, with or without a byte order mark, to UTF-8. Other encodings pass unchanged.
+fn without_utf16<R: Read>(start: &[u8], input: R) -> impl Read + use<R> {
+    let zeros = |offset: usize| {
+        start
+            .iter()
+            .skip(offset)
+            .step_by(2)
+            .filter(|byte| **byte == 0)
+            .count()
+    };
+    let encoding = match (zeros(0), zeros(1)) {
+        (0..16, 16..) => Some(UTF_16LE),
+        (16.., 0..16) => Some(UTF_16BE),
+        _ => None,
+    };
+    DecodeReaderBytesBuilder::new().encoding(encoding).build(input)
+}
+
+enum Markup {
+    Html,
+    Spreadsheet,
+    Standard(Standard),
+}
+
+/// It need not be the root: a message may be in an envelope.
+fn first_known_element(text: &str) -> Option<Markup> {
+    text.split('<').skip(1).find_map(|tag| {
+        let name = tag
+            .split(|c: char| c.is_whitespace() || c == '>' || c == '/')
+            .next()?;
+        Some(match name.rsplit(':').next()? {
+            "feed" | "entry" => Markup::Standard(Standard::GreenButton),
+            "ConsumptionRecord" | "EnergyData" => Markup::Standard(Standard::ConsumptionRecord),
+            "MeteringData" => Markup::Standard(Standard::Sdat),
+            "Workbook" => Markup::Spreadsheet,
+            name if name.eq_ignore_ascii_case("html") || name.eq_ignore_ascii_case("table") => Markup::Html,
+            _ => return None,
+        })
+    })
+}
