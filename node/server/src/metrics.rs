@@ -5,7 +5,7 @@
 //! can't drift from what it measures. What always holds: labels come from fixed lists (actions, statuses), so no client can
 //! make a series.
 
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use ledger::Ledger;
@@ -26,6 +26,20 @@ const BUCKETS: [f64; 14] = [
 ];
 
 type Number = Gauge<u64, AtomicU64>;
+
+/// A count that the node keeps itself. It is exported as a counter, and as the gauge under whose name it was first released.
+#[derive(Default)]
+struct Total {
+    counter: Counter,
+    gauge: Number,
+}
+
+impl Total {
+    fn set(&self, count: u64) {
+        self.counter.inner().fetch_max(count, Ordering::Relaxed);
+        self.gauge.set(count);
+    }
+}
 
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct Request {
@@ -99,20 +113,21 @@ struct Gauges {
     alarms: Number,
     pending: Number,
     backlog: Number,
-    syncs: Number,
-    written: Number,
+    syncs: Total,
+    written: Total,
     blocks: Number,
     seals: Number,
     certified: Number,
     uncertified: Number,
     now: Number,
+    time: Gauge<f64, AtomicU64>,
     archived_epochs: Number,
     archived_bytes: Number,
-    archive_loads: Number,
-    archive_thaws: Number,
-    archive_waits: Number,
+    archive_loads: Total,
+    archive_thaws: Total,
+    archive_waits: Total,
     archive_damaged: Number,
-    archive_mended: Number,
+    archive_mended: Total,
 }
 
 impl Default for Metrics {
@@ -169,16 +184,6 @@ impl Metrics {
                 "Log entries that the balancing actors have not worked off",
                 &gauges.backlog,
             ),
-            (
-                "disk_syncs",
-                "Syncs of files and directories since the start",
-                &gauges.syncs,
-            ),
-            (
-                "disk_written_bytes",
-                "Bytes written since the start, in blocks of 4 KiB",
-                &gauges.written,
-            ),
             ("blocks", "Seal blocks in the chain", &gauges.blocks),
             ("seals", "Seals in those blocks", &gauges.seals),
             (
@@ -198,37 +203,66 @@ impl Metrics {
             ),
             ("archived_bytes", "Bytes of those files", &gauges.archived_bytes),
             (
-                "archive_loads",
-                "Epochs read from files since the start",
-                &gauges.archive_loads,
-            ),
-            (
-                "archive_thaws",
-                "Epochs that came back into memory for late values since the start",
-                &gauges.archive_thaws,
-            ),
-            (
-                "archive_waits",
-                "Batches of entries that waited until epochs had left memory since the start",
-                &gauges.archive_waits,
-            ),
-            (
                 "archive_damaged_files",
                 "Files of the archive that are damaged or gone, and that no other node has given yet",
                 &gauges.archive_damaged,
             ),
             (
-                "archive_mended_files",
-                "Files of the archive that were fetched again from another node since the start",
-                &gauges.archive_mended,
-            ),
-            (
                 "ledger_now_milliseconds",
-                "The ledger's time, since 1970",
+                "Deprecated in favour of gridseal_ledger_time_seconds",
                 &gauges.now,
             ),
         ] {
             registry.register(name, help, gauge.clone());
+        }
+        registry.register_with_unit(
+            "ledger_time",
+            "The ledger's time, since 1970",
+            Unit::Seconds,
+            gauges.time.clone(),
+        );
+        // OpenMetrics names a counter without its `_total`, so a counter can't take its gauge's name.
+        for (name, old_name, help, total) in [
+            (
+                "disk_fsyncs",
+                "disk_syncs",
+                "Syncs of files and directories",
+                &gauges.syncs,
+            ),
+            (
+                "disk_write_bytes",
+                "disk_written_bytes",
+                "Bytes written, in blocks of 4 KiB",
+                &gauges.written,
+            ),
+            (
+                "archive_epoch_loads",
+                "archive_loads",
+                "Epochs read from archive files",
+                &gauges.archive_loads,
+            ),
+            (
+                "archive_epoch_thaws",
+                "archive_thaws",
+                "Epochs brought back into memory for late values",
+                &gauges.archive_thaws,
+            ),
+            (
+                "archive_batch_waits",
+                "archive_waits",
+                "Batches of entries that waited for epochs to leave memory",
+                &gauges.archive_waits,
+            ),
+            (
+                "archive_repaired_files",
+                "archive_mended_files",
+                "Archive files fetched again from another node",
+                &gauges.archive_mended,
+            ),
+        ] {
+            registry.register(name, help, total.counter.clone());
+            let help = format!("Deprecated in favour of gridseal_{name}_total");
+            registry.register(old_name, help, total.gauge.clone());
         }
         Metrics {
             registry,
@@ -247,7 +281,7 @@ impl Metrics {
             .observe(took.as_secs_f64());
     }
 
-    /// The metrics as text, as the node now stands.
+    /// The current metrics in the OpenMetrics text format.
     pub fn text(&self, backend: &dyn Backend, ready: bool) -> String {
         self.look(backend, ready);
         let mut text = String::new();
@@ -286,6 +320,7 @@ impl Metrics {
         let Glance { applied, now, .. } = backend.glance();
         gauges.applied.set(applied);
         gauges.now.set(now.get());
+        gauges.time.set(Duration::from_millis(now.get()).as_secs_f64());
         let count = |ledger: &Ledger, before: Option<Chain>| before.unwrap_or_default().and(ledger);
         let chain = self.chain.count(backend.ledger(), count);
         gauges.blocks.set(chain.blocks);
@@ -293,4 +328,15 @@ impl Metrics {
         gauges.certified.set(chain.certified);
         gauges.uncertified.set(chain.uncertified);
     }
+}
+
+/// Converts OpenMetrics text to Prometheus's text format 0.0.4, in which `HELP` and `TYPE` name a counter with its `_total`.
+pub(crate) fn prometheus_text(open_metrics: &str) -> String {
+    let counters = open_metrics
+        .lines()
+        .filter_map(|line| line.strip_prefix("# TYPE ")?.strip_suffix(" counter"));
+    counters.fold(open_metrics.to_owned(), |text, name| {
+        text.replace(&format!("# HELP {name} "), &format!("# HELP {name}_total "))
+            .replace(&format!("# TYPE {name} "), &format!("# TYPE {name}_total "))
+    })
 }

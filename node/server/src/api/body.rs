@@ -141,3 +141,10 @@ impl Media {
         }
     }
 }
+
+/// Whether a request's `Accept` header names this media type; a wildcard doesn't.
+pub(crate) fn accepts(headers: &HeaderMap, media: &str) -> bool {
+    let values = headers.get_all(axum::http::header::ACCEPT).iter();
+    let mut words = values.flat_map(|value| value.to_str().unwrap_or_default().split([',', ';']));
+    words.any(|word| word.trim().eq_ignore_ascii_case(media))
+}

@@ -3,6 +3,9 @@
 //! What belongs to one log entry comes together, and the last of it has the entry's index as its id: whoever comes back with that
 //! (`Last-Event-ID`), to whichever node, misses nothing, and may get again what he had of an entry. What he takes is written when he
 //! takes it; if he is slower than the ledger, he hears of a gap ([`crate::events`]).
+//!
+//! The id is a field of that last event, because some `EventSource` libraries ignore a block without data. Where there is no event to
+//! carry it, such clients (they send `Accept: text/event-stream`) get a `position` event; line readers get the id alone.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +30,7 @@ use super::error::Fault;
 use super::json::Json;
 use super::params::{self, Params, Wrong};
 use super::route::{Access, Body, Methods, Route, optional, schema};
-use super::{Edge, query, wire};
+use super::{Edge, body, query, wire};
 use crate::events::{Happened, Heard, Listener};
 use crate::glance;
 
@@ -72,6 +75,8 @@ struct Wanted {
     kinds: Vec<Kind>,
     asset: Option<AssetId>,
     epoch: Option<Epoch>,
+    /// Whether an id without an event is sent as a `position` event.
+    positions: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -119,6 +124,7 @@ impl Wanted {
             kinds: params.optional("kinds", kinds)?.unwrap_or_else(usual),
             asset: params.optional("assetId", params::asset)?,
             epoch: params.optional("epoch", params::epoch)?,
+            positions: body::accepts(request.headers(), "text/event-stream"),
         })
     }
 
@@ -161,6 +167,7 @@ fn listen(edge: &Edge, wanted: Wanted, after: Option<u64>) -> Response {
         wanted,
         out,
         text: String::new(),
+        last_event: 0,
         written: Instant::now(),
         changed: None,
         told: Instant::now(),
@@ -186,6 +193,8 @@ struct Teller {
     wanted: Wanted,
     out: mpsc::Sender<Bytes>,
     text: String,
+    /// Where the last event begins in `text`.
+    last_event: usize,
     /// When something was last handed on.
     written: Instant,
     /// The first and the last epoch that changed and weren't told of.
@@ -206,7 +215,7 @@ impl Teller {
         }
         // The books of such a node aren't to be believed.
         let mut is_wrong = !status.alarms.is_empty();
-        self.hand_on(Some(listener.position())).await?;
+        self.hand_on(listener.position()).await?;
         loop {
             let due = self.changed.map(|_| self.told + PACE);
             let quiet = self.written + QUIET;
@@ -237,7 +246,7 @@ impl Teller {
                 self.told = Instant::now();
             }
             if !self.text.is_empty() || self.written.elapsed() >= QUIET {
-                self.hand_on(Some(listener.position())).await?;
+                self.hand_on(listener.position()).await?;
             }
         }
     }
@@ -252,24 +261,35 @@ impl Teller {
             .map_or("gap", |(name, _)| name);
         // What is shown has names that are strings, and JSON has no bare line ends.
         let data = serde_json::to_string(data).unwrap_or_default();
+        self.last_event = self.text.len();
         self.text.push_str(&format!("event: {name}\ndata: {data}\n\n"));
     }
 
-    /// Hands on what is written, and the position after it if an entry ends there.
-    async fn hand_on(&mut self, id: Option<u64>) -> Result<(), Gone> {
-        if let Some(id) = id {
-            self.text.push_str(&format!("id: {id}\n\n"));
+    /// Sends all that is written, with `id` as the id of its last event.
+    async fn hand_on(&mut self, id: u64) -> Result<(), Gone> {
+        let mut text = std::mem::take(&mut self.text);
+        // Without its blank line the last event takes another field.
+        if text.pop().is_none() && self.wanted.positions {
+            text = format!("event: position\ndata: {}\n", json!({ "applied": id }));
         }
-        let text = std::mem::take(&mut self.text);
-        self.written = Instant::now();
-        self.out.send(text.into()).await.map_err(|_| Gone)
+        text.push_str(&format!("id: {id}\n\n"));
+        self.send(text).await
     }
 
+    /// Sends a piece of a long entry. The last event stays behind: it may have to carry the id.
     async fn give(&mut self) -> Result<(), Gone> {
-        match self.text.len() >= PIECE {
-            true => self.hand_on(None).await,
-            false => Ok(()),
+        if self.last_event < PIECE {
+            return Ok(());
         }
+        let last = self.text.split_off(self.last_event);
+        let text = std::mem::replace(&mut self.text, last);
+        self.send(text).await
+    }
+
+    async fn send(&mut self, text: String) -> Result<(), Gone> {
+        self.last_event = 0;
+        self.written = Instant::now();
+        self.out.send(text.into()).await.map_err(|_| Gone)
     }
 
     async fn entry(&mut self, applied: &Applied) -> Result<(), Gone> {

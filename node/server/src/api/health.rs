@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use axum::extract::State;
-use axum::http::header::CONTENT_TYPE;
-use axum::http::{HeaderValue, StatusCode};
+use axum::http::header::{ACCEPT, CONTENT_TYPE};
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use ledger::NodeId;
 use serde_json::json;
@@ -13,6 +13,7 @@ use super::Edge;
 use super::answer::{self, NOW};
 use super::backend::NodeStatus;
 use crate::glance::Glance;
+use crate::metrics::prometheus_text;
 
 /// What keeps a node from being ready; nothing, if it is.
 pub(crate) fn missing(status: &NodeStatus, ledger: &Glance) -> Vec<String> {
@@ -72,11 +73,17 @@ pub(crate) async fn readyz(State(edge): State<Edge>) -> Response {
     )
 }
 
-/// Prometheus's text.
-pub(crate) async fn metrics(State(edge): State<Edge>) -> Response {
+/// The metrics as OpenMetrics, or in Prometheus's text format (which `promtool` reads) for a client whose `Accept` doesn't name OpenMetrics.
+pub(crate) async fn metrics(State(edge): State<Edge>, headers: HeaderMap) -> Response {
     let ready = missing(&edge.backend.status(), &edge.backend.glance()).is_empty();
     let text = edge.metrics.text(&*edge.backend, ready);
-    let kind = HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");
+    let (kind, text) = match !headers.contains_key(ACCEPT)
+        || super::body::accepts(&headers, "application/openmetrics-text")
+    {
+        true => ("application/openmetrics-text; version=1.0.0; charset=utf-8", text),
+        false => ("text/plain; version=0.0.4; charset=utf-8", prometheus_text(&text)),
+    };
+    let kind = HeaderValue::from_static(kind);
     (
         [(CONTENT_TYPE, kind), (NOW, HeaderValue::from(edge.now().get()))],
         text,

@@ -82,6 +82,41 @@ fn who_comes_back_gets_what_he_missed_or_is_told_that_nobody_knows() {
     );
 }
 
+/// The blocks of the stream since entry `after`, as an `EventSource` requests it.
+fn blocks(client: &Client, query: &str, after: u64) -> Vec<String> {
+    client.solo.events.end();
+    let after = after.to_string();
+    let headers = [("last-event-id", after.as_str()), ("accept", "text/event-stream")];
+    let got = client.raw("GET", &format!("/api/events?{query}"), &headers, "");
+    let text = got.body.as_str().expect("text");
+    text.split_terminator("\n\n").map(str::to_owned).collect()
+}
+
+#[test]
+fn the_id_is_in_the_last_event_of_an_entry_of_any_length() {
+    // A statement names its meter twice, so about 55 of these fill a piece: some entries end exactly there.
+    let meter = "🔌".repeat(128);
+    for count in [1, 2].into_iter().chain(50..62) {
+        let client = Client::new();
+        let begun = client.solo.ledger.read().applied().expect("the genesis");
+        let row = json!({ "meterId": meter, "epoch": 7, "consumption": 5, "label": "virtual_1" });
+        let index = client.done("balancing.addSettlements", json!(vec![row; count]))["index"].clone();
+        let blocks = blocks(&client, "kinds=statement", begun);
+        let (start, statements) = blocks.split_first().expect("events");
+        assert_eq!(
+            *start,
+            format!("event: position\ndata: {{\"applied\":{begun}}}\nid: {begun}")
+        );
+        assert_eq!(statements.len(), count);
+        let (last, others) = statements.split_last().expect("statements");
+        assert!(others.iter().all(|block| !block.contains("\nid: ")));
+        assert!(
+            last.starts_with("event: statement\ndata: ") && last.ends_with(&format!("}}\nid: {index}")),
+            "{last}"
+        );
+    }
+}
+
 #[test]
 fn one_hears_only_what_one_asked_for() {
     let (client, _) = taught();

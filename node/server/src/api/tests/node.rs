@@ -263,6 +263,46 @@ fn metrics_count_requests_and_show_the_node() {
 }
 
 #[test]
+fn counts_are_counters_in_both_formats_and_keep_their_old_names() {
+    let client = Client::new();
+    client.solo.state.lock().status.disk.syncs = 23;
+    for (accept, media, family) in [
+        ("*/*", "text/plain; version=0.0.4", "_total"),
+        (
+            "application/openmetrics-text;version=1.0.0,text/plain;q=0.5",
+            "application/openmetrics-text",
+            "",
+        ),
+    ] {
+        let got = client.raw("GET", "/metrics", &[("accept", accept)], "");
+        assert!(
+            got.headers["content-type"]
+                .as_bytes()
+                .starts_with(media.as_bytes())
+        );
+        let text = got.body.as_str().expect("text");
+        for name in [
+            "disk_fsyncs",
+            "disk_write_bytes",
+            "archive_epoch_loads",
+            "archive_epoch_thaws",
+            "archive_batch_waits",
+            "archive_repaired_files",
+        ] {
+            for line in [
+                format!("# HELP gridseal_{name}{family} "),
+                format!("# TYPE gridseal_{name}{family} counter\n"),
+            ] {
+                assert!(text.contains(&line), "{line} is not in\n{text}");
+            }
+        }
+        for line in ["\ngridseal_disk_fsyncs_total 23\n", "\ngridseal_disk_syncs 23\n"] {
+            assert!(text.contains(line), "{line} is not in\n{text}");
+        }
+    }
+}
+
+#[test]
 fn metrics_of_a_follower_show_where_it_stands() {
     let client = Client::new();
     {
