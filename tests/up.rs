@@ -166,6 +166,49 @@ fn the_demonstration_runs_once_and_is_found_again() {
     assert_eq!(figures(&second), figures(&first));
 }
 
+/// Runs the demonstration into the first morning, and returns the contracts and each seller's last journals.
+fn demonstrated_books() -> Vec<serde_json::Value> {
+    let place = Place::new();
+    let mut running = place.start(&["--demo-epochs", "32"]);
+    running.until("Ctrl-C stops the nodes");
+    let ask = |action: &str, body| {
+        Request::post(&place.api(1), action, &body)
+            .send()
+            .expect("an answer")
+            .ok()
+    };
+    let contracts = ask("contract.list", json!({"limit": 1000}));
+    let week = contracts.as_array().expect("contracts");
+    assert!(week.len() > 50, "{contracts}");
+    let newest = ask("balancing.latestBalances", json!({"assetId": "grid", "n": 1}))[0]["epoch"].as_u64();
+    let newest = newest.expect("an epoch");
+    let sellers: std::collections::BTreeSet<_> = week
+        .iter()
+        .filter_map(|contract| contract["assetId"].as_str())
+        .collect();
+    let mut books = week.clone();
+    for seller in sellers {
+        for epoch in newest - 3..=newest {
+            let mut journal = ask("balancing.journal", json!({"assetId": seller, "epoch": epoch}));
+            // An id is a position in the log, which depends on timing.
+            for statement in journal["statements"].as_array_mut().expect("statements") {
+                statement["id"].take();
+            }
+            books.push(journal);
+        }
+    }
+    books
+}
+
+#[test]
+fn two_runs_of_the_demonstration_give_the_same_books() {
+    let (first, second) = (demonstrated_books(), demonstrated_books());
+    assert_eq!(first.len(), second.len());
+    for (first, second) in first.iter().zip(&second) {
+        assert_eq!(first, second);
+    }
+}
+
 #[test]
 fn killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booking_twice() {
     let place = Place::new();

@@ -3,7 +3,7 @@
 //! What always holds: stopped anywhere, by Ctrl-C or by the power, it goes on where it was and books nothing
 //! twice. A window of epochs is one request, all or nothing, so that one look at the window's first journal tells
 //! whether it is booked; every write carries a key made of what it books, so that a retry within the nodes'
-//! memory of keys is the same write. Requests go to all nodes in turn, several at a time.
+//! memory of keys is the same write. Requests go to all nodes in turn, several at a time wherever their order has no effect on the books.
 
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use hyper::body::Bytes;
@@ -54,7 +54,8 @@ pub(super) async fn prepare(client: &Client, week: &Week, book: &Book) -> Result
         .iter()
         .map(|body| named("contract.add", body, "contractId"))
         .collect();
-    for batch in [assets, contracts] {
+    // Contracts go one at a time: the order in which they are added (their age) decides turns in the deal.
+    for (batch, at_once) in [(assets, AT_ONCE), (contracts, 1)] {
         stream::iter(batch.iter().enumerate())
             .map(|(turn, ask)| async move {
                 let answer = client.call(turn, ask).await?;
@@ -64,7 +65,7 @@ pub(super) async fn prepare(client: &Client, week: &Week, book: &Book) -> Result
                     answer.ok(&ask.action).map(drop)
                 }
             })
-            .buffer_unordered(AT_ONCE)
+            .buffer_unordered(at_once)
             .try_collect::<()>()
             .await?;
     }
