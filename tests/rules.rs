@@ -166,3 +166,65 @@ fn an_admin_adopts_rules_from_the_command_line() {
     let unsigned: Value = cluster.call(1, "cluster.adoptRules", &json!({"rules": 2})).body;
     assert!(unsigned["error"].is_object(), "{unsigned}");
 }
+
+#[test]
+fn a_new_cluster_works_by_the_newest_rules_from_its_first_write() {
+    // One founder is late, and the admin's key is not on the nodes' machines.
+    let mut cluster = Plan::nodes(3).newest_rules().prepare();
+    let (key, away) = (cluster.path("data/admin.key"), cluster.path("admin.key"));
+    std::fs::rename(&key, &away).expect("the admin's key");
+    for id in [1, 2] {
+        cluster.spawn(id);
+    }
+    // Rules 1 know no totals. The client doesn't wait for readiness.
+    let total = json!({"meterId": "roof", "epoch": 1, "drawn": -300, "label": "day"});
+    let first = cluster.persist(&[1, 2], "balancing.setSettlement", &total, "first");
+    assert!(first.is_ok(), "{} {}", first.status, first.body);
+    seal(&cluster, 1);
+    assert!(stands(&cluster, 1));
+
+    // The late founder reads the rules from a snapshot.
+    std::fs::rename(&away, &key).expect("the admin's key");
+    cluster.drop_log(&[1, 2]);
+    cluster.restart(3);
+    cluster.ok(
+        3,
+        "balancing.setSettlement",
+        &json!({"meterId": "roof", "epoch": 2, "drawn": -7, "label": "day"}),
+    );
+    let (code, said, error) = cluster.cli(&["rules", "adopt", "2", "--data", &cluster.data()]);
+    assert_eq!((code, said.as_str()), (0, "Rules 2 are in force.\n"), "{error}");
+    cluster.ok(3, "cluster.adoptRules", &json!({"rules": 2}));
+    seal(&cluster, 2);
+    cluster.certified(&[1, 2, 3], 2);
+    has_no_alarm(&cluster);
+}
+
+#[test]
+fn a_genesis_keeps_the_rules_that_it_was_made_with() {
+    let mut cluster = Plan::nodes(1).prepare();
+    let data = cluster.data();
+    for (option, expected) in [
+        ("--rules=2", "begins the cluster with rules 1"),
+        ("--rules=3", "1..=2"),
+    ] {
+        let (code, _, error) = cluster.cli(&["keys", "init", "--data", &data, option]);
+        assert!(code == 2 && error.contains(expected), "{code} {error}");
+    }
+    let (code, _, error) = cluster.cli(&["up", "--data", &data, "--once", "--no-demo", "--rules=2"]);
+    assert!(
+        code == 2 && error.contains("begins the cluster with rules 1"),
+        "{code} {error}"
+    );
+    for again in [&["keys", "init"][..], &["up", "--once", "--no-demo"]] {
+        let (code, _, error) = cluster.cli(&[again, &["--data", &data]].concat());
+        assert_eq!(code, 0, "{error}");
+    }
+    let (code, _, error) = cluster.cli(&["up", "--data", &data, "--once", "--no-demo", "--rules=2"]);
+    assert!(
+        code == 0 && error.contains("this one keeps rules 1"),
+        "{code} {error}"
+    );
+    cluster.restart(1);
+    assert_eq!(cluster.status(1).expect("it answers")["rules"]["in_force"], 1);
+}

@@ -32,6 +32,8 @@ pub struct Plan {
     pub env: BTreeMap<u64, Vec<(String, String)>>,
     /// A node whose log can't be written.
     pub mute: Option<u64>,
+    /// The `--rules` of `keys init`: 1, so that tests can adopt later ones. `None` leaves the option out.
+    pub rules: Option<u32>,
 }
 
 impl Plan {
@@ -43,6 +45,7 @@ impl Plan {
             options: String::new(),
             env: BTreeMap::new(),
             mute: None,
+            rules: Some(1),
         }
     }
 
@@ -66,6 +69,11 @@ impl Plan {
             options: options.to_owned(),
             ..self
         }
+    }
+
+    /// With the rules that a new cluster gets by default.
+    pub fn newest_rules(self) -> Self {
+        Self { rules: None, ..self }
     }
 
     pub fn mute(self, node: u64) -> Self {
@@ -196,7 +204,16 @@ impl Cluster {
 
     /// `gridseal keys init`: makes the genesis and the keys that are missing.
     pub fn init_keys(&self) {
-        let (code, _, error) = gridseal(&["keys", "init", "--cluster", &self.file(), "--data", &self.data()]);
+        let (data, rules) = (
+            self.data(),
+            self.plan.rules.map(|rules| format!("--rules={rules}")),
+        );
+        let mut arguments = vec!["keys", "init", "--data", &data];
+        // Older builds (GRIDSEAL_BINARY) lack the option, and always begin with rules 1.
+        if gridseal(&["keys", "init", "--help"]).1.contains("--rules") {
+            arguments.extend(rules.as_deref());
+        }
+        let (code, _, error) = self.cli(&arguments);
         assert_eq!(code, 0, "keys init: {error}");
     }
 
@@ -329,9 +346,11 @@ impl Cluster {
     }
 
     fn signal(&self, id: u64, signal: Signal) {
-        let child = self.nodes[&id].child.as_ref().expect("the node runs");
-        let pid = Pid::from_child(child);
-        kill_process(pid, signal).expect("the signal is sent");
+        kill_process(self.pid(id), signal).expect("the signal is sent");
+    }
+
+    pub fn pid(&self, id: u64) -> Pid {
+        Pid::from_child(self.nodes[&id].child.as_ref().expect("the node runs"))
     }
 
     /// Cuts these nodes off from all others.

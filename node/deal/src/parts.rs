@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::community::{Delivered, Flow, ROOT, Terms, Values};
+use crate::dealing::Dealing;
 use crate::network::{Fault, Network};
 
 /// No part.
@@ -102,8 +103,8 @@ impl Parts {
     pub fn settle(&mut self) {
         for part in std::mem::take(&mut self.stale) {
             let part = &self.parts[part as usize];
-            // Its columns fit each other, since they were made together.
-            let dealt = crate::deal(&part.network, &part.values).unwrap_or_default();
+            // `Parts::new` has checked the columns' lengths, so this can't fail.
+            let dealt = Dealing::new(&part.network, &part.values).run();
             for (place, delivered) in part.contracts.iter().zip(dealt) {
                 self.delivered[*place as usize] = delivered;
             }

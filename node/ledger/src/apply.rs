@@ -41,6 +41,10 @@ impl Ledger {
                 let outcome = self.begin_cluster(index, genesis).unwrap_or_else(Outcome::from);
                 self.conclude_alone(&mut work, outcome);
             }
+            Body::GenesisWithRules { genesis, rules } => {
+                let outcome = self.begin_with_rules(&mut work, genesis, *rules);
+                self.conclude_alone(&mut work, outcome.unwrap_or_else(Outcome::from));
+            }
             Body::Envelopes { envelopes } => {
                 for envelope in envelopes {
                     self.answer(&mut work, envelope);

@@ -94,7 +94,7 @@ impl Ledger {
         asset: Handle,
         epoch: Epoch,
     ) -> Result<Option<SealRef>, Refusal> {
-        let deal = self.deal_of(epoch);
+        let deal = self.deal_of(epoch)?;
         let closing = self.closing(&deal, asset, epoch, Part::All);
         if !self.has_open(asset, epoch) && closing.as_ref().is_ok_and(|closing| closing.drafts.is_empty()) {
             return Ok(None);

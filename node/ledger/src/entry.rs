@@ -9,9 +9,9 @@ use crate::units::Timestamp;
 
 /// The first byte of every entry: the version of the layout. Only what an older build can't know stands under a higher one.
 pub const VERSION: u8 = 1;
-/// The highest version that this build knows: that of what came with rules 2. Whoever speaks version 4 of the peers' protocol reads it, so it
-/// may be written as soon as a node is spoken to at all. A higher one may be written only once all members' builds read it.
-pub const NEWEST: u8 = 2;
+/// The highest version that this build knows. Version 2 came with rules 2; every node that speaks version 4 of the peers' protocol reads it,
+/// so it may be written at any time. A higher one may be written only to found a cluster, or once all members' builds read it.
+pub const NEWEST: u8 = 3;
 
 /// One entry: the leader's time stamp and what happened.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,6 +42,13 @@ pub enum Body {
     },
     /// Time passes.
     Tick {},
+    /// The cluster begins under later rules than the first; only as the first entry.
+    GenesisWithRules {
+        /// The genesis.
+        genesis: Genesis,
+        /// The rules that are in force from this entry on.
+        rules: u32,
+    },
 }
 
 canonical_enum!(Body {
@@ -49,7 +56,18 @@ canonical_enum!(Body {
     1 => Envelopes { envelopes },
     2 => Attestations { attestations },
     3 => Tick {},
+    4 => GenesisWithRules { genesis, rules },
 });
+
+impl Body {
+    /// The first entry of a cluster: its genesis, with the rules that the genesis names.
+    pub fn founding(genesis: Genesis) -> Body {
+        match genesis.rules() {
+            None | Some(1) => Body::Genesis { genesis },
+            Some(rules) => Body::GenesisWithRules { genesis, rules },
+        }
+    }
+}
 
 impl Canonical for Entry {
     fn encode(&self, out: &mut Encoder) {
@@ -87,6 +105,7 @@ impl Entry {
                 let versions = envelopes.iter().map(|envelope| envelope.action.version());
                 versions.fold(VERSION, u8::max)
             }
+            Body::GenesisWithRules { .. } => 3,
             _ => VERSION,
         }
     }

@@ -7,10 +7,13 @@ use crate::key::PublicKey;
 use crate::units::Timestamp;
 use serde::{Deserialize, Serialize};
 
+/// Begins a salt that names the cluster's first rules; their number follows in four bytes, big-endian.
+const RULES_TAG: &[u8; 8] = b"gs:rules";
+
 /// What a cluster begins with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Genesis {
-    /// Random, so that no two clusters have one id.
+    /// Random, so that no two clusters have one id. Its first 12 bytes may name the first rules ([`Genesis::with_rules`]).
     pub salt: [u8; 32],
     /// When it was made.
     pub created: Timestamp,
@@ -40,6 +43,24 @@ impl Genesis {
     /// The cluster's id.
     pub fn cluster(&self) -> ClusterId {
         digest("genesis", &self.to_bytes())
+    }
+
+    /// Returns the genesis of a cluster that is to be founded under these rules.
+    ///
+    /// They are written into the salt, of which 20 random bytes remain. So the cluster's id covers them, and the layout of a genesis stays
+    /// the one that released verifiers read.
+    #[must_use]
+    pub fn with_rules(mut self, rules: u32) -> Genesis {
+        self.salt[..8].copy_from_slice(RULES_TAG);
+        self.salt[8..12].copy_from_slice(&rules.to_be_bytes());
+        self
+    }
+
+    /// The rules under which the cluster is to be founded, if the genesis names any. What counts is the first log entry
+    /// ([`crate::Body::founding`]): a build that doesn't read this founds the cluster under rules 1.
+    pub fn rules(&self) -> Option<u32> {
+        let number = self.salt.strip_prefix(RULES_TAG)?.first_chunk()?;
+        Some(u32::from_be_bytes(*number))
     }
 
     /// What is wrong with it, if anything.

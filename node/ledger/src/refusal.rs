@@ -288,6 +288,14 @@ pub enum Refusal {
         /// Which.
         needed: u32,
     },
+    /// The deal rejected the epoch's terms. No accepted action leads there, so the ledger is damaged and nodes raise an alarm.
+    #[error("the deal of epoch {epoch} failed, so nothing was sealed: {fault}")]
+    DealFailed {
+        /// Which epoch.
+        epoch: Epoch,
+        /// What is wrong with its terms.
+        fault: String,
+    },
     /// Nobody would be left to vote.
     #[error("node {node} is the last voter")]
     LastVoter {
@@ -342,6 +350,7 @@ canonical_enum!(Refusal {
     42 => RulesGoForward { rules },
     43 => RulesUnknownTo { rules, nodes },
     44 => RulesTooOld { needed },
+    45 => DealFailed { epoch, fault },
 });
 
 impl Refusal {
@@ -393,6 +402,7 @@ impl Refusal {
             Refusal::RulesGoForward { .. } => "rules_go_forward",
             Refusal::RulesUnknownTo { .. } => "rules_unknown_to",
             Refusal::RulesTooOld { .. } => "rules_too_old",
+            Refusal::DealFailed { .. } => "deal_failed",
         }
     }
 }

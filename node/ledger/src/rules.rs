@@ -1,7 +1,7 @@
 //! The versions of the rules, and what differs between them. Nothing else asks for the version, but what picks the way of sealing by it
 //! (`apply/rules.rs`) and what says which actions and terms there are (`ledger/terms.rs`).
 //!
-//! A cluster begins with rules 1. From its adoption on a later version holds for every epoch that has no seal yet; an epoch keeps the rules
+//! A cluster begins with the rules of its first entry, rules 1 if that names none. From its adoption on a later version holds for every epoch that has no seal yet; an epoch keeps the rules
 //! of its first seal. So old logs replay to the same bytes.
 
 use crate::asset::{Handle, Links, ROOT_HANDLE};

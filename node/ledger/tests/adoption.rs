@@ -150,3 +150,38 @@ fn the_rule_after_an_empty_one_leaves_what_was_lived_alone() {
     assert_eq!(from(&mut cluster, "rule flat"), 8);
     assert_eq!(from(&mut cluster, "rule flat from=street"), 8);
 }
+
+fn first_entry(body: Body) -> Vec<u8> {
+    Entry {
+        at: Timestamp::ZERO,
+        body,
+    }
+    .encode()
+}
+
+#[test]
+fn a_cluster_is_founded_with_the_rules_that_its_first_entry_names() {
+    let plain = crate::common::genesis(3);
+    let named = |rules| plain.clone().with_rules(rules);
+    // Builds that read only versions 1 and 2 must halt at a first entry with rules.
+    for (body, version, rules) in [
+        (Body::founding(named(2)), 3, 2),
+        (Body::founding(named(1)), 1, 1),
+        (Body::founding(plain.clone()), 1, 1),
+        // As such a build founds a cluster from a newer genesis file.
+        (Body::Genesis { genesis: named(2) }, 1, 1),
+    ] {
+        let (bytes, mut ledger) = (first_entry(body), Ledger::new());
+        let applied = ledger.apply_raw(1, &bytes);
+        assert!(matches!(applied.outcome, Some(Outcome::Began { .. })));
+        assert_eq!((bytes[0], ledger.rules()), (version, rules));
+        // Two leaders may both propose one; the second changes nothing.
+        let again = ledger.apply_raw(2, &first_entry(Body::founding(named(2))));
+        assert_eq!(
+            (again.outcome.as_ref().map(code), ledger.rules()),
+            (Some("genesis_exists"), rules)
+        );
+    }
+    let unknown = Ledger::new().apply_raw(1, &first_entry(Body::founding(named(99))));
+    assert_eq!(unknown.outcome.as_ref().map(code), Some("genesis_invalid"));
+}

@@ -158,7 +158,7 @@ impl Identity {
 
 /// Makes what is missing of a new cluster's identity in `data` and returns the genesis: the founders' keys, the
 /// gateways', the admin's and the peers', and last `genesis.json`. If there is a genesis already, adds the peers' key, which earlier
-/// versions had not, and nothing else.
+/// versions had not, and nothing else. The genesis names no rules, so the cluster begins with rules 1; see [`init_with_rules`].
 ///
 /// # Errors
 /// If a file can't be written or an existing one is unusable, or if `fill` fails.
@@ -166,6 +166,20 @@ pub fn init(
     data: &Path,
     cluster: &Cluster,
     created: Timestamp,
+    fill: Fill<'_>,
+) -> Result<Genesis, IdentityError> {
+    init_with_rules(data, cluster, created, None, fill)
+}
+
+/// Like [`init`]; a genesis that is made here names `rules` as the cluster's first.
+///
+/// # Errors
+/// As [`init`].
+pub fn init_with_rules(
+    data: &Path,
+    cluster: &Cluster,
+    created: Timestamp,
+    rules: Option<u32>,
     fill: Fill<'_>,
 ) -> Result<Genesis, IdentityError> {
     let path = genesis_path(data);
@@ -184,7 +198,7 @@ pub fn init(
     ensure_key(&peers_key_path(data), fill)?;
     let mut salt = [0; 32];
     fill(&mut salt).map_err(|error| IdentityError::file(&path, error))?;
-    let genesis = Genesis {
+    let mut genesis = Genesis {
         salt,
         created,
         epoch_ms: cluster.epoch_ms,
@@ -193,6 +207,9 @@ pub fn init(
         gateways: vec![gateway],
         development: cluster.development,
     };
+    if let Some(rules) = rules {
+        genesis = genesis.with_rules(rules);
+    }
     #[expect(
         clippy::expect_used,
         reason = "a struct of strings, numbers and lists always serializes"

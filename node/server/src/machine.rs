@@ -90,7 +90,10 @@ impl Machine {
         self.check_attestations(ledger, &applied);
         let envelopes = match &entry.body {
             Body::Envelopes { envelopes } => &envelopes[..],
-            Body::Genesis { .. } | Body::Attestations { .. } | Body::Tick {} => &[],
+            Body::Genesis { .. }
+            | Body::GenesisWithRules { .. }
+            | Body::Attestations { .. }
+            | Body::Tick {} => &[],
         };
         for ((position, answer), envelope) in (0..).zip(&applied.answers).zip(envelopes) {
             let told = Told {
@@ -124,7 +127,8 @@ impl Machine {
     }
 
     fn check_genesis(&self, entry: &Entry, applied: &Applied) {
-        if let (Body::Genesis { .. }, Some(Outcome::Began { cluster, .. })) = (&entry.body, &applied.outcome)
+        if let (Body::Genesis { .. } | Body::GenesisWithRules { .. }, Some(Outcome::Began { cluster, .. })) =
+            (&entry.body, &applied.outcome)
             && *cluster != self.cluster
         {
             let message = format!(
@@ -398,13 +402,13 @@ mod tests {
     fn what_only_a_newer_build_knows_stops_the_node() {
         let (mut machine, _feed) = machine(genesis().cluster());
         let newer = Committed {
-            payload: Payload::App(Bytes::from_static(&[3, 0, 0])),
+            payload: Payload::App(Bytes::from_static(&[31, 0, 0])),
             ..committed(7, Body::Tick {})
         };
         let preparing = machine.prepare(&[newer]).expect("it has something to say");
         let error = futures::executor::block_on(preparing).expect_err("it stops");
         assert!(
-            error.to_string().starts_with("entry 7 of the log has version 3"),
+            error.to_string().starts_with("entry 7 of the log has version 31"),
             "{error}"
         );
     }

@@ -10,11 +10,11 @@ use ledger::certificate::Proof;
 use ledger::jws::thumbprint;
 use serde_json::json;
 
+use super::rules::FirstRules;
 use super::{Failure, Place, call, cluster_file, table, verify};
 use crate::client::{Ask, Client};
 use crate::identity::{self, key_x, os_entropy};
 use crate::jwks::{self, jwk};
-use crate::seams::{Clock as _, SystemClock};
 use crate::{note, say};
 
 /// How long the nodes may take to answer.
@@ -49,6 +49,8 @@ enum Action {
 struct Init {
     #[command(flatten)]
     place: Place,
+    #[command(flatten)]
+    rules: FirstRules,
 }
 
 #[derive(Debug, Args)]
@@ -97,7 +99,8 @@ impl Keys {
             Action::Init(init) => {
                 let (cluster, _) = cluster_file::find(init.place.cluster.as_deref())?;
                 let data = init.place.data;
-                let genesis = identity::init(&data, &cluster, SystemClock.now(), &mut os_entropy)?;
+                let genesis = init.rules.init(&data, &cluster)?;
+                init.rules.check(&data, genesis.rules().unwrap_or(1))?;
                 say!("cluster {} in {}", genesis.cluster(), data.display());
                 Ok(())
             }

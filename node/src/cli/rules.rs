@@ -4,12 +4,17 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use ledger::Genesis;
+use ledger::rules::NEWEST;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::{Failure, admin, call};
 use crate::client::{Ask, Client};
-use crate::say;
+use crate::config::Cluster;
+use crate::identity::{self, os_entropy};
+use crate::seams::{Clock as _, SystemClock};
+use crate::{note, say};
 
 /// How long the change may take.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -39,6 +44,62 @@ enum Action {
         /// Their number.
         rules: u32,
     },
+}
+
+/// The option of the commands that make a genesis.
+#[derive(Debug, Args)]
+pub(super) struct FirstRules {
+    /// The rules of a new cluster, by default the newest. An existing one keeps its own until `gridseal rules adopt`.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(NEWEST)))]
+    rules: Option<u32>,
+}
+
+impl FirstRules {
+    /// Makes the identity of a new cluster with these rules, or loads the existing one.
+    ///
+    /// # Errors
+    /// As [`identity::init`].
+    pub(super) fn init(&self, data: &Path, cluster: &Cluster) -> Result<Genesis, Failure> {
+        let (now, rules) = (SystemClock.now(), Some(self.number()));
+        Ok(identity::init_with_rules(
+            data,
+            cluster,
+            now,
+            rules,
+            &mut os_entropy,
+        )?)
+    }
+
+    /// Refuses `--rules` if the cluster would be founded with other ones.
+    pub(super) fn check(&self, data: &Path, founded_with: u32) -> Result<(), Failure> {
+        match self.rules {
+            Some(asked) if asked != founded_with => Err(Failure::Usage(format!(
+                "--rules {asked}: {} exists and begins the cluster with rules {founded_with}. Leave the option out, or make a new \
+                 cluster with --data DIR; `gridseal rules adopt` moves a running one to newer rules",
+                identity::genesis_path(data).display()
+            ))),
+            _ => Ok(()),
+        }
+    }
+
+    /// Notes that `--rules` had no effect, if a running cluster works by other ones.
+    pub(super) async fn compare(&self, client: &Client) -> Result<(), Failure> {
+        if let Some(asked) = self.rules {
+            let known = known(client).await?;
+            if known["in_force"] != asked {
+                note!(
+                    "--rules {asked} is for a new cluster; this one keeps rules {}.{}",
+                    known["in_force"],
+                    hint(&known)
+                );
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn number(&self) -> u32 {
+        self.rules.unwrap_or(NEWEST)
+    }
 }
 
 impl Rules {
@@ -100,7 +161,7 @@ pub(super) fn hint(rules: &Value) -> String {
     }
 }
 
-/// Has a new cluster begin with these rules. Where a node that votes is down they stay as they are, and the answer says what can be done.
+/// Adopts these rules in a new cluster whose genesis, made by an earlier release, names none. Where a node that votes is down they stay as they are, and the answer says what can be done.
 pub(super) async fn begin_with(client: &Client, data: &Path, rules: u32) -> Result<String, Failure> {
     let started = Instant::now();
     loop {

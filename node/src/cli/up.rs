@@ -18,10 +18,9 @@ use super::ward::Ward;
 use super::{Failure, Place, cluster_file, demo, rules};
 use crate::client::{Ask, Client};
 use crate::config::{Cluster, SHIPPED};
-use crate::identity::{self, os_entropy};
+use crate::identity;
 use crate::note;
 use crate::say;
-use crate::seams::{Clock as _, SystemClock};
 
 /// How long the nodes may take to be ready.
 const READY: Duration = Duration::from_secs(60);
@@ -50,9 +49,8 @@ pub(super) struct Up {
     /// Leave when the demonstration is done.
     #[arg(long)]
     pub(super) once: bool,
-    /// By which rules a new cluster works; one that has begun keeps its own until `gridseal rules adopt`.
-    #[arg(long, value_name = "N", default_value_t = ledger::rules::NEWEST, value_parser = clap::value_parser!(u32).range(1..=i64::from(ledger::rules::NEWEST)))]
-    rules: u32,
+    #[command(flatten)]
+    rules: rules::FirstRules,
     /// Print the built-in cluster file, to change it, and do nothing else: gridseal up --print-cluster > cluster.toml
     #[arg(long)]
     print_cluster: bool,
@@ -75,7 +73,7 @@ impl Up {
         let data = &self.place.data;
         let _lock = lock(data)?;
         say!("Cluster file: {}. Data: {}.", cluster.source, data.display());
-        let genesis = identity::init(data, &cluster, SystemClock.now(), &mut os_entropy)?;
+        let genesis = self.rules.init(data, &cluster)?;
         say!("Cluster {}.", genesis.cluster());
         wait_for_ports(&cluster, PORTS).await?;
 
@@ -83,6 +81,10 @@ impl Up {
         let mut recipes = recipes(&cluster, file.as_deref(), data)?;
         // A node that was ever started has left a log.
         let is_new = recipes.iter().all(|recipe| !recipe.log.exists());
+        if is_new && let Some(first) = genesis.rules() {
+            self.rules.check(data, first)?;
+        }
+        let adopts = is_new && genesis.rules().is_none();
         if cluster.development {
             let breakable = |recipe: &mut Recipe| recipe.arguments.push("--breakable".into());
             recipes.iter_mut().for_each(breakable);
@@ -90,7 +92,7 @@ impl Up {
         let ward = Ward::new(cluster.nodes.iter().map(|node| node.id));
         let mut children = Children::start(recipes, &ward)?;
         let outcome = tokio::select! {
-            outcome = self.work(&cluster, is_new) => outcome,
+            outcome = self.work(&cluster, adopts) => outcome,
             failure = children.none_starts() => Err(failure),
             () = stop.asked() => Ok(()),
         };
@@ -99,8 +101,8 @@ impl Up {
         outcome
     }
 
-    /// Everything between the start of the nodes and their end.
-    async fn work(&self, cluster: &Cluster, is_new: bool) -> Result<(), Failure> {
+    /// Everything between the start of the nodes and their end. `adopts`: the cluster is new, and its genesis names no rules.
+    async fn work(&self, cluster: &Cluster, adopts: bool) -> Result<(), Failure> {
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
         let client = Client::new(apis, PATIENCE);
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
@@ -114,11 +116,13 @@ impl Up {
             ready.len(),
             ready.join(" http://")
         );
-        if is_new {
-            let kept = rules::begin_with(&client, &self.place.data, self.rules).await?;
+        if adopts {
+            let kept = rules::begin_with(&client, &self.place.data, self.rules.number()).await?;
             if !kept.is_empty() {
                 note!("{kept}");
             }
+        } else {
+            self.rules.compare(&Client::new(ready.clone(), PATIENCE)).await?;
         }
         let mut shown = false;
         if !self.no_demo {

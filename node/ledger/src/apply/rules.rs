@@ -2,6 +2,7 @@
 
 use crate::asset::{AssetId, Handle, ROOT, ROOT_HANDLE};
 use crate::event::Event;
+use crate::genesis::Genesis;
 use crate::key::PublicKey;
 use crate::ledger::{Ledger, Work};
 use crate::outcome::Outcome;
@@ -12,6 +13,22 @@ use crate::units::Epoch;
 use crate::voters::NodeId;
 
 impl Ledger {
+    /// Founds the cluster with these rules in force. No voter is asked: a build that doesn't know them halts at this entry.
+    pub(crate) fn begin_with_rules(
+        &mut self,
+        work: &mut Work,
+        genesis: &Genesis,
+        rules: u32,
+    ) -> Result<Outcome, Refusal> {
+        let first = Rules::of(rules).ok_or_else(|| Refusal::GenesisInvalid {
+            fault: format!("there are no rules {rules}"),
+        })?;
+        let began = self.begin_cluster(work.index, genesis)?;
+        self.in_force.rules = first;
+        work.event(Event::RulesAdopted { rules });
+        Ok(began)
+    }
+
     /// A node says which rules its build knows.
     pub(crate) fn know_rules(
         &mut self,
@@ -108,7 +125,7 @@ impl Ledger {
         };
         let (seals, held) = match self.rules_of(epoch) {
             Rules::One => self.seal_whole(work, epoch, scope.as_ref()),
-            Rules::Two => self.close_whole(work, epoch, scope.as_ref()),
+            Rules::Two => self.close_whole(work, epoch, scope.as_ref())?,
         };
         Ok(Outcome::EpochSealed {
             index: work.index,

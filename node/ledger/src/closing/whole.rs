@@ -9,6 +9,7 @@ use crate::leaves::Leaves;
 use crate::ledger::{Ledger, Work};
 use crate::outcome::Held;
 use crate::paged::Paged;
+use crate::refusal::Refusal;
 use crate::seal::SealRef;
 use crate::units::Epoch;
 use std::collections::BTreeSet;
@@ -26,9 +27,9 @@ impl Ledger {
         work: &mut Work,
         epoch: Epoch,
         scope: Scope<'_>,
-    ) -> (Vec<SealRef>, Vec<Held>) {
+    ) -> Result<(Vec<SealRef>, Vec<Held>), Refusal> {
+        let deal = self.deal_of(epoch)?;
         self.leaves = Leaves::kept();
-        let deal = self.deal_of(epoch);
         let unsettled = self.deals.unsettled(epoch, &deal);
         self.book_trades(work, &deal, epoch, scope, unsettled.as_ref());
         let mut due = self.due(&deal, epoch, scope, unsettled);
@@ -60,7 +61,7 @@ impl Ledger {
                 }
                 held.sort_by(|a, b| a.asset.cmp(&b.asset));
                 self.leaves = Leaves::default();
-                return (seals, held);
+                return Ok((seals, held));
             }
             // Whoever was closed has what it should, until something more is booked to it.
             due = self.due(&deal, epoch, scope, Some(again));

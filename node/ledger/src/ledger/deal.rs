@@ -7,6 +7,7 @@ use crate::dealt::{Deal, metered};
 use crate::ledger::Ledger;
 use crate::merit_order::cap;
 use crate::paged::Paged;
+use crate::refusal::Refusal;
 use crate::rules::Rules;
 use crate::stored::Stored;
 use crate::units::Epoch;
@@ -16,24 +17,24 @@ use std::sync::Arc;
 
 impl Ledger {
     /// What contracts deliver in an epoch.
-    pub(crate) fn deal_of(&mut self, epoch: Epoch) -> Arc<Deal> {
+    pub(crate) fn deal_of(&mut self, epoch: Epoch) -> Result<Arc<Deal>, Refusal> {
         let known = self.deals.newest.take().filter(|(known, _)| *known == epoch);
         let mut deal = match known {
             Some((_, deal)) => deal,
-            None => Arc::new(self.work_out(epoch)),
+            None => Arc::new(self.work_out(epoch)?),
         };
         if !deal.parts.is_settled() {
             Arc::make_mut(&mut deal).parts.settle();
         }
         self.deals.newest = Some((epoch, Arc::clone(&deal)));
-        deal
+        Ok(deal)
     }
 
-    fn work_out(&self, epoch: Epoch) -> Deal {
+    fn work_out(&self, epoch: Epoch) -> Result<Deal, Refusal> {
         let valid = |(_, record): &(u32, &contract::Record)| record.served_in(epoch);
         let contracts: Vec<_> = (0..).zip(self.contracts.records().iter()).filter(valid).collect();
         if contracts.is_empty() {
-            return Deal::default();
+            return Ok(Deal::default());
         }
         let mut numbers = Numbers::default();
         let mut owners = Vec::with_capacity(contracts.len());
@@ -71,13 +72,15 @@ impl Ledger {
         numbers.values.epoch = epoch.get();
         let upstreams = |asset| Rules::Two.upstreams(self.links_in(asset, epoch));
         let (terms, values, places) = numbers.finish(upstreams);
-        // Rules close no circle, and no contract has one party: there is no fault.
-        let parts = Parts::new(&terms, &values).unwrap_or_default();
-        Deal {
+        let parts = Parts::new(&terms, &values).map_err(|fault| Refusal::DealFailed {
+            epoch,
+            fault: fault.to_string(),
+        })?;
+        Ok(Deal {
             contracts: owners,
             parts,
             places,
-        }
+        })
     }
 }
 
@@ -129,5 +132,52 @@ impl Numbers {
             place += 1;
         }
         (self.terms, self.values, self.places)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::asset::AssetId;
+    use crate::contract::{Delivery, Direction, Status, Terms};
+    use crate::ledger::{Ledger, Work};
+    use crate::refusal::Refusal;
+    use crate::rules::Rules;
+    use crate::units::{Epoch, MicroCurrency, Timestamp, Wh};
+
+    #[test]
+    fn a_failed_deal_seals_nothing() {
+        let name = |id: &str| AssetId::try_from(id).expect("an id");
+        let (mut ledger, epoch) = (Ledger::new(), Epoch::default());
+        ledger.in_force.rules = Rules::Two;
+        let terms = Terms {
+            id: "solar".try_into().expect("an id"),
+            asset: name("roof"),
+            partner: name("flat"),
+            direction: Direction::To,
+            delivery: Delivery::Firm,
+            energy: Wh::new(100).expect("small"),
+            load_min: Wh::ZERO,
+            load_max: None,
+            energy_total: None,
+            valid_from: None,
+            valid_until: None,
+            price: MicroCurrency::ZERO,
+        };
+        let mut work = Work::new(1, Timestamp::ZERO);
+        ledger
+            .add_contract(&mut work, &terms, Status::Active, 1)
+            .expect("a contract");
+        // No action can close a cycle of upstreams.
+        let [roof, flat] = ["roof", "flat"].map(|id| ledger.assets.handle(id).expect("a party"));
+        ledger.assets.link(roof, Some(flat), None);
+        ledger.assets.link(flat, Some(roof), None);
+
+        let mut work = Work::new(2, Timestamp::ZERO);
+        let one = ledger.seal(&mut work, &name("roof"), epoch).map(drop);
+        let all = ledger.seal_epoch(&mut work, epoch, None).map(drop);
+        for result in [one, all] {
+            assert!(matches!(result, Err(Refusal::DealFailed { .. })), "{result:?}");
+        }
+        assert!(work.seals.is_empty() && work.applied.events.is_empty());
     }
 }

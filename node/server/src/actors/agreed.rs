@@ -11,6 +11,13 @@ use ledger::{Action, Applied, AssetId, Body, ContractId, Entry, Event, Outcome, 
 /// The first thing in which a ledger's events differ from what an entry's accepted actions agree on.
 pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> {
     let mut told = applied.events.iter().filter(|event| is_agreed(event)).peekable();
+    if let Some(rules) = first_rules(entry, applied)
+        && told.next() != Some(&Event::RulesAdopted { rules })
+    {
+        return Some(format!(
+            "the cluster was founded under rules {rules}, and the ledger did not adopt them"
+        ));
+    }
     for (action, signer) in accepted(entry, applied) {
         for place in 0..times(action) {
             let is_told = told.next_if(|event| says(action, place, signer, event)).is_some();
@@ -25,6 +32,14 @@ pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> 
     Some(format!(
         "the ledger says {made_up:?}, and the log has nothing of it"
     ))
+}
+
+/// The rules under which an entry founded the cluster, if it did and names any.
+pub(super) fn first_rules(entry: &Entry, applied: &Applied) -> Option<u32> {
+    match (&entry.body, &applied.outcome) {
+        (Body::GenesisWithRules { rules, .. }, Some(Outcome::Began { .. })) => Some(*rules),
+        _ => None,
+    }
 }
 
 /// The actions of an entry that were neither refused nor taken for repeated, and who signed them.

@@ -126,7 +126,7 @@ impl Memory {
                 owners.push(owner);
             }
         }
-        let deal = self.deal_of(epoch);
+        let deal = self.deal_of(epoch)?;
         if let Some(book) = self.books.get_mut(&epoch) {
             book.leaves = Leaves::kept();
         }
@@ -152,7 +152,7 @@ impl Memory {
     pub(super) fn close(&mut self, work: &mut Work<'_>, claim: &Sealed) -> Result<Digest, String> {
         let (id, epoch) = (&claim.seal.asset, claim.seal.epoch);
         let asset = self.names.number(id);
-        let deal = self.deal_of(epoch);
+        let deal = self.deal_of(epoch)?;
         let valid = self.merit_order(asset, epoch);
         let made = self.lack(&deal, asset, epoch, Part::All, &valid)?;
         let book = self.book_of(epoch);

@@ -23,8 +23,8 @@ use ledger::reading::Reading;
 use ledger::rule::Rule;
 use ledger::statement::{Kind, MeterSide, Metered};
 use ledger::{
-    Action, Applied, AssetId, ClusterId, Digest, Entry, Epoch, Event, PublicKey, RosterBatch, RosterId,
-    Settlement, Statement, StatementId,
+    Action, Applied, AssetId, ClusterId, Digest, Entry, Epoch, Event, PublicKey, Refusal, RosterBatch,
+    RosterId, Settlement, Statement, StatementId,
 };
 
 use super::account::{Accounts, Change, Line, Subject};
@@ -90,6 +90,13 @@ impl Memory {
         if let Some(contradiction) = agreed::contradiction(entry, applied) {
             return Err(contradiction);
         }
+        let mut refusals = applied
+            .answers
+            .iter()
+            .filter_map(|answer| answer.outcome.refusal());
+        if let Some(failed) = refusals.find(|refusal| matches!(refusal, Refusal::DealFailed { .. })) {
+            return Err(failed.to_string());
+        }
         let told = applied.events.iter();
         let told = told.filter(|event| !matches!(event, Event::AssetAdded { .. }));
         let mut work = Work {
@@ -99,6 +106,10 @@ impl Memory {
             },
             told: told.collect::<Vec<_>>().into_iter().peekable(),
         };
+        if let Some(rules) = agreed::first_rules(entry, applied) {
+            work.told.next();
+            self.take(Event::RulesAdopted { rules })?;
+        }
         let mut seals = Vec::new();
         for (action, signer) in agreed::accepted(entry, applied) {
             self.act(&mut work, action, signer)?;

@@ -232,13 +232,15 @@ impl Both {
 
 fn follow(choices: &[(u8, u8, u8)], adopted: usize) -> Result<(), String> {
     let ((key, public), genesis) = (testing::key(), testing::genesis());
+    let genesis = genesis.with_rules(if adopted.is_multiple_of(4) { 2 } else { 1 });
     let cluster = genesis.cluster();
     let mut both = Both {
         ledger: Ledger::new(),
         memory: Memory::new(cluster),
         index: 0,
     };
-    both.apply(Body::Genesis { genesis })?;
+    // Some are founded under rules 2, and adopt them a second time.
+    both.apply(Body::founding(genesis))?;
     let drawn = choices
         .iter()
         .map(|(what, a, b)| action(what % KINDS, *a, *b, public));
@@ -266,6 +268,83 @@ fn follow(choices: &[(u8, u8, u8)], adopted: usize) -> Result<(), String> {
         }
     }
     Ok(())
+}
+
+/// Founds a cluster under rules 2 in which `a0` has a firm contract with `a1`, and returns how to sign an entry for it.
+fn trading() -> (Both, impl FnMut(Action) -> Body) {
+    let ((key, public), genesis) = (testing::key(), testing::genesis().with_rules(2));
+    let cluster = genesis.cluster();
+    let mut both = Both {
+        ledger: Ledger::new(),
+        memory: Memory::new(cluster),
+        index: 0,
+    };
+    let mut nonce = 0;
+    let mut signed = move |action| {
+        nonce += 1;
+        let envelope = sign_envelope(&key, cluster, [nonce; 16], Timestamp::ZERO.plus(60_000), action);
+        Body::Envelopes {
+            envelopes: vec![envelope],
+        }
+    };
+    both.apply(Body::founding(genesis)).expect("a genesis");
+    both.apply(signed(action(8, 24, 1, public))).expect("a contract");
+    (both, signed)
+}
+
+#[test]
+fn a_deal_that_fails_in_the_memory_is_an_alarm() {
+    let (mut both, mut signed) = trading();
+    for (below, above) in [(0, 1), (1, 0)] {
+        let rule = Rule {
+            from: Some(asset(above)),
+            to: None,
+        };
+        both.memory
+            .take(ledger::Event::RuleSet {
+                asset: asset(below),
+                rule,
+            })
+            .expect("it is not checked");
+    }
+    let alarm = both.apply(signed(Action::SealEpoch {
+        epoch: epoch(0),
+        under: None,
+    }));
+    assert!(
+        alarm
+            .as_ref()
+            .is_err_and(|text| text.starts_with("the deal of epoch 0 failed")),
+        "{alarm:?}"
+    );
+}
+
+#[test]
+fn a_deal_that_fails_in_the_ledger_is_an_alarm() {
+    let (mut both, mut signed) = trading();
+    let body = signed(Action::SealEpoch {
+        epoch: epoch(0),
+        under: None,
+    });
+    let entry = Entry {
+        at: Timestamp::ZERO,
+        body,
+    };
+    let mut applied = both.ledger.apply(9, &entry);
+    let fault = "a cycle".to_owned();
+    applied.answers[0].outcome = ledger::Refusal::DealFailed {
+        epoch: epoch(0),
+        fault,
+    }
+    .into();
+    (applied.events, applied.block) = (Vec::new(), None);
+    let alarm = both.memory.entry(&entry, &applied);
+    assert!(
+        alarm
+            .as_ref()
+            .is_err_and(|text| text.starts_with("the deal of epoch 0 failed")),
+        "{alarm:?}"
+    );
 }
 
 proptest! {

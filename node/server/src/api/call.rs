@@ -12,7 +12,7 @@ use ledger::digest::digest;
 use ledger::{Action, AssetId, Epoch, Ledger, Nonce, Outcome, Refusal};
 use parking_lot::RwLockReadGuard;
 
-use super::backend::{Backend, Receipt};
+use super::backend::{Backend, Receipt, Unanswered};
 use super::body::{self, Media};
 use super::error::Fault;
 use super::json::{Json, Malformed};
@@ -167,6 +167,10 @@ async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), Fault
     if check().is_err() {
         // Others may have adopted them.
         backend.barrier().await?;
+        if !backend.glance().begun {
+            // The first leader has yet to write the entry that names the rules.
+            return Err(Unanswered::NoLeader.into());
+        }
         check().map_err(|_| Fault::NotAdopted)?;
     }
     Ok(())

@@ -236,7 +236,11 @@ impl Fault {
             Fault::Invalid { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "invalid_parameter"),
             Fault::OutOfRange { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "out_of_range"),
             Fault::Unknown { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "unknown_parameter"),
-            Fault::Alarm { .. } => (StatusCode::SERVICE_UNAVAILABLE, "alarm"),
+            Fault::Alarm { .. }
+            | Fault::Refused {
+                refusal: Refusal::DealFailed { .. },
+                ..
+            } => (StatusCode::SERVICE_UNAVAILABLE, "alarm"),
             Fault::Refused { refusal, .. } => (refused(refusal), refusal.code()),
             Fault::RefusedRow { refused, .. } => refused.status(),
             Fault::NotAdopted => (StatusCode::CONFLICT, "rules_too_old"),

@@ -220,9 +220,7 @@ impl Batcher {
         let body = if self.begun() {
             Body::Tick {}
         } else {
-            Body::Genesis {
-                genesis: self.genesis.clone(),
-            }
+            Body::founding(self.genesis.clone())
         };
         let entry = Entry {
             at: stamper.stamp(),

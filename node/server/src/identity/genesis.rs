@@ -1,6 +1,7 @@
 //! `genesis.json`: the genesis for people to read. What can be computed from the rest is checked against it.
 
 use ledger::jws::thumbprint;
+use ledger::rules::NEWEST;
 use ledger::{Genesis, PublicKey, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -111,6 +112,11 @@ impl TryFrom<GenesisJson> for Genesis {
         };
         if let Some(fault) = genesis.fault() {
             return Err(fault.to_owned());
+        }
+        if let Some(rules) = genesis.rules().filter(|rules| !(1..=NEWEST).contains(rules)) {
+            return Err(format!(
+                "it names rules {rules}, and this build knows rules 1 to {NEWEST}"
+            ));
         }
         let cluster = genesis.cluster().to_string();
         if cluster == json.cluster {

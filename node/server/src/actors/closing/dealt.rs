@@ -100,24 +100,24 @@ impl Columns {
 
 impl Memory {
     /// What contracts deliver in an epoch.
-    pub(super) fn deal_of(&mut self, epoch: Epoch) -> Arc<Deal> {
+    pub(super) fn deal_of(&mut self, epoch: Epoch) -> Result<Arc<Deal>, String> {
         let known = self.deals.0.take().filter(|(known, _)| *known == epoch);
         let mut deal = match known {
             Some((_, deal)) => deal,
-            None => Arc::new(self.work_out(epoch)),
+            None => Arc::new(self.work_out(epoch)?),
         };
         if !deal.parts.is_settled() {
             Arc::make_mut(&mut deal).parts.settle();
         }
         self.deals.0 = Some((epoch, Arc::clone(&deal)));
-        deal
+        Ok(deal)
     }
 
-    fn work_out(&self, epoch: Epoch) -> Deal {
+    fn work_out(&self, epoch: Epoch) -> Result<Deal, String> {
         let valid = self.terms.contracts().filter(|(_, owned)| owned.served_in(epoch));
         let valid: Vec<_> = valid.collect();
         if valid.is_empty() {
-            return Deal::default();
+            return Ok(Deal::default());
         }
         let (mut columns, mut terms) = (Columns::default(), deal::Terms::default());
         let mut values = Values {
@@ -168,11 +168,11 @@ impl Memory {
         }
         metered.resize(columns.assets.len(), [Flow::default(); 2]);
         (values.made, values.used) = metered.into_iter().map(|[made, used]| (made, used)).unzip();
-        Deal {
+        let parts = Parts::new(&terms, &values);
+        Ok(Deal {
             ages: valid.iter().map(|(age, _)| *age).collect(),
-            // Rules close no circle, and no contract has one party: there is no fault.
-            parts: Parts::new(&terms, &values).unwrap_or_default(),
+            parts: parts.map_err(|fault| format!("the deal of epoch {epoch} failed: {fault}"))?,
             places: columns.places,
-        }
+        })
     }
 }
