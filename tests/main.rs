@@ -11,6 +11,7 @@ mod catch_up;
 mod certificates;
 mod cli;
 mod common;
+mod descriptors;
 mod divergence;
 mod docs;
 mod errors;

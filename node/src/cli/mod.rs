@@ -11,6 +11,7 @@ mod call;
 mod children;
 mod cluster_file;
 mod demo;
+mod descriptors;
 mod import;
 mod keys;
 mod member;

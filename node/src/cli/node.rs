@@ -10,6 +10,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
+use super::descriptors::Reserving;
 use super::{Failure, Place, cluster_file};
 use crate::breaking::{CutNetwork, Parent, SlowDisk};
 use crate::falsify::{Falsify, Wrong};
@@ -139,13 +140,18 @@ impl Node {
             seams.network = Arc::new(CutNetwork {
                 inner: TcpNetwork,
                 suffered,
-                clients: clients.unwrap_or_default(),
+                clients: clients.clone().unwrap_or_default(),
                 peers,
             });
             parent = Some(known);
             let listening = tokio::spawn(ends);
             parent_ends = Box::pin(async move { drop(listening.await) });
         }
+
+        seams.network = Arc::new(Reserving {
+            inner: seams.network,
+            clients: clients.unwrap_or_default(),
+        });
 
         // Before the start, so that a signal during it is not lost.
         let listen =
@@ -189,8 +195,7 @@ fn not_started(error: StartError, directory: &Path) -> Failure {
     }
 }
 
-/// Takes as many file descriptors as the system gives: each client's connection takes one, and without any left not even a
-/// segment of the log can be opened.
+/// Takes as many file descriptors as the system gives: each client's connection takes one.
 fn raise_descriptors() {
     const ENOUGH: u64 = 8_192;
     let mut limit = getrlimit(Resource::Nofile);
@@ -202,7 +207,7 @@ fn raise_descriptors() {
     if limit.is_some_and(|limit| limit < ENOUGH) {
         tracing::warn!(
             ?limit,
-            "few file descriptors: many clients at once may leave none for files"
+            "few file descriptors: connections are refused when they run short; raise the limit (ulimit -n)"
         );
     }
 }
