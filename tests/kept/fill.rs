@@ -2,15 +2,15 @@
 //!
 //! Two founders; a third node joins, votes, signs and leaves; one key is replaced. Everything that the log can hold is
 //! done before the last snapshot and once more after it, so that a later build reads it from snapshots, from archived
-//! epochs and from the log. At last the cluster adopts newer rules ([`adopted`]).
+//! epochs and from the log. At last the cluster adopts newer rules ([`adopted`]), and takes an import and a study ([`imported`]).
 
 use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::adopted;
 use super::stored::{OPTIONS, said};
+use super::{adopted, imported};
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan, eventually, gridseal};
 
@@ -214,6 +214,7 @@ pub(crate) fn keep(archive: &Path) {
     cluster.ok(1, "balancing.seal", &json!({"assetId": "packed 1", "epoch": 111}));
     values(&cluster, 112, "second");
     adopted::go_on(&cluster);
+    imported::go_on(&cluster);
     cluster.certified(&[1, 2], 24);
 
     let told = said(&cluster, 1);

@@ -6,6 +6,7 @@
 //!   said of every journal, seal and proof. Made by [`fill`].
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
 //! - `differences.txt`: where today's answers differ from the recorded ones on purpose, and why.
+//! - `paths.rs`: the public Rust paths of its libraries, which must still compile. Made by `paths.py`.
 //!
 //! Before the stored format changes, today's gets a directory too. [`fill`] does first what the format has and no directory yet.
 //!
@@ -14,11 +15,13 @@
 //! ```
 //!
 //! If there is a `client.txt`, its requests are asked anew: write down those that are new, without answers. GRIDSEAL_BINARY names the
-//! program of another build.
+//! program of another build. `.ci/upgrade` tests what this can't: two builds in one cluster.
 
 mod adopted;
 mod differences;
 mod fill;
+mod imported;
+mod paths;
 mod recording;
 mod send;
 mod shape;
@@ -26,7 +29,7 @@ mod stored;
 
 use std::path::{Path, PathBuf};
 
-use crate::common::Plan;
+use crate::common::{Cluster, Plan};
 use differences::Differences;
 use recording::Recording;
 
@@ -50,14 +53,22 @@ fn what_was_stored_opens_whole_and_goes_on() {
     }
 }
 
+/// A new cluster under rules 1, as recorded clients expect it. It archives nothing: some answers say what is archived, which depends on timing.
+fn node_for_clients() -> Cluster {
+    let cluster = Plan::nodes(1)
+        .options("[archive]\nafter_epochs = 100_000_000\n")
+        .start();
+    cluster.wait_until_rules_are_known();
+    cluster
+}
+
 #[test]
 fn recorded_clients_get_the_answers_they_know() {
     let recorded = |build: &PathBuf| build.join("client.txt").exists();
     for build in builds().into_iter().filter(recorded) {
         let recording = Recording::read(&build.join("client.txt"));
         let allowed = Differences::read(&build.join("differences.txt"));
-        let cluster = Plan::nodes(1).start();
-        cluster.wait_until_rules_are_known();
+        let cluster = node_for_clients();
         let mut found = Vec::new();
         for step in &recording.steps {
             let today = send::send(&cluster, step);
@@ -91,8 +102,7 @@ fn keep_client() {
         return;
     }
     let mut recording = Recording::read(&path);
-    let cluster = Plan::nodes(1).start();
-    cluster.wait_until_rules_are_known();
+    let cluster = node_for_clients();
     for step in &mut recording.steps {
         step.answer = send::send(&cluster, step);
     }

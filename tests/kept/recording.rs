@@ -9,6 +9,9 @@
 //!   < {"version":0}                    the answer's body
 //! [other] $ status --json              a command line, and `= exit 0`; `>` is standard input
 //! [third] STREAM                       the binary stream: each `>` is a frame in hexadecimal digits
+//! [fourth] WRITE day.csv               makes a file of the `>` lines, in the directory in which commands run
+//! [fifth] READ results/members.csv     what a command wrote there: a folder's names, a table's cells, lines of JSON
+//! [sixth] EVENTS /api/events           the first event of a stream
 //! ```
 //!
 //! `{api}`, `{data}` and `{cluster}` in a command line stand for the node's address, the data directory and the
@@ -26,7 +29,7 @@ pub(crate) struct Step {
     before: String,
     /// What the list of differences calls it.
     pub(crate) name: String,
-    /// `$`, `STREAM` or an HTTP method.
+    /// `$`, `STREAM`, `WRITE`, `READ`, `EVENTS` or an HTTP method.
     pub(crate) method: String,
     /// The rest of the line.
     pub(crate) target: String,

@@ -13,10 +13,67 @@ use crate::common::{Cluster, binary, ports};
 
 /// Sends the step to node 1 and returns what is compared of the answer.
 pub(crate) fn send(cluster: &Cluster, step: &Step) -> Answer {
+    // Some answers say whether a block is certified, which happens a moment after the step that made it.
+    cluster.certified(&[1], 0);
     match step.method.as_str() {
         "$" => run(cluster, step),
         "STREAM" => stream(cluster, step),
+        "WRITE" => write(cluster, step),
+        "READ" => read(cluster, step),
+        "EVENTS" => first_event(cluster, step),
         _ => http(cluster, step),
+    }
+}
+
+fn write(cluster: &Cluster, step: &Step) -> Answer {
+    let text = format!("{}\n", step.body.as_deref().unwrap_or_default());
+    std::fs::write(cluster.path(&step.target), text).expect("the file is written");
+    Answer {
+        head: "written".to_owned(),
+        body: Value::Null,
+    }
+}
+
+fn read(cluster: &Cluster, step: &Step) -> Answer {
+    let path = cluster.path(&step.target);
+    let (head, body) = match (std::fs::read_dir(&path), std::fs::read_to_string(&path)) {
+        (Ok(entries), _) => {
+            let names = entries.map(|entry| entry.expect("an entry").file_name().display().to_string());
+            ("folder", names.map(|name| (name, json!(true))).collect())
+        }
+        (_, Ok(text)) if step.target.ends_with(".csv") => ("file", shape::table(&text)),
+        (_, Ok(text)) => ("file", shape::of(&text)),
+        _ => ("missing", Value::Null),
+    };
+    Answer {
+        head: head.to_owned(),
+        body,
+    }
+}
+
+/// Reads the stream line by line, as scripts do. HTTP/1.0 has no chunks.
+fn first_event(cluster: &Cluster, step: &Step) -> Answer {
+    let headers: String = step
+        .headers
+        .iter()
+        .map(|(name, value)| format!("{name}: {value}\r\n"))
+        .collect();
+    let request = format!(
+        "GET {} HTTP/1.0\r\nhost: {}\r\n{headers}\r\n",
+        step.target,
+        cluster.api(1)
+    );
+    let mut connection = connect(cluster);
+    connection
+        .write_all(request.as_bytes())
+        .expect("the request is sent");
+    let mut reader = BufReader::new(connection);
+    let (status, _) = head(&mut reader);
+    let mut lines = reader.lines().map_while(Result::ok);
+    let mut field = |name: &str| lines.find_map(|line| line.strip_prefix(name).map(str::to_owned));
+    Answer {
+        head: status,
+        body: json!({"event": field("event: "), "data": field("data: ").map(|data| shape::of(&data))}),
     }
 }
 

@@ -6,15 +6,27 @@
 
 use serde_json::{Map, Value, json};
 
-/// The answer's text: JSON, words, or nothing.
+/// The answer's text: JSON, lines of JSON, words, or nothing.
 pub(crate) fn of(text: &str) -> Value {
     if text.trim().is_empty() {
         return Value::Null;
     }
-    match serde_json::from_str(text) {
+    let lines = |_| text.lines().map(serde_json::from_str::<Value>).collect();
+    match serde_json::from_str(text).or_else(lines) {
         Ok(value) => value_of("", value),
         Err(_) => json!("<words>"),
     }
+}
+
+/// A CSV file without quoted cells, by column: its position and its cells. So columns may be appended, but not moved.
+pub(crate) fn table(text: &str) -> Value {
+    let rows: Vec<Vec<&str>> = text.lines().map(|line| line.split(',').collect()).collect();
+    let names = rows.first().into_iter().flatten().enumerate();
+    let column = |(at, name): (usize, &&str)| {
+        let cells: Vec<&str> = rows[1..].iter().map(|row| row[at]).collect();
+        ((*name).to_owned(), json!([at, cells.join(",")]))
+    };
+    names.map(column).collect()
 }
 
 fn value_of(field: &str, value: Value) -> Value {
@@ -65,7 +77,16 @@ const NUMBERS: &[&str] = &[
 ];
 
 /// Fields with words for people.
-const WORDS: &[&str] = &["error", "expected", "got", "known", "message"];
+const WORDS: &[&str] = &[
+    "agreement",
+    "error",
+    "expected",
+    "got",
+    "known",
+    "message",
+    "note",
+    "verdict",
+];
 
 /// What a text is, if it differs from run to run.
 fn text_of(field: &str, text: &str) -> Option<&'static str> {

@@ -5,8 +5,8 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::adopted;
 use super::differences::compare;
+use super::{adopted, imported};
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan, gridseal};
 
@@ -43,7 +43,7 @@ pub(crate) fn said(cluster: &Cluster, id: u64) -> Vec<Value> {
     for (action, body) in adopted::questions() {
         ask(action, body);
     }
-    for epoch in 96..=120 {
+    for epoch in (96..=120).chain(imported::epochs()) {
         for asset in &assets {
             let of = json!({"assetId": asset, "epoch": epoch});
             let journal = ask("balancing.journal", of.clone());
