@@ -3,7 +3,6 @@
 mod merge;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::io::{Cursor, Read};
 use std::path::Path;
 
@@ -11,6 +10,7 @@ use crate::channels::Channels;
 use crate::collect::Collector;
 use crate::error::Error;
 use crate::format::{self, File};
+use crate::heading::flow_of_title;
 use crate::options::Options;
 use crate::{Summary, Value, limits};
 use merge::Merge;
@@ -49,6 +49,8 @@ pub(crate) fn open(bytes: Vec<u8>) -> Result<Archive, Error> {
 struct Reader<'a, 'b> {
     channels: Channels<'a>,
     merge: &'a RefCell<Merge<'b>>,
+    /// The archive's name without its extension.
+    stem: String,
     has_meter_file: bool,
     /// Totals over nested archives and workbooks.
     members: usize,
@@ -57,6 +59,7 @@ struct Reader<'a, 'b> {
 
 pub(crate) fn read(
     archive: Archive,
+    name: &str,
     options: &Options,
     sink: &mut dyn FnMut(Value),
     summary: &mut Summary,
@@ -67,6 +70,7 @@ pub(crate) fn read(
     let mut reader = Reader {
         channels: Channels::new(options, Collector::new(&mut standard), summary),
         merge: &merge,
+        stem: crate::stem(name),
         has_meter_file: false,
         members: 0,
         unpacked: 0,
@@ -84,7 +88,7 @@ pub(crate) fn read(
 impl Reader<'_, '_> {
     fn archive(&mut self, mut archive: Archive, folder: &str, level: u32) -> Result<(), Error> {
         limits::NESTING.check(level)?;
-        let mut paths = BTreeMap::new();
+        let mut paths = Vec::new();
         for index in 0..archive.len() {
             let entry = archive.by_index_data(index).map_err(damaged)?;
             let path = entry.name().map_err(damaged)?.replace('\\', "/");
@@ -92,17 +96,13 @@ impl Reader<'_, '_> {
             self.members += 1;
             self.unpacked = self.unpacked.saturating_add(entry.size());
             if !path.ends_with('/') && entry.size() > 0 && !path.split('/').any(is_hidden) {
-                paths.insert((format!("{folder}{path}"), index), crate::stem(&path));
+                paths.push((format!("{folder}{path}"), index));
             }
         }
         limits::MEMBERS.check(self.members)?;
         limits::UNPACKED.check(self.unpacked)?;
-        let mut folders = BTreeMap::<&str, Vec<_>>::new();
-        for ((path, _), stem) in &paths {
-            folders.entry(stem).or_default().push(Path::new(path).parent());
-        }
-        folders.values_mut().for_each(Vec::dedup);
-        for ((path, index), stem) in &paths {
+        paths.sort_unstable();
+        for (path, index) in &paths {
             let extension = Path::new(path)
                 .extension()
                 .unwrap_or_default()
@@ -114,17 +114,13 @@ impl Reader<'_, '_> {
             if paths.len() > 1 {
                 self.merge.borrow_mut().expect_several();
             }
-            // A file's name may become its meter's id: files of the same name in different folders are different meters.
-            let name = match level == 1 && folders[stem.as_str()].len() == 1 {
-                true => path.clone(),
-                false => path.replace('/', "-"),
-            };
+            let name = file_name(&self.stem, path);
             let mut input = archive.by_index(*index).map_err(damaged)?;
             match self.file(&mut input, path, &name, level) {
                 Err(Error::OnlyDays(_)) if paths.len() > 1 => {
                     self.channels.summary.skip(path, "only daily values")
                 }
-                Err(Error::NoTable | Error::NoFeed) if paths.len() > 1 && is_note(&name) => {
+                Err(Error::NoTable | Error::NoFeed) if paths.len() > 1 && is_note(path) => {
                     self.channels.summary.skip(path, "not a meter file");
                 }
                 result => result.map_err(|error| error.in_file(path))?,
@@ -162,6 +158,18 @@ impl Reader<'_, '_> {
         }
         self.has_meter_file = true;
         Ok(())
+    }
+}
+
+/// The name of a file in an archive, which may become its meter's id. Portals give every customer's file the same name, so
+/// the archive and the folders are part of it.
+fn file_name(archive: &str, path: &str) -> String {
+    let name = path.replace('/', "-");
+    // A name also gives the direction: `consumption.zip` must not contradict its `feed-in.csv`.
+    let has_two_directions = flow_of_title(archive).is_some() && flow_of_title(&name).is_some();
+    match name.starts_with(archive) || has_two_directions {
+        true => name,
+        false => format!("{archive}-{name}"),
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::Summary;
 use crate::collect::Collector;
-use crate::energy::{EPOCH_SECONDS, Energy, Flow, Unit};
+use crate::energy::{Energy, Flow, Unit};
 use crate::error::{Error, Problem};
 use crate::heading::Heading;
 use crate::limits;
@@ -60,6 +60,8 @@ pub(crate) struct Channel {
     pub(crate) label: String,
     /// Its name in messages.
     pub(crate) name: String,
+    /// The device's serial number. After an exchange, the new one neither revises the old one's values nor continues its counter.
+    pub(crate) device: String,
 }
 
 /// A reading as the file has it.
@@ -104,8 +106,6 @@ pub(crate) struct Channels<'a> {
     /// What has been booked, by meter and circuit.
     taken: BTreeMap<(String, String), Vec<Taken>>,
     opened: usize,
-    /// Quarter-hours that long readings were spread over.
-    spread: i64,
     /// Prefixes for problems: empty, or the name of a file in an archive.
     files: Vec<String>,
 }
@@ -121,7 +121,6 @@ impl<'a> Channels<'a> {
             held: 0,
             taken: BTreeMap::new(),
             opened: 0,
-            spread: 0,
             files: vec![String::new()],
         }
     }
@@ -296,17 +295,18 @@ impl<'a> Channels<'a> {
             }
             self.taken.insert(key, taken);
         }
-        for reading in labels.values().flatten().filter(|one| one.seconds() > HOUR) {
-            limits::check_reading(reading.seconds())?;
-            self.spread += reading.seconds() / EPOCH_SECONDS;
-        }
-        limits::SPREAD.check(self.spread)?;
+        // The collector checks this too, but only after it has spread the readings before the limit.
+        let mut spread = limits::Spread::default();
+        labels
+            .values()
+            .flatten()
+            .try_for_each(|one| spread.add(one.seconds()))?;
         let zone = crate::zone::named(&self.summary.zone);
         self.into.use_zone(zone.unwrap_or(jiff::tz::TimeZone::UTC));
         for ((meter, label), readings) in labels {
             self.book(&meter, &label, readings);
         }
-        Ok(())
+        self.into.check_limits()
     }
 
     fn book(&mut self, meter: &str, label: &str, mut readings: Vec<Reading>) {

@@ -27,6 +27,9 @@ pub(crate) struct Collector<'a> {
     remembered: usize,
     repeated: u64,
     began_anew: u64,
+    spread: crate::limits::Spread,
+    /// Once a limit is exceeded, nothing more is added.
+    too_large: Option<crate::Error>,
 }
 
 struct Series {
@@ -86,6 +89,8 @@ impl<'a> Collector<'a> {
             remembered: 0,
             repeated: 0,
             began_anew: 0,
+            spread: crate::limits::Spread::default(),
+            too_large: None,
         }
     }
 
@@ -126,6 +131,13 @@ impl<'a> Collector<'a> {
         estimated: bool,
         line: u64,
     ) -> Result<(), Twice> {
+        self.too_large = self
+            .too_large
+            .take()
+            .or_else(|| self.spread.add(end - start).err());
+        if self.too_large.is_some() {
+            return Ok(());
+        }
         let series = &mut self.series[series];
         let (first, last) = (epoch_of(start), epoch_of(end - 1).max(epoch_of(start)));
         let overlaps = start < series.last.1 && end > series.last.0;
@@ -183,6 +195,10 @@ impl<'a> Collector<'a> {
     /// A counter shows less than before.
     pub(crate) fn began_anew(&mut self) {
         self.began_anew += 1;
+    }
+
+    pub(crate) fn check_limits(&mut self) -> Result<(), crate::Error> {
+        self.too_large.take().map_or(Ok(()), Err)
     }
 
     pub(crate) fn finish(mut self, summary: &mut Summary) {

@@ -10,6 +10,7 @@ use crate::number::Decimal;
 use crate::xml::{self, Element, Tag, Visitor};
 
 const GAS: &str = "02";
+const GAP: &str = "empty, or a provisional 0";
 
 /// An `EP` element; `ConsumptionPosition` in versions before 1.30.
 #[derive(Default)]
@@ -21,6 +22,8 @@ struct Position {
     /// `Some(None)` if it is not a number.
     quantity: Option<Option<Decimal>>,
     estimated: bool,
+    /// `L3`: an unreliable substitute, which operators fill with 0 until they have a value.
+    is_provisional: bool,
 }
 
 /// An `EnergyData` element.
@@ -106,7 +109,8 @@ impl Visitor for Record<'_, '_> {
             ("BQ" | "BillingQuantity", Some(last)) => last.quantity = Some(Decimal::plain(text)),
             // Measured, or read by the operator or the customer. L2 and L3 are substitutes.
             ("MM" | "MeteringMethod", Some(last)) => {
-                last.estimated = !matches!(text, "L1" | "01" | "02" | "04")
+                last.estimated = !matches!(text, "L1" | "01" | "02" | "04");
+                last.is_provisional = text == "L3";
             }
             _ => {}
         }
@@ -142,12 +146,15 @@ impl Record<'_, '_> {
                 position.start.zip(position.end.unwrap_or_else(by_step)),
                 position.quantity,
             ) {
-                (_, None) => out.summary.skip(format!("values of {code}"), "empty"),
+                (_, None) => out.summary.skip(format!("values of {code}"), GAP),
                 (_, Some(None)) => out.problem(position.line, "its quantity is not a number"),
                 (None, _) => out.problem(
                     position.line,
                     "it needs a start and an end with an offset from UTC",
                 ),
+                (_, Some(Some(number))) if position.is_provisional && number.is_zero() => {
+                    out.summary.skip(format!("values of {code}"), GAP);
+                }
                 (Some(span), Some(Some(number))) => {
                     let raw = Raw {
                         line: position.line,

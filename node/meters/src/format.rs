@@ -58,7 +58,7 @@ pub(crate) fn read(
 ) -> Result<Summary, Error> {
     let mut summary = Summary::default();
     match open(input, options)? {
-        File::Archive(archive) => archive::read(archive, options, sink, &mut summary)?,
+        File::Archive(archive) => archive::read(archive, name, options, sink, &mut summary)?,
         File::Table(rows) => read_table(rows, name, options, sink, &mut summary)?,
         File::Standard(format, mut input) => {
             let mut channels = Channels::new(options, Collector::new(sink), &mut summary);
@@ -82,7 +82,8 @@ pub(crate) fn read_table(
     summary: &mut Summary,
 ) -> Result<(), Error> {
     let mut into = Collector::new(sink);
-    table::read(rows, name, options, &mut into, summary)?;
+    let result = table::read(rows, name, options, &mut into, summary);
+    into.check_limits().and(result)?;
     into.finish(summary);
     Ok(())
 }

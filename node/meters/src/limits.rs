@@ -19,6 +19,7 @@ const fn limit(max: u64, what: &'static str) -> Limit {
 pub(crate) const COLUMNS: Limit = limit(16_384, "columns");
 pub(crate) const ROWS: Limit = limit(100_000_000, "rows");
 pub(crate) const TEXT_ROWS: Limit = limit(10_000, "consecutive rows without a number or a date");
+pub(crate) const EMPTY_ROWS: Limit = limit(2_000_000, "consecutive empty rows");
 pub(crate) const LINE: Limit = limit(MIB, "bytes in one line or segment");
 pub(crate) const PACKED: Limit = limit(256 * MIB, "bytes in a workbook or an archive");
 pub(crate) const UNPACKED: Limit = limit(1_024 * MIB, "bytes when unpacked");
@@ -39,8 +40,8 @@ pub(crate) const XML_DEPTH: Limit = limit(64, "levels of XML elements");
 pub(crate) const CHANNELS: Limit = limit(500_000, "channels, entries or links");
 pub(crate) const METER_CHANNELS: Limit = limit(256, "channels of one meter");
 pub(crate) const READINGS: Limit = limit(5_000_000, "readings of one meter or in one XML document");
-pub(crate) const SPREAD: Limit = limit(5_000_000, "quarter-hours from readings longer than an hour");
-pub(crate) const READING_DAYS: Limit = limit(1_100, "days in one reading");
+pub(crate) const SPREAD: Limit = limit(5_000_000, "quarter-hours from readings longer than a day");
+pub(crate) const READING_DAYS: Limit = limit(3_700, "days in one reading");
 pub(crate) const SPAN_YEARS: Limit = limit(100, "years between the first value and the last");
 
 impl Limit {
@@ -67,6 +68,21 @@ pub(crate) fn check_span(seconds: i64) -> Result<(), Error> {
 /// Checks the time that one reading covers.
 pub(crate) fn check_reading(seconds: i64) -> Result<(), Error> {
     READING_DAYS.check(days(seconds))
+}
+
+/// Counts the quarter-hours that long readings are spread over: a few lines could fill the memory with them.
+#[derive(Default)]
+pub(crate) struct Spread(i64);
+
+impl Spread {
+    pub(crate) fn add(&mut self, seconds: i64) -> Result<(), Error> {
+        // A day has 25 hours when clocks go back.
+        if seconds > DAY + 3_600 {
+            check_reading(seconds)?;
+            self.0 += seconds / crate::EPOCH_SECONDS;
+        }
+        SPREAD.check(self.0)
+    }
 }
 
 fn days(seconds: i64) -> u64 {

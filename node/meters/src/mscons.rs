@@ -1,17 +1,17 @@
 //! MSCONS, the EDIFACT message in which German, Swiss and Austrian operators exchange meter values.
 
 mod time;
+mod value;
 
 use std::io::BufRead;
 
 use jiff::tz::TimeZone;
 
-use crate::channels::{Channel, Channels, ObisFields, Raw};
+use crate::channels::{Channels, ObisFields};
 use crate::edifact::{Segment, Segments};
 use crate::energy::Unit;
 use crate::error::Error;
-use crate::number::Decimal;
-use crate::stamp::{Clock, Moment};
+use crate::stamp::Clock;
 use crate::zone;
 use time::Times;
 
@@ -251,194 +251,7 @@ impl Reader<'_, '_> {
         self.message.location.item = Some(item);
         Ok(())
     }
-
-    fn add(&mut self, quantity: &Quantity, item: &mut Item) -> Result<(), Error> {
-        let segment = &quantity.segment;
-        let (qualifier, text, code) = (segment.part(1, 0), segment.part(1, 1), segment.part(1, 2));
-        if item.target.as_ref().is_none_or(|(known, _)| known != code) {
-            let target = self.target(item, code, segment.number)?;
-            item.target = Some((code.to_owned(), target));
-        }
-        let Some((_, Some(target))) = item.target else {
-            return Ok(());
-        };
-        let span = self.span(quantity, item, target.is_counter)?;
-        if let Ok(Some((_, end))) = span {
-            item.last_end = Some(end);
-        }
-        let gap = match qualifier {
-            "20" | "Z30" => Some("marked unusable or missing"),
-            "31" => Some("an annual estimate"),
-            _ if text.is_empty() => Some("empty"),
-            _ if span == Ok(None) => Some("counter readings without a time of day"),
-            _ => None,
-        };
-        if let Some(reason) = gap {
-            self.out
-                .summary
-                .skip(format!("values of {}", item.register), reason);
-            return Ok(());
-        }
-        // Both decimal marks are in use whatever UNA declares, and numbers have no thousands separators.
-        let number = Decimal::plain(&text.replace(',', "."));
-        match (span, number) {
-            (Ok(Some(span)), Some(number)) => {
-                let raw = Raw {
-                    line: segment.number,
-                    span,
-                    number,
-                    unit: target.unit,
-                    // True, delivered and period quantities; the others are substitutes, proposals and forecasts.
-                    estimated: !matches!(qualifier, "220" | "46" | "136"),
-                    issued: self.message.issued,
-                };
-                return self.out.add(target.place, &raw);
-            }
-            (Err(reason), _) => self.out.problem(segment.number, format!("(segment) {reason}")),
-            _ => self
-                .out
-                .problem(segment.number, format!("(segment) {text:?} is not a number")),
-        }
-        Ok(())
-    }
-
-    /// Where an item's values with this unit code belong; `None` if they are skipped.
-    fn target(&mut self, item: &Item, code: &str, line: u64) -> Result<Option<Target>, Error> {
-        let location = &self.message.location;
-        if let Some(other) = &location.other {
-            self.out.summary.skip(other, "not a metering point");
-            return Ok(None);
-        }
-        let code = if code.is_empty() { &item.unit } else { code }.to_ascii_uppercase();
-        let register = &item.register;
-        if OTHER_UNITS.contains(&code.as_str()) {
-            self.out
-                .summary
-                .skip(format!("{register} in {code}"), "not active energy");
-            return Ok(None);
-        }
-        let meter = location.meter.clone();
-        let meter = meter.unwrap_or_else(|| self.out.unnamed_meter(self.file));
-        let Some(channel) = self.out.obis_register(&meter, register)? else {
-            return Ok(None);
-        };
-        let unit = match code.as_str() {
-            "" if ObisFields::of(register).is_some_and(|fields| fields.is_power()) => {
-                self.out.options.unit.unwrap_or_else(|| {
-                    let what = format!("{register} is mean power in kW");
-                    self.out.summary.assume(what, "--unit kWh");
-                    Unit::KW
-                })
-            }
-            "" | "KWH" => Unit::KWh,
-            "WHR" | "WH" => Unit::Wh,
-            "MWH" => Unit::MWh,
-            "WTT" | "W" => Unit::W,
-            "KWT" | "KW" => Unit::KW,
-            "MAW" | "MW" => Unit::MW,
-            _ => {
-                let reason =
-                    format!("(segment) {register} has the unknown unit {code:?}; KWH or KWT is expected");
-                self.out.problem(line, reason);
-                return Ok(None);
-            }
-        };
-        let is_counter = channel.is_counter && !unit.is_power();
-        let name = match &location.device {
-            // The readings of two devices have no meaningful difference.
-            device if is_counter && !device.is_empty() => format!("{register} of device {device}"),
-            _ if unit.is_power() => format!("{} in {unit}", channel.name),
-            _ => channel.name.clone(),
-        };
-        let channel = Channel {
-            is_counter,
-            name,
-            preference: if unit.is_power() {
-                u8::MAX
-            } else {
-                channel.preference
-            },
-            ..channel
-        };
-        Ok(Some(Target {
-            place: self.out.open(channel)?,
-            unit,
-            is_counter,
-        }))
-    }
-
-    /// The time of a value, or what is wrong with it; `None` for a counter's reading without one.
-    fn span(&mut self, quantity: &Quantity, item: &Item, is_counter: bool) -> Result<Span, Error> {
-        if let Some(fault) = &quantity.fault {
-            return Ok(Err(fault.clone()));
-        }
-        let (own, outer) = (quantity.times, item.times.or(self.message.location.times));
-        let step = own.step.or(outer.step);
-        let span = match (own.start, outer.start.zip(step), own.or(outer).instant()) {
-            (Some(from), ..) => {
-                let clock = self.clock(&[Some(from), own.end], quantity)?;
-                time::seconds(from, item.last_end, &clock).and_then(|start| match own.end {
-                    Some(until) => Some((start, time::end(start, from, until, &clock)?)),
-                    None => Some((start, start + step?)),
-                })
-            }
-            (None, Some((first, step)), _) if own.end.is_none() && own.instant().is_none() => {
-                self.message.has_positions = true;
-                let clock = self.clock(&[Some(first), outer.end], quantity)?;
-                let start = time::seconds(first, None, &clock).map(|first| first + item.count * step);
-                let last = outer.end.and_then(|end| time::seconds(end, start, &clock));
-                if start.zip(last).is_some_and(|(start, last)| start >= last) {
-                    return Ok(Err("more values than the period has intervals".to_owned()));
-                }
-                start.map(|start| (start, start + step))
-            }
-            (None, _, Some(at)) if is_counter => {
-                let clock = self.clock(&[Some(at)], quantity)?;
-                let after = item.last_end.map(|last| last + 1);
-                return Ok(Ok(time::seconds(at, after, &clock).map(|at| (at, at))));
-            }
-            _ if is_counter => return Ok(Ok(None)),
-            _ => None,
-        };
-        let span = span.filter(|(start, end)| start < end || is_counter && start == end);
-        Ok(span
-            .map(Some)
-            .ok_or_else(|| "it has no start before its end".to_owned()))
-    }
-
-    /// The clock for these times; asks if one has no offset.
-    fn clock(&mut self, moments: &[Option<Moment>], quantity: &Quantity) -> Result<Clock, Error> {
-        const FLAG: &str = "--time-zone, as in --time-zone Europe/Berlin or --time-zone UTC";
-        let is_local = moments
-            .iter()
-            .any(|moment| matches!(moment, Some(Moment::Local(_))));
-        let zone = match (&self.message.zone, &self.out.options.time_zone) {
-            _ if !is_local => TimeZone::UTC,
-            (Some(declared), _) => declared.clone(),
-            (None, Some(name)) => {
-                self.out.summary.zone.clone_from(name);
-                TimeZone::get(name)
-                    .map_err(|_| Error::ask(format!("no time zone is called {name:?}"), FLAG))?
-            }
-            (None, None) => {
-                let line = quantity.segment.number;
-                return Err(Error::ask(
-                    format!("line {line}: the times have no offset from UTC"),
-                    FLAG,
-                ));
-            }
-        };
-        Ok(Clock::new(zone))
-    }
 }
-
-type Span = Result<Option<(i64, i64)>, String>;
-
-/// Reactive and apparent energy and power, irradiance, wind speed, percent, volumes, temperature, voltage and current.
-const OTHER_UNITS: &[&str] = &[
-    "K3", "KVARH", "KVR", "KVAR", "K5", "MAH", "MAR", "KVA", "KVAH", "C79", "D54", "MTS", "P1", "MTQ", "M3",
-    "NM3", "LTR", "CEL", "VLT", "AMP",
-];
 
 /// The register that `PIA` names. Some senders do not release the colon of an OBIS code.
 fn register(segment: &Segment) -> String {

@@ -189,7 +189,10 @@ fn open(row: &Row, out: &mut Channels<'_>) -> Result<Option<Stream>, Error> {
     };
     Ok(Some(Stream {
         name: channel.name.clone(),
-        place: out.open(channel)?,
+        place: out.open(Channel {
+            device: cell(row, 6).to_owned(),
+            ..channel
+        })?,
         unit,
         step: minutes * 60,
     }))

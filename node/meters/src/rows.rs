@@ -51,6 +51,7 @@ pub(crate) struct Rows<'a> {
     count: u64,
     /// Rows since the last one with a number or a date.
     text_rows: u64,
+    empty_rows: u64,
 }
 
 impl<'a> Rows<'a> {
@@ -64,6 +65,7 @@ impl<'a> Rows<'a> {
             ahead_bytes: 0,
             count: 0,
             text_rows: 0,
+            empty_rows: 0,
         }
     }
 
@@ -100,8 +102,11 @@ impl<'a> Rows<'a> {
             .iter()
             .any(|cell| cell.trim_start().starts_with(|c: char| c.is_ascii_digit()))
         {
-            self.text_rows = 0;
-        } else if !row.is_empty() {
+            (self.text_rows, self.empty_rows) = (0, 0);
+        } else if row.is_empty() {
+            self.empty_rows += 1;
+            limits::EMPTY_ROWS.check(self.empty_rows)?;
+        } else {
             self.text_rows += 1;
             limits::TEXT_ROWS.check(self.text_rows)?;
         }

@@ -102,6 +102,7 @@ pub(super) fn once_each(
         let (mut spans, mut counted_in) = (Spans::default(), None);
         readings.retain(|reading| {
             match rivals.iter().find(|rival| rival.excludes(reading, rank)) {
+                Some(rival) if rival.name == channel.name => out.reject(reading, &conflict(channel, reading)),
                 Some(rival) if rival.rank < rank => counted_in = Some(&rival.name),
                 Some(rival) => {
                     let reason = format!(
@@ -176,11 +177,7 @@ fn remove_repeats(channel: &Channel, readings: &mut Vec<Reading>, out: &mut Chan
             Some(last) if last.amount == reading.amount => has_repeats = true,
             Some(last) if is_replaced(reading, &last) => has_revisions = true,
             None if is_sum => has_sums = true,
-            _ => {
-                let start = jiff::Timestamp::from_second(reading.start).unwrap_or_default();
-                let reason = format!("{} has another value for the time from {start}", channel.name);
-                out.reject(reading, &reason);
-            }
+            _ => out.reject(reading, &conflict(channel, reading)),
         }
         false
     });
@@ -193,4 +190,12 @@ fn remove_repeats(channel: &Channel, readings: &mut Vec<Reading>, out: &mut Chan
             out.summary.skip(format!("{what} of {}", channel.name), reason);
         }
     }
+}
+
+fn conflict(channel: &Channel, reading: &Reading) -> String {
+    let start = jiff::Timestamp::from_second(reading.start).unwrap_or_default();
+    format!(
+        "{} of {} has another value for the time from {start}",
+        channel.name, channel.meter
+    )
 }

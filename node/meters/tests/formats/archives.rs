@@ -36,7 +36,10 @@ fn every_file_is_read_or_listed() {
         ("ben.xlsx", &file("o-time.xlsx")),
     ]);
     let all = read(archive, "");
-    assert_eq!((all.meters(), all.summary.meters), (vec!["anna", "ben"], 2));
+    assert_eq!(
+        (all.meters(), all.summary.meters),
+        (vec!["home-anna", "home-ben"], 2)
+    );
     assert_eq!(
         all.summary.ignored,
         ["README.txt", "customer.xml", "days.csv", "terms.pdf"]
@@ -59,8 +62,26 @@ fn files_of_the_same_name_in_two_folders_are_two_meters() {
     let both = read(zip(&[("anna/june.csv", &values), ("ben/june.csv", &values)]), "");
     assert_eq!(
         (both.meters(), both.sum()),
-        (vec!["anna-june", "ben-june"], 1_100)
+        (vec!["home-anna-june", "home-ben-june"], 1_100)
     );
+}
+
+#[test]
+fn a_file_in_an_archive_is_named_after_both() {
+    let values = table("Wert", &[("00:00", "0,25"), ("00:15", "0,3")]);
+    for (archive, file, meter, first) in [
+        ("anna.zip", "Verbrauch.csv", "anna-Verbrauch", 250),
+        ("Verbrauch.csv.zip", "Verbrauch.csv", "Verbrauch", 250),
+        ("Verbrauch.zip", "Einspeisung.csv", "Einspeisung", -250),
+    ] {
+        let options = meters::Options::from_toml("time_zone = 'Europe/Berlin'").expect("a layout");
+        let mut read = Vec::new();
+        meters::read(archive, &zip(&[(file, &values)])[..], &options, &mut |value| {
+            read.push(value)
+        })
+        .expect("it can be read");
+        assert_eq!((&*read[0].meter, read[0].drawn), (meter, first));
+    }
 }
 
 #[test]

@@ -56,7 +56,10 @@ fn time_is_limited() {
     let years =
         register("1-1:1.9.0", &[]) + "QTY+220:1'DTM+163:202301010000?+00:303'DTM+164:202601010000?+00:303'";
     let meters: String = (0..60).map(|meter| format!("LOC+172+M{meter}'{years}")).collect();
-    assert_refused(message(&meters), "readings longer than an hour");
+    assert_refused(message(&meters), "readings longer than a day");
+    let counter =
+        "Zeit;Zählerstand Bezug kWh\n01.06.1980 00:00;1\n01.06.1980 00:15;2\n01.06.2070 00:00;900\n";
+    assert_refused(counter, "days in one reading");
 }
 
 #[test]

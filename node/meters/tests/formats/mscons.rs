@@ -218,3 +218,27 @@ fn a_message_without_its_trailers_is_truncated() {
         assert_refused(&whole[..whole.find(end).expect("it is there")], "truncated");
     }
 }
+
+#[test]
+fn intervals_may_be_irregular() {
+    let times = [
+        ("1000", "1005"),
+        ("1005", "1030"),
+        ("1030", "1044"),
+        ("1044", "1100"),
+    ];
+    let values = times
+        .iter()
+        .zip(["0.05", "0.25", "0.14", "0.16"])
+        .map(|((from, to), value)| {
+            format!("QTY+220:{value}'DTM+163:20260601{from}?+00:303'DTM+164:20260601{to}?+00:303'")
+        });
+    let hour = read(
+        message(&(register("1-1:1.10.0", &[]) + &values.collect::<String>())),
+        "",
+    );
+    assert_eq!(
+        hour.flows(),
+        (TEN..TEN + 4).map(|epoch| (epoch, 150)).collect::<Vec<_>>()
+    );
+}

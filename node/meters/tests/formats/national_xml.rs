@@ -102,9 +102,11 @@ fn a_community_member_has_its_metered_energy_booked_once() {
 }
 
 #[test]
-fn gas_and_test_records_are_not_booked() {
+fn gas_placeholders_and_test_records_are_not_booked() {
     let plain = record(&[("1-1:1.9.0 P.01", ["0.25", "0.3"])]);
     assert_eq!(read(&plain, "").sum(), 550);
+    let provisional = edit(&edit(&plain, "L2", "L3"), ">0.3<", ">0.0<");
+    assert_eq!(read(provisional, "").flows(), [(TEN, 250)]);
     assert_eq!(read(edit(&plain, "Sector>01", "Sector>02"), "").flows(), []);
     assert_refused(edit(&plain, "PROD", "SIMU"), "test message");
     assert_refused(edit(&plain, "12:00:00+02:00", "12:00:00"), "offset");

@@ -93,3 +93,23 @@ fn a_file_saved_by_a_spreadsheet_is_read() {
     assert_eq!(read(utf16, "").sum(), 24_000);
     assert_refused("100,NEM13,202606020000,MDP,RET\n900\n", "ask for the NEM12 file");
 }
+
+#[test]
+fn a_new_device_does_not_revise_the_old_ones_half_of_the_day() {
+    let old = stream("E1", "0.5", "V,,,20260602000000,\n400,1,24,A,,\n400,25,48,N,,");
+    let new = stream("E1", "0.1", "V,,,20260603000000,\n400,1,24,N,,\n400,25,48,A,,").replace("SER1", "SER2");
+    assert_eq!(read(nem12(&format!("{old}{new}")), "").sum(), 24 * 600);
+    assert_refused(nem12(&(old + &edit(&new, "24,N", "24,F14"))), "another value");
+}
+
+#[test]
+fn a_file_larger_than_a_batch_is_booked_whole() {
+    // 1.04 million readings of five minutes.
+    let day = format!("{}A\n", "1,".repeat(288));
+    let days: String = (1..=30)
+        .map(|date| format!("300,202606{date:02},{day}"))
+        .collect();
+    let meters = (0..120).map(|meter| format!("200,NMI{meter},E1,1,E1,N1,S,Wh,5,\n{days}"));
+    let all = read(nem12(&meters.collect::<String>()), "");
+    assert_eq!((all.sum(), all.meters().len()), (120 * 30 * 288, 120));
+}
