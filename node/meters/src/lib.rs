@@ -30,6 +30,7 @@ mod nem12;
 mod number;
 mod obis;
 mod options;
+pub mod overlap;
 mod quantity;
 mod recent;
 mod register;
