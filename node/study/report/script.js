@@ -6,8 +6,12 @@ const number = (value, digits = 0) =>
   value === null ? "–" : value.toLocaleString(undefined, { minimumFractionDigits: digits, maximumFractionDigits: digits });
 const percent = (value) => (value === null ? "–" : number(100 * value, 1) + " %");
 const money = (value) => number(value, 2) + " " + data.currency;
-// Plotly reads tags in its texts: members' names are no markup.
+// Plotly reads tags in its texts: names and the currency are not markup.
 const plain = (text) => text.replaceAll("&", "&amp;").replaceAll("<", "&lt;");
+
+// The saving by trading has a column of its own only where it differs from the saving.
+const savingHeads = [`saving, ${data.currency}`, ...(data.tariffs_differ ? [`by trading, ${data.currency}`] : [])];
+const savingCells = (one) => [one.saving, one.saving_by_trading].slice(0, savingHeads.length).map((value) => number(value, 2));
 
 function table(target, head, rows) {
   const line = (cells, kind) => {
@@ -50,7 +54,7 @@ function savings(members) {
   draw("savings", [{
     type: "bar", orientation: "h", x: shown.map((member) => member.saving), y: shown.map((member) => plain(member.name)),
     marker: { color: shown.map((member) => (member.saving < 0 ? colors.to_grid : colors.traded)) },
-  }], { height: 70 + 20 * shown.length, xaxis: { title: { text: data.currency } }, yaxis: { type: "category", dtick: 1 } });
+  }], { height: 70 + 20 * shown.length, xaxis: { title: { text: plain(data.currency) } }, yaxis: { type: "category", dtick: 1 } });
 }
 
 const colors = { own_use: "#f2b134", traded: "#2a9d8f", from_grid: "#7d8ca3", to_grid: "#c8553d" };
@@ -81,13 +85,13 @@ function show(place) {
   savings(members);
   const before = data.charts[0].members;
   const bar = (name, list, color) => ({
-    type: "bar", name, x: list.map((member) => plain(member.name)), y: list.map((member) => member.bill), marker: { color },
+    type: "bar", name: plain(name), x: list.map((member) => plain(member.name)), y: list.map((member) => member.bill), marker: { color },
   });
   draw("bills", [bar(data.variants[0].name, before, "#7d8ca3"), bar(data.variants[place].name, members, "#2a9d8f")], {
-    barmode: "group", yaxis: { title: { text: data.currency } },
+    barmode: "group", xaxis: { type: "category" }, yaxis: { title: { text: plain(data.currency) } },
   });
-  const head = ["member", `bill, ${data.currency}`, `saving, ${data.currency}`];
-  table(find("members"), head, members.map((member) => [member.name, number(member.bill, 2), number(member.saving, 2)]));
+  const head = ["member", `bill, ${data.currency}`, ...savingHeads];
+  table(find("members"), head, members.map((member) => [member.name, number(member.bill, 2), ...savingCells(member)]));
 }
 
 // The ways of trading that save most; those that differ by less than a cent are equal.
@@ -107,14 +111,15 @@ find("no-co2").hidden = has_co2;
 table(
   find("variants"),
   [
-    "", `all bills, ${data.currency}`, `saving, ${data.currency}`, "self-sufficiency", "self-consumption", "from members, kWh",
+    "", `all bills, ${data.currency}`, ...savingHeads, "self-sufficiency", "self-consumption", "from members, kWh",
     "from the grid, kWh", "to the grid, kWh", ...(has_co2 ? ["CO₂, kg"] : []),
   ],
   data.variants.map((one) => [
-    one.name, number(one.bill, 2), number(one.saving, 2), percent(one.self_sufficiency), percent(one.self_consumption),
+    one.name, number(one.bill, 2), ...savingCells(one), percent(one.self_sufficiency), percent(one.self_consumption),
     number(one.traded), number(one.from_grid), number(one.to_grid), ...(has_co2 ? [number(one.co2_kg)] : []),
   ]),
 );
+list(find("explanations"), data.explanations);
 list(find("missing"), data.missing);
 list(find("notes"), data.notes);
 find("gaps").hidden = data.missing.length === 0;

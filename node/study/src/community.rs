@@ -62,7 +62,7 @@ pub struct Files {
 }
 
 /// What energy costs and earns.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tariff {
     /// Its name.
@@ -84,7 +84,7 @@ pub struct Tariff {
 }
 
 /// Prices by time of day.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Hours {
     /// `22:00`
@@ -106,7 +106,7 @@ pub struct Hours {
 }
 
 /// Someone with a meter.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Member {
     /// What to call him.
@@ -140,7 +140,7 @@ pub struct RandomAgreements {
 
 /// A power purchase agreement.
 #[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "AgreementBlock")]
 pub struct Agreement {
     /// A member's name.
     pub seller: String,
@@ -149,11 +149,36 @@ pub struct Agreement {
     /// Of a kWh.
     pub price: Price,
     /// Most in a quarter-hour.
-    #[serde(default)]
     pub at_most: Option<WattHours>,
     /// Whether the buyer takes only what he needs.
-    #[serde(default)]
     pub delivery: Delivery,
+}
+
+/// A `[[ppa]]` block. Its name only serves variants and sweeps, which are applied to the TOML.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct AgreementBlock {
+    #[serde(default, rename = "name")]
+    _name: Option<String>,
+    seller: String,
+    buyer: String,
+    price: Price,
+    #[serde(default)]
+    at_most: Option<WattHours>,
+    #[serde(default)]
+    delivery: Delivery,
+}
+
+impl From<AgreementBlock> for Agreement {
+    fn from(block: AgreementBlock) -> Self {
+        Self {
+            seller: block.seller,
+            buyer: block.buyer,
+            price: block.price,
+            at_most: block.at_most,
+            delivery: block.delivery,
+        }
+    }
 }
 
 /// Watt-hours that a contract without an end of its own may deliver in a quarter-hour.
@@ -228,7 +253,8 @@ impl<'de> Deserialize<'de> for SharingPrice {
         }
         let text = serde::de::value::StringDeserializer::<D::Error>::new(text);
         Price::deserialize(text).map(Self::Agreed).map_err(|error| {
-            let names = crate::price::Rule::ALL.map(crate::price::Rule::name).join(", ");
+            let names = crate::price::Rule::all().map(crate::price::Rule::name);
+            let names = names.collect::<Vec<_>>().join(", ");
             serde::de::Error::custom(format!("{error}, or one of {names}"))
         })
     }
@@ -238,6 +264,16 @@ impl Community {
     /// The place of a member.
     pub(crate) fn place(&self, name: &str) -> Option<usize> {
         self.member.iter().position(|member| member.name == name)
+    }
+
+    /// The same members and tariffs without any trade between members.
+    pub(crate) fn without_trading(&self) -> Self {
+        Self {
+            ppa: Vec::new(),
+            sharing: None,
+            random_ppa: None,
+            ..self.clone()
+        }
     }
 
     /// Finds what the types can't: names that nothing has, and things said twice.

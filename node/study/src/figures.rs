@@ -3,16 +3,22 @@
 use crate::Account;
 
 /// Part of what was used that came from the own roof or from other members.
+///
+/// With firm or as-available agreements this is only an upper bound, because an account does not record which deliveries were produced
+/// and used. [`Figures::self_sufficiency`](crate::Figures::self_sufficiency) is exact.
 pub fn self_sufficiency(account: &Account) -> Option<f64> {
-    ratio(account.own_use + account.bought, account.used)
+    ratio((account.own_use + account.bought).min(account.used), account.used)
 }
 
 /// Part of what was produced that the own house or other members used.
+///
+/// With firm or as-available agreements this is only an upper bound; [`Figures::self_consumption`](crate::Figures::self_consumption) is
+/// exact.
 pub fn self_consumption(account: &Account) -> Option<f64> {
-    ratio(account.own_use + account.sold, account.made)
+    ratio((account.own_use + account.sold).min(account.made), account.made)
 }
 
-fn ratio(part: i64, whole: i64) -> Option<f64> {
+pub(crate) fn ratio(part: i64, whole: i64) -> Option<f64> {
     (whole > 0).then(|| part as f64 / whole as f64)
 }
 

@@ -11,11 +11,15 @@
 //! Absent on purpose: HTTP, Raft, and the layouts of meter files.
 
 mod account;
+mod assessment;
 mod books;
 mod community;
 mod coverage;
+mod currency;
 mod days;
 pub mod figures;
+mod layout_syntax;
+mod limits;
 mod mistake;
 mod price;
 mod quantity;
@@ -23,6 +27,7 @@ mod random_ppa;
 mod readings;
 mod report;
 mod results;
+mod sweep;
 mod table;
 mod tariff;
 mod trade;
@@ -32,6 +37,7 @@ mod variant;
 use std::path::{Path, PathBuf};
 
 pub use account::{Account, Outcome, Quarter, Traded};
+pub use assessment::{Assessment, Figures};
 pub use books::{Books, Contract, Dealt, Quantities};
 pub use community::{
     Agreement, Community, Delivery, Files, Hours, Key, Member, RandomAgreements, Sharing, SharingPrice,
@@ -51,7 +57,7 @@ pub enum Error {
     #[error("{0}")]
     Community(#[from] Mistake),
     /// A file can't be read, or written.
-    #[error("{}: {}", _0.display(), in_layout(_1))]
+    #[error("{}: {}", _0.display(), layout_syntax::error(_1))]
     File(PathBuf, meters::Error),
     /// Rows of a meter file can't be read.
     #[error("{}: {first}{}", path.display(), if *rows > 1 { format!(" (and {} more rows)", rows - 1) } else { String::new() })]
@@ -63,36 +69,6 @@ pub enum Error {
         /// The first of them.
         first: meters::Problem,
     },
-}
-
-/// The same answer, with options of `gridseal import` as they stand in a layout: `--stamp end` is `stamp = "end"`.
-fn in_layout(error: &meters::Error) -> String {
-    let meters::Error::Ask { question, flag } = error else {
-        return error.to_string();
-    };
-    // Columns are said in the layout itself, with headings that may look like options.
-    let (flag, columns) = match flag.split_once("--layout FILE with ") {
-        Some((flag, columns)) => (flag, columns),
-        None => (flag.as_str(), ""),
-    };
-    let mut said = Vec::new();
-    let mut words = flag.split(' ').peekable();
-    while let Some(word) = words.next() {
-        let Some(option) = word.strip_prefix("--") else {
-            said.push(word.to_owned());
-            continue;
-        };
-        let option = option.replace('-', "_");
-        said.push(match words.next_if(|_| !option.ends_with(',')) {
-            Some(value) => {
-                let bare = value.trim_end_matches(',');
-                format!("{option} = {bare:?}{}", &value[bare.len()..])
-            }
-            None => option,
-        });
-    }
-    let said = said.join(" ");
-    format!("{question}: say in the file's `layout` {said}{columns}")
 }
 
 impl Error {
@@ -139,13 +115,14 @@ impl Study {
         let mut variants = variant::read(text)?;
         let described = &variants[0].community;
         let values = values(described)?;
+        limits::check_rows(variants.len(), &values.epochs())?;
         let times = times(described, &values)?;
         let sellers = values.sellers();
         for variant in &mut variants {
             variant.community.draw(&sellers)?;
         }
         let run = |variant: Variant| {
-            let outcome = trade::run(&variant.community, &values, &times)?;
+            let (outcome, _) = trade::run(&variant.community, &values, &times)?;
             Ok((variant, outcome))
         };
         let variants = variants.into_iter().map(run).collect::<Result<_, Error>>()?;
@@ -164,11 +141,7 @@ impl Study {
 
     /// Writes the tables and the report into a folder, which is made if there is none.
     pub fn write(&self, folder: &Path) -> Result<(), Error> {
-        std::fs::create_dir_all(folder).map_err(|error| Error::File(folder.to_owned(), error.into()))?;
-        results::tables(self)
-            .iter()
-            .try_for_each(|table| table.write(folder))?;
-        report::write(self, folder)
+        self.assess()?.write(folder)
     }
 }
 

@@ -1,7 +1,6 @@
 //! Rules that find a price for shared energy where nobody agreed on one, as the literature compares them.
 //!
-//! The formulas are those of section 3 in <https://github.com/Dysfunctional-Human/P2P-Pricing/blob/main/journal/sn-article.tex>. What
-//! differs: the mid-market price doesn't move with the balance of the community, and bills are shared in each quarter-hour.
+//! The manual has the formulas and their sources. A rule takes `buy` and `sell` from the buyer's tariff.
 
 use crate::quantity::Price;
 
@@ -12,13 +11,20 @@ pub enum Rule {
     MidMarket,
     /// Between the two by how much is offered for what is needed: dear when it is scarce.
     SupplyDemand,
-    /// Nothing for what is shared: all who need energy share the bill of the grid, all who feed in its payment.
+    /// Shared energy is free, so the members share the supplier's bill and its payment within each quarter-hour.
     BillSharing,
+    /// The members share the supplier's bill and its payment over the whole study: one buying price, one selling price.
+    BillSharingPeriod,
 }
 
 impl Rule {
-    /// Every rule.
+    /// The rules that price each quarter-hour by itself.
     pub const ALL: [Self; 3] = [Self::MidMarket, Self::SupplyDemand, Self::BillSharing];
+
+    /// All rules that a file can name.
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
+        Self::ALL.into_iter().chain([Self::BillSharingPeriod])
+    }
 
     /// How files name it.
     pub const fn name(self) -> &'static str {
@@ -26,30 +32,27 @@ impl Rule {
             Self::MidMarket => "mid-market",
             Self::SupplyDemand => "supply-demand",
             Self::BillSharing => "bill-sharing",
+            Self::BillSharingPeriod => "bill-sharing-period",
         }
     }
 
     /// The rule of this name.
     pub fn named(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|rule| rule.name() == name)
+        Self::all().find(|rule| rule.name() == name)
     }
 
     /// The price of a kWh when `offered` watt-hours meet a need of `needed`, and the supplier asks `buy` and pays `sell`.
     pub(crate) fn price(self, offered: i64, needed: i64, buy: Price, sell: Price) -> Price {
         match self {
             Self::MidMarket => Price((buy.0 + sell.0) / 2),
-            Self::BillSharing => Price(0),
-            Self::SupplyDemand if offered >= needed || buy <= sell => sell,
+            Self::BillSharing | Self::BillSharingPeriod => Price(0),
+            // The formula has a pole where `sell` is negative.
+            Self::SupplyDemand if offered >= needed || buy <= sell || sell.0 <= 0 => sell,
             Self::SupplyDemand => {
                 let (buy, sell) = (i128::from(buy.0), i128::from(sell.0));
                 let (offered, needed) = (i128::from(offered), i128::from(needed));
                 let slope = (buy - sell) * offered + sell * needed;
-                let price = if slope == 0 {
-                    sell
-                } else {
-                    sell * buy * needed / slope
-                };
-                Price(i64::try_from(price).unwrap_or(i64::MAX))
+                Price(i64::try_from(sell * buy * needed / slope).unwrap_or(i64::MAX))
             }
         }
     }

@@ -32,6 +32,12 @@ fn parts(text: &str) -> Option<(f64, String)> {
     Some((number, unit.to_lowercase().replace(' ', "")))
 }
 
+/// The money in the unit of a price: `eur` in `245 EUR/MWh`.
+pub(crate) fn money_unit(price: &str) -> Option<String> {
+    let (_, unit) = parts(price)?;
+    unit.split('/').next().map(str::to_owned)
+}
+
 impl Price {
     fn parse(text: &str) -> Option<Self> {
         let (number, unit) = parts(text)?;

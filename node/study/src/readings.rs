@@ -1,22 +1,20 @@
 //! What each meter counted, over all files: people download the same time twice, and it counts once.
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::ops::Range;
 use std::sync::Arc;
 
+use meters::overlap::{Amount, Channel, Channels, Fate, Verdict, compare};
+
 /// No value of that quarter-hour.
 const MISSING: i32 = i32::MIN;
-/// Watt-hours that values of the same energy may differ by: files begin at different moments, and round from there.
-const ROUNDING: u32 = 1;
+/// Quarter-hours in a page of a series.
+const PAGE: usize = 64;
 
-/// One direction of a meter: watt-hours a quarter-hour, negative if fed in.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Series {
-    first: u64,
-    values: Vec<i32>,
-    /// Which epochs came from which file.
-    sources: Vec<(Range<u64>, usize)>,
+/// Watt-hours a quarter-hour, negative if fed in. Stored in pages, so that a stray date costs no memory.
+#[derive(Default)]
+struct Series {
+    pages: BTreeMap<u64, Box<[i32; PAGE]>>,
 }
 
 /// Two files that say different things of the same meter and time.
@@ -26,140 +24,175 @@ pub(crate) struct Contradiction {
     pub(crate) epoch: u64,
     /// The places of the two files.
     pub(crate) files: [usize; 2],
-    pub(crate) values: [i32; 2],
+    pub(crate) values: [i64; 2],
 }
 
 impl Series {
-    pub(crate) fn epochs(&self) -> Range<u64> {
-        self.first..self.first + self.values.len() as u64
-    }
-
     /// The quarter-hours that have a value.
-    pub(crate) fn values(&self) -> impl Iterator<Item = (u64, i32)> {
-        (self.first..)
-            .zip(self.values.iter().copied())
-            .filter(|(_, value)| *value != MISSING)
-    }
-
-    /// The place of a quarter-hour, made if there was none.
-    fn at(&mut self, epoch: u64) -> &mut i32 {
-        if self.values.is_empty() {
-            self.first = epoch;
-        }
-        if epoch < self.first {
-            let before = usize::try_from(self.first - epoch).unwrap_or(usize::MAX);
-            self.values.splice(..0, std::iter::repeat_n(MISSING, before));
-            self.first = epoch;
-        }
-        let place = usize::try_from(epoch - self.first).unwrap_or(usize::MAX);
-        if place >= self.values.len() {
-            self.values.resize(place + 1, MISSING);
-        }
-        &mut self.values[place]
+    fn values(&self) -> impl DoubleEndedIterator<Item = (u64, i32)> {
+        let values = self.pages.iter().flat_map(|(number, page)| {
+            let epoch = move |(place, value): (usize, &i32)| (number * PAGE as u64 + place as u64, *value);
+            page.iter().enumerate().map(epoch)
+        });
+        values.filter(|(_, value)| *value != MISSING)
     }
 
     fn add(&mut self, epoch: u64, drawn: i32) {
-        let value = self.at(epoch);
+        let page = self.pages.entry(epoch / PAGE as u64);
+        let value = &mut page.or_insert_with(|| Box::new([MISSING; PAGE]))[(epoch % PAGE as u64) as usize];
         *value = if *value == MISSING {
             drawn
         } else {
             value.saturating_add(drawn)
         };
     }
-
-    fn is_fed_in(&self) -> bool {
-        self.values().any(|(_, value)| value < 0) && !self.values().any(|(_, value)| value > 0)
-    }
-
-    fn is_idle(&self) -> bool {
-        self.values().all(|(_, value)| value == 0)
-    }
-
-    /// Takes what another file says. Where one of them has nothing but zeros it is of the direction that wasn't used, and contradicts
-    /// nothing.
-    fn join(&mut self, other: &Self, file: usize) -> Result<(), (u64, usize, [i32; 2])> {
-        let is_idle = self.is_idle() || other.is_idle();
-        for (epoch, value) in other.values() {
-            let known = self.at(epoch);
-            if *known == MISSING || is_idle && *known == 0 {
-                *known = value;
-            } else if known.abs_diff(value) > ROUNDING && !is_idle {
-                let known = *known;
-                let source = self.sources.iter().find(|(epochs, _)| epochs.contains(&epoch));
-                return Err((epoch, source.map_or(file, |(_, file)| *file), [known, value]));
-            }
-        }
-        self.sources.push((other.epochs(), file));
-        Ok(())
-    }
 }
 
-/// The values of one file, by meter and label; none of meters that nobody asked for.
+/// The values of one file, by channel; none of meters that nobody asked for.
 #[derive(Default)]
 pub(crate) struct File {
-    series: BTreeMap<(Arc<str>, Arc<str>), Option<Series>>,
+    channels: Channels,
+    series: Vec<Option<Series>>,
 }
 
 impl File {
-    pub(crate) fn add(&mut self, value: meters::Value, is_wanted: impl Fn(&str) -> bool) {
-        let drawn = value.drawn.clamp(i64::from(-i32::MAX), i64::from(i32::MAX));
-        let series = match self.series.entry((value.meter, value.label)) {
-            Entry::Occupied(there) => there.into_mut(),
-            Entry::Vacant(new) => {
-                let wanted = is_wanted(&new.key().0).then(Series::default);
-                new.insert(wanted)
-            }
-        };
-        if let Some(series) = series {
+    pub(crate) fn add(&mut self, value: &meters::Value, is_wanted: impl Fn(&str) -> bool) {
+        let channel = self.channels.record(value);
+        if channel == self.series.len() {
+            self.series.push(is_wanted(&value.meter).then(Series::default));
+        }
+        if let Some(series) = &mut self.series[channel] {
+            let drawn = value.drawn.clamp(i64::from(-i32::MAX), i64::from(i32::MAX));
             series.add(value.epoch, i32::try_from(drawn).expect("within its bounds"));
         }
     }
 }
 
-/// By meter, and whether it is what was fed in.
+/// One channel of one file.
+struct Source {
+    file: usize,
+    channel: Channel,
+    series: Series,
+}
+
+/// The channels of each meter, in the order of their files.
 #[derive(Default)]
 pub(crate) struct Readings {
-    series: BTreeMap<(Arc<str>, bool), Series>,
+    meters: BTreeMap<Arc<str>, Vec<Source>>,
 }
 
 impl Readings {
-    /// Takes a file, whose labels add up: day and night are parts of the same energy.
-    pub(crate) fn take(&mut self, file: File, place: usize) -> Result<(), Contradiction> {
-        let mut sums = BTreeMap::<(Arc<str>, bool), Series>::new();
-        for ((meter, _), series) in file.series {
-            let Some(series) = series else { continue };
-            match sums.entry((meter, series.is_fed_in())) {
-                Entry::Vacant(new) => {
-                    new.insert(series);
-                }
-                Entry::Occupied(mut sum) => {
-                    for (epoch, value) in series.values() {
-                        sum.get_mut().add(epoch, value);
-                    }
-                }
+    pub(crate) fn take(&mut self, file: File, place: usize) {
+        // Files begin at different moments and round from there, and portals round before they export.
+        for (channel, series) in file.channels.finish(true).into_iter().zip(file.series) {
+            if let Some(series) = series {
+                let sources = self.meters.entry(Arc::clone(&channel.meter)).or_default();
+                sources.push(Source {
+                    file: place,
+                    channel,
+                    series,
+                });
             }
         }
-        for (key, series) in sums {
-            let meter = Arc::clone(&key.0);
-            let known = self.series.entry(key).or_default();
-            known
-                .join(&series, place)
-                .map_err(|(epoch, other, values)| Contradiction {
-                    meter,
+    }
+
+    /// From a meter's first value to the end of its last; `None` if it has none.
+    pub(crate) fn epochs(&self, meter: &str) -> Option<Range<u64>> {
+        let series = || {
+            self.meters
+                .get(meter)
+                .into_iter()
+                .flatten()
+                .map(|source| &source.series)
+        };
+        let (first, _) = series().filter_map(|series| series.values().next()).min()?;
+        let (last, _) = series().filter_map(|series| series.values().next_back()).max()?;
+        Some(first..last + 1)
+    }
+
+    /// Passes each amount of a meter to `count` once, however many files have it, and frees the meter's values.
+    pub(crate) fn drain(
+        &mut self,
+        meter: &str,
+        mut count: impl FnMut(u64, i64),
+    ) -> Result<(), Contradiction> {
+        let mut sources = self.meters.remove(meter).unwrap_or_default();
+        // A column of nothing but zeros is a direction that wasn't used, and contradicts nothing.
+        sources.retain(|source| source.series.values().any(|(_, value)| value != 0));
+        let mut values: Vec<(u64, &Source, i32)> = Vec::new();
+        for source in &sources {
+            values.extend(
+                source
+                    .series
+                    .values()
+                    .map(|(epoch, value)| (epoch, source, value)),
+            );
+        }
+        values.sort_by_key(|(epoch, ..)| *epoch);
+        let (mut known, mut files, mut new) = (Vec::new(), Vec::new(), Vec::new());
+        for quarter in values.chunk_by(|one, other| one.0 == other.0) {
+            let epoch = quarter[0].0;
+            known.clear();
+            files.clear();
+            for values in quarter.chunk_by(|one, other| one.1.file == other.1.file) {
+                new.clear();
+                new.extend(values.iter().map(|(_, source, value)| Amount {
+                    channel: &source.channel,
+                    drawn: i64::from(*value),
+                }));
+                let file = values[0].1.file;
+                join(&mut known, &new).map_err(|(place, values)| Contradiction {
+                    meter: meter.into(),
                     epoch,
-                    files: [other, place],
+                    files: [files[place], file],
                     values,
                 })?;
+                files.resize(known.len(), file);
+            }
+            known.iter().for_each(|amount| count(epoch, amount.drawn));
         }
         Ok(())
     }
+}
 
-    /// What a meter counted: drawn, and fed in.
-    pub(crate) fn of(&mut self, meter: &str) -> Vec<Series> {
-        let meter: Arc<str> = meter.into();
-        [false, true]
-            .into_iter()
-            .filter_map(|fed_in| self.series.remove(&(Arc::clone(&meter), fed_in)))
-            .collect()
+/// Appends those of a file's amounts that are new. Fails with the place of a known amount that the file contradicts, and both values.
+fn join<'a>(known: &mut Vec<Amount<'a>>, new: &[Amount<'a>]) -> Result<(), (usize, [i64; 2])> {
+    if known.is_empty() {
+        known.extend(new);
+        return Ok(());
     }
+    // Two files may use one label, such as "Wert", for the two directions.
+    let relevant = |amount: &Amount| {
+        !new.iter()
+            .any(|new| new.has_label_of(amount) && new.channel.is_reverse_of(amount.channel))
+    };
+    let places: Vec<usize> = (0..known.len())
+        .filter(|place| relevant(&known[*place]))
+        .collect();
+    let compared: Vec<Amount> = places.iter().map(|place| known[*place]).collect();
+    let comparison = compare(&compared, new);
+    let with = |wanted: Verdict| {
+        let amounts = new.iter().zip(&comparison.verdicts);
+        amounts
+            .filter(move |(_, verdict)| **verdict == wanted)
+            .map(|(amount, _)| *amount)
+    };
+    let corrections: Vec<Amount> = with(Verdict::Correction).collect();
+    if !corrections.is_empty() {
+        let is_corrected = |place: &usize| {
+            comparison.fates.contains(&(*place, Fate::Replaced))
+                || corrections
+                    .iter()
+                    .any(|amount| amount.has_label_of(&compared[*place]))
+        };
+        let corrected: Vec<usize> = (0..compared.len()).filter(is_corrected).collect();
+        let before = corrected.iter().map(|place| compared[*place].drawn).sum();
+        let after = corrections.iter().map(|amount| amount.drawn).sum();
+        return Err((
+            corrected.first().map_or(0, |place| places[*place]),
+            [before, after],
+        ));
+    }
+    known.extend(with(Verdict::New));
+    Ok(())
 }

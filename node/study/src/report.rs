@@ -10,15 +10,15 @@ use jiff::tz::TimeZone;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::figures::{self_consumption, self_sufficiency, sum};
-use crate::{Error, Outcome, Study, Variant};
+use crate::figures::sum;
+use crate::{Assessment, Error, Figures, Outcome, Variant};
 
 const PAGE: &str = include_str!("../report/page.html");
 const STYLE: &str = include_str!("../report/style.css");
 const SCRIPT: &str = include_str!("../report/script.js");
 
 /// Variants with charts of their own; a sweep may have hundreds, which the table lists.
-const CHARTED: usize = 12;
+pub(crate) const CHARTED: usize = 12;
 /// Members in a diagram of flows; the others are one.
 const DRAWN: usize = 20;
 
@@ -33,8 +33,8 @@ struct Course {
 }
 
 /// Writes `report.html`.
-pub(crate) fn write(study: &Study, folder: &Path) -> Result<(), Error> {
-    let data = data(study).to_string().replace('<', "\\u003c");
+pub(crate) fn write(assessment: &Assessment, folder: &Path) -> Result<(), Error> {
+    let data = data(assessment).to_string().replace('<', "\\u003c");
     let page = PAGE
         .replace("/* style */", STYLE)
         .replace("/* script */", SCRIPT)
@@ -47,7 +47,8 @@ pub(crate) fn write(study: &Study, folder: &Path) -> Result<(), Error> {
     std::fs::write(&path, page).map_err(|error| Error::File(path, error.into()))
 }
 
-fn data(study: &Study) -> Value {
+fn data(assessment: &Assessment) -> Value {
+    let study = assessment.study;
     let community = &study.variants[0].0.community;
     let zone = community
         .time_zone
@@ -64,48 +65,61 @@ fn data(study: &Study) -> Value {
     let variants: Vec<Value> = study
         .variants
         .iter()
-        .map(|(variant, outcome)| figures(study, variant, outcome))
+        .enumerate()
+        .map(|(place, (variant, outcome))| figures(variant, outcome, &assessment.total(place)))
         .collect();
-    let charts: Vec<Value> = study
-        .variants
-        .iter()
-        .take(CHARTED)
-        .map(|(variant, outcome)| {
-            let (mut by_day, mut by_time) = (BTreeMap::new(), BTreeMap::new());
-            for (epoch, quarter) in study.values.epochs().zip(&outcome.quarters) {
-                let at = day(epoch);
-                for (course, key) in [(&mut by_day, at.date().to_string()), (&mut by_time, at.strftime("%H:%M").to_string())] {
-                    let sums: &mut [i64; 5] = course.entry(key).or_default();
-                    let own_use = quarter.used - quarter.traded - quarter.from_grid;
-                    for (sum, part) in sums.iter_mut().zip([1, own_use, quarter.traded, quarter.from_grid, quarter.to_grid]) {
-                        *sum += part;
-                    }
+    let chart = |(place, covered): (usize, &Vec<i64>)| {
+        let (variant, outcome) = &study.variants[place];
+        let (mut by_day, mut by_time) = (BTreeMap::new(), BTreeMap::new());
+        // Without trading, the grid covers all need and takes all surplus.
+        let alone = study.values.epochs().zip(&study.variants[0].1.quarters);
+        for ((epoch, alone), covered) in alone.zip(covered) {
+            let at = day(epoch);
+            let own_use = alone.used - alone.from_grid;
+            let parts = [
+                1,
+                own_use,
+                *covered,
+                alone.from_grid - covered,
+                alone.to_grid - covered,
+            ];
+            let (date, time) = (at.date().to_string(), at.strftime("%H:%M").to_string());
+            for (course, key) in [(&mut by_day, date), (&mut by_time, time)] {
+                let sums: &mut [i64; 5] = course.entry(key).or_default();
+                for (sum, part) in sums.iter_mut().zip(parts) {
+                    *sum += part;
                 }
             }
-            json!({
-                "flows": flows(variant, outcome),
-                "days": course(by_day, false),
-                "day": course(by_time, true),
-                "members": variant.community.member.iter().zip(&outcome.accounts).zip(study.savings(outcome)).map(|((member, account), saving)| {
-                    json!({"name": member.name, "bill": money(account.bill), "saving": money(saving)})
-                }).collect::<Vec<_>>(),
-            })
+        }
+        let members = variant.community.member.iter().zip(&outcome.accounts);
+        let members = members
+            .zip(assessment.members(place))
+            .map(|((member, account), figures)| {
+                json!({
+                    "name": member.name, "bill": money(account.bill), "saving": money(figures.saving),
+                    "saving_by_trading": money(figures.saving_by_trading),
+                })
+            });
+        json!({
+            "flows": flows(variant, outcome), "days": course(by_day, false), "day": course(by_time, true),
+            "members": members.collect::<Vec<_>>(),
         })
-        .collect();
+    };
+    let charts: Vec<Value> = assessment.covered.iter().enumerate().map(chart).collect();
     json!({
         "name": community.name, "currency": community.currency, "period": period, "notes": study.values.notes,
-        "missing": study.values.missing,
+        "missing": study.values.missing, "explanations": assessment.notes(), "tariffs_differ": assessment.tariffs_differ(),
         "variants": variants, "charts": charts,
     })
 }
 
-fn figures(study: &Study, variant: &Variant, outcome: &Outcome) -> Value {
+fn figures(variant: &Variant, outcome: &Outcome, figures: &Figures) -> Value {
     let all = sum(&outcome.accounts);
     json!({
         "name": variant.name, "used": kwh(all.used), "produced": kwh(all.made), "own_use": kwh(all.own_use), "traded": kwh(all.bought),
         "from_grid": kwh(all.from_grid), "to_grid": kwh(all.to_grid), "co2_kg": variant.community.grid_co2.map(|_| all.co2 as f64 / 1e3),
-        "self_sufficiency": self_sufficiency(&all), "self_consumption": self_consumption(&all),
-        "bill": money(all.bill), "saving": money(study.savings(outcome).iter().sum()),
+        "self_sufficiency": figures.self_sufficiency(), "self_consumption": figures.self_consumption(),
+        "bill": money(all.bill), "saving": money(figures.saving), "saving_by_trading": money(figures.saving_by_trading),
     })
 }
 

@@ -1,16 +1,29 @@
 //! The tables of a study. A column that names the variant makes all of them comparable.
 
-use crate::figures::{gini, jain, self_consumption, self_sufficiency, sum};
-use crate::table::{Column, Table};
-use crate::{Account, Outcome, Study, Variant};
+use std::path::Path;
 
-/// All tables.
-pub(crate) fn tables(study: &Study) -> [Table; 4] {
-    [variants(study), members(study), quarters(study), flows(study)]
+use crate::figures::{gini, jain, sum};
+use crate::table::{self, Column, Columns};
+use crate::{Account, Assessment, Error, Figures, Outcome, Study, Variant};
+
+/// Writes all tables.
+pub(crate) fn write(assessment: &Assessment, folder: &Path) -> Result<(), Error> {
+    let study = assessment.study;
+    table::write(folder, "variants", &mut [variants(assessment)].into_iter())?;
+    table::write(folder, "members", &mut [members(assessment)].into_iter())?;
+    // A variant at a time: this table can have tens of millions of rows.
+    let variants = study.variants.iter();
+    table::write(
+        folder,
+        "quarters",
+        &mut variants.map(|(variant, outcome)| quarters(study, variant, outcome)),
+    )?;
+    table::write(folder, "flows", &mut [flows(study)].into_iter())
 }
 
 /// Columns that variants and members have alike. `of` says whose variant each account is of.
-fn accounts(accounts: &[Account], of: &[&Variant]) -> Vec<(&'static str, Column)> {
+fn accounts(accounts: &[Account], figures: &[Figures], of: &[&Variant]) -> Columns {
+    let ratio = |of: fn(&Figures) -> Option<f64>| Column::Real(figures.iter().map(of).collect());
     let whole = |of: fn(&Account) -> i64| Column::Whole(accounts.iter().map(of).collect());
     let real = |of: fn(&Account) -> Option<f64>| Column::Real(accounts.iter().map(of).collect());
     // Nobody knows it where nobody has said what the grid's energy carries.
@@ -27,9 +40,20 @@ fn accounts(accounts: &[Account], of: &[&Variant]) -> Vec<(&'static str, Column)
         ("from_grid_wh", whole(|account| account.from_grid)),
         ("to_grid_wh", whole(|account| account.to_grid)),
         ("co2_g", Column::Known(co2.collect())),
-        ("self_sufficiency", real(self_sufficiency)),
-        ("self_consumption", real(self_consumption)),
+        ("self_sufficiency", ratio(Figures::self_sufficiency)),
+        ("self_consumption", ratio(Figures::self_consumption)),
         ("bill", real(|account| money(account.bill))),
+    ]
+}
+
+/// The last columns of both tables.
+fn trading(figures: &[Figures]) -> Columns {
+    let whole = |of: fn(&Figures) -> i64| Column::Whole(figures.iter().map(of).collect());
+    let savings = figures.iter().map(|figures| money(figures.saving_by_trading));
+    vec![
+        ("saving_by_trading", Column::Real(savings.collect())),
+        ("covered_by_members_wh", whole(|figures| figures.covered)),
+        ("used_by_members_wh", whole(|figures| figures.supplied)),
     ]
 }
 
@@ -46,7 +70,11 @@ fn each<T>(study: &Study, of: impl Fn(&Variant, &Outcome) -> T) -> Vec<T> {
         .collect()
 }
 
-fn variants(study: &Study) -> Table {
+fn variants(assessment: &Assessment) -> Columns {
+    let study = assessment.study;
+    let figures: Vec<Figures> = (0..study.variants.len())
+        .map(|variant| assessment.total(variant))
+        .collect();
     let sums = each(study, |_, outcome| sum(&outcome.accounts));
     let savings = each(study, |_, outcome| study.savings(outcome));
     let peak = |_: &Variant, outcome: &Outcome| {
@@ -62,7 +90,7 @@ fn variants(study: &Study) -> Table {
         Column::Text(each(study, |variant, _| variant.name.clone())),
     )];
     let of: Vec<&Variant> = study.variants.iter().map(|(variant, _)| variant).collect();
-    columns.extend(accounts(&sums, &of));
+    columns.extend(accounts(&sums, &figures, &of));
     columns.push(("peak_wh", Column::Whole(each(study, peak))));
     columns.push((
         "saving",
@@ -81,19 +109,17 @@ fn variants(study: &Study) -> Table {
         "saving_jain",
         Column::Real(savings.iter().map(|savings| jain(savings)).collect()),
     ));
-    Table {
-        name: "variants",
-        columns,
-    }
+    columns.extend(trading(&figures));
+    columns
 }
 
-fn members(study: &Study) -> Table {
-    let mut all = Vec::new();
-    let (mut of, mut names, mut savings) = (Vec::new(), Vec::new(), Vec::new());
-    for (variant, outcome) in &study.variants {
+fn members(assessment: &Assessment) -> Columns {
+    let (mut all, mut figures) = (Vec::new(), Vec::new());
+    let (mut of, mut names) = (Vec::new(), Vec::new());
+    for (place, (variant, outcome)) in assessment.study.variants.iter().enumerate() {
         of.extend(std::iter::repeat_n(variant, outcome.accounts.len()));
         names.extend(variant.community.member.iter().map(|member| member.name.clone()));
-        savings.extend(study.savings(outcome).into_iter().map(money));
+        figures.extend_from_slice(assessment.members(place));
         all.extend_from_slice(&outcome.accounts);
     }
     let mut columns = vec![
@@ -103,52 +129,36 @@ fn members(study: &Study) -> Table {
         ),
         ("member", Column::Text(names)),
     ];
-    columns.extend(accounts(&all, &of));
+    columns.extend(accounts(&all, &figures, &of));
     columns.push((
         "peak_wh",
         Column::Whole(all.iter().map(|account| account.peak).collect()),
     ));
-    columns.push(("saving", Column::Real(savings)));
-    Table {
-        name: "members",
-        columns,
-    }
+    let savings = figures.iter().map(|figures| money(figures.saving));
+    columns.push(("saving", Column::Real(savings.collect())));
+    columns.extend(trading(&figures));
+    columns
 }
 
-fn quarters(study: &Study) -> Table {
-    let rows = || {
-        study.variants.iter().flat_map(|(variant, outcome)| {
-            study
-                .values
-                .epochs()
-                .zip(&outcome.quarters)
-                .map(move |(epoch, quarter)| (variant, epoch, quarter))
-        })
-    };
-    let whole =
-        |of: fn(&crate::Quarter) -> i64| Column::Whole(rows().map(|(_, _, quarter)| of(quarter)).collect());
-    Table {
-        name: "quarters",
-        columns: vec![
-            (
-                "variant",
-                Column::Text(rows().map(|(variant, ..)| variant.name.clone()).collect()),
-            ),
-            (
-                "epoch",
-                Column::Whole(rows().map(|(_, epoch, _)| epoch.cast_signed()).collect()),
-            ),
-            ("used_wh", whole(|quarter| quarter.used)),
-            ("produced_wh", whole(|quarter| quarter.made)),
-            ("traded_wh", whole(|quarter| quarter.traded)),
-            ("from_grid_wh", whole(|quarter| quarter.from_grid)),
-            ("to_grid_wh", whole(|quarter| quarter.to_grid)),
-        ],
-    }
+fn quarters(study: &Study, variant: &Variant, outcome: &Outcome) -> Columns {
+    let whole = |of: fn(&crate::Quarter) -> i64| Column::Whole(outcome.quarters.iter().map(of).collect());
+    let epochs = study.values.epochs().take(outcome.quarters.len());
+    vec![
+        (
+            "variant",
+            Column::Same(variant.name.clone(), outcome.quarters.len()),
+        ),
+        ("epoch", Column::Whole(epochs.map(u64::cast_signed).collect())),
+        ("used_wh", whole(|quarter| quarter.used)),
+        ("produced_wh", whole(|quarter| quarter.made)),
+        ("traded_wh", whole(|quarter| quarter.traded)),
+        ("from_grid_wh", whole(|quarter| quarter.from_grid)),
+        ("to_grid_wh", whole(|quarter| quarter.to_grid)),
+    ]
 }
 
 /// Who delivered to whom over the whole time.
-fn flows(study: &Study) -> Table {
+fn flows(study: &Study) -> Columns {
     const GRID: &str = "grid";
     const POOL: &str = "community";
     let mut rows: Vec<(&str, &str, &str, i64, i64)> = Vec::new();
@@ -189,19 +199,16 @@ fn flows(study: &Study) -> Table {
             rows.push((&variant.name, &member.name, GRID, account.to_grid, 0));
         }
     }
-    rows.retain(|(.., energy, _)| *energy != 0);
+    rows.retain(|(.., energy, value)| *energy != 0 || *value != 0);
     let text = |of: fn(&(&str, &str, &str, i64, i64)) -> String| Column::Text(rows.iter().map(of).collect());
-    Table {
-        name: "flows",
-        columns: vec![
-            ("variant", text(|row| row.0.to_owned())),
-            ("from", text(|row| row.1.to_owned())),
-            ("to", text(|row| row.2.to_owned())),
-            ("energy_wh", Column::Whole(rows.iter().map(|row| row.3).collect())),
-            (
-                "paid_between_members",
-                Column::Real(rows.iter().map(|row| money(row.4)).collect()),
-            ),
-        ],
-    }
+    vec![
+        ("variant", text(|row| row.0.to_owned())),
+        ("from", text(|row| row.1.to_owned())),
+        ("to", text(|row| row.2.to_owned())),
+        ("energy_wh", Column::Whole(rows.iter().map(|row| row.3).collect())),
+        (
+            "paid_between_members",
+            Column::Real(rows.iter().map(|row| money(row.4)).collect()),
+        ),
+    ]
 }

@@ -3,6 +3,8 @@
 //! In each quarter-hour agreements come first, then the pools, then the grid. What they deliver is what the ledger would seal.
 
 mod agreements;
+mod cover;
+mod period;
 mod pool;
 
 use std::ops::Range;
@@ -16,6 +18,9 @@ use crate::tariff::{Day, cost};
 use crate::values::Values;
 use crate::{Error, Mistake};
 use agreements::Agreements;
+use cover::Cover;
+pub(crate) use cover::Covered;
+use period::Period;
 use pool::Pool;
 
 /// Quarter-hours whose values are fetched at once: what one member's take fills two lines of a cache.
@@ -33,12 +38,14 @@ pub(crate) struct Standing {
     /// By agreements.
     bought: i64,
     sold: i64,
-    /// Grams that came with what he bought.
-    co2_bought: i64,
     /// From the pool.
     shared: i64,
     /// To the pool.
     given: i64,
+    /// The part of `needs` that other members produced.
+    covered: i64,
+    /// The part of `offers` that other members used.
+    supplied: i64,
 }
 
 impl Standing {
@@ -52,16 +59,23 @@ impl Standing {
         (self.offers - self.sold).max(0) + (self.bought - self.needs).max(0)
     }
 
-    /// Grams of what he used in the end: what he buys takes the place of the grid's.
-    fn footprint(&self) -> i64 {
-        let bought = self.bought + self.shared;
-        if bought == 0 {
-            return self.co2;
-        }
-        let kept = self.co2 - part_of(self.co2, bought.min(self.needs), self.needs);
-        let passed_on = (bought - self.needs).max(0);
-        kept + self.co2_bought - part_of(self.co2_bought, passed_on, bought)
+    /// What the supplier delivers in the end, and what it takes.
+    fn grid(&self) -> (i64, i64) {
+        let left = self.offers - self.needs + self.bought + self.shared - self.sold - self.given;
+        ((-left).max(0), left.max(0))
     }
+
+    /// Grams of CO2 of the need that no member's production covered.
+    fn footprint(&self) -> i64 {
+        self.co2 - part_of(self.co2, self.covered, self.needs)
+    }
+}
+
+/// The result of consecutive quarter-hours.
+struct Part {
+    outcome: Outcome,
+    covered: Covered,
+    period: Option<Period>,
 }
 
 struct Market<'a> {
@@ -83,16 +97,16 @@ pub(crate) fn each(
     ages: &[u64],
 ) -> Result<Vec<Outcome>, Error> {
     let market = Market::new(community, values, ages)?;
-    Ok(epochs.map(|epoch| market.run(epoch, &[0])).collect())
+    Ok(epochs.map(|epoch| market.run(epoch, &[0]).outcome).collect())
 }
 
 /// Trades over all quarter-hours. `times` has the quarter of the day of each, by the community's clock.
-pub(crate) fn run(community: &Community, values: &Values, times: &[u8]) -> Result<Outcome, Error> {
+pub(crate) fn run(community: &Community, values: &Values, times: &[u8]) -> Result<(Outcome, Covered), Error> {
     let ages: Vec<u64> = (0..).take(community.ppa.len()).collect();
     let market = Market::new(community, values, &ages)?;
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let length = times.len().div_ceil(threads).max(1);
-    let parts: Vec<Outcome> = std::thread::scope(|scope| {
+    let parts: Vec<Part> = std::thread::scope(|scope| {
         let parts: Vec<_> = (values.first..)
             .step_by(length)
             .zip(times.chunks(length))
@@ -106,11 +120,19 @@ pub(crate) fn run(community: &Community, values: &Values, times: &[u8]) -> Resul
             .map(|part| part.join().expect("trading doesn't panic"))
             .collect()
     });
-    let mut all = Outcome::default();
+    let mut outcome = Outcome::default();
+    let (mut covered, mut period) = (Covered::new(community.member.len()), Period::of(community));
     for part in parts {
-        all.add(part);
+        outcome.add(part.outcome);
+        covered.add(&part.covered);
+        if let (Some(period), Some(later)) = (&mut period, &part.period) {
+            period.add(later);
+        }
     }
-    Ok(all)
+    if let Some(period) = period {
+        period.settle(&mut outcome.accounts);
+    }
+    Ok((outcome, covered))
 }
 
 impl<'a> Market<'a> {
@@ -132,7 +154,7 @@ impl<'a> Market<'a> {
         })
     }
 
-    fn run(&self, first: u64, times: &[u8]) -> Outcome {
+    fn run(&self, first: u64, times: &[u8]) -> Part {
         let count = self.community.member.len();
         let mut outcome = Outcome {
             accounts: vec![Account::default(); count],
@@ -142,6 +164,8 @@ impl<'a> Market<'a> {
         let mut members = vec![Standing::default(); count];
         let mut pools = Pool::all(self.community);
         let mut dealt = self.agreements.as_ref().map(Agreements::values);
+        let (mut cover, mut covered) = (Cover::default(), Covered::new(count));
+        let mut period = Period::of(self.community);
         let mut block = Vec::new();
         for (first, times) in (first..).step_by(BLOCK).zip(times.chunks(BLOCK)) {
             self.values.block(first, times.len(), &mut block);
@@ -162,7 +186,6 @@ impl<'a> Market<'a> {
                         let value = cost(delivered.energy, price);
                         members[seller].sold += delivered.energy;
                         members[buyer].bought += delivered.energy;
-                        members[buyer].co2_bought += delivered.co2;
                         total.energy += delivered.energy;
                         total.value += value;
                         outcome.accounts[buyer].pay(value);
@@ -179,11 +202,22 @@ impl<'a> Market<'a> {
                         &mut outcome.accounts,
                     );
                 }
+                cover.apply(epoch, &mut members);
+                covered.record(&members);
+                if let Some(period) = &mut period {
+                    for (place, (member, tariff)) in members.iter().zip(&self.tariff_of).enumerate() {
+                        period.record(place, member, self.tariffs[*tariff].at(time));
+                    }
+                }
                 self.settle(time, &members, &mut outcome.accounts, &mut quarter);
                 outcome.quarters.push(quarter);
             }
         }
-        outcome
+        Part {
+            outcome,
+            covered,
+            period,
+        }
     }
 
     /// What the meters say.
@@ -264,8 +298,7 @@ impl<'a> Market<'a> {
         for ((member, account), tariff) in members.iter().zip(accounts).zip(&self.tariff_of) {
             let prices = self.tariffs[*tariff].at(time);
             let (bought, sold) = (member.bought + member.shared, member.sold + member.given);
-            let left = member.offers - member.needs + bought - sold;
-            let (from_grid, to_grid) = ((-left).max(0), left.max(0));
+            let (from_grid, to_grid) = member.grid();
             account.bought += bought;
             account.sold += sold;
             account.from_grid += from_grid;

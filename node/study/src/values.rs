@@ -1,21 +1,19 @@
 //! What the members' meters counted, a column a member.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use meters::{Clock, Covered};
 
 use crate::community::{Community, Member};
-use crate::coverage;
-use crate::readings::{Contradiction, File, Readings, Series};
-use crate::{Error, Mistake};
+use crate::readings::{Contradiction, File, Readings};
+use crate::{Error, Mistake, layout_syntax};
+use crate::{coverage, limits};
 
 /// Ids of meters, or members with gaps, that are named one by one.
 const NAMED: usize = 20;
-
-/// A meter's id, and what its files say.
-type Metered<'a> = (&'a str, Vec<Series>);
 
 /// Watt-hours of one member, a pair a quarter-hour.
 #[derive(Clone, Debug, Default)]
@@ -40,21 +38,17 @@ pub struct Values {
 }
 
 impl Column {
-    /// The sum of what a member's meters counted.
-    fn of(series: &[Series]) -> Self {
-        let first = series
-            .iter()
-            .map(|series| series.epochs().start)
-            .min()
-            .unwrap_or(0);
-        let end = series.iter().map(|series| series.epochs().end).max().unwrap_or(0);
-        let mut flows = vec![(0_u32, 0_u32); usize::try_from(end - first).unwrap_or(usize::MAX)];
-        for (epoch, drawn) in series.iter().flat_map(Series::values) {
-            let (used, made) = &mut flows[usize::try_from(epoch - first).unwrap_or(usize::MAX)];
-            let side = if drawn >= 0 { used } else { made };
-            *side = side.saturating_add(drawn.unsigned_abs());
+    fn zeroed(epochs: &Range<u64>) -> Self {
+        Self {
+            first: epochs.start,
+            flows: vec![(0, 0); usize::try_from(epochs.end - epochs.start).unwrap_or(usize::MAX)],
         }
-        Self { first, flows }
+    }
+
+    fn add(&mut self, epoch: u64, drawn: i64) {
+        let (used, made) = &mut self.flows[usize::try_from(epoch - self.first).unwrap_or(usize::MAX)];
+        let side = if drawn >= 0 { used } else { made };
+        *side = side.saturating_add(u32::try_from(drawn.unsigned_abs()).unwrap_or(u32::MAX));
     }
 }
 
@@ -75,30 +69,55 @@ impl Values {
         let clock = Clock::of(community.time_zone.as_deref());
         let wanted: BTreeSet<&str> = community.member.iter().flat_map(meters_of).collect();
         let mut values = Self::default();
-        let (mut readings, mut covered, mut read) = (Readings::default(), Covered::default(), Vec::new());
+        let mut paths = Vec::new();
         for files in &community.files {
-            for path in found(folder, &files.path)? {
-                let mut layout = files.layout.clone();
-                layout.usual_zone.clone_from(&community.time_zone);
-                let file = values.read_file(&path, &layout, &wanted, &mut covered)?;
-                read.push(path);
-                readings
-                    .take(file, read.len() - 1)
-                    .map_err(|contradiction| contradicted(&contradiction, &read, &clock))?;
-            }
+            paths.extend(
+                found(folder, &files.path)?
+                    .into_iter()
+                    .map(|path| (path, &files.layout)),
+            );
+        }
+        let names = names(paths.iter().map(|(path, _)| path.as_path()), folder);
+        let (mut readings, mut covered) = (Readings::default(), Covered::default());
+        for (place, ((path, layout), name)) in paths.iter().zip(&names).enumerate() {
+            let mut layout = (*layout).clone();
+            layout.usual_zone.clone_from(&community.time_zone);
+            readings.take(
+                values.read_file((path, name), &layout, &wanted, &mut covered)?,
+                place,
+            );
         }
         let ids: BTreeSet<Arc<str>> = covered.meters().cloned().collect();
-        let mut members = Vec::new();
+        let (mut times, mut taken) = (Vec::new(), BTreeSet::new());
         for member in &community.member {
-            let mut own = Vec::new();
+            let mut time: Option<Range<u64>> = None;
             for meter in meters_of(member) {
-                let series = readings.of(meter);
-                if series.is_empty() {
-                    return Err(unknown(member, meter, &ids, &wanted).into());
+                if !taken.insert(meter) {
+                    return Err(
+                        Mistake::about(meter, format!("the meter {meter} belongs to two members")).into(),
+                    );
                 }
-                own.push((meter, series));
+                let own = readings
+                    .epochs(meter)
+                    .ok_or_else(|| unknown(member, meter, &ids, &wanted))?;
+                time = Some(time.map_or(own.clone(), |time| {
+                    time.start.min(own.start)..time.end.max(own.end)
+                }));
             }
-            members.push((member, own));
+            times.push((member.name.as_str(), time.unwrap_or_default()));
+        }
+        coverage::together(&times, &clock)?;
+        values.first = times.iter().map(|(_, time)| time.start).min().unwrap_or(0);
+        values.end = times.iter().map(|(_, time)| time.end).max().unwrap_or(0);
+        limits::check_span(&values.epochs(), times.len(), &clock)?;
+        for (member, (_, time)) in community.member.iter().zip(&times) {
+            let mut column = Column::zeroed(time);
+            for meter in meters_of(member) {
+                readings
+                    .drain(meter, |epoch, drawn| column.add(epoch, drawn))
+                    .map_err(|found| contradicted(&found, &names, &clock))?;
+            }
+            values.columns.push(column);
         }
         let strangers: Vec<&str> = ids
             .iter()
@@ -115,33 +134,15 @@ impl Values {
             let note = format!("{} {belong} to no member: {ids}", strangers.len());
             values.notes.push(note);
         }
-        values.take(members, &covered, &clock)?;
+        values.find_gaps(&community.member, &covered, &clock);
         Ok(values)
     }
 
-    /// Adds up each member's meters, and finds what is missing.
-    fn take(
-        &mut self,
-        members: Vec<(&Member, Vec<Metered>)>,
-        covered: &Covered,
-        clock: &Clock,
-    ) -> Result<(), Mistake> {
-        let time = |own: &[Metered]| {
-            let epochs = || own.iter().flat_map(|(_, series)| series).map(Series::epochs);
-            let first = epochs().map(|epochs| epochs.start).min().unwrap_or(0);
-            first..epochs().map(|epochs| epochs.end).max().unwrap_or(0)
-        };
-        let times: Vec<_> = members
-            .iter()
-            .map(|(member, own)| (member.name.as_str(), time(own)))
-            .collect();
-        coverage::together(&times, clock)?;
-        self.first = times.iter().map(|(_, time)| time.start).min().unwrap_or(0);
-        self.end = times.iter().map(|(_, time)| time.end).max().unwrap_or(0);
-        for (member, own) in members {
-            for (meter, _) in &own {
-                let whose = match own.len() {
-                    1 => member.name.clone(),
+    fn find_gaps(&mut self, members: &[Member], covered: &Covered, clock: &Clock) {
+        for member in members {
+            for meter in meters_of(member) {
+                let whose = match member.meters.len() {
+                    0 | 1 => member.name.clone(),
                     _ => format!("{} ({meter})", member.name),
                 };
                 let gaps = covered.gaps(meter, &self.epochs());
@@ -150,8 +151,6 @@ impl Values {
                     .map(|gaps| clock.missing(&whose, gaps) + ", counted as 0");
                 self.missing.extend(words);
             }
-            let series: Vec<Series> = own.into_iter().flat_map(|(_, series)| series).collect();
-            self.columns.push(Column::of(&series));
         }
         if self.missing.len() > NAMED {
             let others = self.missing.len() - NAMED;
@@ -159,21 +158,19 @@ impl Values {
             self.missing
                 .push(format!("{others} more meters have gaps, counted as 0"));
         }
-        Ok(())
     }
 
     fn read_file(
         &mut self,
-        path: &Path,
+        (path, name): (&Path, &str),
         layout: &meters::Options,
         wanted: &BTreeSet<&str>,
         covered: &mut Covered,
     ) -> Result<File, Error> {
         let input = std::fs::File::open(path).map_err(|error| Error::File(path.to_owned(), error.into()))?;
-        let name = name_of(path);
         let mut file = File::default();
-        let mut take = |value: meters::Value| file.add(value, |meter| wanted.contains(meter));
-        let summary = meters::read(&name, input, layout, &mut take)
+        let mut take = |value: meters::Value| file.add(&value, |meter| wanted.contains(meter));
+        let summary = meters::read(&name_of(path), input, layout, &mut take)
             .map_err(|error| Error::File(path.to_owned(), error))?;
         if let Some(problem) = summary.problems.first() {
             return Err(Error::Rows {
@@ -183,7 +180,14 @@ impl Values {
             });
         }
         covered.join(&summary.covered);
-        let lines = [vec![format!("{name}: {summary}")], summary.notes()].concat();
+        let mut lines = vec![format!("{name}: {summary}")];
+        lines.extend(layout_syntax::notes(&summary));
+        if summary.began_anew > 0 {
+            lines.push(format!(
+                "a counter restarted {} times, and what flowed then is unknown",
+                summary.began_anew
+            ));
+        }
         self.notes.push(lines.join("; "));
         Ok(file)
     }
@@ -260,18 +264,43 @@ fn unknown(member: &Member, meter: &str, ids: &BTreeSet<Arc<str>>, wanted: &BTre
     Mistake::about(meter, message)
 }
 
-fn contradicted(found: &Contradiction, files: &[PathBuf], clock: &Clock) -> Mistake {
-    let [one, other] = found.files.map(|place| name_of(&files[place]));
-    let [first, second] = found.values.map(i32::abs);
-    Mistake::about(
-        "files",
-        format!(
-            "{one} and {other} differ: of meter {} at {} one has {first} Wh, the other {second}. Which one is right? \
-             Leave the other out of `files`",
-            found.meter,
-            clock.moment(found.epoch)
-        ),
-    )
+fn contradicted(found: &Contradiction, names: &[String], clock: &Clock) -> Mistake {
+    let [one, other] = found.files.map(|place| &names[place]);
+    let [first, second] = match found.values.iter().any(|value| *value > 0) {
+        true => found.values,
+        false => found.values.map(i64::abs),
+    };
+    let is_named_after = |name: &String| {
+        Path::new(name)
+            .file_stem()
+            .is_some_and(|stem| *stem == *found.meter)
+    };
+    let remedy = match is_named_after(one) && is_named_after(other) {
+        true => {
+            "The meter is named after the files. If they are of two meters, list each in `files` with layout = { meter = \"…\" }; \
+                 otherwise leave the wrong one out"
+        }
+        false => "Which one is right? Leave the other out of `files`",
+    };
+    let message = format!(
+        "{one} and {other} differ: of meter {} at {} one has {first} Wh, the other {second}. {remedy}",
+        found.meter,
+        clock.moment(found.epoch)
+    );
+    Mistake::about("files", message)
+}
+
+/// What messages call each file: its name, or its path where another file has the same name.
+fn names<'a>(paths: impl Iterator<Item = &'a Path> + Clone, folder: &Path) -> Vec<String> {
+    let mut counts = BTreeMap::<String, usize>::new();
+    for path in paths.clone() {
+        *counts.entry(name_of(path)).or_default() += 1;
+    }
+    let name = |path: &Path| match counts[&name_of(path)] {
+        1 => name_of(path),
+        _ => path.strip_prefix(folder).unwrap_or(path).display().to_string(),
+    };
+    paths.map(name).collect()
 }
 
 fn found(folder: &Path, path: &Path) -> Result<Vec<PathBuf>, Error> {

@@ -8,12 +8,55 @@ pub fn study(community: &str, files: &[(&str, &str)]) -> Result<(Study, TempDir)
     let folder = tempfile::tempdir().expect("a folder");
     let described = ("community.toml", community);
     for (name, text) in files.iter().chain([&described]) {
-        std::fs::write(folder.path().join(name), text).expect("written");
+        let path = folder.path().join(name);
+        std::fs::create_dir_all(path.parent().expect("a folder")).expect("created");
+        std::fs::write(path, text).expect("written");
     }
     let study = Study::run(&folder.path().join("community.toml"));
     study
         .map(|study| (study, folder))
         .map_err(|error| error.to_string())
+}
+
+/// A column of a table of results, as the CSV file has it.
+pub fn column(study: &Study, table: &str, name: &str) -> Vec<String> {
+    let folder = tempfile::tempdir().expect("a folder");
+    study.write(folder.path()).expect("written");
+    let mut reader =
+        csv::Reader::from_path(folder.path().join(table).with_extension("csv")).expect("the table");
+    let place = reader
+        .headers()
+        .expect("headings")
+        .iter()
+        .position(|heading| heading == name);
+    let place = place.expect("the column");
+    reader
+        .records()
+        .map(|row| row.expect("a row")[place].to_owned())
+        .collect()
+}
+
+/// A community of members who are named like their meters, with one tariff and the file `m.csv`.
+pub fn community(members: &[&str], tariff: &str) -> String {
+    let head = format!(
+        "name = 't'\ntime_zone = 'UTC'\nfiles = [{{ path = 'm.csv' }}]\n[[tariff]]\nname = 'standard'\n{tariff}\n"
+    );
+    members.iter().fold(head, |text, name| {
+        text + &format!("[[member]]\nname = '{name}'\n")
+    })
+}
+
+/// A meter file with each member's watt-hours used and produced, from 1 June 2026 10:00 UTC on.
+pub fn meters(members: &[(&str, &[(i64, i64)])]) -> String {
+    let mut rows = vec!["meter,start,consumption (Wh),production (Wh)\n".to_owned()];
+    for (name, quarters) in members {
+        let quarters = (0..).zip(*quarters);
+        rows.extend(quarters.map(|(place, (used, made))| {
+            let start = jiff::Timestamp::from_second(1_780_308_000 + place * 900).expect("a time");
+            format!("{name},{start},{used},{made}\n")
+        }));
+    }
+    rows.concat()
 }
 
 /// There is no study, and the user reads all these words.

@@ -5,6 +5,12 @@
 mod files;
 mod folder;
 mod keys;
+mod limits;
+mod names;
+mod overlaps;
+mod prices;
 mod random;
+mod ratios;
 mod seals;
 mod street;
+mod sweeps;

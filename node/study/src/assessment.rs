@@ -1,0 +1,175 @@
+//! The figures by which variants are compared, for each member and for all together.
+
+use std::path::Path;
+
+use crate::community::{Community, Delivery, SharingPrice};
+use crate::figures::ratio;
+use crate::price::Rule;
+use crate::trade::{self, Covered};
+use crate::{Error, Outcome, Study, report, results};
+
+/// The figures of one member, or of all, under one variant. Energy in watt-hours, money in millionths of the currency.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Figures {
+    used: i64,
+    made: i64,
+    own_use: i64,
+    /// Use that other members' production covered.
+    pub covered: i64,
+    /// Production that other members used.
+    pub supplied: i64,
+    /// Against the baseline, so it includes the effect of other tariffs.
+    pub saving: i64,
+    /// Against no trading under the variant's own tariffs.
+    pub saving_by_trading: i64,
+}
+
+impl Figures {
+    /// The part of the use that the member or other members produced.
+    pub fn self_sufficiency(&self) -> Option<f64> {
+        ratio(self.own_use + self.covered, self.used)
+    }
+
+    /// The part of the production that the member or other members used.
+    pub fn self_consumption(&self) -> Option<f64> {
+        ratio(self.own_use + self.supplied, self.made)
+    }
+
+    fn plus(self, other: &Self) -> Self {
+        Self {
+            used: self.used + other.used,
+            made: self.made + other.made,
+            own_use: self.own_use + other.own_use,
+            covered: self.covered + other.covered,
+            supplied: self.supplied + other.supplied,
+            saving: self.saving + other.saving,
+            saving_by_trading: self.saving_by_trading + other.saving_by_trading,
+        }
+    }
+}
+
+/// A study with its figures. Variants are addressed by their place in [`Study::variants`].
+pub struct Assessment<'a> {
+    pub(crate) study: &'a Study,
+    /// By variant and member.
+    members: Vec<Vec<Figures>>,
+    /// For the variants that the report charts: what members produced for each other, by quarter-hour.
+    pub(crate) covered: Vec<Vec<i64>>,
+}
+
+impl Study {
+    /// Works out the figures. This trades once more for each variant with firm or as-available agreements, and for each further set of
+    /// tariffs.
+    pub fn assess(&self) -> Result<Assessment<'_>, Error> {
+        let (baseline, before) = &self.variants[0];
+        let times = crate::times(&baseline.community, &self.values)?;
+        let bills = |outcome: &Outcome| outcome.accounts.iter().map(|account| account.bill).collect();
+        let mut untraded: Vec<(&Community, Vec<i64>)> = vec![(&baseline.community, bills(before))];
+        let mut assessment = Assessment {
+            study: self,
+            members: Vec::new(),
+            covered: Vec::new(),
+        };
+        for (variant, outcome) in &self.variants {
+            let community = &variant.community;
+            let covered = match community.ppa.iter().all(|ppa| ppa.delivery == Delivery::Matched) {
+                true => all_deliveries(outcome),
+                false => trade::run(community, &self.values, &times)?.1,
+            };
+            let same =
+                |other: &Community| other.tariff == community.tariff && other.member == community.member;
+            let known = untraded.iter().position(|(other, _)| same(other));
+            let tariffs = known.unwrap_or(untraded.len());
+            if known.is_none() {
+                let (alone, _) = trade::run(&community.without_trading(), &self.values, &times)?;
+                untraded.push((community, bills(&alone)));
+            }
+            let members = outcome
+                .accounts
+                .iter()
+                .enumerate()
+                .map(|(member, account)| Figures {
+                    used: account.used,
+                    made: account.made,
+                    own_use: account.own_use,
+                    covered: covered.covered[member],
+                    supplied: covered.supplied[member],
+                    saving: before.accounts[member].bill - account.bill,
+                    saving_by_trading: untraded[tariffs].1[member] - account.bill,
+                });
+            assessment.members.push(members.collect());
+            if assessment.covered.len() < report::CHARTED {
+                assessment.covered.push(covered.quarters);
+            }
+        }
+        Ok(assessment)
+    }
+}
+
+/// Matched agreements and sharing deliver only what was produced and is needed.
+fn all_deliveries(outcome: &Outcome) -> Covered {
+    Covered {
+        covered: outcome.accounts.iter().map(|account| account.bought).collect(),
+        supplied: outcome.accounts.iter().map(|account| account.sold).collect(),
+        quarters: outcome.quarters.iter().map(|quarter| quarter.traded).collect(),
+    }
+}
+
+impl Assessment<'_> {
+    /// The figures of each member under a variant.
+    pub fn members(&self, variant: usize) -> &[Figures] {
+        &self.members[variant]
+    }
+
+    /// The figures of all members together under a variant.
+    pub fn total(&self, variant: usize) -> Figures {
+        self.members[variant]
+            .iter()
+            .fold(Figures::default(), Figures::plus)
+    }
+
+    /// Whether any saving is partly due to other tariffs than the baseline's.
+    pub fn tariffs_differ(&self) -> bool {
+        let mut all = self.members.iter().flatten();
+        all.any(|figures| figures.saving != figures.saving_by_trading)
+    }
+
+    /// What a reader must know to interpret the figures, a sentence or two each.
+    pub fn notes(&self) -> Vec<String> {
+        let is_used = |rule: &Rule| {
+            let mut sharing = self
+                .study
+                .variants
+                .iter()
+                .flat_map(|(variant, _)| &variant.community.sharing);
+            sharing.any(|sharing| sharing.price == SharingPrice::Rule(*rule))
+        };
+        let note = |rule: Rule| {
+            let note = match rule {
+                Rule::MidMarket | Rule::SupplyDemand => {
+                    "the price follows from `buy` and `sell` in each buyer's own tariff"
+                }
+                Rule::BillSharingPeriod => {
+                    "the pooled bills follow from `buy` and `sell` in each member's own tariff"
+                }
+                Rule::BillSharing => return None,
+            };
+            Some(format!("{}: {note}, without grid fees", rule.name()))
+        };
+        let mut notes: Vec<String> = Rule::all().filter(is_used).filter_map(note).collect();
+        if self.tariffs_differ() {
+            let note = "Savings include the effect of changed tariffs; the saving by trading compares with no trading under the \
+                        variant's own tariffs";
+            notes.push(note.to_owned());
+        }
+        notes
+    }
+
+    /// Writes the tables and the report into a folder, which is created if necessary.
+    pub fn write(&self, folder: &Path) -> Result<(), Error> {
+        std::fs::create_dir_all(folder).map_err(|error| Error::File(folder.to_owned(), error.into()))?;
+        results::write(self, folder)?;
+        report::write(self, folder)
+    }
+}

@@ -1,0 +1,58 @@
+//! Checks that all prices are in the community's currency. A study knows no exchange rates.
+
+use toml::{Table, Value};
+
+use crate::Mistake;
+use crate::quantity::money_unit;
+
+/// Keys whose values are prices.
+const PRICES: [&str; 6] = ["buy", "sell", "grid", "grid_community", "price", "price_to"];
+/// Currencies that are written `$`.
+const DOLLARS: [&str; 8] = ["USD", "AUD", "CAD", "NZD", "SGD", "HKD", "TWD", "MXN"];
+
+/// The currency that a unit or a name stands for. `None` for anything else, such as `ct`: a hundredth of any currency.
+fn code(unit: &str) -> Option<&'static str> {
+    Some(match unit.trim().to_lowercase().as_str() {
+        "€" | "eur" | "euro" | "euros" => "EUR",
+        "chf" | "rp" | "fr" | "fr." | "sfr" | "franken" => "CHF",
+        "£" | "gbp" | "p" | "pound" | "pounds" => "GBP",
+        "usd" | "us$" => "USD",
+        "$" | "dollar" | "dollars" => "$",
+        _ => return None,
+    })
+}
+
+fn is_same(price: &str, currency: &str) -> bool {
+    let currency = code(currency).map_or_else(|| currency.trim().to_uppercase(), str::to_owned);
+    let is_dollar = |code: &str| code.contains('$') || DOLLARS.contains(&code);
+    price == currency || (price == "$" && is_dollar(&currency)) || (currency == "$" && is_dollar(price))
+}
+
+/// Checks the prices in the file of one variant.
+pub(crate) fn check(file: &Table, currency: &str) -> Result<(), Mistake> {
+    let priced = ["tariff", "ppa", "random_ppa", "sharing"];
+    let mut priced = priced.iter().filter_map(|key| file.get_key_value(*key));
+    priced.try_for_each(|(key, value)| check_value(key, value, currency))
+}
+
+fn check_value(key: &str, value: &Value, currency: &str) -> Result<(), Mistake> {
+    match value {
+        Value::Array(list) => list
+            .iter()
+            .try_for_each(|value| check_value(key, value, currency)),
+        Value::Table(table) => table
+            .iter()
+            .try_for_each(|(key, value)| check_value(key, value, currency)),
+        Value::String(text) if PRICES.contains(&key) => match money_unit(text).and_then(|unit| code(&unit)) {
+            Some(other) if !is_same(other, currency) => {
+                let message = format!(
+                    "{text:?} is in {other}, but the community's currency is {currency}: convert the price (`ct` is a hundredth of \
+                     any currency), or set currency = {other:?} if all prices are in it"
+                );
+                Err(Mistake::about(text, message))
+            }
+            _ => Ok(()),
+        },
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,83 @@
+//! The reader names options of `gridseal import`. A study has them in a `layout`: `--stamp end` is `stamp = "end"`.
+
+use meters::Summary;
+
+/// A reader's error, with its options in the syntax of a layout.
+pub(crate) fn error(error: &meters::Error) -> String {
+    match error {
+        meters::Error::Ask { question, flag } => {
+            format!("{question}: say in the file's `layout` {}", options(flag))
+        }
+        other => other.to_string(),
+    }
+}
+
+/// What the reader skipped and assumed, with its options in the syntax of a layout.
+pub(crate) fn notes(summary: &Summary) -> Vec<String> {
+    let mut translated = Summary::default();
+    translated.skipped.clone_from(&summary.skipped);
+    translated.assumed.clone_from(&summary.assumed);
+    for assumption in &mut translated.assumed {
+        assumption.option = format!("in `layout` {}", options(&assumption.option));
+    }
+    translated.notes()
+}
+
+fn options(flags: &str) -> String {
+    // Columns are given in the layout itself, with headings that may look like options.
+    let (flags, columns) = flags.split_once("--layout FILE with ").unwrap_or((flags, ""));
+    let mut translated = Vec::new();
+    let mut words = flags.split(' ').peekable();
+    while let Some(word) = words.next() {
+        let Some(option) = word.strip_prefix("--") else {
+            translated.push(word.to_owned());
+            continue;
+        };
+        let (option, comma) = without_comma(option);
+        let key = option.replace('-', "_");
+        let is_switch = key == "counter";
+        let value = words.next_if(|word| comma.is_empty() && (!is_switch || is_bool(word)));
+        translated.push(match value.map(without_comma) {
+            Some((value, comma)) if is_bool(value) || key == "step_minutes" => {
+                format!("{key} = {value}{comma}")
+            }
+            Some((value, comma)) => format!("{key} = {value:?}{comma}"),
+            None if is_switch => format!("{key} = true{comma}"),
+            None => format!("{key}{comma}"),
+        });
+    }
+    translated.join(" ") + columns
+}
+
+fn is_bool(word: &str) -> bool {
+    matches!(without_comma(word).0, "true" | "false")
+}
+
+fn without_comma(word: &str) -> (&str, &str) {
+    word.split_at(word.trim_end_matches([',', ';']).len())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::options;
+
+    #[test]
+    fn options_become_valid_toml() {
+        assert_eq!(
+            options("--stamp start or --stamp end"),
+            "stamp = \"start\" or stamp = \"end\""
+        );
+        assert_eq!(
+            options("--step-minutes 15, or --counter"),
+            "step_minutes = 15, or counter = true"
+        );
+        assert_eq!(
+            options("--peak-kw, as in --peak-kw 3.5"),
+            "peak_kw, as in peak_kw = \"3.5\""
+        );
+        assert_eq!(
+            options("--counter if they are readings"),
+            "counter = true if they are readings"
+        );
+    }
+}

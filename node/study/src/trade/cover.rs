@@ -1,0 +1,84 @@
+//! The part of the deliveries between members that one member produced and another used.
+//!
+//! A firm agreement delivers energy that nobody produced, and an as-available one delivers energy that nobody needs. Neither counts
+//! towards self-sufficiency, self-consumption or CO2.
+
+use deal::apportion;
+
+use super::Standing;
+
+/// Buffers for one quarter-hour, by member.
+#[derive(Default)]
+pub(super) struct Cover {
+    weights: Vec<i64>,
+    parts: Vec<i64>,
+}
+
+impl Cover {
+    /// Sets `covered` and `supplied` of each member.
+    pub(super) fn apply(&mut self, epoch: u64, members: &mut [Standing]) {
+        let received = |member: &Standing| member.bought + member.shared - member.sold - member.given;
+        let (mut useful, mut backed) = (0, 0);
+        for member in &mut *members {
+            member.covered = received(member).clamp(0, member.needs);
+            member.supplied = (-received(member)).clamp(0, member.offers);
+            useful += member.covered;
+            backed += member.supplied;
+        }
+        if useful > backed {
+            self.weights.clear();
+            self.weights.extend(members.iter().map(|member| member.covered));
+            apportion(backed, &self.weights, epoch, &mut self.parts);
+            for (member, part) in members.iter_mut().zip(&self.parts) {
+                member.covered = *part;
+            }
+        } else if backed > useful {
+            self.weights.clear();
+            self.weights.extend(members.iter().map(|member| member.supplied));
+            apportion(useful, &self.weights, epoch, &mut self.parts);
+            for (member, part) in members.iter_mut().zip(&self.parts) {
+                member.supplied = *part;
+            }
+        }
+    }
+}
+
+/// Watt-hours that one member produced and another used, over a period.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Covered {
+    /// By member: use that other members' production covered.
+    pub(crate) covered: Vec<i64>,
+    /// By member: production that other members used.
+    pub(crate) supplied: Vec<i64>,
+    /// The sum of either, by quarter-hour.
+    pub(crate) quarters: Vec<i64>,
+}
+
+impl Covered {
+    pub(super) fn new(members: usize) -> Self {
+        Self {
+            covered: vec![0; members],
+            supplied: vec![0; members],
+            quarters: Vec::new(),
+        }
+    }
+
+    /// Adds a quarter-hour.
+    pub(super) fn record(&mut self, members: &[Standing]) {
+        for ((member, covered), supplied) in members.iter().zip(&mut self.covered).zip(&mut self.supplied) {
+            *covered += member.covered;
+            *supplied += member.supplied;
+        }
+        self.quarters
+            .push(members.iter().map(|member| member.covered).sum());
+    }
+
+    /// Adds a later period.
+    pub(super) fn add(&mut self, later: &Self) {
+        let own = self.covered.iter_mut().chain(&mut self.supplied);
+        for (own, later) in own.zip(later.covered.iter().chain(&later.supplied)) {
+            *own += later;
+        }
+        self.quarters.extend(&later.quarters);
+    }
+}

@@ -1,0 +1,94 @@
+//! `bill-sharing-period`: one buying price and one selling price for the whole study (Long et al. 2017).
+//!
+//! Members pool what their suppliers charge for energy, and each pays in proportion to what they needed after agreements. Feed-in
+//! revenue is pooled likewise. Grid fees stay with the member who incurs them.
+
+use deal::apportion;
+
+use super::Standing;
+use crate::account::Account;
+use crate::community::{Community, Key, SharingPrice};
+use crate::price::Rule;
+use crate::tariff::{Prices, cost};
+
+/// One member's purchases, or sales, outside agreements.
+#[derive(Clone, Copy, Default)]
+struct Side {
+    /// Watt-hours exchanged with the supplier and with the other members.
+    energy: i64,
+    /// What the supplier charged or paid for its part.
+    money: i64,
+}
+
+/// The pooled bills, by member.
+#[derive(Clone)]
+pub(super) struct Period {
+    /// `None` for a member without a share under a fixed key, who buys from the supplier alone.
+    buying: Vec<Option<Side>>,
+    selling: Vec<Side>,
+}
+
+impl Period {
+    /// `None` if the community has another price.
+    pub(super) fn of(community: &Community) -> Option<Self> {
+        let sharing = community.sharing.as_ref()?;
+        let takes_part = |name: &String| sharing.key == Key::Dynamic || sharing.shares.contains_key(name);
+        let members = community.member.iter();
+        (sharing.price == SharingPrice::Rule(Rule::BillSharingPeriod)).then(|| Self {
+            selling: vec![Side::default(); members.len()],
+            buying: members
+                .map(|member| takes_part(&member.name).then(Side::default))
+                .collect(),
+        })
+    }
+
+    /// Adds a member's quarter-hour. What a firm seller buys in order to deliver is not pooled.
+    pub(super) fn record(&mut self, place: usize, member: &Standing, prices: Prices) {
+        let (from_grid, to_grid) = member.grid();
+        if let Some(side) = &mut self.buying[place] {
+            let energy = from_grid.min(member.lacks() - member.shared);
+            side.add(energy + member.shared, cost(energy, prices.energy));
+        }
+        self.selling[place].add(to_grid + member.given, cost(to_grid, prices.sell));
+    }
+
+    /// Adds a later period.
+    pub(super) fn add(&mut self, later: &Self) {
+        let own = self.buying.iter_mut().flatten().chain(&mut self.selling);
+        for (own, later) in own.zip(later.buying.iter().flatten().chain(&later.selling)) {
+            own.add(later.energy, later.money);
+        }
+    }
+
+    /// Moves money between members so that all have paid, and earned, the same for a kWh.
+    pub(super) fn settle(&self, accounts: &mut [Account]) {
+        let buying: Vec<Side> = self.buying.iter().map(|side| side.unwrap_or_default()).collect();
+        for ((account, owed), due) in accounts
+            .iter_mut()
+            .zip(transfers(&buying))
+            .zip(transfers(&self.selling))
+        {
+            account.pay(owed);
+            account.receive(due);
+        }
+    }
+}
+
+impl Side {
+    fn add(&mut self, energy: i64, money: i64) {
+        self.energy += energy;
+        self.money += money;
+    }
+}
+
+/// Each member's part of the pooled money, less their own. The sum is 0.
+fn transfers(sides: &[Side]) -> Vec<i64> {
+    let total: i64 = sides.iter().map(|side| side.money).sum();
+    let weights: Vec<i64> = sides.iter().map(|side| side.energy).collect();
+    let mut parts = Vec::new();
+    apportion(total.abs(), &weights, 0, &mut parts);
+    let parts = parts.iter().zip(sides);
+    parts
+        .map(|(part, side)| part * total.signum() - side.money)
+        .collect()
+}
