@@ -184,3 +184,28 @@ fn a_cluster_comes_to_the_same_figures_and_signs_them() {
         "{said}"
     );
 }
+
+#[test]
+fn names_stay_text_and_changed_tariffs_get_a_column() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("neighbours.toml");
+    std::fs::write(folder.path().join("meters.csv"), neighbours()).expect("written");
+    let study = |variant: &str| {
+        let text = format!("{NEIGHBOURS}[[variant]]\nname = \"\\u001b[7mcheap\"\n{variant}");
+        std::fs::write(&file, text).expect("written");
+        let (code, out, notes) = gridseal(&["study", file.to_str().expect("a name")]);
+        let all = out + &notes;
+        assert!(
+            all.contains("\\u001b[7mcheap") && !all.contains('\u{1b}'),
+            "{all}"
+        );
+        (code, all)
+    };
+    let (code, all) = study("tariff = [{ name = 'standard', buy = '10 ct' }]");
+    assert!(code == 0 && all.contains("saved by trading"), "{all}");
+    assert!(
+        all.contains("supply-demand: the price follows from `buy` and `sell` in each buyer's own tariff"),
+        "{all}"
+    );
+    assert_eq!(study("sharing = { price = '1 apple' }").0, 2);
+}

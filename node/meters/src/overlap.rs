@@ -48,14 +48,14 @@ pub enum Verdict {
 }
 
 /// What becomes of a known amount under a label that the new source does not use.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fate {
-    /// The new amounts agree with it.
-    Confirmed,
     /// The new amounts take its place, so it must be set to 0.
     Replaced,
     /// It stays although it may describe the same energy.
     Kept,
+    /// The new amounts agree with it.
+    Confirmed,
 }
 
 /// The result of [`compare`].

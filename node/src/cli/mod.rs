@@ -22,6 +22,7 @@ mod rules;
 mod status;
 mod study;
 mod table;
+mod text;
 mod totals;
 mod up;
 mod verify;

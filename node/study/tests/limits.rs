@@ -40,7 +40,7 @@ fn a_stray_date_is_refused_with_the_span() {
         &["1 June 2026 10:00 to 1 June 2199 10:30", "at most 30 years"],
     );
     let one_file = now + far.split_once('\n').expect("rows").1;
-    refused(&text, &[("m.csv", &one_file)], &["2199"]);
+    refused(&text, &[("m.csv", &one_file)], &["years"]);
 }
 
 #[test]

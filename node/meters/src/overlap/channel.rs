@@ -54,6 +54,14 @@ impl Channel {
         !self.is_net && !other.is_net && flows.is_some_and(|(one, other)| one != other)
     }
 
+    /// Whether the channel has only one direction, and these watt-hours have the other.
+    pub fn is_opposed_to(&self, drawn: i64) -> bool {
+        !self.is_net
+            && self
+                .flow
+                .is_some_and(|flow| drawn != 0 && (flow == Flow::Drawn) != (drawn > 0))
+    }
+
     /// Whether the label is one that meter files use, such as `Verbrauch`, `1.8.0` or `E1`.
     pub fn has_usual_label(&self) -> bool {
         self.meaning.is_heading

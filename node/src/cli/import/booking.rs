@@ -5,20 +5,18 @@
 
 use std::fmt;
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
 
-use meters::{Options, Value};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::json;
 
 use super::super::progress::Progress;
 use super::super::table::thousands;
-use super::super::{Failure, totals};
-use super::Counts;
+use super::super::{Failure, text, totals};
+use super::lookup::{AT_ONCE, Lookup};
 use super::pace::Pace;
-use super::reading::read;
-
-/// Values in memory at once: a quarter of a gigabyte.
-const HELD: u64 = 4_000_000;
+use super::plan::{Change, Labels, Planner};
+use super::window::{Entry, Files, Overruled, Window};
+use crate::client::Client;
 
 /// What became of the values.
 #[derive(Clone, Copy, Debug, Default)]
@@ -64,82 +62,114 @@ impl fmt::Display for Booked {
     }
 }
 
+/// Books the files' values, one range of epochs after the other. `values` is how many they have.
 pub(super) async fn run(
     nodes: Vec<String>,
-    files: &[PathBuf],
-    options: &Options,
-    counts: &Counts,
+    files: &Files<'_>,
+    (ranges, values): (&[RangeInclusive<u64>], u64),
+    labels: &Labels,
     seal: bool,
 ) -> Result<Booked, Failure> {
     let client = totals::connect(nodes).await?;
-    let progress = Progress::new("values", counts.values().sum());
-    let mut booked = Booked::default();
-    let mut pace = Pace::default();
-    for window in windows(counts) {
-        let mut values = Vec::new();
-        for path in files {
-            read(path, options, &mut |value| {
-                if window.contains(&value.epoch) {
-                    values.push(value);
-                }
-            })?;
-        }
-        // Stable: of two files the later one's value counts.
-        values.sort_by_key(|value: &Value| value.epoch);
-        for epoch in values.chunk_by(|one, other| !seal || one.epoch == other.epoch) {
-            for batch in epoch.chunks(totals::BATCH) {
-                booked.add(&totals::set(&client, batch.iter().map(total).collect()).await?);
-                progress.add(batch.len() as u64);
+    let progress = Progress::new("values", values);
+    let (mut booked, mut pace) = (Booked::default(), Pace::default());
+    let mut planner = Planner::new(labels, files.options.flow.is_some());
+    let mut values_left = values;
+    for (place, epochs) in ranges.iter().enumerate() {
+        let mut overruled = Overruled::default();
+        let window = files.load(epochs, &mut overruled)?;
+        let undone = match place {
+            0 => "nothing was booked".to_owned(),
+            _ => format!(
+                "nothing from {} on was booked",
+                files.clock.moment(*epochs.start())
+            ),
+        };
+        let changes = plan(&client, files, &window, &mut planner, &undone).await?;
+        planner.known += window.repeated;
+        // Before anything is replaced, in case the command is interrupted.
+        overruled
+            .lines(files.paths)
+            .chain(planner.take_lines())
+            .for_each(|line| text::note(&line));
+        let mut changes = &changes[..];
+        for part in window
+            .entries
+            .chunk_by(|one, other| !seal || one.epoch == other.epoch)
+        {
+            let last = part[part.len() - 1].epoch;
+            let (mut due, later) =
+                changes.split_at(changes.partition_point(|change| change.entry.epoch <= last));
+            changes = later;
+            let mut unsent = part.len();
+            while !due.is_empty() {
+                let (batch, later) = due.split_at(batch_length(due));
+                due = later;
+                let rows = batch.iter().map(|change| total(&window, change)).collect();
+                let answer = totals::set(&client, rows).await?;
+                let count = batch.iter().filter(|change| change.clear.is_none()).count();
+                booked.late += answer["late"].as_u64().unwrap_or(0).min(count as u64);
+                unsent -= count;
+                progress.add(count as u64);
             }
-            if seal && totals::seal(&client, epoch[0].epoch, None).await? {
+            progress.add(unsent as u64);
+            values_left = values_left.saturating_sub(part.len() as u64);
+            if seal && totals::seal(&client, last, None).await? {
                 booked.sealed += 1;
-                pace.sealed(&client, epoch.len() as u64).await?;
+                pace.sealed(&client, part.len() as u64).await?;
             }
         }
     }
+    progress.add(values_left);
     progress.finish();
+    (booked.booked, booked.corrected) = (planner.new + planner.changed, planner.changed);
+    booked.known = planner.known;
     Ok(booked)
 }
 
-impl Booked {
-    fn add(&mut self, answer: &serde_json::Value) {
-        let count = |name: &str| answer[name].as_u64().unwrap_or(0);
-        self.booked += count("booked");
-        self.corrected += count("corrected");
-        self.known += count("unchanged");
-        self.late += count("late");
-    }
-}
-
-/// Epochs whose values fit in memory together.
-fn windows(counts: &Counts) -> Vec<RangeInclusive<u64>> {
-    let mut windows: Vec<RangeInclusive<u64>> = Vec::new();
-    let mut held = HELD;
-    for (epoch, count) in counts {
-        held += count;
-        match windows.last_mut() {
-            Some(last) if held <= HELD => *last = *last.start()..=*epoch,
-            _ => {
-                windows.push(*epoch..=*epoch);
-                held = *count;
-            }
+/// Compares a whole window with the ledger, so that a question comes before any of it is booked.
+async fn plan<'w>(
+    client: &Client,
+    files: &Files<'_>,
+    window: &'w Window,
+    planner: &mut Planner<'_>,
+    undone: &str,
+) -> Result<Vec<Change<'w>>, Failure> {
+    let lookup = &Lookup::new(client, window).await?;
+    let epochs = window.entries.chunk_by(|one, other| one.epoch == other.epoch);
+    let read = |entries| async move { Ok::<_, Failure>((entries, lookup.totals(entries).await?)) };
+    let mut epochs = stream::iter(epochs).map(read).buffered(AT_ONCE);
+    let mut changes = Vec::new();
+    while let Some((entries, totals)) = epochs.try_next().await? {
+        for cell in entries.chunk_by(Entry::is_same_cell) {
+            let Entry { meter, epoch, .. } = cell[0];
+            let totals = totals.get(&meter).map_or(&[][..], Vec::as_slice);
+            planner
+                .plan(window, cell, totals, &mut changes)
+                .map_err(|question| {
+                    let (meter, time) = (&window.meters[meter], files.clock.moment(epoch));
+                    let (what, options) = (question.what, question.options);
+                    Failure::Usage(format!(
+                        "at {time}, meter {meter} has {what}; {undone}. {options}"
+                    ))
+                })?;
         }
     }
-    windows
+    Ok(changes)
 }
 
-fn total(value: &Value) -> serde_json::Value {
-    json!({"meterId": &*value.meter, "epoch": value.epoch, "drawn": value.drawn, "label": &*value.label})
+/// How many changes go into the next request. Those of one meter and epoch stay together, so that a replacement is atomic.
+fn batch_length(changes: &[Change]) -> usize {
+    let ends_cell = |length: &usize| !changes[length - 1].entry.is_same_cell(changes[*length].entry);
+    (totals::BATCH..changes.len())
+        .find(ends_cell)
+        .unwrap_or(changes.len())
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn windows_hold_what_fits_in_memory() {
-        let counts: Counts = [(1, HELD / 2), (2, HELD / 2), (5, 1), (9, HELD * 2), (10, 1)].into();
-        assert_eq!(windows(&counts), [1..=2, 5..=5, 9..=9, 10..=10]);
-        assert_eq!(windows(&Counts::new()), []);
-    }
+fn total(window: &Window, Change { entry, clear }: &Change) -> serde_json::Value {
+    let channel = window.channel(entry);
+    let (label, drawn) = clear
+        .as_ref()
+        .map_or((&channel.label, entry.drawn), |label| (label, 0));
+    json!({"meterId": &*channel.meter, "epoch": entry.epoch, "drawn": drawn, "label": &**label})
 }

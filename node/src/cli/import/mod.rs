@@ -1,22 +1,27 @@
 //! `gridseal import`: files of meters, as grid operators give them, into a running cluster.
 
 mod booking;
+mod dry_run;
 mod layout;
+mod lookup;
 mod pace;
+mod plan;
 mod reading;
 mod review;
+mod window;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
-use meters::{Options, Summary};
+use meters::Summary;
 
 use super::table::thousands;
-use super::{Failure, call};
-use crate::{note, say};
-use reading::{Reading, name, read};
+use super::{Failure, call, text};
+use crate::say;
+use reading::{Reading, name};
 use review::Review;
+use window::{Files, Overruled};
 
 /// Values of an epoch, by its number.
 type Counts = BTreeMap<u64, u64>;
@@ -24,7 +29,7 @@ type Counts = BTreeMap<u64, u64>;
 /// Book what meter files say: CSV and spreadsheets of grid operators, MSCONS, NEM12, Green Button.
 ///
 /// The layout is recognised, and said in one line. Where a file can be read in two ways, the answer names the option that decides. What is
-/// booked are totals: the same file twice, or one that overlaps it, counts once, and better values correct.
+/// booked are totals: the same energy counts once, under whichever heading it comes, and better values correct.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples: gridseal import --dry-run readings.csv            what the file says; no cluster is needed
@@ -49,6 +54,8 @@ pub(super) struct Import {
     /// Name values that are more than a three-phase connection with such a fuse lets through. They are booked all the same.
     #[arg(long, value_name = "AMPERES", default_value_t = 63, value_parser = clap::value_parser!(u32).range(1..))]
     fuse: u32,
+    #[command(flatten)]
+    labels: plan::Labels,
     #[command(flatten, next_help_heading = "What a file doesn't say")]
     layout: layout::Layout,
     /// Nodes to ask, as host:port; by default those of the cluster file.
@@ -61,17 +68,38 @@ pub(super) struct Import {
 
 impl Import {
     pub(super) async fn run(self) -> Result<(), Failure> {
+        self.import().await.map_err(text::printable_failure)
+    }
+
+    async fn import(self) -> Result<(), Failure> {
+        if let Some(label) = self
+            .labels
+            .keep_label
+            .iter()
+            .find(|label| self.labels.replace_label.contains(label))
+        {
+            return Err(Failure::Usage(format!(
+                "the label {label:?} can't be both kept and replaced"
+            )));
+        }
         let options = self.layout.options()?;
         // All files are read once before anything is booked: a mistake in the last one leaves nothing half done.
         let (mut counts, mut estimated) = (Counts::new(), 0);
         let mut review = Review::new(self.fuse);
         let reading = Reading::of(&self.files);
+        let mut names = BTreeMap::<String, usize>::new();
+        for path in &self.files {
+            *names.entry(name(path)).or_default() += 1;
+        }
         for path in &self.files {
             let summary = reading.read(path, &options, &mut |value| {
                 *counts.entry(value.epoch).or_default() += 1;
                 review.look(&value);
             })?;
-            describe(path, &summary);
+            match names[&name(path)] {
+                1 => describe(&name(path), &summary),
+                _ => describe(&path.display().to_string(), &summary),
+            }
             if summary.bad_rows > 0 && !self.skip_bad {
                 let others = match summary.bad_rows {
                     1 => String::new(),
@@ -84,7 +112,7 @@ impl Import {
                 )));
             }
             estimated += summary.estimated;
-            review.take(&summary);
+            review.take(path, &summary);
         }
         reading.finish();
         if counts.is_empty() {
@@ -97,16 +125,32 @@ impl Import {
                 "{files} no values of electric energy: nothing was booked"
             )));
         }
-        review.lines().iter().for_each(|line| note!("{line}"));
+        review.lines().iter().for_each(|line| text::note(line));
+        let files = Files {
+            paths: &self.files,
+            options: &options,
+            separate: &self.labels.keep_label,
+            clock: review.clock(),
+        };
+        let ranges = window::ranges(&counts);
+        if review.may_overlap && ranges.len() > 1 {
+            // Files that clash in a later range must stop the first one, too.
+            for epochs in &ranges {
+                files.load(epochs, &mut Overruled::default())?;
+            }
+        }
         if self.dry_run {
-            return if self.json {
-                print(&self.files, &options)
-            } else {
-                Ok(())
-            };
+            return dry_run::run(&files, review.may_overlap.then_some(&ranges), self.json);
         }
         let nodes = call::addresses(&self.node, self.cluster.as_deref())?;
-        let booked = booking::run(nodes, &self.files, &options, &counts, self.seal).await?;
+        let booked = booking::run(
+            nodes,
+            &files,
+            (&ranges, counts.values().sum()),
+            &self.labels,
+            self.seal,
+        )
+        .await?;
         if self.json {
             return call::print(&booked.json(estimated), true);
         }
@@ -116,50 +160,24 @@ impl Import {
 }
 
 /// Says what a file was, and what is worth knowing of it.
-fn describe(path: &Path, summary: &Summary) {
-    note!("{}: {summary}", name(path));
+fn describe(name: &str, summary: &Summary) {
+    text::note(&format!("{name}: {summary}"));
     if summary.rounding.abs() >= 1.0 {
-        note!(
+        text::note(&format!(
             "  rounding to watt-hours changed the sum by {:+.0} Wh",
             summary.rounding
-        );
+        ));
     }
     if summary.began_anew > 0 {
-        note!(
+        text::note(&format!(
             "  a counter began anew {} times: what flowed then isn't known",
             summary.began_anew
-        );
+        ));
     }
     for line in summary.notes() {
-        note!("  {line}");
+        text::note(&format!("  {line}"));
     }
     for problem in &summary.problems {
-        note!("  {problem}");
+        text::note(&format!("  {problem}"));
     }
-}
-
-/// A line of JSON for each value.
-fn print(files: &[PathBuf], options: &Options) -> Result<(), Failure> {
-    const ENOUGH: usize = 64 * 1024;
-    let broken = |error: &dyn std::fmt::Display| Failure::Broken(format!("standard output: {error}"));
-    let mut lines = String::new();
-    let mut failed = None;
-    let mut flush = |lines: &mut String| {
-        if !lines.is_empty()
-            && let Err(error) = say::text(std::mem::take(lines))
-        {
-            failed.get_or_insert(error);
-        }
-    };
-    for path in files {
-        read(path, options, &mut |value| {
-            lines.push_str(&serde_json::to_string(&value).unwrap_or_default());
-            lines.push('\n');
-            if lines.len() > ENOUGH {
-                flush(&mut lines);
-            }
-        })?;
-    }
-    flush(&mut lines);
-    failed.map_or(Ok(()), |error| Err(broken(&error)))
 }

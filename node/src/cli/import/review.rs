@@ -1,8 +1,13 @@
 //! What is odd in the values of all files together: hours that are missing, and more energy than a fuse lets through.
 
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
 use meters::{Clock, Covered, Summary, Value};
 
 use super::super::table::thousands;
+use super::window::{are_namesakes, tidy};
 
 /// Meters and values that are named one by one.
 const NAMED: usize = 20;
@@ -19,6 +24,12 @@ pub(super) struct Review {
     too_large: usize,
     covered: Covered,
     zone: Option<String>,
+    /// By meter: from the first epoch of the files that have it to their last.
+    spans: BTreeMap<String, Range<u64>>,
+    /// Whether two files may have values of the same meter and epoch.
+    pub(super) may_overlap: bool,
+    /// For each meter that is named after a file: the first such file, and one of the same name in another folder.
+    named_after: BTreeMap<String, (PathBuf, Option<PathBuf>)>,
 }
 
 /// Watt-hours that a fuse lets through in a quarter-hour.
@@ -34,6 +45,9 @@ impl Review {
             too_large: 0,
             covered: Covered::default(),
             zone: None,
+            spans: BTreeMap::new(),
+            may_overlap: false,
+            named_after: BTreeMap::new(),
         }
     }
 
@@ -47,15 +61,40 @@ impl Review {
     }
 
     /// Takes in what is known of a file once it is read.
-    pub(super) fn take(&mut self, summary: &Summary) {
+    pub(super) fn take(&mut self, path: &Path, summary: &Summary) {
+        let time = summary.covered.time();
+        for meter in summary.covered.meters() {
+            let widen = |span: &mut Range<u64>| {
+                self.may_overlap |= span.start < time.end && time.start < span.end;
+                *span = span.start.min(time.start)..span.end.max(time.end);
+            };
+            self.spans
+                .entry(tidy(meter))
+                .and_modify(widen)
+                .or_insert(time.clone());
+        }
+        if let Some(meter) = &summary.called {
+            let (first, other) = self
+                .named_after
+                .entry(meter.clone())
+                .or_insert((path.to_owned(), None));
+            if are_namesakes(first, path) {
+                other.get_or_insert(path.to_owned());
+            }
+        }
         self.covered.join(&summary.covered);
         let zone = Some(&summary.zone).filter(|zone| !zone.is_empty());
         self.zone = self.zone.take().or_else(|| zone.cloned());
     }
 
+    /// The clock of the first file that has one.
+    pub(super) fn clock(&self) -> Clock {
+        Clock::of(self.zone.as_deref())
+    }
+
     /// What there is to say, a line each.
     pub(super) fn lines(&self) -> Vec<String> {
-        let clock = Clock::of(self.zone.as_deref());
+        let clock = self.clock();
         let time = self.covered.time();
         let gaps = self.covered.meters().flat_map(|meter| {
             let gaps = self.covered.gaps(meter, &time);
@@ -69,6 +108,14 @@ impl Review {
             lines.truncate(NAMED);
             lines.push(format!("{others} more meters have gaps"));
         }
+        let namesakes = self.named_after.iter().filter_map(|(meter, (first, other))| {
+            Some(format!(
+                "{} and {} have the same name, so both are read as meter {meter}; for two meters, import each with --meter ID",
+                first.display(),
+                other.as_ref()?.display()
+            ))
+        });
+        lines.extend(namesakes.take(NAMED));
         for spike in &self.spikes {
             lines.push(format!(
                 "{}: {} Wh at {} is more than a fuse of {} A lets through in a quarter-hour ({} Wh)",

@@ -5,12 +5,12 @@ mod certify;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use study::Study;
-use study::figures::{self_consumption, self_sufficiency, sum};
+use study::figures::sum;
+use study::{Assessment, Study};
 
 use super::program::{as_called, quoted};
-use super::{Failure, table};
-use crate::{note, say};
+use super::{Failure, table, text};
+use crate::say;
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
 ///
@@ -40,6 +40,10 @@ impl From<study::Error> for Failure {
 
 impl Command {
     pub(super) async fn run(self) -> Result<(), Failure> {
+        self.study().await.map_err(text::printable_failure)
+    }
+
+    async fn study(self) -> Result<(), Failure> {
         if let Some(folder) = &self.example {
             return example(folder);
         }
@@ -52,39 +56,51 @@ impl Command {
 
 fn compare(file: &Path, out: &Path) -> Result<Study, Failure> {
     let study = Study::run(file)?;
-    for line in study.values.notes.iter().chain(&study.values.missing) {
-        note!("{line}");
+    let assessment = study.assess()?;
+    for line in study
+        .values
+        .notes
+        .iter()
+        .chain(&study.values.missing)
+        .chain(&assessment.notes())
+    {
+        text::note(line);
     }
-    study.write(out)?;
-    say!("{}", compared(&study));
+    assessment.write(out)?;
+    say!("{}", compared(&study, &assessment));
     say!(
         "\n{} has the tables. To look at: {}",
-        out.display(),
-        out.join("report.html").display()
+        text::printable(&out.to_string_lossy()),
+        text::printable(&out.join("report.html").to_string_lossy())
     );
     Ok(study)
 }
 
 /// A line for each way of trading.
-fn compared(study: &Study) -> String {
-    let currency = &study.variants[0].0.community.currency;
+fn compared(study: &Study, assessment: &Assessment) -> String {
+    let currency = text::printable(&study.variants[0].0.community.currency);
     let money = |millionths: i64| format!("{:.2}", millionths as f64 / 1e6);
     let percent =
         |part: Option<f64>| part.map_or_else(|| "–".to_owned(), |part| format!("{:.1}", part * 100.0));
     let kwh = |watt_hours: i64| table::thousands(i128::from((watt_hours + 500) / 1_000));
-    let row = |(variant, outcome): &(study::Variant, study::Outcome)| {
-        let all = sum(&outcome.accounts);
-        vec![
-            variant.name.clone(),
+    // The last column only where it differs from the saving.
+    let columns = if assessment.tariffs_differ() { 8 } else { 7 };
+    let row = |(place, (variant, outcome)): (usize, &(study::Variant, study::Outcome))| {
+        let (all, figures) = (sum(&outcome.accounts), assessment.total(place));
+        let mut row = vec![
+            text::printable(&variant.name).into_owned(),
             money(all.bill),
-            money(study.savings(outcome).iter().sum()),
+            money(figures.saving),
             kwh(all.bought),
             kwh(all.from_grid),
-            percent(self_sufficiency(&all)),
-            percent(self_consumption(&all)),
-        ]
+            percent(figures.self_sufficiency()),
+            percent(figures.self_consumption()),
+            money(figures.saving_by_trading),
+        ];
+        row.truncate(columns);
+        row
     };
-    let rows: Vec<Vec<String>> = study.variants.iter().map(row).collect();
+    let rows: Vec<Vec<String>> = study.variants.iter().enumerate().map(row).collect();
     let bills = format!("bills, {currency}");
     let head = [
         "",
@@ -94,8 +110,13 @@ fn compared(study: &Study) -> String {
         "from the grid, kWh",
         "self-sufficient, %",
         "self-consumed, %",
+        "saved by trading",
     ];
-    table::render(&head, &[false, true, true, true, true, true, true], &rows)
+    table::render(
+        &head[..columns],
+        &[false, true, true, true, true, true, true, true],
+        &rows,
+    )
 }
 
 /// Writes the example's files; those that are there stay as they are.

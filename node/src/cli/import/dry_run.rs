@@ -1,0 +1,71 @@
+//! `gridseal import --dry-run`: what the files would book in an empty cluster.
+
+use std::ops::RangeInclusive;
+
+use meters::Value;
+
+use super::super::{Failure, text};
+use super::reading::read;
+use super::window::{Files, Overruled};
+use crate::say;
+
+/// Bytes that are printed at once.
+const ENOUGH: usize = 64 * 1024;
+
+/// Compares the files in the given ranges of epochs, if they may overlap. With `json`, prints a line for each value.
+pub(super) fn run(
+    files: &Files,
+    overlapping: Option<&[RangeInclusive<u64>]>,
+    json: bool,
+) -> Result<(), Failure> {
+    let mut lines = Lines::default();
+    match overlapping {
+        Some(ranges) => {
+            let mut overruled = Overruled::default();
+            for epochs in ranges {
+                let window = files.load(epochs, &mut overruled)?;
+                if json {
+                    window.into_values(&mut |value| lines.push(&value));
+                }
+            }
+            overruled.lines(files.paths).for_each(|line| text::note(&line));
+        }
+        None if json => {
+            for path in files.paths {
+                read(path, files.options, &mut |value| lines.push(&value))?;
+            }
+        }
+        None => {}
+    }
+    lines.flush();
+    lines.failed.map_or(Ok(()), |error| {
+        Err(Failure::Broken(format!("standard output: {error}")))
+    })
+}
+
+/// Buffered standard output.
+#[derive(Default)]
+struct Lines {
+    text: String,
+    failed: Option<std::io::Error>,
+}
+
+impl Lines {
+    fn push(&mut self, value: &Value) {
+        self.text.push_str(&text::printable(
+            &serde_json::to_string(value).unwrap_or_default(),
+        ));
+        self.text.push('\n');
+        if self.text.len() > ENOUGH {
+            self.flush();
+        }
+    }
+
+    fn flush(&mut self) {
+        if !self.text.is_empty()
+            && let Err(error) = say::text(std::mem::take(&mut self.text))
+        {
+            self.failed.get_or_insert(error);
+        }
+    }
+}

@@ -1,0 +1,275 @@
+//! Finds what the ledger already has for the meters and epochs of a window.
+//!
+//! Only epochs and meters that have statements are read, so importing a new period costs a few requests. Many meters of one epoch are
+//! read together, from the journals of their upstreams.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::super::Failure;
+use super::window::{Entry, Window, tidy};
+use crate::client::{Ask, Client};
+
+const ROOT: &str = "eaf_generic_balancegroup";
+/// Requests at once, at each of the two levels: epochs, and meters within one.
+pub(super) const AT_ONCE: usize = 8;
+/// The most that `balancing.epochs` returns.
+const PAGE: usize = 1_000;
+/// From so many meters on, and so many epochs, reading upstreams saves requests.
+const MANY: usize = 4;
+/// Reading so many statements costs about as much as a request.
+const STATEMENTS_A_REQUEST: usize = 32;
+
+/// What a meter has under one label.
+#[derive(Debug)]
+pub(super) struct Total {
+    pub(super) label: String,
+    pub(super) drawn: i64,
+    pub(super) co2: i64,
+}
+
+#[derive(Deserialize)]
+struct Journal {
+    statements: Vec<Statement>,
+}
+
+#[derive(Deserialize)]
+struct Statement {
+    kind: String,
+    meter: Option<String>,
+    to: String,
+    label: String,
+    energy: i64,
+    co2eq: i64,
+}
+
+#[derive(Deserialize)]
+struct Listed {
+    epoch: u64,
+}
+
+/// Reads the ledger for one window.
+pub(super) struct Lookup<'a> {
+    client: &'a Client,
+    window: &'a Window,
+    /// The node that answered a linearizable read for this window, so its local state is recent enough.
+    recent: String,
+    /// The epochs in which anything is booked.
+    used: BTreeSet<u64>,
+    /// By meter: the newest epoch with a statement, up to the last that the window has of it.
+    newest: Vec<Option<u64>>,
+    /// By meter; empty if the meters are read one by one.
+    upstreams: Vec<BTreeSet<String>>,
+}
+
+impl<'a> Lookup<'a> {
+    pub(super) async fn new(client: &'a Client, window: &'a Window) -> Result<Self, Failure> {
+        let mut lookup = Self {
+            client,
+            window,
+            recent: String::new(),
+            used: BTreeSet::new(),
+            newest: Vec::new(),
+            upstreams: Vec::new(),
+        };
+        lookup.find_used_epochs().await?;
+        let spans = lookup.spans(|entry| lookup.used.contains(&entry.epoch));
+        let newest = spans
+            .iter()
+            .enumerate()
+            .map(|(meter, span)| lookup.find_newest(meter, span.as_ref()));
+        lookup.newest = stream::iter(newest).buffered(AT_ONCE).try_collect().await?;
+        let spans = lookup.spans(|entry| lookup.may_be_known(entry));
+        let is_long = |span: &&RangeInclusive<u64>| span.end() - span.start() >= MANY as u64;
+        if spans.iter().flatten().filter(is_long).count() >= MANY {
+            let upstreams = spans
+                .iter()
+                .enumerate()
+                .map(|(meter, span)| lookup.find_upstreams(meter, span.as_ref()));
+            lookup.upstreams = stream::iter(upstreams).buffered(AT_ONCE).try_collect().await?;
+        }
+        Ok(lookup)
+    }
+
+    /// The totals of the meters of one epoch's entries, by meter. Meters without any may be missing.
+    pub(super) async fn totals(&self, entries: &[Entry]) -> Result<BTreeMap<usize, Vec<Total>>, Failure> {
+        let epoch = entries[0].epoch;
+        let wanted = entries.iter().filter(|entry| self.may_be_known(entry));
+        let mut meters: Vec<usize> = wanted.map(|entry| entry.meter).collect();
+        meters.dedup();
+        let mut totals = BTreeMap::new();
+        if meters.len() >= MANY && !self.upstreams.is_empty() {
+            totals = self.read_upstreams(epoch, &meters).await?;
+            meters.retain(|meter| !totals.contains_key(meter));
+        }
+        let read = |meter: usize| async move {
+            let id = &*self.window.meters[meter];
+            let journal: Option<Journal> = self
+                .ask("balancing.journal", json!({"assetId": id, "epoch": epoch}))
+                .await?;
+            let mut totals = Vec::new();
+            for statement in journal.into_iter().flat_map(|journal| journal.statements) {
+                if statement.metered_by().is_some_and(|meter| meter == id) {
+                    statement.add_to(&mut totals);
+                }
+            }
+            Ok::<_, Failure>((meter, totals))
+        };
+        let single: Vec<_> = stream::iter(meters)
+            .map(read)
+            .buffered(AT_ONCE)
+            .try_collect()
+            .await?;
+        totals.extend(single);
+        Ok(totals)
+    }
+
+    /// The totals of those meters that appear in the journals of their upstreams, if these are short enough to be read whole.
+    async fn read_upstreams(
+        &self,
+        epoch: u64,
+        meters: &[usize],
+    ) -> Result<BTreeMap<usize, Vec<Total>>, Failure> {
+        // The root has the values that were booked before a meter got its rule.
+        let mut below = BTreeMap::from([(ROOT, 0)]);
+        for upstream in meters.iter().flat_map(|meter| &self.upstreams[*meter]) {
+            *below.entry(upstream).or_default() += 1;
+        }
+        below.insert(ROOT, meters.len());
+        let places: BTreeMap<&str, usize> = meters
+            .iter()
+            .map(|meter| (&*self.window.meters[*meter], *meter))
+            .collect();
+        let (mut totals, mut read) = (BTreeMap::<usize, Vec<Total>>::new(), BTreeSet::new());
+        for (upstream, count) in below.into_iter().filter(|(_, count)| *count > 1) {
+            let limit = count * STATEMENTS_A_REQUEST;
+            let body = json!({"assetId": upstream, "epoch": epoch, "limit": limit});
+            let journal: Option<Journal> = self.ask("balancing.journal", body).await?;
+            let Some(journal) = journal.filter(|journal| journal.statements.len() < limit) else {
+                continue;
+            };
+            read.insert(upstream);
+            for statement in journal.statements {
+                let meter = statement.metered_by().filter(|meter| meter != upstream);
+                if let Some(meter) = meter.and_then(|meter| places.get(&*meter)) {
+                    statement.add_to(totals.entry(*meter).or_default());
+                }
+            }
+        }
+        totals.retain(|meter, _| {
+            self.upstreams[*meter]
+                .iter()
+                .all(|upstream| read.contains(&**upstream))
+        });
+        Ok(totals)
+    }
+
+    fn may_be_known(&self, entry: &Entry) -> bool {
+        self.newest[entry.meter] >= Some(entry.epoch) && self.used.contains(&entry.epoch)
+    }
+
+    /// By meter: from its first entry that counts to its last.
+    fn spans(&self, counts: impl Fn(&Entry) -> bool) -> Vec<Option<RangeInclusive<u64>>> {
+        let mut spans: Vec<Option<RangeInclusive<u64>>> = vec![None; self.window.meters.len()];
+        for entry in self.window.entries.iter().filter(|entry| counts(entry)) {
+            let span = &mut spans[entry.meter];
+            *span = Some(span.as_ref().map_or(entry.epoch, |span| *span.start())..=entry.epoch);
+        }
+        spans
+    }
+
+    async fn find_used_epochs(&mut self) -> Result<(), Failure> {
+        let mut entries = &self.window.entries[..];
+        while let Some(last) = entries.last() {
+            let ask = Ask::new(
+                "balancing.epochs",
+                &json!({"before": last.epoch + 1, "limit": PAGE}),
+            );
+            let answer = self.client.call(0, &ask).await?;
+            self.recent.clone_from(&answer.node);
+            let page: Vec<Listed> =
+                serde_json::from_value(answer.ok(&ask.action)?).map_err(|error| broken(&ask, &error))?;
+            self.used.extend(page.iter().map(|listed| listed.epoch));
+            let oldest = page.get(PAGE - 1).map_or(0, |listed| listed.epoch);
+            entries = &entries[..entries.partition_point(|entry| entry.epoch < oldest)];
+        }
+        Ok(())
+    }
+
+    async fn find_newest(
+        &self,
+        meter: usize,
+        span: Option<&RangeInclusive<u64>>,
+    ) -> Result<Option<u64>, Failure> {
+        let Some(span) = span else { return Ok(None) };
+        let body = json!({"assetId": &*self.window.meters[meter], "before": span.end() + 1, "limit": 1});
+        let course: Option<Vec<Listed>> = self.ask("balancing.course", body).await?;
+        Ok(course.and_then(|course| Some(course.first()?.epoch)))
+    }
+
+    async fn find_upstreams(
+        &self,
+        meter: usize,
+        span: Option<&RangeInclusive<u64>>,
+    ) -> Result<BTreeSet<String>, Failure> {
+        let mut upstreams = BTreeSet::new();
+        for epoch in span.into_iter().flat_map(|span| [span.start(), span.end()]) {
+            let body = json!({"assetId": &*self.window.meters[meter], "epoch": epoch});
+            let asset: Value = self.ask("asset.get", body).await?.unwrap_or_default();
+            let [from, to] = ["from", "to"].map(|side| asset["balancerule"][side].as_str());
+            upstreams.extend([from.or(to), to.or(from)].map(|side| side.unwrap_or(ROOT).to_owned()));
+        }
+        Ok(upstreams)
+    }
+
+    /// `None` if the asset is unknown.
+    async fn ask<T: DeserializeOwned>(&self, action: &str, body: Value) -> Result<Option<T>, Failure> {
+        // First the cheap way: without a round to the other nodes, and without a tree of JSON values.
+        let ask = Ask::new(action, &body);
+        let node = (0..self.client.len()).find(|node| self.client.address(*node) == self.recent);
+        if let Ok(reply) = self.client.send(node.unwrap_or(0), &ask.clone().local()).await?
+            && reply.is_ok()
+        {
+            return serde_json::from_slice(&reply.body).map_err(|error| broken(&ask, &error));
+        }
+        let answer = self.client.call(0, &ask).await?;
+        if answer.code() == "unknown_asset" {
+            return Ok(None);
+        }
+        serde_json::from_value(answer.ok(action)?).map_err(|error| broken(&ask, &error))
+    }
+}
+
+impl Statement {
+    /// The meter that measured it, in the form of the window's ids.
+    fn metered_by(&self) -> Option<String> {
+        self.meter.as_deref().filter(|_| self.kind == "metered").map(tidy)
+    }
+
+    /// A statement that takes something back runs the other way, so its direction gives the sign.
+    fn add_to(self, totals: &mut Vec<Total>) {
+        let sign = if self.meter.as_ref() == Some(&self.to) {
+            1
+        } else {
+            -1
+        };
+        let (drawn, co2) = (sign * self.energy, sign * self.co2eq);
+        match totals.iter_mut().find(|total| total.label == self.label) {
+            Some(total) => (total.drawn, total.co2) = (total.drawn + drawn, total.co2 + co2),
+            None => totals.push(Total {
+                label: self.label,
+                drawn,
+                co2,
+            }),
+        }
+    }
+}
+
+fn broken(ask: &Ask, error: &serde_json::Error) -> Failure {
+    Failure::Broken(format!("{}: unexpected answer: {error}", ask.action))
+}

@@ -1,0 +1,194 @@
+//! Decides which totals to send, given what the ledger already has. No effects.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use clap::Args;
+use meters::overlap::{Amount, Channel, Fate, Verdict, compare};
+
+use super::super::table::thousands;
+use super::lookup::Total;
+use super::window::{Entry, Window};
+
+/// Labels that the summary names one by one.
+const NAMED: usize = 20;
+
+// What to do with values that the ledger has under other labels than the files.
+#[derive(Debug, Args)]
+pub(super) struct Labels {
+    /// Values under this label are other energy than the files': keep them, and book the files' values in addition.
+    #[arg(long, value_name = "LABEL")]
+    pub(super) keep_label: Vec<String>,
+    /// Values under this label are the same energy as the files': where they differ, the files correct them.
+    #[arg(long, value_name = "LABEL")]
+    pub(super) replace_label: Vec<String>,
+}
+
+/// One total to send.
+pub(super) struct Change<'a> {
+    pub(super) entry: &'a Entry,
+    /// A label to set to 0 for the entry's meter and epoch, instead of booking the entry.
+    pub(super) clear: Option<Arc<str>>,
+}
+
+/// A value in the ledger that only the user can decide about.
+pub(super) struct Question {
+    pub(super) what: String,
+    pub(super) options: String,
+}
+
+/// Compares values with the ledger's, and counts the results.
+pub(super) struct Planner<'a> {
+    labels: &'a Labels,
+    /// Whether the direction comes from an option, so that one label may be used for both.
+    is_flow_given: bool,
+    /// The labels met in the ledger.
+    channels: BTreeMap<String, Channel>,
+    /// How many values under other labels had which fate, and their watt-hours.
+    fates: BTreeMap<(Fate, Arc<str>), (u64, u64)>,
+    pub(super) new: u64,
+    pub(super) changed: u64,
+    pub(super) known: u64,
+}
+
+impl<'a> Planner<'a> {
+    pub(super) fn new(labels: &'a Labels, is_flow_given: bool) -> Self {
+        Self {
+            labels,
+            is_flow_given,
+            channels: BTreeMap::new(),
+            fates: BTreeMap::new(),
+            new: 0,
+            changed: 0,
+            known: 0,
+        }
+    }
+
+    /// Appends the changes for the values of one meter and epoch.
+    pub(super) fn plan<'w>(
+        &mut self,
+        window: &Window,
+        cell: &'w [Entry],
+        totals: &[Total],
+        changes: &mut Vec<Change<'w>>,
+    ) -> Result<(), Question> {
+        if totals.is_empty() {
+            self.new += cell.len() as u64;
+            changes.extend(cell.iter().map(|entry| Change { entry, clear: None }));
+            return Ok(());
+        }
+        for Total { label, .. } in totals {
+            if !self.channels.contains_key(label) {
+                let mut channel = Channel::labelled(label);
+                channel.is_separate = self.labels.keep_label.contains(label);
+                self.channels.insert(label.clone(), channel);
+            }
+        }
+        let amount = |total: &Total| Amount {
+            channel: &self.channels[&total.label],
+            drawn: total.drawn,
+        };
+        let (known, new) = (
+            totals.iter().map(amount).collect::<Vec<_>>(),
+            window.amounts(cell),
+        );
+        let mut comparison = compare(&known, &new);
+        let may_replace = |total: &Total| self.labels.replace_label.contains(&total.label);
+        if self.is_flow_given {
+            let is_overwritten =
+                |total: &&Total| !may_replace(total) && new.iter().any(|new| reverses(new, total));
+            if let Some(total) = totals.iter().find(is_overwritten) {
+                return Err(other_direction(total));
+            }
+        }
+        let mut is_cleared = false;
+        for (place, fate) in &mut comparison.fates {
+            let (total, channel) = (&totals[*place], known[*place].channel);
+            if *fate == Fate::Kept && may_replace(total) {
+                (*fate, is_cleared) = (Fate::Replaced, true);
+            }
+            if *fate == Fate::Replaced {
+                // No import books CO2.
+                if !may_replace(total) && (total.co2 != 0 || !channel.has_usual_label()) {
+                    return Err(other_client(total));
+                }
+                changes.push(Change {
+                    entry: &cell[0],
+                    clear: Some(Arc::clone(&channel.label)),
+                });
+            }
+            let (count, energy) = self.fates.entry((*fate, Arc::clone(&channel.label))).or_default();
+            (*count, *energy) = (*count + 1, *energy + total.drawn.unsigned_abs());
+        }
+        for (entry, verdict) in cell.iter().zip(comparison.verdicts) {
+            // A value that was known through a label that is now cleared must be booked after all.
+            let verdict = if is_cleared { Verdict::Correction } else { verdict };
+            *match verdict {
+                Verdict::New => &mut self.new,
+                Verdict::Known => &mut self.known,
+                Verdict::Correction => &mut self.changed,
+            } += 1;
+            if verdict != Verdict::Known {
+                changes.push(Change { entry, clear: None });
+            }
+        }
+        Ok(())
+    }
+
+    /// What happens to values under other labels, a line for each label. Starts counting anew.
+    pub(super) fn take_lines(&mut self) -> Vec<String> {
+        let fates = std::mem::take(&mut self.fates);
+        let line = |((fate, label), (count, energy)): (&(Fate, Arc<str>), &(u64, u64))| {
+            let [count, energy] = [count, energy].map(|number| thousands((*number).into()));
+            let what = format!("{count} values ({energy} Wh) in the ledger under the label {label:?}");
+            match fate {
+                Fate::Replaced => format!(
+                    "{what} are replaced by the files' values. If they are other energy, book them again with --keep-label {label:?}"
+                ),
+                Fate::Kept => format!(
+                    "{what} differ from the files' values and are kept. If they are the same energy, say --replace-label {label:?}"
+                ),
+                Fate::Confirmed => format!("{what} agree with the files' values, which are not booked again"),
+            }
+        };
+        let mut lines: Vec<String> = fates.iter().take(NAMED).map(line).collect();
+        if fates.len() > NAMED {
+            lines.push(format!("{} more labels are affected", fates.len() - NAMED));
+        }
+        lines
+    }
+}
+
+/// Whether booking an amount would overwrite energy of the other direction. The same energy with the other sign corrects a wrong
+/// `--flow`.
+fn reverses(new: &Amount, total: &Total) -> bool {
+    let is_flipped = (new.drawn + total.drawn).unsigned_abs() <= u64::from(new.channel.is_rounded);
+    *new.channel.label == total.label && !is_flipped && new.channel.is_opposed_to(total.drawn)
+}
+
+fn other_direction(total: &Total) -> Question {
+    let (label, direction) = (&total.label, if total.drawn > 0 { "drawn" } else { "fed in" });
+    Question {
+        what: format!(
+            "{} Wh {direction} under the label {label:?}, which the files use for the other direction",
+            total.drawn.abs()
+        ),
+        options: format!(
+            "To keep both, give the files another label: --layout FILE with columns = {{ \"HEADING\" = {{ label = \"NAME\" }} }}. To \
+             correct the direction, say --replace-label {label:?}"
+        ),
+    }
+}
+
+fn other_client(total: &Total) -> Question {
+    let label = &total.label;
+    Question {
+        what: format!(
+            "{} Wh under the label {label:?}, perhaps from another client, and the files have another value",
+            total.drawn
+        ),
+        options: format!(
+            "If it is the same energy, say --replace-label {label:?}; if it is other energy, --keep-label {label:?}"
+        ),
+    }
+}

@@ -1,0 +1,42 @@
+//! Text from users' files on a terminal.
+
+use std::borrow::Cow;
+use std::fmt::Write as _;
+
+use super::Failure;
+
+/// Characters that a terminal acts on instead of showing them: control codes, and overrides of the writing direction.
+fn is_command(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+/// One line that a terminal only displays. Escapes look like `\u001b`, which JSON and TOML read as the original character.
+pub(super) fn printable(text: &str) -> Cow<'_, str> {
+    if !text.contains(is_command) {
+        return text.into();
+    }
+    let mut escaped = String::with_capacity(text.len() + 8);
+    for c in text.chars() {
+        match is_command(c) {
+            // Writing to a string never fails.
+            true => drop(write!(escaped, "\\u{:04x}", u32::from(c))),
+            false => escaped.push(c),
+        }
+    }
+    escaped.into()
+}
+
+/// Prints a line to standard error.
+pub(super) fn note(line: &str) {
+    crate::note!("{}", printable(line));
+}
+
+/// The same failure with a printable message, which keeps its line breaks.
+pub(super) fn printable_failure(mut failure: Failure) -> Failure {
+    let (Failure::Refused(message)
+    | Failure::Usage(message)
+    | Failure::Unavailable(message)
+    | Failure::Broken(message)) = &mut failure;
+    *message = message.lines().map(printable).collect::<Vec<_>>().join("\n");
+    failure
+}
