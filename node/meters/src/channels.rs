@@ -20,7 +20,6 @@ use overlap::Taken;
 const BATCH: usize = 1_000_000;
 /// 1980 to 2200, in Unix seconds.
 const PLAUSIBLE_TIMES: std::ops::Range<i64> = 315_532_800..7_258_118_400;
-const MAX_WATT_HOURS: i64 = 10_000_000_000_000;
 const HOUR: i64 = 3_600;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -241,9 +240,7 @@ impl<'a> Channels<'a> {
             return Ok(());
         }
         limits::check_reading(end - start)?;
-        let max = Energy::watt_hours(MAX_WATT_HOURS).0;
-        let amount = raw.unit.energy(raw.number, end - start);
-        let Some(amount) = amount.filter(|amount| (-max..=max).contains(&amount.0)) else {
+        let Some(amount) = raw.unit.energy(raw.number, end - start) else {
             self.problem(raw.line, "more energy than any meter counts");
             return Ok(());
         };

@@ -11,6 +11,8 @@ pub(crate) struct Energy(pub(crate) i128);
 
 const WATT_SECOND: i128 = 1_000_000_000;
 const WATT_HOUR: i128 = 3_600 * WATT_SECOND;
+/// 10 TWh: more than any meter counts, and little enough that no later product overflows.
+const MAX_AMOUNT: i128 = 10_000_000_000_000 * WATT_HOUR;
 
 impl Energy {
     pub(crate) fn watt_hours(number: i64) -> Self {
@@ -76,7 +78,10 @@ impl Unit {
             Self::KW => 1_000 * WATT_SECOND * i128::from(seconds),
             Self::MW => 1_000_000 * WATT_SECOND * i128::from(seconds),
         };
-        number.times(unit).map(Energy)
+        let amount = number.times(unit)?;
+        (-MAX_AMOUNT..=MAX_AMOUNT)
+            .contains(&amount)
+            .then_some(Energy(amount))
     }
 }
 

@@ -73,3 +73,10 @@ fn lines_columns_and_depth_are_limited() {
     assert_refused("words\n".repeat(20_000), "rows without a number");
     assert_refused("<feed>".repeat(100), "levels of XML");
 }
+
+#[test]
+fn an_absurd_amount_is_a_bad_row() {
+    let table =
+        "Zeitstempel von;Verbrauch (kWh)\n01.06.2026 00:00;0,25\n01.06.2026 00:15;99999999999999999999\n";
+    assert_refused(table, "more energy than any meter counts");
+}
