@@ -1,7 +1,8 @@
-//! Membership through the command line: a node joins, gets a vote, another leaves.
+//! Membership through the command line: a node joins, gets a vote, moves, leaves; mistakes are refused or shown by `status`.
 
 use std::time::Duration;
 
+use crate::common::cluster::SOON;
 use crate::common::{Cluster, Plan, eventually, gridseal};
 use serde_json::{Value, json};
 
@@ -12,6 +13,47 @@ fn member(cluster: &Cluster, arguments: &[&str]) -> String {
     let (code, out, error) = cluster.cli(&all);
     assert_eq!(code, 0, "member {arguments:?}: {out}{error}");
     out
+}
+
+/// Runs a `member` command that must end with this code, and returns its error.
+fn refused(cluster: &Cluster, expected: i32, arguments: &[&str]) -> String {
+    let data = cluster.data();
+    let (code, out, error) = cluster.cli(&[&["member", "--data", &data], arguments].concat());
+    assert_eq!(code, expected, "member {arguments:?}: {out}{error}");
+    error
+}
+
+/// Waits until `status` ends with this code and prints all these parts.
+#[track_caller]
+fn status_shows(cluster: &Cluster, expected: i32, parts: &[&str]) {
+    eventually(
+        &format!("status ends with {expected} and shows {parts:?}"),
+        SOON,
+        || {
+            let (code, out, error) = cluster.cli(&["status"]);
+            println!("{code} {out}{error}");
+            (code == expected && parts.iter().all(|part| out.contains(part))).then_some(())
+        },
+    );
+}
+
+/// `keys new` or `keys renew`: the public key.
+fn make_key(cluster: &Cluster, command: &str, id: &str) -> String {
+    let (code, out, error) = gridseal(&["keys", command, "--id", id, "--data", &cluster.data(), "--json"]);
+    assert_eq!(code, 0, "{error}");
+    let jwk: Value = serde_json::from_str(&out).expect("a JWK");
+    jwk["x"].as_str().expect("x").to_owned()
+}
+
+fn add_voter(cluster: &mut Cluster, id: u64) -> String {
+    let (key, name) = (cluster.join(id), id.to_string());
+    member(
+        cluster,
+        &["add", "--id", &name, "--peer", &cluster.peer(id), "--key", &key],
+    );
+    cluster.restart(id);
+    member(cluster, &["promote", "--id", &name]);
+    key
 }
 
 fn members(cluster: &Cluster) -> (Value, Value) {
@@ -125,4 +167,170 @@ fn what_can_not_be_done_is_refused_in_words() {
         "short",
     ]);
     assert!(code == 2 && error.contains("--key"), "{code} {error}");
+}
+
+#[test]
+fn with_one_node_dead_no_change_that_would_stop_the_cluster_is_accepted() {
+    let mut cluster = Plan::nodes(3).start();
+    cluster.kill9(3);
+    for (id, via) in [("2", 1), ("2", 2), ("1", 1)] {
+        let api = cluster.api(via);
+        let (code, _, error) = gridseal(&[
+            "member",
+            "--data",
+            &cluster.data(),
+            "--node",
+            &api,
+            "remove",
+            "--id",
+            id,
+        ]);
+        assert!(
+            code == 1 && error.contains("409 no_majority_left") && error.contains("without [3]"),
+            "{code} {error}"
+        );
+    }
+    // Nor a vote for a node that isn't running: two of four are no majority.
+    let key = cluster.join(4);
+    member(
+        &cluster,
+        &["add", "--id", "4", "--peer", &cluster.peer(4), "--key", &key],
+    );
+    assert!(refused(&cluster, 1, &["promote", "--id", "4"]).contains("without [3, 4]"));
+    assert_eq!(members(&cluster), (json!([1, 2, 3]), json!([4])));
+    epoch(&cluster, &[1, 2], 1);
+    cluster.certified(&[1, 2], 1);
+    member(&cluster, &["remove", "--id", "3"]);
+    assert_eq!(members(&cluster), (json!([1, 2]), json!([4])));
+}
+
+#[test]
+fn a_mistyped_id_costs_no_node_its_key_and_status_shows_a_key_that_is_not_registered() {
+    let mut cluster = Plan::nodes(2).start();
+    let key = make_key(&cluster, "new", "7");
+    let error = refused(
+        &cluster,
+        1,
+        &["add", "--id", "2", "--peer", "127.0.0.1:1", "--key", &key],
+    );
+    assert!(error.contains("node 2 is already a member"), "{error}");
+    for arguments in [
+        ["key", "--id", "7", "--key", &key],
+        ["address", "--id", "7", "--peer", "127.0.0.1:1"],
+    ] {
+        assert!(refused(&cluster, 1, &arguments).contains("there is no node 7"));
+    }
+    let error = refused(
+        &cluster,
+        2,
+        &["add", "--id", "7", "--peer", "nowhere", "--key", &key],
+    );
+    assert!(error.contains("host:port"), "{error}");
+    epoch(&cluster, &[1, 2], 1);
+    cluster.certified(&[1, 2], 1);
+    status_shows(&cluster, 0, &["The ledger's time is", "Clock skew: node 1"]);
+
+    // Restarted before the new key is registered.
+    let key = make_key(&cluster, "renew", "2");
+    cluster.kill9(2);
+    cluster.restart(2);
+    status_shows(&cluster, 1, &[&format!("gridseal member key --id 2 --key {key}")]);
+    member(&cluster, &["key", "--id", "2", "--key", &key]);
+    status_shows(&cluster, 0, &[]);
+    // Registered, and not restarted.
+    member(
+        &cluster,
+        &["key", "--id", "2", "--key", &make_key(&cluster, "renew", "2")],
+    );
+    status_shows(
+        &cluster,
+        1,
+        &["Node 2 signs with a key", "revoked; restart the node"],
+    );
+    cluster.kill9(2);
+    cluster.set_options("[seal]\nauto = true\n");
+    cluster.restart(2);
+    status_shows(
+        &cluster,
+        1,
+        &["Node 2 has [seal] auto = true", "node 1 has auto = false"],
+    );
+}
+
+#[test]
+fn a_voter_that_joined_later_moves_and_leads() {
+    let mut cluster = Plan::nodes(2).start();
+    add_voter(&mut cluster, 3);
+    let leads_from_there = |cluster: &Cluster, at| {
+        status_shows(cluster, 0, &[]);
+        member(cluster, &["lead", "--id", "3"]);
+        epoch(cluster, &[1], at);
+    };
+    // By the log, while the others run.
+    cluster.kill9(3);
+    let peer = cluster.relocate(3);
+    cluster.spawn(3);
+    epoch(&cluster, &[1, 2], 1);
+    status_shows(
+        &cluster,
+        3,
+        &["Node 3 is stuck at entry", "gridseal member address --id 3"],
+    );
+    member(&cluster, &["address", "--id", "3", "--peer", &peer]);
+    leads_from_there(&cluster, 2);
+    // By the cluster file, as a founder does.
+    cluster.ids().into_iter().for_each(|id| cluster.kill9(id));
+    cluster.relocate(3);
+    cluster.ids().into_iter().for_each(|id| cluster.spawn(id));
+    leads_from_there(&cluster, 3);
+}
+
+#[test]
+fn removed_nodes_say_so_and_leave_the_cluster_file() {
+    let mut cluster = Plan::nodes(2).start();
+    add_voter(&mut cluster, 3);
+    // One founder is down during its removal, the other is not.
+    cluster.kill9(2);
+    member(&cluster, &["remove", "--id", "2"]);
+    status_shows(&cluster, 3, &["Node 2 was removed"]);
+    cluster.spawn(2);
+    let says_so = |cluster: &Cluster, id| {
+        eventually("it knows", SOON, || {
+            (cluster.status(id)?["removed"] == true).then_some(())
+        });
+        let answer = cluster.call(id, "asset.upsert", &json!({"assetId": "a"}));
+        assert!(
+            answer.status == 503 && answer.body.to_string().contains("was removed"),
+            "{}",
+            answer.body
+        );
+        eventually("it logs it", SOON, || {
+            cluster.log(id).contains("was removed").then_some(())
+        });
+    };
+    says_so(&cluster, 2);
+    member(&cluster, &["remove", "--id", "1"]);
+    says_so(&cluster, 1);
+    status_shows(&cluster, 3, &["Node 1 was removed", "delete its [[node]]"]);
+    cluster.unlist(1);
+    cluster.unlist(2);
+    cluster.kill9(3);
+    cluster.restart(3);
+    epoch(&cluster, &[3], 1);
+    status_shows(&cluster, 0, &[]);
+}
+
+#[test]
+fn a_cluster_is_not_founded_by_a_file_that_lacks_a_founder() {
+    let mut cluster = Plan::nodes(2).prepare();
+    let whole = std::fs::read(cluster.file()).expect("the file");
+    cluster.unlist(2);
+    let (code, _, error) = cluster.cli(&["node", "--id", "1", "--data", &cluster.data()]);
+    assert!(code == 2 && error.contains("has no node 2"), "{code} {error}");
+    // The mistake leaves nothing behind that keeps the node from starting.
+    std::fs::write(cluster.file(), whole).expect("the file");
+    cluster.spawn(1);
+    eventually("both founders vote", SOON, || {
+        (cluster.status(1)?["voters"] == json!([1, 2])).then_some(())
+    });
 }

@@ -53,7 +53,7 @@ use crate::runtime::Seeds;
 use crate::service::Service;
 use crate::snapshot::Shelf;
 use crate::status::{Role, Status};
-use crate::transport::{self, Caller, Context, Peers, Served, Told, Troubles};
+use crate::transport::{self, Caller, Context, Peers, Registered, Served, Told, Troubles};
 use crate::types::{AppData, PeerAddr, TypeConfig};
 
 /// One member of a group. Cheap to clone; all clones are the same replica.
@@ -149,6 +149,7 @@ impl Replica {
                 seeds: seeds.clone(),
                 pins,
                 troubles: Troubles::default(),
+                registered: Registered::default(),
                 withheld: watch::Sender::new(false),
                 sending: watch::Sender::new(Vec::new()),
                 floor: AtomicU64::new(0),
@@ -365,6 +366,12 @@ impl Replica {
             return Err(CallError::UnknownPeer(peer));
         };
         self.0.caller.call(peer, &addr.0, request, deadline).await
+    }
+
+    /// Tells where members are now, in place of the addresses under which they were added. An address in [`Config::addresses`] is tried
+    /// as well. Replaces what the last call told; open connections stay.
+    pub fn register_addresses(&self, addresses: BTreeMap<u64, String>) {
+        self.0.context.registered.set(addresses);
     }
 
     /// From here on no peer gets a snapshot of this replica; one on its way is broken off. For a node that no longer

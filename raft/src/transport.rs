@@ -41,6 +41,7 @@
 //!
 //! Encryption: whoever can read the traffic can use a hello again (see [`crate::Network`]).
 
+mod addresses;
 mod append;
 mod attachment;
 mod caller;
@@ -67,6 +68,7 @@ use crate::pins::Pins;
 use crate::runtime::Seeds;
 use crate::wal::Identity;
 
+pub(crate) use addresses::Registered;
 pub(crate) use caller::Caller;
 pub(crate) use client::Peers;
 pub(crate) use heartbeat::Told;
@@ -83,6 +85,7 @@ pub(crate) struct Context {
     pub(crate) seeds: Seeds,
     pub(crate) pins: Pins,
     pub(crate) troubles: Troubles,
+    pub(crate) registered: Registered,
     /// Whether no peer gets a snapshot of this node any more.
     pub(crate) withheld: tokio::sync::watch::Sender<bool>,
     /// What the snapshots cover that peers are being sent: the log behind that must stay, or they would need the next one.

@@ -11,7 +11,7 @@ use checkers::forgotten::Forgotten;
 use checkers::history::History;
 use checkers::isolation::Strangers;
 use checkers::oracle::digest::Hash;
-use checkers::progress::{Ceiling, Leading, Pace};
+use checkers::progress::{Ceiling, Leading, Pace, majority_ms};
 use checkers::recovery::View;
 use checkers::upkeep::{self, Upkeep};
 use checkers::wal::Platter;
@@ -50,8 +50,6 @@ pub struct Observer {
     upkeep: Upkeep,
     forgotten: Forgotten,
     ceiling: Ceiling,
-    /// Who leads, or led when it was last seen.
-    leaders: BTreeSet<u64>,
     pace: Pace,
     fail_stop: FailStop,
     damaged: Damaged,
@@ -92,7 +90,6 @@ impl Observer {
             upkeep: Upkeep::default(),
             forgotten: Forgotten::default(),
             ceiling: Ceiling::default(),
-            leaders: BTreeSet::new(),
             pace: Pace::default(),
             fail_stop: FailStop::default(),
             damaged: Damaged::default(),
@@ -216,10 +213,6 @@ impl Observer {
                     applied,
                     state: Some(state),
                     life: seen.life(host.id()),
-                };
-                match glance.leads {
-                    Some(_) => self.leaders.insert(host.id()),
-                    None => self.leaders.remove(&host.id()),
                 };
                 self.watch.look_at_node(now, host.id(), &glance);
                 self.look_at_archive(host.id(), gateway.archive());
@@ -433,7 +426,7 @@ impl Observer {
         }
     }
 
-    /// Looks at the ledger's time, the newest and whose it is, beside the clocks of those who lead.
+    /// Looks at the ledger's time, the newest and whose it is, beside the clocks of the voters.
     fn look_at_time(
         &mut self,
         world: &World,
@@ -442,32 +435,39 @@ impl Observer {
         (ledger_ms, node): (u64, u64),
     ) {
         let now = world.now_ms();
-        let leads = |host: &&Host| self.leaders.contains(&host.id());
-        let leaders = || world.nodes().iter().filter(leads);
-        let clocks = leaders().map(|host| host.clock().now_ms().saturating_sub(EPOCH_MS));
-        let paused = leaders().any(|host| host.is_running() && !host.is_awake(now));
-        self.ceiling.look(now, clocks.max().unwrap_or(0), paused);
+        let clock = |host: &Host| (host.id(), host.clock().now_ms().saturating_sub(EPOCH_MS));
+        let clocks: BTreeMap<u64, u64> = world.nodes().iter().map(clock).collect();
+        let views = statuses.iter().map(|(_, status)| &status.configs[..]);
+        self.ceiling.look(now, &clocks, views);
         let found = self.ceiling.too_fast(node, ledger_ms);
         self.watch.complain(now, "time", found);
-        let leading = self.leading(world, seen, statuses);
+        let leading = self.leading(seen, statuses, clocks);
         let found = self.pace.look(now, leading);
         self.watch.complain(now, "time", found);
     }
 
     /// Whoever leads a majority that runs and can talk to each other, and computes rightly.
-    fn leading(&self, world: &World, seen: &Seen, statuses: &[(&Gateway, NodeStatus)]) -> Option<Leading> {
+    fn leading(
+        &self,
+        seen: &Seen,
+        statuses: &[(&Gateway, NodeStatus)],
+        mut clocks: BTreeMap<u64, u64>,
+    ) -> Option<Leading> {
         let node = seen.leader()?;
-        let host = world.nodes().iter().find(|host| host.id() == node)?;
         let (gateway, status) = statuses.iter().find(|(_, status)| status.node == node)?;
         let in_peace = self.watch.serving.majority().contains(&node);
         if status.leader != Some(node) || !status.alarms.is_empty() || !in_peace {
             return None;
         }
+        let serving = self.watch.serving.majority();
+        clocks.retain(|node, _| serving.contains(node));
+        let mut members = status.voters.iter().chain(&status.learners);
         let ledger = gateway.ledger().read();
         Some(Leading {
             node,
             term: status.term,
-            clock_ms: host.clock().now_ms().saturating_sub(EPOCH_MS),
+            clock_ms: majority_ms(&status.configs, &clocks),
+            may_jump: members.all(|node| serving.contains(node)),
             ledger_ms: ledger.now().get().saturating_sub(EPOCH_MS),
             state: ledger.state().0,
         })

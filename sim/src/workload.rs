@@ -233,6 +233,7 @@ pub async fn run(
         if let Some(admin) = &mut admin {
             // The one that is away will learn of it from a snapshot alone, and take one itself in the end.
             phase("the members change while one of them is away");
+            admin.remove_the_wrong_node().await;
             admin.expect_guest().await;
             judge.await_members().await?;
             admin.forget_guest().await;

@@ -198,6 +198,28 @@ impl Cluster {
         jwk["x"].as_str().expect("x").to_owned()
     }
 
+    /// Gives a node that is down another peer address, and returns it. The cluster file has it; running nodes don't know.
+    pub fn relocate(&mut self, id: u64) -> String {
+        let node = self.nodes.get_mut(&id).expect("a node");
+        node.peer = ports::free();
+        node.bind_peer = node.peer;
+        self.write_file();
+        self.peer(id)
+    }
+
+    /// Kills a node and deletes it from the cluster file.
+    pub fn unlist(&mut self, id: u64) {
+        self.kill9(id);
+        self.nodes.remove(&id);
+        self.write_file();
+    }
+
+    /// Replaces the cluster file's tables, for the nodes that start from now on.
+    pub fn set_options(&mut self, options: &str) {
+        options.clone_into(&mut self.plan.options);
+        self.write_file();
+    }
+
     pub fn ids(&self) -> Vec<u64> {
         self.nodes.keys().copied().collect()
     }

@@ -33,6 +33,10 @@ use std::collections::BTreeSet;
 impl Ledger {
     /// Applies the entry at `index`. Indices grow; an entry at an index that was reached before does nothing at all.
     pub fn apply(&mut self, index: u64, entry: &Entry) -> Applied {
+        if matches!(entry.body, Body::Jump {}) && self.applied < Some(index) {
+            self.nonces
+                .postpone(entry.at.get().saturating_sub(self.now.get()));
+        }
         let Some(mut work) = self.begin(index, entry.at) else {
             return self.nothing(index);
         };
@@ -62,7 +66,7 @@ impl Ledger {
                 }
                 work.applied.certified = self.chain.certify();
             }
-            Body::Tick {} => {}
+            Body::Tick {} | Body::Jump {} => {}
         }
         work.applied
     }

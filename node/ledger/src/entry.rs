@@ -12,6 +12,8 @@ pub const VERSION: u8 = 1;
 /// The highest version that this build knows. Version 2 came with rules 2; every node that speaks version 4 of the peers' protocol reads it,
 /// so it may be written at any time. A higher one may be written only to found a cluster, or once all members' builds read it.
 pub const NEWEST: u8 = 3;
+/// The version of [`Body::Jump`].
+pub const JUMP_VERSION: u8 = 3;
 
 /// One entry: the leader's time stamp and what happened.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,6 +51,8 @@ pub enum Body {
         /// The rules that are in force from this entry on.
         rules: u32,
     },
+    /// Time catches up after an outage. The skipped time doesn't count against remembered nonces.
+    Jump {},
 }
 
 canonical_enum!(Body {
@@ -57,6 +61,7 @@ canonical_enum!(Body {
     2 => Attestations { attestations },
     3 => Tick {},
     4 => GenesisWithRules { genesis, rules },
+    5 => Jump {},
 });
 
 impl Body {
@@ -106,6 +111,7 @@ impl Entry {
                 versions.fold(VERSION, u8::max)
             }
             Body::GenesisWithRules { .. } => 3,
+            Body::Jump {} => JUMP_VERSION,
             _ => VERSION,
         }
     }

@@ -2,7 +2,8 @@
 //!
 //! A retry with the same `(signer, nonce)` and the same action gets the first outcome and does nothing; with another action it is refused.
 //! An entry is forgotten once its `not_after` has passed, from when on the envelope is refused as expired. A retry
-//! signed anew with a later `not_after` extends the memory to that, so it can't outlive it.
+//! signed anew with a later `not_after` extends the memory to that, so it can't outlive it. Time that a [`crate::Body::Jump`]
+//! skips doesn't count: nobody could retry while the cluster was down.
 
 use crate::canonical::canonical_struct;
 use crate::digest::Digest;
@@ -43,6 +44,15 @@ impl NonceTable {
         while let Some((not_after, id)) = self.by_time.first().copied().filter(|(t, _)| *t < now) {
             self.by_time.remove(&(not_after, id));
             self.entries.remove(&id);
+        }
+    }
+
+    /// Remembers every entry `ms` milliseconds longer.
+    pub(crate) fn postpone(&mut self, ms: u64) {
+        self.by_time.clear();
+        for (id, known) in &mut self.entries {
+            known.not_after = known.not_after.plus(ms);
+            self.by_time.insert((known.not_after, *id));
         }
     }
 

@@ -466,6 +466,33 @@ fn attestations_ticks_and_memberships_leave_the_running_digest_alone() {
 }
 
 #[test]
+fn a_nonce_has_as_long_left_after_a_jump_as_before_it() {
+    let mut cluster = Cluster::new();
+    let envelope = cluster.envelope(script::parse("settle pv 1 5").expect("an action"));
+    cluster.submit(envelope.clone());
+    cluster.now += 10_000;
+    cluster.apply(Body::Tick {});
+    cluster.now += 3 * 86_400_000;
+    cluster.apply(Body::Jump {});
+    let (index, jump) = cluster.log.last().cloned().expect("the jump");
+    assert_eq!(jump[0], 3, "older builds stop at it");
+    assert_eq!(cluster.ledger.now().get(), cluster.now);
+    // Neither an index that was applied nor a jump into the past skips any time.
+    let again = Entry {
+        at: cluster.ledger.now().plus(1_000),
+        body: Body::Jump {},
+    };
+    cluster.ledger.apply(index, &again);
+    cluster.now -= 5_000;
+    cluster.apply(Body::Jump {});
+    for (later, remembered) in [(55_000, true), (1, false)] {
+        cluster.now += later;
+        cluster.apply(Body::Tick {});
+        assert_eq!(cluster.ledger.remembered(&envelope.id()).is_some(), remembered);
+    }
+}
+
+#[test]
 fn a_log_begins_with_one_genesis() {
     let mut empty = Ledger::new();
     let mut cluster = Cluster::new();

@@ -11,7 +11,7 @@
 //! - an [`Unanswered`] other than [`Unanswered::Unknown`] means that the action had no effect and never will;
 //! - after [`Backend::barrier`] returns, the ledger shows everything acknowledged before it was called.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,9 +21,11 @@ use ledger::{
 };
 use parking_lot::RwLock;
 use raft::DiskWork;
+use serde::{Deserialize, Serialize};
 
 use crate::archive::ArchiveStatus;
 use crate::breaking::Parent;
+use crate::config::Sealing;
 use crate::events::Events;
 use crate::glance::Glance;
 use crate::order::{Done, NotDone, Order};
@@ -75,6 +77,11 @@ pub trait Backend: Send + Sync + 'static {
 
     /// Where the node stands; cheap, and never waits.
     fn status(&self) -> NodeStatus;
+
+    /// What the node knows of members, keys and clocks. Doesn't wait for the ledger.
+    fn health(&self) -> Health {
+        Health::default()
+    }
 
     /// Whether this node's own actors came to the same result for the block of entry `index` and this node
     /// signed its header. Waits for that, but at most about a second; `false` then, and at once if an alarm is
@@ -180,6 +187,100 @@ pub enum Unanswered {
     /// Certainly without effect: the node shuts down.
     #[error("the node is shutting down")]
     Stopping,
+    /// Certainly without effect: this node is no member any more.
+    #[error(
+        "this node was removed from the cluster: use another node, stop this one and delete it from the cluster files"
+    )]
+    Removed,
+    /// Certainly without effect: the leader doesn't propose this membership change.
+    #[error(transparent)]
+    ChangeRefused(ChangeRefusal),
+}
+
+/// Why a membership change is not proposed. Nodes send this to each other: add variants at the end only.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum ChangeRefusal {
+    /// The cluster would stop.
+    #[error(
+        "this change would stop the cluster: the voters would be {voters:?}, and without {silent:?} they have no responding majority; \
+         check the id, and first start or remove the nodes that don't respond"
+    )]
+    NoMajorityLeft {
+        /// The voters after the change.
+        voters: Vec<NodeId>,
+        /// Those of them that don't respond, or haven't caught up.
+        silent: Vec<NodeId>,
+    },
+    /// Adding the node would revoke a member's key.
+    #[error(
+        "node {node} is already a member, with another key; give a new node an id that was never used, or replace this node's key with \
+         `gridseal member key`"
+    )]
+    NodeExists {
+        /// The member.
+        node: NodeId,
+    },
+    /// There is no such member.
+    #[error(
+        "there is no node {node}; `gridseal member list` shows the members, and `gridseal member add` adds one"
+    )]
+    UnknownNode {
+        /// The id that was named.
+        node: NodeId,
+    },
+    /// Nobody could dial the address.
+    #[error("the address of node {node} is not of the form host:port")]
+    BadAddress {
+        /// The node that was to have it.
+        node: NodeId,
+    },
+}
+
+/// What a node knows of members, keys and clocks.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Health {
+    /// Whether this node was removed from the cluster.
+    pub removed: bool,
+    /// Whether Raft is in the middle of a membership change, which still needs a majority of the former voters.
+    pub changing: bool,
+    /// Members and keys according to this node's ledger.
+    pub registry: Arc<Registry>,
+    /// The members that this node can't reach, and why.
+    pub unreachable: BTreeMap<NodeId, String>,
+    /// The `[seal]` settings that this node runs with.
+    pub sealing: Sealing,
+    /// The time that a majority's clocks have reached, minus the ledger's time; `None` while too few clocks are known.
+    pub lag_ms: Option<i64>,
+    /// This node's clock, minus the time that a majority's clocks have reached.
+    pub skew_ms: Option<i64>,
+    /// The members that keep the ledger's time from jumping: they run an older build, or were never seen to run a newer one.
+    pub jump_blocked_by: Vec<NodeId>,
+}
+
+/// What a ledger has registered about nodes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Registry {
+    /// The keys in force.
+    pub keys: BTreeMap<NodeId, PublicKey>,
+    /// Keys that can never be registered again.
+    pub revoked: BTreeSet<PublicKey>,
+    /// Addresses given to `member add` or `member address`.
+    pub addresses: BTreeMap<NodeId, String>,
+    /// Nodes that were removed.
+    pub removed: BTreeSet<NodeId>,
+}
+
+impl Registry {
+    pub(crate) fn of(ledger: &Ledger) -> Registry {
+        Registry {
+            keys: ledger.node_keys().clone(),
+            revoked: ledger.revoked_keys().clone(),
+            addresses: ledger.members().joined.clone(),
+            removed: ledger.members().removed.clone(),
+        }
+    }
 }
 
 /// Where a node stands.

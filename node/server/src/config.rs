@@ -10,6 +10,8 @@
 
 mod file;
 
+pub use self::file::check_address;
+
 use std::fmt;
 use std::path::Path;
 
@@ -31,7 +33,7 @@ pub struct Cluster {
     pub epoch_ms: u64,
     /// Whether the gateways share one key with every role; fixed by the genesis.
     pub development: bool,
-    /// The nodes, by ascending id; ids and addresses are unique, and there is at least one founder.
+    /// The nodes, by ascending id; ids and addresses are unique, and there is at least one node.
     pub nodes: Vec<Member>,
     /// How patient the nodes are.
     pub timing: Timing,

@@ -189,6 +189,10 @@ pub fn init_with_rules(
         ensure_key(&peers_key_path(data), fill)?;
         return Ok(genesis);
     }
+    if cluster.founders().next().is_none() {
+        let what = "expected at least one [[node]] without genesis = false to found the cluster, found none";
+        return Err(IdentityError::file(Path::new(&cluster.source), what));
+    }
     let mut nodes = Vec::new();
     for id in cluster.founders() {
         nodes.push((id, public(&ensure_key(&node_key_path(data, id), fill)?)));
@@ -311,7 +315,9 @@ fn agree(cluster: &Cluster, genesis: &Genesis, path: &Path) -> Result<(), Identi
     let here: Vec<u64> = cluster.founders().collect();
     let mut there: Vec<u64> = genesis.nodes.iter().map(|(id, _)| *id).collect();
     there.sort_unstable();
-    if here != there {
+    // A founder that was removed may be deleted from the file, but no node may change sides.
+    let mut listed = cluster.nodes.iter();
+    if listed.any(|node| node.genesis != there.contains(&node.id)) {
         return disagree(
             "the list of [[node]] ids (without genesis = false)",
             format!("{here:?}"),
@@ -456,7 +462,10 @@ mod tests {
                 format!("{base}{second}").replace("true", "false"),
                 "development is false, but",
             ),
-            (base.to_owned(), "ids (without genesis = false) is [1], but"),
+            (
+                format!("{base}{second}genesis = false\n"),
+                "ids (without genesis = false) is [1], but",
+            ),
             (
                 format!("{base}{second}{third}"),
                 "ids (without genesis = false) is [1, 2, 3], but",
@@ -474,6 +483,7 @@ mod tests {
         // A node that joined later is no founder, and may stand in the file.
         let joined = cluster(&format!("{base}{second}{third}genesis = false\n"));
         Identity::load(dir.path(), 1, &joined).expect("it agrees");
+        Identity::load(dir.path(), 1, &cluster(base)).expect("a founder may have been removed");
     }
 
     #[test]

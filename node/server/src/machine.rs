@@ -93,7 +93,8 @@ impl Machine {
             Body::Genesis { .. }
             | Body::GenesisWithRules { .. }
             | Body::Attestations { .. }
-            | Body::Tick {} => &[],
+            | Body::Tick {}
+            | Body::Jump {} => &[],
         };
         for ((position, answer), envelope) in (0..).zip(&applied.answers).zip(envelopes) {
             let told = Told {

@@ -2,16 +2,17 @@
 //!
 //! Admins say in the log who the members and the voters are; whoever leads takes Raft there, one step at a time,
 //! and a new leader goes on where the old one stopped. So a change needs no second door, survives any crash,
-//! and stands in the log with the key that asked for it.
+//! and stands in the log with the key that asked for it. The leader has checked the change before it entered the log, and checks again
+//! before it changes the voters: a node may have died since.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ledger::NodeId;
 use ledger::voters::Members;
-use raft::{PeerAddr, Role, Status};
+use raft::{PeerAddr, Replica, Role, Status};
 
-use crate::gateway::{Backend as _, Gateway};
+use crate::gateway::{Backend as _, Gateway, has_majority, roll_call};
 use crate::glance;
 
 /// How often a leader compares.
@@ -82,7 +83,13 @@ fn votes(node: NodeId, status: &Status) -> bool {
     status.voters.iter().any(|config| config.contains(&node))
 }
 
-/// Takes the group where the ledger wants it, whenever this node leads. Ends with the node.
+/// Whether a majority of these nodes acknowledges entries. Raft can't take back a change to voters that don't.
+async fn can_commit(replica: &Replica, voters: &BTreeSet<NodeId>) -> bool {
+    let enough = |responding: &BTreeSet<NodeId>| has_majority(voters, responding);
+    roll_call(replica, enough).await.as_ref().is_some_and(enough)
+}
+
+/// Takes the group where the ledger wants it, whenever this node leads, and tells Raft where members have moved. Ends with the node.
 pub(crate) async fn run(gateway: Gateway) {
     let replica = gateway.replica().clone();
     let mut tick = tokio::time::interval(EVERY);
@@ -91,6 +98,7 @@ pub(crate) async fn run(gateway: Gateway) {
     let mut told = None;
     loop {
         tick.tick().await;
+        replica.register_addresses(gateway.survey().registry().addresses.clone());
         let status = replica.status();
         match status.role {
             Role::Stopped => return,
@@ -106,6 +114,18 @@ pub(crate) async fn run(gateway: Gateway) {
         if is_news {
             tracing::info!(?step, "changing the membership");
             told = Some(step.clone());
+        }
+        if let Step::ChangeVoters(voters) = &step
+            && status.voters.last() != Some(voters)
+            && !can_commit(&replica, voters).await
+        {
+            if is_news {
+                tracing::warn!(
+                    ?voters,
+                    "the voters change only once a majority of the new ones responds"
+                );
+            }
+            continue;
         }
         let done = match step.clone() {
             Step::AddLearner(node, peer) => replica.add_learner(node, peer).await,

@@ -120,6 +120,9 @@ struct Gauges {
     certified: Number,
     uncertified: Number,
     now: Number,
+    key_registered: Number,
+    lag: Gauge<f64, AtomicU64>,
+    skew: Gauge<f64, AtomicU64>,
     time: Gauge<f64, AtomicU64>,
     archived_epochs: Number,
     archived_bytes: Number,
@@ -162,6 +165,11 @@ impl Metrics {
                 "majority",
                 "1 if a majority of the voters answers; without one nothing is written",
                 &gauges.majority,
+            ),
+            (
+                "key_registered",
+                "1 if the key that this node signs with is the registered one",
+                &gauges.key_registered,
             ),
             ("term", "The newest term seen", &gauges.term),
             ("applied_index", "Last log index applied", &gauges.applied),
@@ -264,6 +272,20 @@ impl Metrics {
             let help = format!("Deprecated in favour of gridseal_{name}_total");
             registry.register(old_name, help, total.gauge.clone());
         }
+        for (name, help, gauge) in [
+            (
+                "ledger_lag",
+                "The time that a majority's clocks have reached, minus the ledger's time; NaN while too few clocks are known",
+                &gauges.lag,
+            ),
+            (
+                "clock_skew",
+                "This node's clock, minus the time that a majority's clocks have reached; NaN while too few clocks are known",
+                &gauges.skew,
+            ),
+        ] {
+            registry.register_with_unit(name, help, Unit::Seconds, gauge.clone());
+        }
         Metrics {
             registry,
             requests,
@@ -317,6 +339,13 @@ impl Metrics {
         gauges.archive_waits.set(archive.waits);
         gauges.archive_damaged.set(archive.damaged);
         gauges.archive_mended.set(archive.mended);
+        let health = backend.health();
+        let registered = health.registry.keys.get(&status.node);
+        gauges
+            .key_registered
+            .set((registered == Some(&backend.node_key())).into());
+        gauges.lag.set(seconds(health.lag_ms));
+        gauges.skew.set(seconds(health.skew_ms));
         let Glance { applied, now, .. } = backend.glance();
         gauges.applied.set(applied);
         gauges.now.set(now.get());
@@ -328,6 +357,13 @@ impl Metrics {
         gauges.certified.set(chain.certified);
         gauges.uncertified.set(chain.uncertified);
     }
+}
+
+fn seconds(ms: Option<i64>) -> f64 {
+    ms.map_or(f64::NAN, |ms| {
+        let magnitude = Duration::from_millis(ms.unsigned_abs()).as_secs_f64();
+        if ms < 0 { -magnitude } else { magnitude }
+    })
 }
 
 /// Converts OpenMetrics text to Prometheus's text format 0.0.4, in which `HELP` and `TYPE` name a counter with its `_total`.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use ledger::Timestamp;
 use raft::{Disk, Network};
 
-/// The wall clock. Read only by the leader, to stamp entries; nothing below the edge asks it.
+/// The wall clock. Nodes tell each other its readings, from which the leader stamps entries; the ledger never reads it.
 pub trait Clock: Send + Sync + 'static {
     /// Milliseconds since the Unix epoch, as this machine believes. May jump either way.
     fn now(&self) -> Timestamp;

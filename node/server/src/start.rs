@@ -28,7 +28,7 @@ use crate::config::Cluster;
 use crate::events::Events;
 use crate::falsify::Falsify;
 use crate::feed::Backlog;
-use crate::gateway::{self, Batcher, Gateway, Inner, Peers};
+use crate::gateway::{self, Batcher, Gateway, Inner, Peers, Survey};
 use crate::glance::Board;
 use crate::listen::{self, HttpListener};
 use crate::machine::Machine;
@@ -72,6 +72,16 @@ pub enum StartError {
         /// The cluster file.
         file: String,
         /// The id asked for.
+        id: NodeId,
+    },
+    /// A founder's first start needs all founders in the cluster file.
+    #[error(
+        "{file} has no node {id}, which genesis.json names as a founder; at a founder's first start the file must list all founders"
+    )]
+    MissingFounder {
+        /// The cluster file.
+        file: String,
+        /// The founder that it lacks.
         id: NodeId,
     },
     /// The log, its disk or the peers' port.
@@ -173,7 +183,19 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
         let (begun, replica_seen) = watch::channel(None);
         parts.run("archivist", Arc::clone(&archive).keep(ready_seen, replica_seen));
         let (offers, offered) = mpsc::channel(OFFERS);
-        let peers = Peers::new(offers.clone(), Arc::clone(&ledger), Arc::clone(&known_replica));
+        let survey = Survey::new(
+            id,
+            Arc::clone(&seams.clock),
+            Arc::clone(&ledger),
+            board.clone(),
+            cluster.seal,
+        );
+        let peers = Arc::new(Peers::new(
+            offers.clone(),
+            Arc::clone(&ledger),
+            Arc::clone(&known_replica),
+            survey,
+        ));
         let mut raft_config = raft_config(
             id,
             &cluster,
@@ -182,16 +204,17 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
             seams.entropy.seed(),
         );
         raft_config.secret = peers_secret;
-        raft_config.addresses = founders(&cluster, &genesis)
-            .into_iter()
-            .map(|(node, PeerAddr(addr))| (node, addr))
+        raft_config.addresses = cluster
+            .nodes
+            .iter()
+            .map(|node| (node.id, node.peer.clone()))
             .collect();
         let replica = Replica::start(
             raft_config,
             Arc::clone(&seams.disk),
             Arc::clone(&seams.network),
             Box::new(machine),
-            Arc::new(peers),
+            Arc::<Peers>::clone(&peers),
         )
         .await
         .inspect_err(|_| parts.stop())?;
@@ -213,6 +236,7 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
                 waiters,
                 backlog,
                 offers,
+                peers,
                 ready_at,
                 patience,
                 falsify,
@@ -248,6 +272,7 @@ struct Begun {
     waiters: Arc<Waiters>,
     backlog: Arc<Backlog>,
     offers: mpsc::Sender<gateway::Offer>,
+    peers: Arc<Peers>,
     ready_at: watch::Sender<Option<u64>>,
     patience: Duration,
     falsify: Option<Falsify>,
@@ -277,6 +302,7 @@ async fn finish(
         waiters,
         backlog,
         offers,
+        peers,
         ready_at,
         patience,
         falsify,
@@ -298,7 +324,14 @@ async fn finish(
         })?;
     let listener = HttpListener::new(listener);
 
-    if genesis.nodes.iter().any(|(founder, _)| *founder == id) {
+    if genesis.nodes.iter().any(|(founder, _)| *founder == id) && replica.status().last_log.is_none() {
+        // Some of the founders would form a group of their own.
+        if let Some((missing, _)) = genesis.nodes.iter().find(|(id, _)| cluster.node(*id).is_none()) {
+            return Err(StartError::MissingFounder {
+                file: cluster.source.clone(),
+                id: *missing,
+            });
+        }
         replica
             .initialize(founders(&cluster, &genesis))
             .await
@@ -315,6 +348,7 @@ async fn finish(
     }
     let (signed, signed_seen) = watch::channel(None);
     let majority = gateway::Majority::new();
+    let survey = Arc::clone(&peers.survey);
     let gateway = Gateway::new(Inner {
         replica: replica.clone(),
         ledger: Arc::clone(&ledger),
@@ -324,7 +358,7 @@ async fn finish(
         archive: Arc::clone(&archive),
         archived: tokio::sync::Semaphore::new(gateway::SHARES as usize),
         cluster: cluster_id,
-        created: genesis.created,
+        peers,
         node_key: node_key.clone(),
         gateway_key,
         signs_for_all: genesis.development,
@@ -332,7 +366,13 @@ async fn finish(
         waiters,
         merging: gateway::Merging::default(),
         offers,
-        readers: gateway::start_barrier(&parts, replica.clone(), majority.clone(), patience),
+        readers: gateway::start_barrier(
+            &parts,
+            replica.clone(),
+            majority.clone(),
+            Arc::clone(&survey),
+            patience,
+        ),
         majority,
         parts: parts.clone(),
         entropy: Arc::clone(&seams.entropy),
@@ -344,10 +384,16 @@ async fn finish(
         given: gateway::Given::default(),
         patience,
     });
+    let surveying = Arc::clone(&survey).run(
+        replica.clone(),
+        Arc::clone(&seams.disk),
+        genesis.rules() > Some(1),
+    );
+    parts.run("survey", surveying);
     let batcher = Batcher {
         replica: replica.clone(),
         ledger: Arc::clone(&ledger),
-        clock: Arc::clone(&seams.clock),
+        survey,
         genesis,
         offers: offered,
         alarmed: alarms.watch(),

@@ -1,13 +1,15 @@
 //! Whole nodes: what they sign, what they do before they know the time or have a leader, and when one falls out.
 
+mod members;
 mod three;
+mod time;
 
 use ledger::envelope::LIFETIME_MS;
 use ledger::{Action, Outcome, Refusal, Timestamp};
 
 use self::three::{
-    Held, Three, act, asked, certified, edge, epoch, has_begun, key, leap, on_local_set, reached, settle,
-    stop, story, upsert, within,
+    Held, Three, act, asked, certified, edge, epoch, has_begun, key, on_local_set, reached, settle, stop,
+    story, upsert, within,
 };
 use crate::falsify::{self, Falsify, Wrong};
 use crate::gateway::{Backend as _, Unanswered, sign_envelope};
@@ -24,7 +26,6 @@ async fn three_nodes_certify_what_their_actors_recomputed() {
             three.start(3, None).await,
         ];
         for (action, node) in story(7).into_iter().zip(nodes.iter().cycle()) {
-            // Time begins with the genesis, not in 1970, from where it would never catch up with the calendar.
             let receipt = act(node, action).await;
             assert!(receipt.now >= three.genesis.created, "{:?}", receipt.now);
         }
@@ -212,7 +213,7 @@ async fn a_node_that_was_away_for_long_signs_once_more_when_it_knows_the_time() 
         let three = Three::new("");
         let (one, two) = (three.start(1, None).await, three.start(2, None).await);
         act(&one, upsert("pv", None, None)).await;
-        leap(&one, 2 * LIFETIME_MS).await;
+        three.pass(&one, LIFETIME_MS + 60_000).await;
         // It has heard of nothing yet.
         let three_of_three = three.start(3, None).await;
         act(&three_of_three, settle("pv", 7, 5)).await;
@@ -233,12 +234,11 @@ async fn a_key_is_remembered_as_long_if_a_node_that_was_away_takes_it() {
             let settled = node.gateway().submit(settle("pv", 7, 5), Some([5; 16]));
             within("an answer", settled).await.expect("an answer").duplicate
         };
-        // What is signed by the time of the genesis is still let in, but not for long.
-        leap(&one, LIFETIME_MS - MINUTE).await;
+        three.pass(&one, LIFETIME_MS - MINUTE).await;
         let three_of_three = three.start(3, None).await;
         assert!(!is_retry(&three_of_three).await);
         stop([three_of_three]).await;
-        leap(&one, 2 * MINUTE).await;
+        three.pass(&one, 2 * MINUTE).await;
         assert!(is_retry(&one).await);
         stop([one, two]).await;
     })

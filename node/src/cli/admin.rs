@@ -60,9 +60,16 @@ pub(super) async fn submit(client: &Client, data: &Path, action: ledger::Action)
     }
     let mut nonce = [0; 16];
     identity::os_entropy(&mut nonce).map_err(|error| Failure::Broken(error.to_string()))?;
-    let not_after = Timestamp::ZERO.plus(now.saturating_add(LIFETIME_MS));
-    let envelope = sign_envelope(&key, genesis.cluster(), nonce, not_after, action);
-    let body = json!({"envelope": base64url(&envelope.to_bytes())});
-    let answer = client.call(0, &Ask::new("envelope.submit", &body)).await?;
+    let send = async |now: u64| {
+        let not_after = Timestamp::ZERO.plus(now.saturating_add(LIFETIME_MS));
+        let envelope = sign_envelope(&key, genesis.cluster(), nonce, not_after, action.clone());
+        let body = json!({"envelope": base64url(&envelope.to_bytes())});
+        client.call(0, &Ask::new("envelope.submit", &body)).await
+    };
+    let mut answer = send(now).await?;
+    // The node that told the time was behind, or the time has jumped since.
+    if let ("expired", Some(now)) = (answer.code(), answer.now) {
+        answer = send(now).await?;
+    }
     Ok(answer.ok("envelope.submit")?)
 }

@@ -15,7 +15,9 @@ use tokio::time::{Instant, sleep};
 
 use super::waiting::Waiting;
 use super::{Failure, admin, call, table};
+use crate::backend::ChangeRefusal;
 use crate::client::{Ask, Client};
+use crate::config::check_address;
 use crate::identity::{self, parse_key_x};
 use crate::order::{self, Order, Task};
 use crate::say;
@@ -23,7 +25,10 @@ use crate::say;
 /// How long a change may take.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// What is said when it takes longer.
-const ORDERED: &str = "it is ordered, but not done yet: a node gets its vote when it runs and has caught up";
+const ORDERED: &str = "it is ordered, but not done yet: a node gets its vote when it runs and has caught up, and the voters \
+                       change when a majority of the new ones responds";
+/// What is said when a member's address is registered.
+const MOVED: &str = "is registered at that address; put it into the cluster files as well";
 /// Between two looks whether it is done.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -35,6 +40,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 ///
 /// A node's key is replaced in three: `gridseal keys renew --id 4` on its machine; `gridseal member key` with the key
 /// it printed; restart the node.
+///
+/// The leader refuses a change after which no majority of the voters would respond.
 #[derive(Debug, Args)]
 pub(super) struct Member {
     #[command(subcommand)]
@@ -51,7 +58,7 @@ enum Action {
         #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
         id: u64,
         /// host:port where the other nodes reach it.
-        #[arg(long, value_name = "HOST:PORT")]
+        #[arg(long, value_name = "HOST:PORT", value_parser = address)]
         peer: String,
         /// Its public key, as `gridseal keys new` prints it (x).
         #[arg(long, value_name = "X", allow_hyphen_values = true)]
@@ -78,6 +85,15 @@ enum Action {
         #[arg(long, value_name = "X", allow_hyphen_values = true)]
         key: String,
     },
+    /// Tell all nodes where a member has moved.
+    Address {
+        /// Its id.
+        #[arg(long, value_name = "ID")]
+        id: u64,
+        /// host:port where the other nodes reach it from now on.
+        #[arg(long, value_name = "HOST:PORT", value_parser = address)]
+        peer: String,
+    },
     /// Have another voter lead.
     Lead {
         /// Its id.
@@ -92,6 +108,10 @@ enum Action {
     },
     /// Who votes, who listens.
     List,
+}
+
+fn address(text: &str) -> Result<String, String> {
+    check_address(text).map(|()| text.to_owned())
 }
 
 impl Member {
@@ -116,18 +136,22 @@ impl Member {
             }
             Action::Add { id, peer, key } => {
                 let key = parse_key_x(&key).map_err(|error| Failure::Usage(format!("--key: {error}")))?;
-                let action = ledger::Action::RegisterNode {
-                    node: id,
-                    key,
-                    peer: Some(peer),
+                let done = match Place::Voter.reached(&newest(&client).await?, id) {
+                    true => MOVED,
+                    false => "listens; start it, then promote it",
                 };
-                (id, action, "listens; start it, then promote it")
+                let peer = Some(peer);
+                (id, ledger::Action::RegisterNode { node: id, key, peer }, done)
+            }
+            Action::Address { id, peer } => {
+                let (key, peer) = (registered_key(&client, id).await?, Some(peer));
+                (id, ledger::Action::RegisterNode { node: id, key, peer }, MOVED)
             }
             Action::Promote { id } => (id, ledger::Action::PromoteNode { node: id }, "votes"),
             Action::Remove { id } => (
                 id,
                 ledger::Action::RevokeNode { node: id },
-                "is no member any more",
+                "is no member any more; stop it and delete it from the cluster files",
             ),
         };
         let reached = match action {
@@ -166,6 +190,22 @@ impl Place {
             Self::Gone => !among("voters") && !among("learners"),
         }
     }
+}
+
+/// The key that a member has in the ledger.
+async fn registered_key(client: &Client, id: u64) -> Result<ledger::PublicKey, Failure> {
+    let status = newest(client).await?;
+    let Some(members) = status["members"].as_array() else {
+        let message = format!(
+            "node {} runs an older build; upgrade all nodes first",
+            status["node"]
+        );
+        return Err(Failure::Refused(message));
+    };
+    let member = members.iter().find(|member| member["node"] == id);
+    let x = member.and_then(|member| member["key"].as_str());
+    let x = x.ok_or_else(|| Failure::Refused(ChangeRefusal::UnknownNode { node: id }.to_string()))?;
+    parse_key_x(x).map_err(Failure::Broken)
 }
 
 /// Has `id` lead: an order to whoever leads now.
@@ -220,7 +260,9 @@ async fn wait(client: &Client, id: u64, place: Place) -> Result<(), Failure> {
     let started = Instant::now();
     let waiting = Waiting::new();
     loop {
-        if place.reached(&newest(client).await?, id) {
+        let status = newest(client).await?;
+        // Until the change is committed, stopping a node may still stop the cluster.
+        if place.reached(&status, id) && status["changing"] != true {
             return Ok(());
         }
         if started.elapsed() > PATIENCE {

@@ -187,6 +187,7 @@ fn not_started(error: StartError, directory: &Path) -> Failure {
             directory.display()
         )),
         StartError::UnknownNode { .. }
+        | StartError::MissingFounder { .. }
         | StartError::Listen { .. }
         | StartError::Raft(raft::StartError::Listen { .. } | raft::StartError::Config(_)) => {
             Failure::Usage(error.to_string())

@@ -1,18 +1,28 @@
 //! `gridseal status`: every node at a glance.
 
+mod problems;
+
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
+use tokio::time::{sleep, timeout};
 
-use super::{Failure, call, rules, table};
+use self::problems::Problem;
+use super::{Failure, call, cluster_file, rules, table};
 use crate::client::{Answer, Ask, Client};
 use crate::say;
 
+/// How long a node that is behind may apply nothing before it counts as stuck.
+const STUCK: Duration = Duration::from_secs(5);
+/// Between two looks at it.
+const PAUSE: Duration = Duration::from_millis(50);
+
 /// Show what each node says of itself: who leads, how far it is, what is certified, alarms.
 ///
-/// Exit codes: 0 every node answered without an alarm, 1 an alarm, 3 a node did not answer, or no majority answers it.
+/// Exit codes: 0 all is well; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, or a wrong clock or ledger
+/// time; 3 a node did not answer, no majority answers it, it is stuck behind, or it was removed.
 #[derive(Debug, Args)]
 pub(super) struct Status {
     /// Nodes to ask, as host:port or http://host:port; by default those of the cluster file.
@@ -21,7 +31,7 @@ pub(super) struct Status {
     /// The cluster file that names the nodes.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
-    /// Print JSON: a list with each node's own answer, its newest block and how many of its blocks are certified.
+    /// Print JSON: a list with each node's own answer, its newest block, and its problems with their remedies.
     #[arg(long)]
     json: bool,
 }
@@ -36,16 +46,34 @@ impl Status {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let nodes = call::addresses(&self.node, self.cluster.as_deref())?;
         let client = Client::new(nodes, Duration::from_secs(2));
-        let answers = client
-            .ask_all(&Ask::new("cluster.status", &json!({})).local())
-            .await?;
+        let answers = client.ask_all(&ask()).await?;
         let reports = answers.into_iter().enumerate().map(|(node, answer)| Report {
             address: client.address(node).to_owned(),
             status: status(answer),
         });
         let reports: Vec<Report> = reports.collect();
+        // Only the cluster file tells which node a silent address is.
+        let listed: Vec<u64> = match self.node.is_empty() {
+            true => {
+                let (cluster, _) = cluster_file::find(self.cluster.as_deref())?;
+                cluster.nodes.iter().map(|node| node.id).collect()
+            }
+            false => Vec::new(),
+        };
+        let statuses: Vec<&Value> = reports
+            .iter()
+            .filter_map(|report| report.status.as_ref().ok())
+            .collect();
+        let problems = problems::find(&statuses, &listed, &stuck(&client, &reports).await);
         if self.json {
-            let list: Vec<Value> = reports.iter().map(Report::to_json).collect();
+            let with_problems = |(place, report): (usize, &Report)| {
+                let mut json = report.to_json();
+                let node = json["status"]["node"].as_u64().or(listed.get(place).copied());
+                let own = problems.iter().filter(|problem| Some(problem.node) == node);
+                json["problems"] = own.map(|problem| problem.text.as_str()).collect();
+                json
+            };
+            let list: Vec<Value> = reports.iter().enumerate().map(with_problems).collect();
             call::print(&Value::Array(list), false)?;
         } else {
             let head = [
@@ -63,8 +91,14 @@ impl Status {
             let right = [true, false, false, true, true, true, true, true, true, false];
             let rows: Vec<_> = reports.iter().map(Report::row).collect();
             say!("{}", table::render(&head, &right, &rows));
+            if let Some(time) = problems::time(&statuses) {
+                say!("{time}");
+            }
             for (node, why) in reports.iter().filter_map(Report::unready) {
                 say!("Node {node} isn't ready: {why}.");
+            }
+            for problem in &problems {
+                say!("{}", problem.text);
             }
             let mut said = reports.iter().filter_map(|report| report.status.as_ref().ok());
             let newer =
@@ -73,11 +107,44 @@ impl Status {
                 say!("{}", newer.trim_start());
             }
         }
-        verdict(&reports)
+        verdict(&reports, &problems)
     }
 }
 
-fn verdict(reports: &[Report]) -> Result<(), Failure> {
+fn ask() -> Ask {
+    Ask::new("cluster.status", &json!({})).local()
+}
+
+/// The nodes that lack committed entries and apply none while they are watched.
+async fn stuck(client: &Client, reports: &[Report]) -> Vec<u64> {
+    let statuses = || reports.iter().map(|report| report.status.as_ref().ok());
+    let committed = statuses()
+        .flatten()
+        .filter_map(|status| status["committed"].as_u64())
+        .max();
+    let watched = statuses().enumerate().map(|(place, first)| async move {
+        let first =
+            first.filter(|first| first["applied"].as_u64() < committed && first["removed"] != true)?;
+        let progress = async {
+            loop {
+                sleep(PAUSE).await;
+                if let Ok(Ok(now)) = client.ask(place, &ask()).await
+                    && now.body["applied"].as_u64() > first["applied"].as_u64()
+                {
+                    return;
+                }
+            }
+        };
+        timeout(STUCK, progress).await.err().and(first["node"].as_u64())
+    });
+    futures::future::join_all(watched)
+        .await
+        .into_iter()
+        .flatten()
+        .collect()
+}
+
+fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
     for report in reports {
         if let Ok(status) = &report.status
             && status["alarms"]
@@ -92,6 +159,7 @@ fn verdict(reports: &[Report]) -> Result<(), Failure> {
     }
     for report in reports {
         match &report.status {
+            Ok(status) if status["removed"] == true => {}
             Err(silence) => return Err(Failure::Unavailable(silence.clone())),
             Ok(status) if status["majority"] == false => {
                 let message = format!("{}: no majority answers this node", report.address);
@@ -100,7 +168,9 @@ fn verdict(reports: &[Report]) -> Result<(), Failure> {
             Ok(_) => {}
         }
     }
-    Ok(())
+    problems
+        .first()
+        .map_or(Ok(()), |problem| Err(problem.failure.clone()))
 }
 
 /// A node's own answer, or why there is none, in words.
@@ -123,7 +193,11 @@ impl Report {
 
     /// What keeps a node from being ready, and its id.
     fn unready(&self) -> Option<(&Value, String)> {
-        let status = self.status.as_ref().ok()?;
+        let status = self
+            .status
+            .as_ref()
+            .ok()
+            .filter(|status| status["removed"] != true)?;
         let missing = status["missing"].as_array()?.iter().filter_map(Value::as_str);
         let missing = missing.collect::<Vec<_>>().join("; ");
         (!missing.is_empty()).then_some((&status["node"], missing))
@@ -145,6 +219,7 @@ impl Report {
             _ => "none".to_owned(),
         };
         let role = match &status["leader"] {
+            _ if status["removed"] == true => "removed",
             Value::Null => "no leader",
             leader if *leader == status["node"] => "leader",
             _ => "follower",
@@ -215,13 +290,13 @@ mod tests {
         );
         assert_eq!(calm[1].row().len(), 10);
         assert_eq!(
-            verdict(&calm),
+            verdict(&calm, &[]),
             Err(Failure::Unavailable("b:2: refused".to_owned()))
         );
         assert!(matches!(
-            verdict(&reports(json!(["diverged"]))),
+            verdict(&reports(json!(["diverged"])), &[]),
             Err(Failure::Refused(_))
         ));
-        assert_eq!(verdict(&calm[..1]), Ok(()));
+        assert_eq!(verdict(&calm[..1], &[]), Ok(()));
     }
 }

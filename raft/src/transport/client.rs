@@ -110,7 +110,7 @@ impl PeerClient {
         let mut body = BytesMut::new();
         body.put_u8(kind);
         body.put_slice(&codec::encode_postcard(question));
-        let dialing = hello::dial_with(
+        let dialing = super::addresses::dial_with(
             &self.context,
             self.target,
             &self.addr.0,

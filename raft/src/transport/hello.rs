@@ -59,15 +59,14 @@ impl Lane {
 /// # Errors
 /// `TimedOut`, `PermissionDenied` with the peer's reason if it does not want us, or what the network says.
 pub(super) async fn dial(context: &Context, target: u64, addr: &str, lane: Lane) -> io::Result<Frames> {
-    dial_with(context, target, addr, lane, Bytes::new()).await
+    super::addresses::dial_with(context, target, addr, lane, Bytes::new()).await
 }
 
-/// [`dial`], with a first (small) question right behind the hello: that saves a round trip. Whoever refuses the
-/// hello doesn't look at it, and its answer is read only behind a good welcome.
+/// [`super::addresses::dial_with`] at exactly this address.
 ///
 /// # Errors
 /// As [`dial`].
-pub(super) async fn dial_with(
+pub(super) async fn dial_at(
     context: &Context,
     target: u64,
     addr: &str,
@@ -75,7 +74,6 @@ pub(super) async fn dial_with(
     question: Bytes,
 ) -> io::Result<Frames> {
     let deadline = context.config.timing.connect;
-    let addr = context.config.addresses.get(&target).map_or(addr, String::as_str);
     let connecting = async {
         let stream = context.network.dial(addr).await?;
         let mut frames = Frames::new(stream, HELLO_BYTES);
@@ -122,9 +120,7 @@ pub(super) async fn dial_with(
         frames.set_max_frame(context.max_frame());
         Ok(frames)
     };
-    let connected = within(deadline, "connecting", connecting).await;
-    context.troubles.note(target, addr, &connected);
-    connected
+    within(deadline, "connecting", connecting).await
 }
 
 /// Shows `to` that `from`, with that disk, knows the secret: HMAC-SHA-256 (RFC 2104).

@@ -1,6 +1,6 @@
 //! Progress: a majority that is left in peace for five seconds acknowledges writes, whatever happens to the rest.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use crate::history::{History, Outcome, Wait};
@@ -22,66 +22,90 @@ pub const TRIED_MS: u64 = 5_000;
 /// Wrong clocks and slow disks cost less than a second.
 pub const WAITED_MS: u64 = EQUAL_MS - SETTLED_MS;
 
-/// How long a leader may not have looked at its clock: a second, if nobody asks for anything, and a little.
-const UNSEEN_MS: u64 = 1_100;
-/// What a leader that is not known yet, or not any more, may add.
-const UNKNOWN_MS: u64 = 100;
+/// How long a reading of another node's clock counts: five seconds from its arrival, which takes up to two, and a little.
+const READING_MS: u64 = 7_500;
+/// What clocks may gain between two looks and by their drift.
+const UNSEEN_MS: u64 = 100;
 
-/// How far the ledger's time can have come, in milliseconds since the cluster began. It follows the clocks of those who lead, and from one
-/// entry to the next at most twice as fast as true time, whatever they say, so that no wrong clock carries the cluster away. Nor is saved up
-/// what a right one did not need: only what has passed since a leader's last look at its clock may count at once.
+/// The latest time that the clocks of more than half of every configuration have reached. Clocks that aren't given count as 0.
+pub fn majority_ms(configs: &[BTreeSet<u64>], clocks: &BTreeMap<u64, u64>) -> u64 {
+    let of = |voters: &BTreeSet<u64>| {
+        let times = || voters.iter().filter_map(|node| clocks.get(node).copied());
+        let reached = |time: &u64| 2 * times().filter(|other| other >= time).count() > voters.len();
+        times().filter(reached).max().unwrap_or(0)
+    };
+    configs.iter().map(of).min().unwrap_or(0)
+}
+
+/// How far the ledger's time can have come, in milliseconds since the cluster began: as far as the clocks of a majority of the voters have
+/// ever been, so that no minority of wrong clocks carries the cluster away.
 #[derive(Clone, Debug, Default)]
 pub struct Ceiling {
-    looked_ms: u64,
+    /// Of each node, the readings that may still count and that no later one overtakes: when, and what the clock showed.
+    readings: BTreeMap<u64, VecDeque<(u64, u64)>>,
     reached_ms: u64,
-    /// By how much more it could have moved.
-    unused_ms: u64,
 }
 
 impl Ceiling {
-    /// What the clock says that is furthest ahead of those who lead, and whether one of them is paused; in order of time.
-    pub fn look(&mut self, at_ms: u64, clock_ms: u64, paused: bool) {
-        self.unused_ms += 2 * (at_ms - self.looked_ms);
-        self.looked_ms = at_ms;
-        let moves_ms = clock_ms.saturating_sub(self.reached_ms).min(self.unused_ms);
-        self.reached_ms += moves_ms;
-        self.unused_ms -= moves_ms;
-        // Who is paused looks again when he goes on.
-        if !paused {
-            self.unused_ms = self.unused_ms.min(2 * UNSEEN_MS);
+    /// What every machine's clock shows, and the voters as each node knows them; in order of time.
+    pub fn look<'a>(
+        &mut self,
+        at_ms: u64,
+        clocks: &BTreeMap<u64, u64>,
+        views: impl IntoIterator<Item = &'a [BTreeSet<u64>]>,
+    ) {
+        let by_now = |(then, shown): &(u64, u64)| shown + (at_ms - then);
+        let mut latest = BTreeMap::new();
+        for (node, clock_ms) in clocks {
+            let readings = self.readings.entry(*node).or_default();
+            while readings
+                .back()
+                .is_some_and(|reading| by_now(reading) <= *clock_ms)
+            {
+                readings.pop_back();
+            }
+            while readings
+                .front()
+                .is_some_and(|(then, _)| then + READING_MS < at_ms)
+            {
+                readings.pop_front();
+            }
+            readings.push_back((at_ms, *clock_ms));
+            latest.insert(*node, by_now(&readings[0]));
         }
+        let reached = views.into_iter().map(|configs| majority_ms(configs, &latest));
+        self.reached_ms = reached.fold(self.reached_ms, u64::max);
     }
 
     /// What is wrong if a node's ledger has come as far as this.
     pub fn too_fast(&self, node: u64, ledger_ms: u64) -> Option<String> {
-        let most_ms = (self.reached_ms + UNKNOWN_MS).min(2 * self.looked_ms);
+        let most_ms = self.reached_ms + UNSEEN_MS;
         (ledger_ms > most_ms).then(|| {
             format!(
-                "{} ms after the cluster began n{node}'s ledger says {ledger_ms}, and at double speed no leader's clock can have brought it \
-                 further than {most_ms}",
-                self.looked_ms
+                "n{node}'s ledger says {ledger_ms}, and no majority's clocks have been further than {most_ms}"
             )
         })
     }
 }
 
-/// How long somebody must have led in peace before the ledger's time is held against that node's clock.
+/// How long somebody must have led in peace before the ledger's time is held against the clocks.
 const LED_MS: u64 = 8_000;
-/// How old the readings of that clock are that must show in the ledger: what was asked since may be under way.
+/// How old the readings of those clocks are that must show in the ledger: what was asked since may be under way.
 const LAG_MS: u64 = 5_000;
 /// How long ago the ledger must have changed at most: its time moves only with what is written.
 const FRESH_MS: u64 = 500;
 
-/// The other way round, the ledger's time follows the clock of whoever leads in peace, at twice the speed of true time where it is behind.
+/// The other way round, the ledger's time follows the clocks of a majority that is left in peace: at once if all members are part of it,
+/// else at least at twice the speed of true time.
 #[derive(Clone, Debug, Default)]
 pub struct Pace {
     /// The leader and its term.
     leads: Option<(u64, u64)>,
     since_ms: u64,
     looked_ms: u64,
-    /// How far the ledger's time can have followed that clock.
+    /// How far the ledger's time can have followed those clocks.
     reached_ms: u64,
-    /// When it was looked at, and what the ledger's time could have been then by that clock.
+    /// When it was looked at, and what the ledger's time could have been then by those clocks.
     could_be: VecDeque<(u64, u64)>,
     /// The ledger's state, and when it became that.
     state: ([u8; 32], u64),
@@ -94,8 +118,10 @@ pub struct Leading {
     pub node: u64,
     /// In which term.
     pub term: u64,
-    /// Its clock; like the ledger's time in milliseconds since the cluster began.
+    /// What the clocks of its majority have reached; like the ledger's time in milliseconds since the cluster began.
     pub clock_ms: u64,
+    /// Whether it reaches all members, and so knows that they read a jump.
+    pub may_jump: bool,
     /// The time of its ledger.
     pub ledger_ms: u64,
     /// The running digest of its ledger.
@@ -121,7 +147,10 @@ impl Pace {
         if self.state.0 != now.state {
             self.state = (now.state, at_ms);
         }
-        let fastest = self.reached_ms + 2 * (at_ms - self.looked_ms);
+        let fastest = match now.may_jump {
+            true => u64::MAX,
+            false => self.reached_ms + 2 * (at_ms - self.looked_ms),
+        };
         self.looked_ms = at_ms;
         self.reached_ms = now.clock_ms.min(fastest).max(self.reached_ms);
         self.could_be
@@ -139,7 +168,7 @@ impl Pace {
         (in_peace && now.ledger_ms < least).then(|| {
             self.leads = None;
             format!(
-                "n{} leads since {} ms and its clock said {least} ms {LAG_MS} ms ago, and its ledger says {} ms after something was written",
+                "n{} leads since {} ms and a majority's clocks said {least} ms {LAG_MS} ms ago, and its ledger says {} ms after something was written",
                 now.node, self.since_ms, now.ledger_ms
             )
         })
@@ -281,15 +310,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_has_counted_once_counts_no_more() {
-        let mut ceiling = Ceiling::default();
-        ceiling.look(100_000, 10_000, false);
-        for _ in 0..2 {
-            ceiling.look(100_000, 90_000, true);
-            let most_ms = 10_000 + 2 * UNSEEN_MS + UNKNOWN_MS;
-            assert_eq!(ceiling.too_fast(1, most_ms), None);
-            assert!(ceiling.too_fast(1, most_ms + 1).is_some());
-        }
+    fn a_majority_of_each_configuration_must_have_reached_a_time() {
+        let clocks = BTreeMap::from([(1, 900), (2, 800), (3, 30), (4, 20)]);
+        assert_eq!(majority_ms(&[[1, 2, 3].into()], &clocks), 800);
+        assert_eq!(majority_ms(&[[1, 2, 3, 4].into()], &clocks), 30);
+        assert_eq!(majority_ms(&[[1, 2, 3].into(), [3, 4].into()], &clocks), 20);
+        assert_eq!(majority_ms(&[[1, 5, 6].into()], &clocks), 0);
     }
 
     #[test]
@@ -312,6 +338,7 @@ mod tests {
                     node: 2,
                     term: 3,
                     clock_ms: clock(at_ms),
+                    may_jump: clock(at_ms) > 1_000_000,
                     ledger_ms: ledger(at_ms),
                     state: [if writes { (at_ms / 400 % 2) as u8 + 1 } else { 1 }; 32],
                 };
@@ -325,7 +352,7 @@ mod tests {
         assert_eq!(run(|at| at, |_| 10_000, false), None, "nothing is written");
         let told = run(|at| at, |_| 10_000, true).expect("it stands still");
         assert!(
-            told.contains("n2 leads since 10000 ms and its clock said 13000 ms 5000 ms ago"),
+            told.contains("n2 leads since 10000 ms and a majority's clocks said 13000 ms 5000 ms ago"),
             "{told}"
         );
         assert_eq!(run(|_| 9_000, |_| 10_000, true), None, "so does its clock");
@@ -340,5 +367,8 @@ mod tests {
         assert_eq!(run(leaps, |at| at.max(2 * at - 20_000), true), None);
         assert!(run(leaps, |at| at, true).is_some());
         assert!(run(|at| at * 9, |at| at + 1_000, true).is_some());
+        // Where it may jump, double speed is too slow.
+        assert!(run(|at| at + 3_600_000, |at| 2 * at, true).is_some());
+        assert_eq!(run(|at| at + 3_600_000, |at| at + 3_599_000, true), None);
     }
 }

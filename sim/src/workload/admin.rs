@@ -110,6 +110,21 @@ impl Admin {
         }
     }
 
+    /// Where one of three voters is off, tries to remove another one in its place.
+    pub async fn remove_the_wrong_node(&mut self) {
+        if self.load.nodes != 3 {
+            return;
+        }
+        let node = self.any_member();
+        if self
+            .say(Action::RevokeNode { node }, "an order that had to be refused")
+            .await
+        {
+            let what = format!("n{node} was removed while another one of three was off");
+            self.history.lock().oddities.push((self.time.now_ms(), what));
+        }
+    }
+
     /// Registers a node that nobody starts.
     pub async fn expect_guest(&mut self) {
         let action = Action::RegisterNode {
@@ -170,7 +185,15 @@ impl Admin {
         if let [node, .., other] = first_keys[..] {
             let what = format!("n{node} got the key of n{other}");
             wrong.push((registers(node, node_key(seed, other, 0)), what));
+            let added = Action::RegisterNode {
+                node,
+                key: public(&node_key(seed, node, OTHER_KEY)),
+                peer: Some(peer(node)),
+            };
+            wrong.push((added, format!("n{node} was added once more, and lost its key")));
         }
+        let what = "a node that nobody registered got a new key".to_owned();
+        wrong.push((registers(STRANGER, node_key(seed, STRANGER, 0)), what));
         let what = "a node that nobody registered got a vote".to_owned();
         wrong.push((Action::PromoteNode { node: STRANGER }, what));
         let what = "a node that nobody registered was removed".to_owned();
@@ -259,21 +282,33 @@ impl Admin {
         trace::record(format_args!("the admin says {action:?}"));
         let mut nonce = [0; 16];
         self.rng.fill(&mut nonce);
-        let envelope = sign_envelope(
-            &self.key,
-            self.load.cluster,
-            nonce,
-            self.now().plus(LIFE_MS),
-            action,
-        );
-        let body = json!({"envelope": jws::base64url(&envelope.to_bytes())});
+        let mut now = self.now();
         loop {
+            let not_after = now.plus(LIFE_MS);
+            let envelope = sign_envelope(&self.key, self.load.cluster, nonce, not_after, action.clone());
+            let body = json!({"envelope": jws::base64url(&envelope.to_bytes())});
             let node = self.any_member();
             // A refusal is an answer too; the checkers know whether it is the right one.
             match self.ask(node, "envelope.submit", &body).await {
                 Some(Answer { status: 200, .. }) => {
                     self.count(counted);
                     return true;
+                }
+                // A majority's clocks are wrong, and the ledger's time with them.
+                Some(Answer {
+                    body,
+                    now: Some(ledger_ms),
+                    ..
+                }) if matches!(
+                    body["error"]["code"].as_str(),
+                    Some("expired" | "not_after_too_far")
+                ) =>
+                {
+                    now = Timestamp::ZERO.plus(ledger_ms);
+                }
+                Some(Answer { body, .. }) if body["error"]["code"] == "no_majority_left" => {
+                    self.count("a change was refused that would have stopped the cluster");
+                    return false;
                 }
                 // A node that lost its disk knows of no cluster; another one does.
                 Some(Answer {
@@ -290,7 +325,7 @@ impl Admin {
     async fn order(&mut self, node: u64, task: Task, counted: &'static str) -> bool {
         trace::record(format_args!("the admin orders n{node} {task:?}"));
         for _ in 0..ATTEMPTS {
-            // The ledger's time, which runs as the leader's clock does; a minute ahead of it is too far.
+            // The ledger's time, which runs as a majority's clocks do; a minute ahead of it is too far.
             let status = self.ask(node, "cluster.status", &json!({})).await;
             let Some(now) = status.and_then(|answer| answer.now) else {
                 self.pause(50..=500).await;

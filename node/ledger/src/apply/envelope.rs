@@ -41,6 +41,13 @@ impl Ledger {
         Ok(())
     }
 
+    /// Whether the envelope is no retry and its signer may take its action. Its signature and time are not checked.
+    pub fn is_new_and_authorized(&self, envelope: &Envelope) -> bool {
+        self.remembered(&envelope.id()).is_none()
+            && self.knows(&envelope.signer, &envelope.action)
+            && self.authorize(&envelope.signer, &envelope.action).is_ok()
+    }
+
     /// Lets an envelope in: `None` to execute it, the first outcome if it is a retry.
     pub(crate) fn admit(&mut self, envelope: &Envelope, action: Digest) -> Result<Option<Outcome>, Refusal> {
         self.check_envelope(envelope)?;

@@ -30,7 +30,10 @@ pub(crate) const ROUTES: &[Route] = &[
         body: Body::Fields,
         about: "Where this node stands. `state` is the ledger's running digest at `applied`; `missing` says what keeps the node from being \
                 ready. Without a `majority` there is no leader, and only reads with `consistency=local` are answered. `rules` says which \
-                rules are in force, which are the newest that this node knows, and which voters haven't said that they know those.",
+                rules are in force, which are the newest that this node knows, and which voters haven't said that they know those. \
+                `key` is the key that this node signs with; `members` has the registered keys and addresses, and why this node can't reach \
+                a member; `changing` is true until a change of members is committed. In `time`, `lag_ms` is how far the ledger's time is behind what a majority's clocks have reached, and `skew_ms` \
+                how far this node's clock is ahead of that.",
         params: &[],
         answer: r##"{"$ref":"#/components/schemas/Status"}"##,
         refusals: &[],
@@ -133,6 +136,16 @@ pub(crate) const ROUTES: &[Route] = &[
 pub(crate) fn status_json(backend: &dyn super::backend::Backend) -> Value {
     let status = backend.status();
     let ledger = backend.glance();
+    let (health, key) = (backend.health(), backend.node_key());
+    let registry = &health.registry;
+    let members = registry.keys.iter().map(|(node, key)| {
+        json!({
+            "node": node,
+            "key": base64url(&key.0),
+            "peer": registry.addresses.get(node),
+            "unreachable": health.unreachable.get(node),
+        })
+    });
     json!({
         "cluster": ledger.cluster,
         "node": status.node,
@@ -145,9 +158,16 @@ pub(crate) fn status_json(backend: &dyn super::backend::Backend) -> Value {
         "learners": status.learners,
         "state": ledger.state,
         "alarms": status.alarms,
-        "missing": health::missing(&status, &ledger),
+        "missing": health::missing(&status, &ledger, &health),
         "newest_block": ledger.newest.as_ref().map(wire::block),
         "rules": { "in_force": ledger.rules, "newest": NEWEST, "unknown_to": ledger.unaware },
+        "removed": health.removed,
+        "key": { "x": base64url(&key.0), "revoked": registry.revoked.contains(&key) },
+        "members": Value::from_iter(members),
+        "changing": health.changing,
+        "former_members": registry.removed,
+        "seal": { "auto": health.sealing.auto, "grace_epochs": health.sealing.grace_epochs },
+        "time": { "lag_ms": health.lag_ms, "skew_ms": health.skew_ms, "jump_blocked_by": health.jump_blocked_by },
     })
 }
 

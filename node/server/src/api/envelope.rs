@@ -28,7 +28,15 @@ pub(crate) const ROUTES: &[Route] = &[Route {
         "the canonical bytes",
     )],
     answer: r##"{"$ref":"#/components/schemas/AnyWritten"}"##,
-    refusals: &["bad_signature", "unknown_signer", "not_after_too_far"],
+    refusals: &[
+        "bad_signature",
+        "unknown_signer",
+        "not_after_too_far",
+        "no_majority_left",
+        "node_exists",
+        "unknown_node",
+        "bad_address",
+    ],
     handler: |call| Box::pin(submit(call)),
 }];
 

@@ -14,7 +14,7 @@ use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
 use ledger::{ROOT, Refusal, Timestamp};
 use serde_json::{Map, Value, json};
 
-use super::backend::Unanswered;
+use super::backend::{ChangeRefusal, Unanswered};
 use super::body::FORM;
 use super::route::{Route, nearest};
 use super::{json, query};
@@ -258,10 +258,16 @@ impl Fault {
                 Unanswered::Busy { .. } => (StatusCode::TOO_MANY_REQUESTS, "busy"),
                 Unanswered::TooManyArchived { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "too_many_archived"),
                 Unanswered::ArchiveBusy { .. } => (StatusCode::TOO_MANY_REQUESTS, "archive_busy"),
-                Unanswered::NoLeader => (StatusCode::SERVICE_UNAVAILABLE, "no_leader"),
+                Unanswered::NoLeader | Unanswered::Removed => (StatusCode::SERVICE_UNAVAILABLE, "no_leader"),
                 Unanswered::Alarmed { .. } => (StatusCode::SERVICE_UNAVAILABLE, "alarm"),
                 Unanswered::Damaged { .. } => (StatusCode::SERVICE_UNAVAILABLE, "archive_damaged"),
                 Unanswered::Stopping => (StatusCode::SERVICE_UNAVAILABLE, "stopping"),
+                Unanswered::ChangeRefused(why) => match why {
+                    ChangeRefusal::NoMajorityLeft { .. } => (StatusCode::CONFLICT, "no_majority_left"),
+                    ChangeRefusal::NodeExists { .. } => (StatusCode::CONFLICT, "node_exists"),
+                    ChangeRefusal::UnknownNode { .. } => (StatusCode::NOT_FOUND, "unknown_node"),
+                    ChangeRefusal::BadAddress { .. } => (StatusCode::CONFLICT, "bad_address"),
+                },
                 Unanswered::Unknown => (StatusCode::GATEWAY_TIMEOUT, "outcome_unknown"),
             },
         }
@@ -382,6 +388,14 @@ impl Fault {
                 (data["field"], data["got"], data["expected"]) = (json!(field), json!(got), json!(expected));
                 data
             }
+            Fault::Unanswered(Unanswered::ChangeRefused(why)) => match why {
+                ChangeRefusal::NoMajorityLeft { voters, silent } => {
+                    json!({ "voters": voters, "silent": silent })
+                }
+                ChangeRefusal::NodeExists { node }
+                | ChangeRefusal::UnknownNode { node }
+                | ChangeRefusal::BadAddress { node } => json!({ "node": node }),
+            },
             Fault::NotDone(NotDone::NotLeader { leader }) => json!({ "leader": leader }),
             Fault::Unanswered(Unanswered::TooManyArchived { needed, most }) => {
                 json!({ "needed": needed, "limit": most })

@@ -11,12 +11,15 @@ use serde_json::json;
 
 use super::Edge;
 use super::answer::{self, NOW};
-use super::backend::NodeStatus;
+use super::backend::{Health, NodeStatus, Unanswered};
 use crate::glance::Glance;
 use crate::metrics::prometheus_text;
 
 /// What keeps a node from being ready; nothing, if it is.
-pub(crate) fn missing(status: &NodeStatus, ledger: &Glance) -> Vec<String> {
+pub(crate) fn missing(status: &NodeStatus, ledger: &Glance, health: &Health) -> Vec<String> {
+    if health.removed {
+        return vec![Unanswered::Removed.to_string()];
+    }
     let mut missing = Vec::new();
     if status.current_leader().is_none() {
         missing.push(match status.silent_for {
@@ -60,7 +63,11 @@ pub(crate) async fn healthz(State(edge): State<Edge>) -> Response {
 
 /// The node can take work: it has a leader, has applied the genesis and what was committed when it started, and has no alarm.
 pub(crate) async fn readyz(State(edge): State<Edge>) -> Response {
-    let missing = missing(&edge.backend.status(), &edge.backend.glance());
+    let missing = missing(
+        &edge.backend.status(),
+        &edge.backend.glance(),
+        &edge.backend.health(),
+    );
     let status = if missing.is_empty() {
         StatusCode::OK
     } else {
@@ -75,7 +82,12 @@ pub(crate) async fn readyz(State(edge): State<Edge>) -> Response {
 
 /// The metrics as OpenMetrics, or in Prometheus's text format (which `promtool` reads) for a client whose `Accept` doesn't name OpenMetrics.
 pub(crate) async fn metrics(State(edge): State<Edge>, headers: HeaderMap) -> Response {
-    let ready = missing(&edge.backend.status(), &edge.backend.glance()).is_empty();
+    let ready = missing(
+        &edge.backend.status(),
+        &edge.backend.glance(),
+        &edge.backend.health(),
+    )
+    .is_empty();
     let text = edge.metrics.text(&*edge.backend, ready);
     let (kind, text) = match !headers.contains_key(ACCEPT)
         || super::body::accepts(&headers, "application/openmetrics-text")

@@ -241,8 +241,8 @@ impl Located<'_> {
             }
             members.push(member);
         }
-        if !members.iter().any(|member| member.genesis) {
-            let message = "expected at least one [[node]] that founds the cluster, found none".to_owned();
+        if members.is_empty() {
+            let message = "expected at least one [[node]], found none".to_owned();
             return Err(ConfigError {
                 file: self.source.to_owned(),
                 line: 0,
@@ -273,7 +273,10 @@ impl Rule {
 }
 
 /// Whether `address` is `host:port`, with a name, an IPv4 address or a bracketed IPv6 address.
-fn check_address(address: &str) -> Result<(), String> {
+///
+/// # Errors
+/// What was expected, and what was found.
+pub fn check_address(address: &str) -> Result<(), String> {
     let bad = || format!("expected host:port, as \"127.0.0.1:3000\", found {address:?}");
     let (host, port) = address.rsplit_once(':').ok_or_else(bad)?;
     let name = host
@@ -303,10 +306,7 @@ mod tests {
     #[test]
     fn every_mistake_is_named_with_line_field_and_expectation() {
         let cases = [
-            (
-                "",
-                "c.toml: node: expected at least one [[node]] that founds the cluster, found none",
-            ),
+            ("", "c.toml: node: expected at least one [[node]], found none"),
             (
                 "epoch_ms = 7",
                 "c.toml:1: epoch_ms: expected 1000 (a second) to 86400000 (a day) milliseconds, found 7",

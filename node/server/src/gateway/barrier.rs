@@ -3,6 +3,7 @@
 //! A reader joins the *next* round, never one under way: a round that began before the reader arrived may have
 //! fixed its index before a write that the reader's client already saw acknowledged.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::NodeId;
@@ -13,6 +14,7 @@ use tokio::time::Instant;
 use super::Unanswered;
 use super::majority::Majority;
 use super::protocol::{self, Request, Response};
+use super::survey::Survey;
 
 /// Before a round that failed is followed by another, unless something changes.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -26,6 +28,7 @@ pub(crate) async fn run(
     mut readers: mpsc::Receiver<Reader>,
     replica: Replica,
     majority: Majority,
+    survey: Arc<Survey>,
     patience: Duration,
 ) {
     let mut status = replica.watch_status();
@@ -42,7 +45,11 @@ pub(crate) async fn run(
         waiting.extend(new.drain(..).map(|reader| (begun, reader)));
         let leader = status.borrow_and_update().leader;
         let answer = match leader {
-            Some(leader) if leader == replica.status().id => local(&replica, patience).await,
+            // A read point must cover the jump after an outage, or nodes would be ready at a time long past.
+            Some(leader) if leader == replica.status().id => match survey.is_on_time() {
+                true => local(&replica, patience).await,
+                false => Err(Retry::WhenChanged),
+            },
             Some(leader) => remote(&replica, leader, patience).await,
             None => Err(Retry::WhenChanged),
         };

@@ -21,9 +21,10 @@ use tokio::time::{Instant, MissedTickBehavior};
 use super::assemble::{self, Parts};
 use super::protocol::{self, Request, Response};
 use super::signatures::Signatures;
-use super::stamp::Stamper;
+use super::stamp::{Course, Stamper};
+use super::survey::Survey;
+use crate::backend::ChangeRefusal;
 use crate::glance;
-use crate::seams::Clock;
 
 /// Batches under way at once. Two keep disk and network busy in turn; more only queue.
 const IN_FLIGHT: usize = 3;
@@ -32,9 +33,9 @@ const BATCH_BYTES: usize = 1 << 20;
 /// An idle leader moves the ledger's time on at least this often, so that a client which reads `now` can
 /// choose a `not_after` that holds.
 const TICK: Duration = Duration::from_secs(20);
-/// An idle leader looks at its clock at least this often: by as much the ledger's time may leap ([`super::stamp`]).
+/// An idle leader looks at the clocks at least this often ([`super::stamp`]).
 const LOOK: Duration = Duration::from_secs(1);
-/// A fresh leader that could not propose yet tries again after this.
+/// A leader that could not propose the genesis or a jump yet tries again after this.
 const AGAIN: Duration = Duration::from_millis(50);
 /// How long the leader may take to commit what another node forwards.
 const FORWARD: Duration = Duration::from_secs(5);
@@ -64,7 +65,7 @@ impl Offer {
 }
 
 /// Why an offer was not proposed, or may not have been.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum NotProposed {
     /// Certainly not: this node does not lead, and knows no one who does, or was not to ask them.
     NoLeader,
@@ -72,6 +73,8 @@ pub(crate) enum NotProposed {
     TooLarge,
     /// Certainly not: the leader has too much under way, or would not let any of it in as things stand there.
     Busy,
+    /// Certainly not: it is a membership change that would do harm.
+    Refused(ChangeRefusal),
     /// It may commit, now or later.
     Unknown,
     /// The node stops.
@@ -82,7 +85,7 @@ pub(crate) enum NotProposed {
 pub(crate) struct Batcher {
     pub(crate) replica: Replica,
     pub(crate) ledger: Arc<RwLock<Ledger>>,
-    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) survey: Arc<Survey>,
     /// Proposed by the first leader.
     pub(crate) genesis: Genesis,
     pub(crate) offers: mpsc::Receiver<Offer>,
@@ -122,7 +125,7 @@ impl Batcher {
         let mut signing: FuturesUnordered<Flight> = FuturesUnordered::new();
         let mut signatures = Signatures::default();
         let mut leading: Option<Stamper> = None;
-        // When the first entry of a leadership was last proposed.
+        // When [`Batcher::begin`] was last tried.
         let mut began = Instant::now();
         let mut look = tokio::time::interval(LOOK);
         look.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -141,7 +144,7 @@ impl Batcher {
                 }
                 () = tokio::time::sleep_until(signatures.wait_until()), if leading.is_some() && !signatures.is_empty() => {}
                 _ = look.tick() => ticked = true,
-                () = tokio::time::sleep_until(began + AGAIN), if leading.is_some() && flights.is_empty() && !self.begun() => {}
+                () = tokio::time::sleep_until(began + AGAIN), if flights.is_empty() && leading.is_some_and(|stamper| !self.serves(&stamper)) => {}
             }
             let (role, leader) = {
                 let status = status.borrow_and_update();
@@ -150,20 +153,19 @@ impl Batcher {
             let leads = role == Role::Leader && leader == Some(id) && !*self.alarmed.borrow();
             if let Some(stamper) = &mut leading {
                 let now = glance::read(&self.ledger).now();
-                stamper.look(self.clock.now(), now, Instant::now());
+                stamper.look(self.survey.course(now), now, Instant::now());
             }
             match &leading {
                 Some(_) if !leads => leading = None,
                 None if leads => {
-                    // Time begins when the genesis was made: from 1970 it would never catch up.
-                    let base = glance::read(&self.ledger).now().max(self.genesis.created);
-                    let stamper = Stamper::new(base, Instant::now());
-                    flights.push(self.begin(&stamper));
+                    let now = glance::read(&self.ledger).now();
+                    let stamper = Stamper::new(self.survey.course(now), now, Instant::now());
+                    flights.extend(self.begin(&stamper));
                     leading = Some(stamper);
                     began = Instant::now();
                 }
-                Some(stamper) if flights.is_empty() && !self.begun() && began.elapsed() >= AGAIN => {
-                    flights.push(self.begin(stamper));
+                Some(stamper) if flights.is_empty() && !self.serves(stamper) && began.elapsed() >= AGAIN => {
+                    flights.extend(self.begin(stamper));
                     began = Instant::now();
                 }
                 Some(stamper) if ticked && flights.is_empty() => flights.extend(self.tick(stamper)),
@@ -171,6 +173,11 @@ impl Batcher {
             }
             // Nothing goes before the genesis: the ledger would refuse it.
             let open = leading.is_none() || self.begun();
+            // Nor is anything booked at a time long past. Those who offered it try again.
+            if open && leading.is_some_and(|stamper| !stamper.course().serves()) {
+                let answers = queue.drain(..).map(|offer| offer.answer).collect();
+                tell(answers, Err(NotProposed::NoLeader));
+            }
             while open && !queue.is_empty() && flights.len() < IN_FLIGHT {
                 let offers = take(&mut queue);
                 flights.extend(match &leading {
@@ -215,18 +222,26 @@ impl Batcher {
         glance::read(&self.ledger).genesis().is_some()
     }
 
-    /// The first thing a leader says: the genesis, if the log has none yet, else the time.
-    fn begin(&self, stamper: &Stamper) -> Flight {
-        let body = if self.begun() {
-            Body::Tick {}
-        } else {
-            Body::founding(self.genesis.clone())
+    fn serves(&self, stamper: &Stamper) -> bool {
+        stamper.course().serves() && self.begun()
+    }
+
+    /// What a leader proposes before it serves: the genesis, if the log has none yet, else the time. `None` while it knows too little.
+    fn begin(&self, stamper: &Stamper) -> Option<Flight> {
+        let status = self.replica.status();
+        let (at, body) = match stamper.course() {
+            // A second genesis would be refused, but its stamp would expire all nonces.
+            _ if !self.begun() && status.applied < status.last_log => return None,
+            // `created` in the genesis is one machine's clock, perhaps days ago: the ledger's time doesn't begin there.
+            course if !self.begun() => (course.target()?, Body::founding(self.genesis.clone())),
+            Course::Jump(at) => {
+                tracing::info!(from = %stamper.stamp(), to = %at, "the ledger's time catches up with the clocks");
+                (at, Body::Jump {})
+            }
+            Course::Follow(_) | Course::Creep(_) => (stamper.stamp(), Body::Tick {}),
+            Course::Wait => return None,
         };
-        let entry = Entry {
-            at: stamper.stamp(),
-            body,
-        };
-        self.entries(vec![entry.encode().into()], Vec::new())
+        Some(self.entries(vec![Entry { at, body }.encode().into()], Vec::new()))
     }
 
     /// Moves time on if the ledger's lags behind by a tick.
@@ -297,24 +312,28 @@ impl Batcher {
         });
         let replica = self.replica.clone();
         Some(Box::pin(async move {
-            // A dead leader must not hold a place until the deadline: whoever offered asks the next one.
-            let mut status = replica.watch_status();
-            let result = tokio::select! {
-                called = replica.call(leader, request, FORWARD) => understand(called),
-                _ = status.wait_for(|status| status.leader != Some(leader)) => Err(NotProposed::Unknown),
-            };
-            (answers, result)
+            (answers, understand(call_leader(&replica, leader, request).await))
         }))
     }
 }
 
-fn understand(called: Result<Bytes, CallError>) -> Result<(), NotProposed> {
+/// Calls the leader, and gives up when it leads no more: a dead leader must not hold a request until the deadline.
+pub(super) async fn call_leader(replica: &Replica, leader: u64, request: Bytes) -> Result<Bytes, CallError> {
+    let mut status = replica.watch_status();
+    tokio::select! {
+        called = replica.call(leader, request, FORWARD) => called,
+        _ = status.wait_for(|status| status.leader != Some(leader)) => Err(CallError::Deadline(leader)),
+    }
+}
+
+pub(super) fn understand(called: Result<Bytes, CallError>) -> Result<(), NotProposed> {
     match called {
         Ok(bytes) => match protocol::decode(&bytes) {
             Some(Response::Proposed) => Ok(()),
             Some(Response::NotLeader) => Err(NotProposed::NoLeader),
             Some(Response::Busy) => Err(NotProposed::Busy),
             Some(Response::TooLarge) => Err(NotProposed::TooLarge),
+            Some(Response::ChangeRefused(refusal)) => Err(NotProposed::Refused(refusal)),
             _ => Err(NotProposed::Unknown),
         },
         Err(CallError::UnknownPeer(_)) => Err(NotProposed::NoLeader),
@@ -343,7 +362,7 @@ fn take(queue: &mut VecDeque<Offer>) -> Vec<Offer> {
 fn tell(answers: Answers, result: Result<(), NotProposed>) {
     for answer in answers {
         // Whoever offered may have given up; the outcome reaches the ledger all the same.
-        let _ = answer.send(result);
+        let _ = answer.send(result.clone());
     }
 }
 

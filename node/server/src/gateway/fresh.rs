@@ -1,6 +1,6 @@
 //! Whether this node may be behind, as far as it can tell without asking.
 //!
-//! The ledger's time moves on while anyone leads, at least every twenty seconds, and at most at double speed. So from a moment at which
+//! The ledger's time moves on while anyone leads, at least every twenty seconds, and between jumps at most at double speed. So from a moment at which
 //! the node had everything it knows how late it can be by now.
 
 use std::time::Duration;
@@ -8,6 +8,8 @@ use std::time::Duration;
 use ledger::Timestamp;
 use parking_lot::Mutex;
 use tokio::time::Instant;
+
+use super::stamp::millis;
 
 /// Half of what the ledger's time may lack.
 const LAG: Duration = Duration::from_secs(60);
@@ -25,8 +27,10 @@ impl Fresh {
     /// Whether a ledger with this time is up to date, but for two minutes.
     pub(super) fn holds(&self, now: Timestamp) -> bool {
         self.0.lock().is_some_and(|(at, then)| {
-            let passed = u64::try_from(at.elapsed().saturating_sub(LAG).as_millis()).unwrap_or(u64::MAX);
-            now >= then.plus(passed.saturating_mul(2))
+            let passed = millis(at.elapsed().saturating_sub(LAG));
+            let earliest = then.plus(passed.saturating_mul(2));
+            // After a jump, `then` says nothing about how late it can be.
+            (earliest..=earliest.plus(4 * millis(LAG))).contains(&now)
         })
     }
 }
@@ -47,5 +51,6 @@ mod tests {
         assert!(!fresh.holds(at(500)) && !fresh.holds(at(1_000)), "it catches up");
         assert!(!fresh.holds(at(1_100)), "it may be twice as late");
         assert!(fresh.holds(at(1_700)));
+        assert!(!fresh.holds(at(90_000)), "it has jumped");
     }
 }

@@ -16,14 +16,17 @@ mod archived;
 mod assemble;
 mod barrier;
 mod batcher;
+mod changes;
 mod fresh;
 mod majority;
 mod merging;
 mod orders;
 mod peers;
 mod protocol;
+mod sending;
 mod signatures;
 mod stamp;
+mod survey;
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -34,7 +37,7 @@ use ledger::canonical::Canonical;
 use ledger::envelope::LIFETIME_MS;
 use ledger::{
     Action, AssetId, ClusterId, Envelope, EnvelopeRef, Epoch, Ledger, NodeId, Nonce, PublicKey, Refusal,
-    Settlement, Signature, Timestamp,
+    Settlement, Signature,
 };
 use parking_lot::{RwLock, RwLockReadGuard};
 use raft::{BoxFuture, Disk, Replica, Unreadable};
@@ -45,14 +48,17 @@ pub use crate::backend::{Backend, NodeStatus, Receipt, Unanswered};
 pub use crate::identity::sign_envelope;
 pub(crate) use archived::SHARES;
 pub(crate) use batcher::{Batcher, NotProposed, Offer};
+pub(crate) use changes::{has_majority, roll_call};
 pub(crate) use fresh::Fresh;
 pub(crate) use majority::Majority;
 pub(crate) use merging::Merging;
 pub(crate) use orders::Given;
 pub(crate) use peers::Peers;
+pub(crate) use survey::Survey;
 
 use crate::alarm::Alarms;
 use crate::archive::{Archive, ArchiveStatus};
+use crate::backend::Health;
 use crate::breaking::Parent;
 use crate::events::Events;
 use crate::feed::Backlog;
@@ -69,6 +75,9 @@ const SIGNATURE_PATIENCE: Duration = Duration::from_secs(1);
 const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(5);
 /// Entries that the actors may lag behind before the node takes no more writes.
 const BACKLOG_LIMIT: u64 = 4_096;
+
+/// How much of its lifetime an idempotency key may lose between signing and applying.
+const SHORTENED_MS: u64 = 120_000;
 
 /// Until when requests that travel together wait.
 #[derive(Clone, Copy, Debug)]
@@ -105,8 +114,8 @@ pub(crate) struct Inner {
     /// Room for archived epochs that requests under way bring back ([`archived`]).
     pub(crate) archived: Semaphore,
     pub(crate) cluster: ClusterId,
-    /// When the genesis was made: time begins there, though the ledger says so only once it has the genesis.
-    pub(crate) created: Timestamp,
+    /// Checks membership changes on the leader, and holds the survey of the members.
+    pub(crate) peers: Arc<Peers>,
     pub(crate) node_key: SigningKey,
     /// Signs what the scheduler proposes, and unsigned requests; absent if the cluster doesn't know this gateway.
     pub(crate) gateway_key: Option<SigningKey>,
@@ -142,10 +151,14 @@ pub(crate) fn start_barrier(
     parts: &Parts,
     replica: Replica,
     majority: Majority,
+    survey: Arc<Survey>,
     patience: Duration,
 ) -> mpsc::Sender<barrier::Reader> {
     let (readers, queue) = mpsc::channel(1024);
-    parts.run("barrier", barrier::run(queue, replica, majority, patience));
+    parts.run(
+        "barrier",
+        barrier::run(queue, replica, majority, survey, patience),
+    );
     readers
 }
 
@@ -183,8 +196,8 @@ impl Gateway {
     /// Delivers an action in an envelope of the gateway's own, and gives the action back.
     ///
     /// What is signed here lives as long as the ledger lets it, by the ledger's time as this node knows it. If the node is
-    /// behind by more than that, or has no ledger yet and the leader's clock is not that of whoever made the genesis, the
-    /// envelope is not let in, and goes again, under the same nonce, with the time at which it was refused.
+    /// behind by more than that, or has no ledger yet, or time jumps meanwhile, the envelope
+    /// is not let in, and goes again, under the same nonce, with the time at which it was refused.
     async fn deliver_own(
         &self,
         action: Action,
@@ -204,8 +217,9 @@ impl Gateway {
         nonce: Option<Nonce>,
         until: Until,
     ) -> (Action, Result<Receipt, Unanswered>) {
+        let is_keyed = nonce.is_some();
         let nonce = nonce.unwrap_or_else(|| self.inner.entropy.nonce());
-        let mut now = self.look().await.now().max(self.inner.created);
+        let mut now = self.look().await.now();
         loop {
             let not_after = now.plus(LIFETIME_MS);
             let envelope = sign_envelope(key, self.inner.cluster, nonce, not_after, action);
@@ -213,6 +227,13 @@ impl Gateway {
             action = envelope.action;
             match delivered {
                 Ok(receipt) if is_untimely(&receipt) && receipt.now != now => now = receipt.now,
+                Ok(receipt) if is_keyed && receipt.now > now.plus(SHORTENED_MS) => {
+                    // Signed before a jump and applied after it. A retry renews the key; the first outcome stands either way.
+                    let not_after = receipt.now.plus(LIFETIME_MS);
+                    let renewal = sign_envelope(key, self.inner.cluster, nonce, not_after, action);
+                    let _ = self.deliver(&renewal, until).await;
+                    return (renewal.action, Ok(receipt));
+                }
                 delivered => return (action, delivered),
             }
         }
@@ -222,8 +243,21 @@ impl Gateway {
         glance::look(&self.inner.ledger).await
     }
 
+    /// A removed node gets no more entries: it would show old data, and never learn the outcome of a write.
+    fn check_member(&self) -> Result<(), Unanswered> {
+        match self.survey().is_removed() {
+            true => Err(Unanswered::Removed),
+            false => Ok(()),
+        }
+    }
+
+    pub(crate) fn survey(&self) -> &Survey {
+        &self.inner.peers.survey
+    }
+
     /// A place among the requests under way, and when the client's patience ends.
     fn begin(&self) -> Result<(Place, Until), Unanswered> {
+        self.check_member()?;
         let place = self.inner.waiters.place().ok_or(Unanswered::Busy {
             retry_after: Duration::from_secs(1),
         })?;
@@ -258,6 +292,10 @@ impl Gateway {
                 retry_after: Duration::from_secs(1),
             });
         }
+        let until = match changes::is_change(&envelope.action) {
+            true => Until::one(until.last.max(Instant::now() + changes::PATIENCE)),
+            false => until,
+        };
         let _room = self.room_for_archived(&envelope.action, until).await?;
         let bytes = Bytes::from(envelope.to_bytes());
         let mut waiter = inner.waiters.register(envelope, bytes.clone());
@@ -265,7 +303,7 @@ impl Gateway {
         let mut uncertain = false;
         let mut pause = Duration::from_millis(10);
         loop {
-            let offer = self.offer(vec![bytes.clone()], Vec::new());
+            let offer = self.send(envelope, bytes.clone());
             let why = tokio::select! {
                 biased;
                 receipt = &mut waiter.receipt => return receipt.map_err(|_| Unanswered::Unknown),
@@ -281,7 +319,10 @@ impl Gateway {
                 }
                 Some(NotProposed::TooLarge) if !uncertain => return Err(Unanswered::TooLarge),
                 Some(NotProposed::Stopping) if !uncertain => return Err(Unanswered::Stopping),
-                Some(NotProposed::TooLarge | NotProposed::Stopping) => return Err(Unanswered::Unknown),
+                Some(NotProposed::Refused(why)) if !uncertain => return Err(Unanswered::ChangeRefused(why)),
+                Some(NotProposed::TooLarge | NotProposed::Stopping | NotProposed::Refused(_)) => {
+                    return Err(Unanswered::Unknown);
+                }
                 Some(NotProposed::Unknown) => uncertain = true,
                 Some(NotProposed::NoLeader | NotProposed::Busy) => {}
             }
@@ -442,6 +483,21 @@ impl Gateway {
             now: ledger.now(),
         })
     }
+
+    /// The first outcome in place of `expired`, for a retry of an envelope whose nonce has outlived it through a jump.
+    async fn recall_expired(&self, envelope: &Envelope, receipt: Receipt) -> Receipt {
+        if !matches!(receipt.outcome.refusal(), Some(Refusal::Expired { .. })) {
+            return receipt;
+        }
+        match self.look().await.remembered(&envelope.id()) {
+            Some((action, outcome)) if action == envelope.action_digest() => Receipt {
+                outcome: outcome.clone(),
+                duplicate: true,
+                ..receipt
+            },
+            _ => receipt,
+        }
+    }
 }
 
 /// Whether an envelope was not let in because of its time.
@@ -482,11 +538,12 @@ impl Backend for Gateway {
                 }
                 self.barrier().await?;
                 if let Some(refused) = self.turn_away(&envelope).await {
-                    return Ok(refused);
+                    return Ok(self.recall_expired(&envelope, refused).await);
                 }
             }
             let (_place, until) = self.begin()?;
-            self.deliver(&envelope, until).await
+            let receipt = self.deliver(&envelope, until).await?;
+            Ok(self.recall_expired(&envelope, receipt).await)
         })
     }
 
@@ -519,6 +576,7 @@ impl Backend for Gateway {
 
     fn barrier(&self) -> BoxFuture<'_, Result<(), Unanswered>> {
         Box::pin(async move {
+            self.check_member()?;
             let index = self.read_point().await?;
             let applied = self.inner.replica.wait_applied(index, self.inner.patience).await;
             applied.map_err(|error| match error {
@@ -536,6 +594,14 @@ impl Backend for Gateway {
 
     fn glance(&self) -> Glance {
         self.inner.board.look()
+    }
+
+    fn health(&self) -> Health {
+        let status = self.inner.replica.status();
+        Health {
+            changing: status.voters.len() > 1 || status.membership_at > status.committed,
+            ..self.survey().health()
+        }
     }
 
     fn status(&self) -> NodeStatus {

@@ -1,4 +1,4 @@
-//! Serves what other nodes ask of the leader.
+//! Serves what other nodes ask, mostly of the leader.
 //!
 //! Whoever asks knows the peers' secret, no more. So the leader takes from peers only what its own HTTP edge would take from
 //! clients.
@@ -11,11 +11,12 @@ use ledger::canonical::Canonical;
 use ledger::{Envelope, Ledger, Refusal};
 use parking_lot::RwLock;
 use raft::{BoxFuture, ReadError, Replica, Service};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{Mutex, mpsc, oneshot};
 
-use super::archived;
 use super::batcher::{NotProposed, Offer};
 use super::protocol::{self, Request, Response};
+use super::survey::Survey;
+use super::{archived, changes};
 use crate::glance;
 
 /// The service behind the peers' port.
@@ -24,6 +25,17 @@ pub(crate) struct Peers {
     ledger: Arc<RwLock<Ledger>>,
     /// Known only after the replica, which serves this, has started.
     replica: Arc<OnceLock<Replica>>,
+    pub(crate) survey: Arc<Survey>,
+    /// Held from the check of a membership change until it is applied: two may each be harmless, and together stop the cluster.
+    changing: Mutex<()>,
+}
+
+/// What the leader does with an envelope from a peer.
+enum Intake {
+    Propose,
+    /// A membership change, from a build that forwards those like anything else.
+    Check(Box<Envelope>),
+    LeaveOut,
 }
 
 impl Peers {
@@ -32,16 +44,19 @@ impl Peers {
         offers: mpsc::Sender<Offer>,
         ledger: Arc<RwLock<Ledger>>,
         replica: Arc<OnceLock<Replica>>,
+        survey: Arc<Survey>,
     ) -> Self {
         Peers {
             offers,
             ledger,
             replica,
+            survey,
+            changing: Mutex::new(()),
         }
     }
 
-    /// Whether the leader proposes an envelope; `None` if no node sends such.
-    fn takes(&self, bytes: &[u8]) -> Option<bool> {
+    /// `None` if no node sends such an envelope.
+    fn intake(&self, bytes: &[u8]) -> Option<Intake> {
         let envelope = Envelope::from_bytes(bytes).ok()?;
         let ledger = glance::read(&self.ledger);
         let refusal = ledger.check_envelope(&envelope).err();
@@ -53,8 +68,12 @@ impl Peers {
         let taken = archived::needed(&ledger, &envelope.action).is_ok_and(|shares| shares == 0 || !stranger);
         if !taken {
             tracing::warn!(signer = ?envelope.signer, "too many archived epochs, or a stranger who asks for one: left out");
+            return Some(Intake::LeaveOut);
         }
-        Some(taken)
+        Some(match changes::is_change(&envelope.action) {
+            true => Intake::Check(Box::new(envelope)),
+            false => Intake::Propose,
+        })
     }
 
     async fn propose(&self, from: u64, envelopes: Vec<Bytes>, attestations: Vec<Bytes>) -> Response {
@@ -65,44 +84,68 @@ impl Peers {
             return Response::Malformed;
         }
         let mut taken = Vec::with_capacity(envelopes.len());
+        let mut changes = Vec::new();
         for bytes in envelopes {
-            match self.takes(&bytes) {
-                Some(true) => taken.push(bytes),
+            match self.intake(&bytes) {
+                Some(Intake::Propose) => taken.push(bytes),
+                Some(Intake::Check(envelope)) => changes.push(envelope),
                 // Other clients' parts don't wait for it.
-                Some(false) => {}
+                Some(Intake::LeaveOut) => {}
                 // It would spoil the whole entry.
                 None => return Response::Malformed,
             }
             // Many signatures take a while, for which nobody else must wait.
             tokio::task::coop::consume_budget().await;
         }
-        if taken.is_empty() && attestations.is_empty() {
-            return Response::Busy;
+        let mut responses = Vec::new();
+        if !taken.is_empty() || !attestations.is_empty() {
+            responses.push(respond(self.offer(taken, attestations).await));
         }
+        for envelope in changes {
+            responses.push(match self.change_members(&envelope).await {
+                // The asking build can't decode the reason.
+                Err(NotProposed::Refused(_)) => Response::Busy,
+                outcome => respond(outcome),
+            });
+        }
+        // One answer stands for all parts. Where they differ, the asking node offers them again.
+        let merge = |one, other| if one == other { one } else { Response::Unknown };
+        responses.into_iter().reduce(merge).unwrap_or(Response::Busy)
+    }
+
+    /// Offers to this node's batcher, which proposes it or refuses, and never passes it on.
+    async fn offer(&self, envelopes: Vec<Bytes>, attestations: Vec<Bytes>) -> Result<(), NotProposed> {
         let (answer, outcome) = oneshot::channel();
         let offer = Offer {
-            envelopes: taken,
+            envelopes,
             attestations,
             forwarded: true,
             answer,
         };
         // A full queue is said at once: the asking node has a queue of its own.
-        if self.offers.try_send(offer).is_err() {
-            return Response::Busy;
+        self.offers.try_send(offer).map_err(|_| NotProposed::Busy)?;
+        outcome.await.unwrap_or(Err(NotProposed::Unknown))
+    }
+
+    /// On the leader: checks a membership change and proposes it. Every change passes here, whichever node a client gave it to.
+    pub(super) async fn change_members(&self, envelope: &Envelope) -> Result<(), NotProposed> {
+        let replica = self.replica.get().ok_or(NotProposed::NoLeader)?;
+        let _turn = self.changing.try_lock().map_err(|_| NotProposed::Busy)?;
+        let checked = changes::check_as_leader(replica, &self.ledger, envelope).await;
+        if let Err(NotProposed::Refused(refusal)) = &checked {
+            tracing::warn!(%refusal, "refused a membership change");
         }
-        match outcome.await {
-            Ok(Ok(())) => Response::Proposed,
-            Ok(Err(NotProposed::NoLeader)) => Response::NotLeader,
-            Ok(Err(NotProposed::Busy)) => Response::Busy,
-            Ok(Err(NotProposed::TooLarge)) => Response::TooLarge,
-            Ok(Err(NotProposed::Unknown | NotProposed::Stopping)) | Err(_) => Response::Unknown,
-        }
+        checked?;
+        self.offer(vec![envelope.to_bytes().into()], Vec::new()).await
     }
 
     async fn read_point(&self) -> Response {
         let Some(replica) = self.replica.get() else {
             return Response::NotLeader;
         };
+        if !self.survey.is_on_time() {
+            return Response::NotLeader;
+        }
         match replica.read_barrier().await {
             Ok(index) => Response::ReadPoint(index),
             Err(ReadError::NotLeader { .. } | ReadError::Stopped | ReadError::NoQuorum) => {
@@ -112,10 +155,26 @@ impl Peers {
     }
 }
 
+fn respond(outcome: Result<(), NotProposed>) -> Response {
+    match outcome {
+        Ok(()) => Response::Proposed,
+        Err(NotProposed::NoLeader) => Response::NotLeader,
+        Err(NotProposed::Busy) => Response::Busy,
+        Err(NotProposed::TooLarge) => Response::TooLarge,
+        Err(NotProposed::Refused(refusal)) => Response::ChangeRefused(refusal),
+        Err(NotProposed::Unknown | NotProposed::Stopping) => Response::Unknown,
+    }
+}
+
 impl Service for Peers {
     fn serve(&self, from: u64, request: Bytes) -> BoxFuture<'_, Bytes> {
         Box::pin(async move {
             let response = match protocol::decode(&request) {
+                Some(request) if request == Request::PROBE => Response::Report(self.survey.report(from)),
+                Some(Request::ChangeMembers(bytes)) => match self.intake(&bytes) {
+                    Some(Intake::Check(envelope)) => respond(self.change_members(&envelope).await),
+                    _ => Response::Malformed,
+                },
                 Some(Request::Propose {
                     envelopes,
                     attestations,
@@ -143,8 +202,17 @@ mod tests {
     use ledger::{Action, Body, Digest, Entry, Epoch, GramsCo2, Settlement, Signature, Timestamp, Wh};
 
     use super::*;
+    use crate::config::Sealing;
     use crate::gateway::sign_envelope;
+    use crate::glance::Board;
+    use crate::seams::SystemClock;
     use crate::testing::{genesis, key};
+
+    fn peers(offers: mpsc::Sender<Offer>, ledger: Ledger) -> Peers {
+        let (ledger, clock) = (Arc::new(RwLock::new(ledger)), Arc::new(SystemClock));
+        let survey = Survey::new(1, clock, Arc::clone(&ledger), Board::new(), Sealing::default());
+        Peers::new(offers, ledger, Arc::default(), survey)
+    }
 
     fn epoch(n: u64) -> Epoch {
         Epoch::new(n).expect("an epoch")
@@ -221,7 +289,7 @@ mod tests {
     #[tokio::test]
     async fn nobody_offers_signatures_in_the_name_of_another() {
         let (offers, mut offered) = mpsc::channel(1);
-        let peers = Peers::new(offers, Arc::default(), Arc::default());
+        let peers = peers(offers, Ledger::new());
         for attestations in [
             vec![signed(1)],
             vec![signed(2), signed(1)],
@@ -245,7 +313,7 @@ mod tests {
     #[tokio::test]
     async fn a_peer_gets_no_envelope_into_the_log_that_a_client_would_not() {
         let (offers, mut offered) = mpsc::channel(1);
-        let peers = Peers::new(offers, Arc::new(RwLock::new(with_archive())), Arc::default());
+        let peers = peers(offers, with_archive());
         let sent = |envelope: &Envelope| Bytes::from(envelope.to_bytes());
         let ((key, _), stranger) = (key(), SigningKey::from_bytes(&[4; 32]));
         let good = envelope(&key, 7, 2_000, settle(&[1]));

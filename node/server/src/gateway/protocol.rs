@@ -1,10 +1,12 @@
-//! What nodes ask each other beside Raft's own messages: to propose for them, and for a read point.
+//! What nodes ask each other beside Raft's own messages: to propose for them, for a read point, and for their clocks.
 //!
 //! Whoever asks knows the peers' secret (crate `raft`), no more; what a request carries is signed on its own:
 //! a peer can withhold or repeat an envelope, never make one.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+
+use crate::backend::ChangeRefusal;
 
 /// A request to the leader. First byte: the version of this enum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,6 +20,28 @@ pub(crate) enum Request {
     },
     /// An index such that state which has applied it shows all that was acknowledged before this request.
     ReadPoint,
+    /// Check and propose this `ledger::Envelope` with a membership change. Builds without the check answer `Malformed`.
+    ChangeMembers(Bytes),
+}
+
+impl Request {
+    /// Asks any member for its [`Report`]. It is an empty proposal because builds without reports answer that with `Busy`, while they
+    /// would log a warning for every request of an unknown kind.
+    pub(crate) const PROBE: Request = Request::Propose {
+        envelopes: Vec::new(),
+        attestations: Vec::new(),
+    };
+}
+
+/// What a member answers to a probe.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Report {
+    /// Its wall clock, in milliseconds since 1970.
+    pub(crate) clock_ms: u64,
+    /// The highest version of log entries that it reads.
+    pub(crate) entry_version: u8,
+    /// Whether the node that asks was removed from the cluster.
+    pub(crate) asker_removed: bool,
 }
 
 /// The answer.
@@ -37,6 +61,10 @@ pub(crate) enum Response {
     Unknown,
     /// These bytes are no request that a node makes.
     Malformed,
+    /// The answer to a probe.
+    Report(Report),
+    /// Certainly not proposed. Only in answer to [`Request::ChangeMembers`].
+    ChangeRefused(ChangeRefusal),
 }
 
 const VERSION: u8 = 1;

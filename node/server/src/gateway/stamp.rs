@@ -1,51 +1,136 @@
-//! The leader's time stamp: never backwards, never faster than twice its monotonic clock (SPEC §8).
+//! The leader's time stamp: the time that a majority of the voters' clocks have reached.
 //!
-//! The wall clock only proposes. The leader looks at it again and again, and follows it by at most twice what has passed since
-//! the last look. So a clock that is behind, or that jumps back, makes the ledger's time stand; one that is ahead makes it run
-//! at double speed until this leader is replaced. However long a clock was right, nothing is saved up by which it could leap later.
+//! One wrong clock, the leader's included, moves nothing. A small gap to that time is closed by the next entry. A large one, after an
+//! outage, takes a [`ledger::Body::Jump`], which keeps idempotency keys alive. While older builds are members there is no such entry, and
+//! the gap closes at twice the speed of the leader's monotonic clock.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use ledger::Timestamp;
+use ledger::{NodeId, Timestamp};
 use tokio::time::Instant;
+
+/// The most by which an ordinary entry moves the ledger's time. More than an idle leader lets it lag.
+const STEP_MS: u64 = 30_000;
+
+/// The latest time that the clocks of a majority of every configuration have reached; `None` if too few clocks are known.
+pub(super) fn majority_time(
+    configs: &[BTreeSet<NodeId>],
+    clock: impl Fn(NodeId) -> Option<Timestamp>,
+) -> Option<Timestamp> {
+    let reached = |voters: &BTreeSet<NodeId>| {
+        let mut clocks: Vec<Timestamp> = voters.iter().filter_map(|node| clock(*node)).collect();
+        clocks.sort_unstable();
+        clocks.into_iter().rev().nth(voters.len() / 2)
+    };
+    configs.iter().map(reached).min().flatten()
+}
+
+/// What a node knows of the voters' clocks at one moment.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Clocks {
+    pub(super) own: Timestamp,
+    /// See [`majority_time`].
+    pub(super) majority: Option<Timestamp>,
+    /// Whether a majority answers, if builds that don't report their clocks are counted.
+    pub(super) majority_answers: bool,
+    /// Whether all members read a [`ledger::Body::Jump`].
+    pub(super) may_jump: bool,
+}
+
+/// How the leader moves the ledger's time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Course {
+    /// Stamp entries with this time.
+    Follow(Timestamp),
+    /// Approach this time at double speed.
+    Creep(Timestamp),
+    /// Jump to this time before serving clients.
+    Jump(Timestamp),
+    /// Serve no clients yet: the ledger's time may be far behind, and too few clocks are known to tell.
+    Wait,
+}
+
+impl Clocks {
+    /// The course for a ledger whose time is `now`.
+    pub(super) fn course(self, now: Timestamp) -> Course {
+        let is_near = |time| time <= now.plus(STEP_MS);
+        match self.majority {
+            Some(time) if is_near(time) => Course::Follow(time),
+            Some(time) if self.may_jump => Course::Jump(time),
+            Some(time) => Course::Creep(time),
+            None if self.majority_answers => Course::Creep(self.own),
+            None if is_near(self.own) => Course::Follow(now),
+            None => Course::Wait,
+        }
+    }
+}
+
+impl Course {
+    /// Where it leads.
+    pub(super) fn target(self) -> Option<Timestamp> {
+        match self {
+            Course::Follow(time) | Course::Creep(time) | Course::Jump(time) => Some(time),
+            Course::Wait => None,
+        }
+    }
+
+    /// Whether clients may be served at the ledger's present time.
+    pub(super) fn serves(self) -> bool {
+        matches!(self, Course::Follow(_) | Course::Creep(_))
+    }
+}
 
 /// Stamps the entries of one leadership.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Stamper {
-    /// How far the wall clock was followed.
+pub(super) struct Stamper {
+    course: Course,
     reached: Timestamp,
-    /// The monotonic moment up to which what passed was counted.
+    /// The monotonic moment up to which elapsed time was counted.
     looked: Instant,
 }
 
 impl Stamper {
-    /// A leadership begins now, with the ledger's time at `base`.
-    pub(crate) fn new(base: Timestamp, now: Instant) -> Self {
-        Stamper {
-            reached: base,
-            looked: now,
-        }
+    /// A leadership begins at `moment`, when the ledger's time is `now`.
+    pub(super) fn new(course: Course, now: Timestamp, moment: Instant) -> Self {
+        let mut stamper = Stamper {
+            course,
+            reached: now,
+            looked: moment,
+        };
+        stamper.look(course, now, moment);
+        stamper
     }
 
-    /// The wall clock reads `wall` at `moment`, when the ledger's time is `now`. Between two looks it may leap by as much as has passed, so
-    /// they must come often.
-    pub(crate) fn look(&mut self, wall: Timestamp, now: Timestamp, moment: Instant) {
+    /// Takes the course at `moment`, when the ledger's time is `now`.
+    pub(super) fn look(&mut self, course: Course, now: Timestamp, moment: Instant) {
         // What is left of a millisecond counts at the next look: they may come faster than that.
         let passed = millis(moment.saturating_duration_since(self.looked));
+        self.looked += Duration::from_millis(passed);
+        self.course = course;
         // A new leader may not have applied yet what others had stamped: it goes on from there.
         let base = self.reached.max(now);
-        let ceiling = base.plus(passed.saturating_mul(2));
-        self.reached = wall.min(ceiling).max(base);
-        self.looked += Duration::from_millis(passed);
+        let wanted = match course {
+            Course::Follow(time) => time,
+            Course::Creep(time) => time.min(base.plus(passed.saturating_mul(2))),
+            // Only the jump itself may carry the new time, or an entry that overtakes it would expire all nonces.
+            Course::Jump(_) | Course::Wait => now,
+        };
+        self.reached = wanted.clamp(now, now.plus(STEP_MS));
     }
 
     /// The stamp for what is proposed now.
-    pub(crate) fn stamp(&self) -> Timestamp {
+    pub(super) fn stamp(&self) -> Timestamp {
         self.reached
+    }
+
+    /// The course at the last look.
+    pub(super) fn course(&self) -> Course {
+        self.course
     }
 }
 
-fn millis(duration: Duration) -> u64 {
+pub(super) fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
@@ -53,56 +138,77 @@ fn millis(duration: Duration) -> u64 {
 mod tests {
     use super::*;
 
-    const HOUR: u64 = 3_600_000;
+    const DAY: u64 = 86_400_000;
 
     fn at(ms: u64) -> Timestamp {
         Timestamp::new(ms).expect("small")
     }
 
     #[test]
-    fn one_wrong_clock_cannot_carry_the_cluster_away() {
-        let start = Instant::now();
-        let mut stamper = Stamper::new(at(10_000), start);
-        let mut stamp = |wall, later, now| {
-            stamper.look(at(wall), at(now), start + Duration::from_millis(later));
-            stamper.stamp()
+    fn a_minority_of_clocks_moves_nothing() {
+        let time = |configs: &[&[NodeId]], clocks: &[(NodeId, u64)]| {
+            let configs: Vec<_> = configs.iter().map(|ids| ids.iter().copied().collect()).collect();
+            let clock = |node| clocks.iter().find(|(id, _)| *id == node).map(|(_, ms)| at(*ms));
+            majority_time(&configs, clock).map(Timestamp::get)
         };
-        // An honest clock is believed,
-        assert_eq!(stamp(10_400, 400, 10_000), at(10_400));
-        // one that jumps ahead runs at double speed,
-        assert_eq!(stamp(99_999_999, 500, 10_400), at(10_600));
-        // one that jumps back makes time stand,
-        assert_eq!(stamp(3, 900, 10_600), at(10_600));
-        // and one that lagged a long downtime catches up at that same speed.
-        assert_eq!(stamp(500_000, 1_000, 10_600), at(10_800));
-        assert_eq!(stamp(500_000, 2_000, 10_800), at(12_800));
-        // What others had stamped before shows only now, and time goes on from there.
-        assert_eq!(stamp(500_000, 2_000, 23_000), at(23_000));
-        assert_eq!(stamp(500_000, 2_100, 23_000), at(23_200));
+        let three: &[NodeId] = &[1, 2, 3];
+        assert_eq!(time(&[three], &[(1, DAY), (2, 50), (3, 51)]), Some(51));
+        assert_eq!(time(&[three], &[(1, 0), (2, 50), (3, 51)]), Some(50));
+        assert_eq!(time(&[three], &[(1, DAY), (2, 50)]), Some(50));
+        assert_eq!(time(&[three], &[(1, DAY), (4, DAY)]), None, "4 has no vote");
+        let two_wrong = [(1, DAY), (2, DAY), (3, 50), (4, 49)];
+        assert_eq!(
+            time(&[&[1, 2, 3, 4]], &two_wrong),
+            Some(50),
+            "half is no majority"
+        );
+        assert_eq!(time(&[three, &[2, 3, 4]], &two_wrong), Some(50));
+        assert_eq!(time(&[three, &[4, 5, 6]], &two_wrong), None);
+        assert_eq!(time(&[], &two_wrong), None);
     }
 
     #[test]
-    fn a_clock_that_was_right_for_hours_leaps_no_further_than_any_other() {
+    fn a_large_gap_takes_a_jump_if_all_members_read_one() {
+        let course = |own, majority: Option<u64>, majority_answers, may_jump| {
+            let clocks = Clocks {
+                own: at(own),
+                majority: majority.map(at),
+                majority_answers,
+                may_jump,
+            };
+            clocks.course(at(1_000))
+        };
+        assert_eq!(course(DAY, Some(31_000), true, true), Course::Follow(at(31_000)));
+        assert_eq!(course(0, Some(31_001), true, true), Course::Jump(at(31_001)));
+        assert_eq!(course(0, Some(DAY), true, false), Course::Creep(at(DAY)));
+        assert_eq!(course(DAY, None, true, false), Course::Creep(at(DAY)));
+        assert_eq!(course(2_000, None, false, true), Course::Follow(at(1_000)));
+        assert_eq!(course(DAY, None, false, true), Course::Wait);
+    }
+
+    #[test]
+    fn ordinary_entries_never_carry_a_jump() {
         let start = Instant::now();
-        let mut stamper = Stamper::new(at(0), start);
-        for ms in (0..=10 * HOUR).step_by(1_000) {
-            stamper.look(at(ms), at(0), start + Duration::from_millis(ms));
-            assert_eq!(stamper.stamp(), at(ms));
-        }
-        stamper.look(
-            at(12 * HOUR),
-            at(0),
-            start + Duration::from_millis(10 * HOUR + 1_000),
-        );
-        assert_eq!(stamper.stamp(), at(10 * HOUR + 2_000));
+        let mut stamper = Stamper::new(Course::Follow(at(10_400)), at(10_000), start);
+        assert_eq!(stamper.stamp(), at(10_400));
+        let mut stamp = |course, later, now| {
+            stamper.look(course, at(now), start + Duration::from_millis(later));
+            stamper.stamp().get()
+        };
+        assert_eq!(stamp(Course::Follow(at(3)), 100, 10_400), 10_400, "never back");
+        assert_eq!(stamp(Course::Jump(at(DAY)), 200, 10_400), 10_400);
+        assert_eq!(stamp(Course::Creep(at(DAY)), 300, 10_400), 10_600);
+        assert_eq!(stamp(Course::Creep(at(DAY)), 400, 23_000), 23_200);
+        // A leader that commits nothing for an hour.
+        assert_eq!(stamp(Course::Creep(at(DAY)), 3_600_000, 23_000), 53_000);
     }
 
     #[test]
     fn looks_that_come_faster_than_milliseconds_lose_no_time() {
-        let start = Instant::now();
-        let mut stamper = Stamper::new(at(0), start);
+        let (start, course) = (Instant::now(), Course::Creep(at(DAY)));
+        let mut stamper = Stamper::new(course, at(0), start);
         for micros in (0..=10_000).step_by(300) {
-            stamper.look(at(HOUR), at(0), start + Duration::from_micros(micros));
+            stamper.look(course, at(0), start + Duration::from_micros(micros));
         }
         assert_eq!(stamper.stamp(), at(18));
     }

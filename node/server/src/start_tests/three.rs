@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
@@ -19,7 +20,7 @@ use tower::ServiceExt as _;
 use crate::config::Cluster;
 use crate::falsify::Falsify;
 use crate::gateway::{Backend as _, Receipt};
-use crate::seams::{Seams, SystemClock, SystemEntropy};
+use crate::seams::{Clock, Seams, SystemClock, SystemEntropy};
 use crate::start::{Node, NodeConfig, start};
 
 /// Connections are pairs of pipes; an address is a name.
@@ -78,11 +79,23 @@ impl Listener for Accepting {
     }
 }
 
+/// The machine's clock, so many milliseconds ahead.
+#[derive(Default)]
+struct Shifted(AtomicI64);
+
+impl Clock for Shifted {
+    fn now(&self) -> Timestamp {
+        let ahead_ms = self.0.load(Ordering::Relaxed);
+        Timestamp::ZERO.plus(SystemClock.now().get().saturating_add_signed(ahead_ms))
+    }
+}
+
 /// Three nodes, and what they need to start again.
 pub(super) struct Three {
     dir: tempfile::TempDir,
     network: Memory,
     config: Cluster,
+    clocks: [Arc<Shifted>; 3],
     pub(super) genesis: Genesis,
 }
 
@@ -106,15 +119,44 @@ impl Three {
             dir: tempfile::tempdir().expect("a directory"),
             network: Memory::default(),
             config: Cluster::parse("test", &text).expect("a cluster file"),
+            clocks: Default::default(),
             genesis: Genesis {
                 salt: [9; 32],
-                created: Timestamp::new(1_700_000_000_000).expect("a moment"),
+                created: SystemClock.now(),
                 epoch_ms: 900_000,
                 nodes: (1..=3).map(|id| (u64::from(id), public(&key(id)))).collect(),
                 admins: vec![public(&key(101))],
                 gateways: vec![public(&key(100))],
                 development: true,
             },
+        }
+    }
+
+    /// Sets the clocks of these nodes forward by so many milliseconds, or back.
+    pub(super) fn shift_clocks(&self, ids: &[u64], ms: i64) {
+        for id in ids {
+            let place = usize::try_from(id - 1).expect("small");
+            self.clocks[place].0.fetch_add(ms, Ordering::Relaxed);
+        }
+    }
+
+    /// Lets so many milliseconds pass for the clocks and the ledger, in steps too small for a jump.
+    pub(super) async fn pass(&self, node: &Node, ms: u64) {
+        let now = || node.gateway().ledger().read().now();
+        let then = now().plus(ms);
+        while now() < then {
+            let next = now().plus(20_000);
+            self.shift_clocks(&[1, 2, 3], 20_000);
+            // The nodes read each other's clocks once a second.
+            tokio::time::pause();
+            tokio::time::advance(Duration::from_secs(1)).await;
+            tokio::time::resume();
+            let written = async {
+                while now() < next {
+                    let _ = node.gateway().submit(settle("pv", 7, 5), None).await;
+                }
+            };
+            within("the ledger's time", written).await;
         }
     }
 
@@ -141,7 +183,7 @@ impl Three {
         let seams = Seams {
             disk: Arc::new(FileDisk::new(self.dir.path().join(format!("node-{id}")))),
             network: Arc::new(self.network.clone()),
-            clock: Arc::new(SystemClock),
+            clock: Arc::<Shifted>::clone(&self.clocks[usize::from(id) - 1]),
             entropy: Arc::new(SystemEntropy),
         };
         start(config, seams).await.expect("the node starts")
@@ -256,23 +298,6 @@ pub(super) async fn act(node: &Node, action: Action) -> Receipt {
     let receipt = receipt.unwrap_or_else(|error| panic!("{action:?}: {error}"));
     assert_eq!(receipt.outcome.refusal(), None, "{action:?}");
     receipt
-}
-
-/// Lets the ledger's time leap by so many milliseconds or a little more.
-pub(super) async fn leap(node: &Node, by: u64) {
-    let now = || node.gateway().ledger().read().now();
-    let then = now().plus(by);
-    // It follows a clock that is years ahead at double speed, if the same node leads after the leap as before it.
-    for _ in 0..100 {
-        tokio::time::pause();
-        tokio::time::advance(Duration::from_millis(by / 2)).await;
-        tokio::time::resume();
-        while node.gateway().submit(settle("pv", 7, 5), None).await.is_err() {}
-        if now() >= then {
-            return;
-        }
-    }
-    panic!("the ledger's time does not leap");
 }
 
 /// What a node serves over HTTP.

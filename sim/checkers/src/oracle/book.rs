@@ -116,6 +116,12 @@ impl Book {
         let Some(entry) = entry::decode(bytes) else {
             return applied;
         };
+        if entry.body == Body::Jump {
+            let skipped = entry.at.saturating_sub(self.now);
+            for known in self.nonces.values_mut() {
+                known.not_after += skipped;
+            }
+        }
         self.now = self.now.max(entry.at);
         let now = self.now;
         self.nonces.retain(|_, known| known.not_after >= now);
@@ -147,7 +153,7 @@ impl Book {
                 applied.overtaken = overtaken.count() as u64;
                 applied.certified = self.certify();
             }
-            Body::Tick => {}
+            Body::Tick | Body::Jump => {}
         }
         applied
     }

@@ -34,6 +34,8 @@ pub enum Body {
     Attestations(Vec<Attestation>),
     /// Time passes.
     Tick,
+    /// Time catches up after an outage.
+    Jump,
 }
 
 /// What a cluster begins with.
@@ -315,6 +317,7 @@ impl Reader<'_> {
             1 => Body::Envelopes(self.list(Self::envelope)?),
             2 => Body::Attestations(self.list(Self::attestation)?),
             3 => Body::Tick,
+            5 => return (version == 3).then_some(Entry { at, body: Body::Jump }),
             _ => return None,
         };
         // What is new stands under a higher version, and nothing else does.

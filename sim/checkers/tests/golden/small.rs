@@ -280,46 +280,26 @@ fn at_one_index_there_is_one_state() {
     );
 }
 
-/// When the ledger's time is found to have moved too fast, if a leader's clock and the ledger say this at each moment, and the leader is
-/// paused for a while.
-fn too_fast(clock: fn(u64) -> u64, ledger: fn(u64) -> u64, paused: Range<u64>) -> Option<u64> {
-    let mut ceiling = Ceiling::default();
+/// When the ledger's time is found to have moved too fast, if three voters' clocks and the ledger say this at each moment.
+fn too_fast(clocks: [fn(u64) -> u64; 3], ledger: fn(u64) -> u64) -> Option<u64> {
+    let (mut ceiling, voters) = (Ceiling::default(), [[1, 2, 3].into()]);
     (10..60_000).step_by(10).find(|at| {
-        ceiling.look(*at, clock(*at), paused.contains(at));
+        let clocks = (1..).zip(clocks.map(|clock| clock(*at))).collect();
+        ceiling.look(*at, &clocks, [&voters[..]]);
         ceiling.too_fast(1, ledger(*at)).is_some()
     })
 }
 
 #[test]
-fn time_runs_at_most_at_double_speed_from_each_moment_on() {
-    assert_eq!(too_fast(|at| at, |at| at, 0..0), None);
-    assert_eq!(too_fast(|at| at, |at| at + 110, 0..0), Some(10));
-    let ahead = |at: u64| at + 3_600_000;
-    assert_eq!(too_fast(ahead, |at| 2 * at, 0..0), None);
-    assert_eq!(too_fast(ahead, |at| 2 * at + 1, 0..0), Some(10));
-    // A clock that was right until then leaps: what it did not need before is not saved up.
-    let leaps = |at: u64| if at < 40_000 { at } else { at + 3_600_000 };
-    let double = |at: u64| if at < 40_000 { at } else { 2 * at - 40_000 };
-    assert_eq!(too_fast(leaps, double, 0..0), None);
-    let saved = |at: u64| if at < 40_000 { at } else { 2 * at };
-    assert_eq!(too_fast(leaps, saved, 0..0), Some(40_000));
-    // But for the second in which nobody looked at it,
-    let unseen = |at: u64| if at < 40_000 { at } else { 2 * at - 39_000 };
-    assert_eq!(too_fast(leaps, unseen, 0..0), None);
-    let longer = |at: u64| if at < 40_000 { at } else { 2 * at - 37_000 };
-    assert_eq!(too_fast(leaps, longer, 0..0), Some(40_000));
-    // or for as long as the leader did nothing.
-    let wakes = |at: u64| {
-        if at < 40_000 {
-            at.min(30_000)
-        } else {
-            2 * at - 30_000
-        }
-    };
-    assert_eq!(too_fast(leaps, wakes, 30_000..40_000), None);
-    assert_eq!(too_fast(leaps, wakes, 0..0), Some(40_000));
-    // One that is set back makes time stand.
-    let back = |at: u64| if at < 40_000 { at } else { 0 };
-    assert_eq!(too_fast(back, |at| at.min(40_000), 0..0), None);
-    assert_eq!(too_fast(back, |at| at, 0..0), Some(40_100));
+fn time_is_never_ahead_of_a_majority_of_the_clocks() {
+    let right = |at| at;
+    let ahead = |at| at + 3_600_000;
+    assert_eq!(too_fast([right, right, right], right), None);
+    assert_eq!(too_fast([right, right, right], |at| at + 110), Some(10));
+    assert_eq!(too_fast([ahead, right, right], |at| 2 * at), Some(110));
+    assert_eq!(too_fast([ahead, ahead, right], ahead), None);
+    // Clocks that are set back make time stand, once their last readings count no more.
+    let back = |at| if at <= 40_000 { at } else { 0 };
+    assert_eq!(too_fast([back, back, right], |at| at.min(47_500)), None);
+    assert_eq!(too_fast([back, back, right], right), Some(47_610));
 }

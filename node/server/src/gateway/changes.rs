@@ -1,0 +1,233 @@
+//! The check of a membership change before it enters the log.
+//!
+//! Whether nodes respond is nothing that the ledger could know, and the ledger must go on applying old logs as it always did. So the leader
+//! checks, one change at a time, and doesn't propose a change that would stop the cluster or destroy a member's key.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures::future::join_all;
+use ledger::{Action, Body, Entry, Envelope, Ledger, NodeId, Timestamp};
+use parking_lot::RwLock;
+use raft::{Replica, Status};
+
+use super::batcher::NotProposed;
+use super::survey;
+use crate::backend::ChangeRefusal;
+use crate::config::check_address;
+use crate::glance;
+
+/// How long members have to acknowledge an entry that a majority has.
+const ROLL_CALL: Duration = Duration::from_secs(2);
+
+/// How long a change waits for its outcome at least, however short `request_ms` is: a refusal takes a whole roll call.
+pub(super) const PATIENCE: Duration = Duration::from_secs(5);
+
+/// Whether an action changes members or their keys.
+pub(super) fn is_change(action: &Action) -> bool {
+    matches!(
+        action,
+        Action::RegisterNode { .. } | Action::PromoteNode { .. } | Action::RevokeNode { .. }
+    )
+}
+
+/// Whether more than half of `voters` are among `responding`.
+pub(crate) fn has_majority(voters: &BTreeSet<NodeId>, responding: &BTreeSet<NodeId>) -> bool {
+    2 * voters.intersection(responding).count() > voters.len()
+}
+
+/// On the leader: commits an empty entry and returns the members that have synced it, as soon as they are `enough` or time is up. All
+/// earlier entries are applied by then. `None` if the entry was not committed.
+///
+/// That a node answers a request would prove less: its disk may hang, or it may lack most of the log.
+pub(crate) async fn roll_call(
+    replica: &Replica,
+    enough: impl Fn(&BTreeSet<NodeId>) -> bool,
+) -> Option<BTreeSet<NodeId>> {
+    let entry = Entry {
+        at: Timestamp::ZERO,
+        body: Body::Tick {},
+    };
+    let index = *replica.propose(vec![entry.encode().into()]).await.ok()?.first()?;
+    let responding = |status: &Status| -> BTreeSet<NodeId> {
+        let synced = status.matched.iter().filter(|(_, at)| **at >= Some(index));
+        synced.map(|(node, _)| *node).collect()
+    };
+    let mut watch = replica.watch_status();
+    let waiting = async {
+        // `enough` may wait for the ledger, which must not happen while the status is borrowed.
+        while !enough(&responding(&replica.status())) && watch.changed().await.is_ok() {}
+    };
+    // Those that have responded when time is up are the result.
+    let _ = tokio::time::timeout(ROLL_CALL, waiting).await;
+    let status = replica.status();
+    (status.role == raft::Role::Leader).then(|| responding(&status))
+}
+
+/// On the leader: whether the change may be proposed.
+pub(super) async fn check_as_leader(
+    replica: &Replica,
+    ledger: &RwLock<Ledger>,
+    envelope: &Envelope,
+) -> Result<(), NotProposed> {
+    let verdict = |responding: &BTreeSet<NodeId>| check(&glance::read(ledger), envelope, responding);
+    let enough = |responding: &BTreeSet<NodeId>| {
+        !matches!(verdict(responding), Err(ChangeRefusal::NoMajorityLeft { .. }))
+    };
+    let responding = roll_call(replica, enough).await.ok_or(NotProposed::NoLeader)?;
+    verdict(&responding).map_err(NotProposed::Refused)
+}
+
+/// The same on an up-to-date follower, by the members that answer it, for a leader whose build checks nothing.
+pub(super) async fn check_as_follower(
+    replica: &Replica,
+    ledger: &RwLock<Ledger>,
+    envelope: &Envelope,
+) -> Result<(), NotProposed> {
+    let Status { id, addrs, .. } = replica.status();
+    let answers = addrs.into_keys().map(|node| async move {
+        (node == id || survey::probe(replica, node).await.is_ok()).then_some(node)
+    });
+    let responding = join_all(answers).await.into_iter().flatten().collect();
+    check(&glance::read(ledger), envelope, &responding).map_err(NotProposed::Refused)
+}
+
+/// Passes everything that the ledger itself refuses or answers as a retry.
+fn check(ledger: &Ledger, envelope: &Envelope, responding: &BTreeSet<NodeId>) -> Result<(), ChangeRefusal> {
+    if !ledger.is_new_and_authorized(envelope) {
+        return Ok(());
+    }
+    let members = ledger.members();
+    let is_member = |node| members.voters.contains(node) || members.joined.contains_key(node);
+    let mut voters = members.voters.clone();
+    let changes_voters = match &envelope.action {
+        Action::RegisterNode { node, .. } | Action::PromoteNode { node }
+            if members.removed.contains(node) =>
+        {
+            false
+        }
+        Action::RegisterNode { node, peer: None, .. } | Action::PromoteNode { node } if !is_member(node) => {
+            return Err(ChangeRefusal::UnknownNode { node: *node });
+        }
+        Action::RegisterNode {
+            node,
+            key,
+            peer: Some(peer),
+        } => {
+            if is_member(node) && ledger.node_keys().get(node) != Some(key) {
+                return Err(ChangeRefusal::NodeExists { node: *node });
+            }
+            check_address(peer).map_err(|_| ChangeRefusal::BadAddress { node: *node })?;
+            false
+        }
+        Action::PromoteNode { node } => voters.insert(*node),
+        // Removing a voter that doesn't respond can only help, and may be the only way out.
+        Action::RevokeNode { node } => voters.remove(node) && responding.contains(node) && !voters.is_empty(),
+        _ => false,
+    };
+    if changes_voters && !has_majority(&voters, responding) {
+        return Err(ChangeRefusal::NoMajorityLeft {
+            silent: voters.difference(responding).copied().collect(),
+            voters: voters.into_iter().collect(),
+        });
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use ledger::{Genesis, PublicKey};
+
+    use super::*;
+    use crate::gateway::sign_envelope;
+    use crate::testing::{genesis, key};
+
+    fn register(node: u8, key: u8, peer: Option<&str>) -> Action {
+        Action::RegisterNode {
+            node: node.into(),
+            key: PublicKey([key; 32]),
+            peer: peer.map(str::to_owned),
+        }
+    }
+
+    /// The verdict on the last action in a cluster of so many founders that has applied the others.
+    fn verdict(founders: u8, actions: &[Action], responding: &[NodeId]) -> Result<(), ChangeRefusal> {
+        let genesis = Genesis {
+            nodes: (1..=founders)
+                .map(|id| (id.into(), PublicKey([id; 32])))
+                .collect(),
+            ..genesis()
+        };
+        let (at, cluster, mut ledger) = (Timestamp::ZERO, genesis.cluster(), Ledger::new());
+        let sign = |(nonce, action): (u8, &Action)| {
+            sign_envelope(&key().0, cluster, [nonce; 16], at, action.clone())
+        };
+        let mut envelopes: Vec<Envelope> = (0..).zip(actions).map(sign).collect();
+        let last = envelopes.pop().expect("an action");
+        for (index, body) in (0..).zip([Body::Genesis { genesis }, Body::Envelopes { envelopes }]) {
+            let answers = ledger.apply(index, &Entry { at, body }).answers;
+            assert!(answers.iter().all(|answer| answer.outcome.refusal().is_none()));
+        }
+        check(&ledger, &last, &responding.iter().copied().collect())
+    }
+
+    #[test]
+    fn a_change_must_leave_a_responding_majority() {
+        let (remove, promote) = (
+            |node| Action::RevokeNode { node },
+            |node| Action::PromoteNode { node },
+        );
+        let add = |node| register(node, node, Some("a:1"));
+        let stops = |voters: &[NodeId], silent: &[NodeId]| {
+            Err(ChangeRefusal::NoMajorityLeft {
+                voters: voters.to_vec(),
+                silent: silent.to_vec(),
+            })
+        };
+        assert_eq!(verdict(3, &[remove(2)], &[1, 2]), stops(&[1, 3], &[3]));
+        assert_eq!(verdict(3, &[remove(3)], &[1, 2]), Ok(()));
+        assert_eq!(verdict(3, &[remove(2)], &[1, 2, 3]), Ok(()));
+        assert_eq!(verdict(5, &[remove(1)], &[1, 2, 3, 4]), Ok(()));
+        assert_eq!(verdict(5, &[remove(1), remove(2)], &[1, 2, 3, 4]), Ok(()));
+        let third = [remove(1), remove(2), remove(3)];
+        assert_eq!(verdict(5, &third, &[1, 2, 3, 4]), stops(&[4, 5], &[5]));
+        assert_eq!(verdict(3, &[add(4), remove(2)], &[1, 2, 4]), stops(&[1, 3], &[3]));
+        assert_eq!(verdict(3, &[add(4), remove(4)], &[1, 2, 4]), Ok(()));
+        assert_eq!(verdict(1, &[add(2), promote(2)], &[1]), stops(&[1, 2], &[2]));
+        assert_eq!(verdict(3, &[add(4), promote(4)], &[1, 2, 3]), Ok(()));
+        assert_eq!(
+            verdict(3, &[add(4), promote(4)], &[1, 2]),
+            stops(&[1, 2, 3, 4], &[3, 4])
+        );
+        // Two nodes were promoted and never started, and then a founder died.
+        let pending = [add(4), promote(4), add(5), promote(5), remove(4)];
+        assert_eq!(verdict(3, &pending, &[1, 2]), Ok(()));
+    }
+
+    #[test]
+    fn only_a_new_node_is_added_and_only_a_member_gets_a_new_key() {
+        let of = |actions: &[Action]| verdict(3, actions, &[1, 2, 3]);
+        let (exists, unknown) = (
+            |node| Err(ChangeRefusal::NodeExists { node }),
+            |node| Err(ChangeRefusal::UnknownNode { node }),
+        );
+        assert_eq!(of(&[register(2, 9, Some("a:1"))]), exists(2));
+        assert_eq!(
+            of(&[register(4, 4, Some("a:1")), register(4, 9, Some("a:1"))]),
+            exists(4)
+        );
+        assert_eq!(of(&[register(2, 2, Some("a:1"))]), Ok(()), "a new address");
+        assert_eq!(of(&[register(2, 9, None)]), Ok(()), "a new key");
+        assert_eq!(of(&[register(7, 9, None)]), unknown(7));
+        assert_eq!(
+            of(&[register(4, 4, Some("no port"))]),
+            Err(ChangeRefusal::BadAddress { node: 4 })
+        );
+        // An older build has registered a key for a node that doesn't exist.
+        assert_eq!(
+            of(&[register(7, 9, None), Action::PromoteNode { node: 7 }]),
+            unknown(7)
+        );
+        assert_eq!(of(&[register(7, 9, None), register(7, 8, Some("a:1"))]), Ok(()));
+    }
+}

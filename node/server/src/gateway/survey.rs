@@ -1,0 +1,352 @@
+//! Every node probes every other member once a second: for its clock, for the entries that its build reads, and for whether the asking
+//! node was removed.
+//!
+//! The leader stamps entries by these clocks ([`super::stamp`]). Followers probe too, so that they show lag and skew, and know the time
+//! as soon as they lead.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::stream::{FuturesUnordered, StreamExt as _};
+use ledger::entry::{JUMP_VERSION, NEWEST};
+use ledger::{Ledger, NodeId, Timestamp};
+use parking_lot::{Mutex, RwLock};
+use raft::{CallError, Disk, Replica, Status};
+use tokio::time::{Instant, MissedTickBehavior};
+
+use super::protocol::{self, Report, Request, Response};
+use super::stamp::{Clocks, Course, majority_time, millis};
+use crate::backend::{Health, Registry};
+use crate::config::Sealing;
+use crate::glance::{Board, Counted};
+use crate::seams::Clock;
+
+/// How often a member is probed.
+const EVERY: Duration = Duration::from_secs(1);
+/// How long it may take to answer.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// How long an answer counts.
+const VALID: Duration = Duration::from_secs(5);
+
+/// An empty file that records that all members were seen to read jumps, so that one that is down after an outage doesn't hold time back.
+const UPGRADED: &str = "upgraded/entries-3";
+const UPGRADED_DIR: &str = "upgraded";
+
+/// What the probes of one node have shown.
+pub(crate) struct Survey {
+    node: NodeId,
+    clock: Arc<dyn Clock>,
+    ledger: Arc<RwLock<Ledger>>,
+    board: Board,
+    sealing: Sealing,
+    registry: Counted<Arc<Registry>>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// Raft's voters and all its members.
+    configs: Vec<BTreeSet<NodeId>>,
+    members: BTreeSet<NodeId>,
+    /// Each member's last answer.
+    answers: BTreeMap<NodeId, Answer>,
+    /// Why the last probe failed, if it did.
+    unreachable: BTreeMap<NodeId, String>,
+    /// See [`UPGRADED`].
+    upgraded: bool,
+    /// Once true it stays so: an id is never used again.
+    removed: bool,
+}
+
+struct Answer {
+    received: Instant,
+    /// `None` from a build without reports.
+    report: Option<Report>,
+}
+
+impl State {
+    fn fresh(&self, node: NodeId) -> Option<&Answer> {
+        let answer = self.answers.get(&node)?;
+        (answer.received.elapsed() <= VALID).then_some(answer)
+    }
+
+    /// The members other than `own` that may not read a jump.
+    fn jump_blockers(&self, own: NodeId) -> impl Iterator<Item = NodeId> {
+        let reads = |report: Report| report.entry_version >= JUMP_VERSION;
+        let blocks = move |node: &NodeId| match self.answers.get(node) {
+            Some(answer) => !answer.report.is_some_and(reads),
+            None => *node != own && !self.upgraded,
+        };
+        self.members.iter().copied().filter(blocks)
+    }
+}
+
+impl Survey {
+    pub(crate) fn new(
+        node: NodeId,
+        clock: Arc<dyn Clock>,
+        ledger: Arc<RwLock<Ledger>>,
+        board: Board,
+        sealing: Sealing,
+    ) -> Arc<Survey> {
+        Arc::new(Survey {
+            node,
+            clock,
+            ledger,
+            board,
+            sealing,
+            registry: Counted::default(),
+            state: Mutex::default(),
+        })
+    }
+
+    /// Probes until the replica is gone. `founded_upgraded`: older builds can't even read the log's first entry.
+    pub(crate) async fn run(self: Arc<Self>, replica: Replica, disk: Arc<dyn Disk>, founded_upgraded: bool) {
+        self.state.lock().upgraded = founded_upgraded;
+        if let Err(error) = self.probe_members(&replica, &*disk).await {
+            replica.disk_failed(&error);
+        }
+    }
+
+    async fn probe_members(&self, replica: &Replica, disk: &dyn Disk) -> io::Result<()> {
+        let upgraded = match disk.open(UPGRADED, false).await {
+            Ok(_) => true,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => false,
+            Err(error) => return Err(error),
+        };
+        self.state.lock().upgraded |= upgraded;
+        let mut status = replica.watch_status();
+        let mut seen = Status::default();
+        let mut probes = FuturesUnordered::new();
+        let mut asked = BTreeSet::new();
+        let mut tick = tokio::time::interval(EVERY);
+        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            // A new leader means that nodes have come back: it must not wait a second for their clocks.
+            let is_news = |now: &Status| (now.leader, now.membership_at) != (seen.leader, seen.membership_at);
+            let news = async { status.wait_for(is_news).await.is_ok() };
+            let answered = tokio::select! {
+                biased;
+                Some(answered) = probes.next() => Some(answered),
+                alive = news => if alive { None } else { return Ok(()) },
+                _ = tick.tick() => None,
+            };
+            if let Some((node, answer)) = answered {
+                asked.remove(&node);
+                self.note(node, answer);
+            } else {
+                seen = status.borrow().clone();
+                self.set_members(&seen);
+                for &node in seen.addrs.keys() {
+                    if node != self.node && asked.insert(node) {
+                        probes.push(async move { (node, probe(replica, node).await) });
+                    }
+                }
+            }
+            self.notice_removal();
+            if self.notice_upgrade() {
+                disk.create_dir(UPGRADED_DIR).await?;
+                disk.open(UPGRADED, true).await?;
+                disk.sync_dir(UPGRADED_DIR).await?;
+            }
+        }
+    }
+
+    fn set_members(&self, status: &Status) {
+        let mut state = self.state.lock();
+        state.configs.clone_from(&status.voters);
+        state.members = status.addrs.keys().copied().collect();
+        state.answers.retain(|node, _| status.addrs.contains_key(node));
+        state
+            .unreachable
+            .retain(|node, _| status.addrs.contains_key(node));
+    }
+
+    fn note(&self, node: NodeId, answer: Result<Option<Report>, CallError>) {
+        let mut state = self.state.lock();
+        match answer {
+            Ok(report) => {
+                let received = Instant::now();
+                state.answers.insert(node, Answer { received, report });
+                state.unreachable.remove(&node);
+            }
+            Err(error) => drop(state.unreachable.insert(node, error.to_string())),
+        }
+    }
+
+    /// Returns whether this is the first time that all members are known to read jumps.
+    fn notice_upgrade(&self) -> bool {
+        let mut state = self.state.lock();
+        let all_read = !state.members.is_empty() && state.jump_blockers(self.node).next().is_none();
+        all_read && !std::mem::replace(&mut state.upgraded, true)
+    }
+
+    /// A node that was away during its removal never gets that entry, so it takes the word of most of the members that answer.
+    fn notice_removal(&self) {
+        let in_ledger = self.registry().removed.contains(&self.node);
+        let mut state = self.state.lock();
+        let reports = state.members.iter().filter_map(|node| state.fresh(*node)?.report);
+        let (agree, deny): (Vec<Report>, Vec<Report>) = reports.partition(|report| report.asker_removed);
+        let votes = state.configs.iter().any(|voters| voters.contains(&self.node));
+        let removed = (in_ledger && !votes) || agree.len() > deny.len();
+        if removed && !std::mem::replace(&mut state.removed, true) {
+            tracing::warn!(
+                "this node was removed from the cluster: stop it and delete it from the cluster files"
+            );
+        }
+    }
+
+    /// This node's answer to a probe.
+    pub(super) fn report(&self, asker: NodeId) -> Report {
+        let in_ledger = self.registry().removed.contains(&asker);
+        Report {
+            clock_ms: self.clock.now().get(),
+            entry_version: NEWEST,
+            asker_removed: in_ledger && !self.state.lock().members.contains(&asker),
+        }
+    }
+
+    fn clocks(&self) -> Clocks {
+        let (own, state) = (self.clock.now(), self.state.lock());
+        // An answer is older than its arrival, so this underestimates the peer's clock.
+        let reported = |node| {
+            let answer = state.fresh(node)?;
+            let read = Timestamp::ZERO.plus(answer.report?.clock_ms);
+            Some(read.plus(millis(answer.received.elapsed())))
+        };
+        let clock = |node| {
+            if node == self.node {
+                Some(own)
+            } else {
+                reported(node)
+            }
+        };
+        let answers = |node| (node == self.node || state.fresh(node).is_some()).then_some(own);
+        Clocks {
+            own,
+            majority: majority_time(&state.configs, clock),
+            majority_answers: majority_time(&state.configs, answers).is_some(),
+            may_jump: state.jump_blockers(self.node).next().is_none(),
+        }
+    }
+
+    /// How this node, as the leader, would move on the time of a ledger that stands at `now`.
+    pub(super) fn course(&self, now: Timestamp) -> Course {
+        self.clocks().course(now)
+    }
+
+    /// Whether this node, as the leader, may serve clients at its ledger's present time.
+    pub(super) fn is_on_time(&self) -> bool {
+        self.course(self.board.look().now).serves()
+    }
+
+    pub(super) fn is_removed(&self) -> bool {
+        self.state.lock().removed
+    }
+
+    /// As the ledger has it, or had it last if it is busy.
+    pub(crate) fn registry(&self) -> Arc<Registry> {
+        let copy = |ledger: &Ledger, _| Arc::new(Registry::of(ledger));
+        self.registry.count(&self.ledger, copy)
+    }
+
+    pub(super) fn health(&self) -> Health {
+        let (clocks, ledger, registry) = (self.clocks(), self.board.look(), self.registry());
+        let minus = |a: Timestamp, b: Timestamp| a.get().cast_signed() - b.get().cast_signed();
+        let state = self.state.lock();
+        Health {
+            removed: state.removed,
+            registry,
+            unreachable: state.unreachable.clone(),
+            sealing: self.sealing,
+            lag_ms: clocks
+                .majority
+                .filter(|_| ledger.begun)
+                .map(|time| minus(time, ledger.now)),
+            skew_ms: clocks.majority.map(|time| minus(clocks.own, time)),
+            jump_blocked_by: state.jump_blockers(self.node).collect(),
+            ..Health::default()
+        }
+    }
+}
+
+/// Asks a member for its report; `None` from a build without reports.
+pub(super) async fn probe(replica: &Replica, node: NodeId) -> Result<Option<Report>, CallError> {
+    let answer = replica
+        .call(node, protocol::encode(&Request::PROBE), PATIENCE)
+        .await?;
+    Ok(match protocol::decode(&answer) {
+        Some(Response::Report(report)) => Some(report),
+        _ => None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use raft::PeerAddr;
+
+    use super::*;
+
+    const DAY: u64 = 86_400_000;
+
+    struct Stopped(u64);
+
+    impl Clock for Stopped {
+        fn now(&self) -> Timestamp {
+            Timestamp::ZERO.plus(self.0)
+        }
+    }
+
+    /// Node 1 of three, whose clock shows day 9.
+    fn survey() -> Arc<Survey> {
+        let clock = Arc::new(Stopped(9 * DAY));
+        let survey = Survey::new(1, clock, Arc::default(), Board::new(), Sealing::default());
+        survey.set_members(&Status {
+            voters: vec![[1, 2, 3].into()],
+            addrs: (1..=3).map(|node| (node, PeerAddr(String::new()))).collect(),
+            ..Status::default()
+        });
+        survey
+    }
+
+    fn report(clock_ms: u64, asker_removed: bool) -> Option<Report> {
+        Some(Report {
+            clock_ms,
+            entry_version: NEWEST,
+            asker_removed,
+        })
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn time_jumps_only_once_no_member_runs_an_older_build() {
+        let (survey, at) = (survey(), |ms| Timestamp::ZERO.plus(ms));
+        assert_eq!(survey.course(at(0)), Course::Wait);
+        survey.note(2, Ok(None));
+        assert_eq!(survey.course(at(0)), Course::Creep(at(9 * DAY)));
+        survey.note(2, Ok(report(DAY, false)));
+        assert_eq!(survey.course(at(0)), Course::Creep(at(DAY)), "node 3 is unknown");
+        survey.note(3, Ok(None));
+        assert!(!survey.notice_upgrade());
+        assert_eq!(survey.health().jump_blocked_by, [3]);
+        survey.note(3, Ok(report(DAY, false)));
+        assert!(survey.notice_upgrade() && !survey.notice_upgrade());
+        tokio::time::advance(VALID).await;
+        assert_eq!(survey.course(at(0)), Course::Jump(at(DAY + 5_000)));
+        tokio::time::advance(EVERY).await;
+        assert_eq!(survey.course(at(0)), Course::Wait, "the readings are too old");
+    }
+
+    #[tokio::test]
+    async fn one_member_cannot_declare_a_node_removed_against_another() {
+        let survey = survey();
+        survey.note(2, Ok(report(DAY, true)));
+        survey.note(3, Ok(report(DAY, false)));
+        survey.notice_removal();
+        assert!(!survey.is_removed());
+        survey.note(3, Ok(report(DAY, true)));
+        survey.notice_removal();
+        assert!(survey.is_removed());
+    }
+}

@@ -1,0 +1,97 @@
+//! The leader's check of membership changes, on the ways that the command line doesn't take.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use ledger::canonical::Canonical as _;
+use ledger::{Action, Body, Entry, Envelope, Timestamp};
+
+use super::three::{Three, act, key, on_local_set, reached, settle, stop, within};
+use crate::backend::ChangeRefusal;
+use crate::gateway::{Backend as _, Unanswered, sign_envelope};
+use crate::start::Node;
+
+/// Nodes 1 and 2 without node 3: the leader, the follower, and the admin's removal of the follower.
+async fn two_of(three: &Three) -> (Node, Node, Envelope) {
+    let (one, two) = (three.start(1, None).await, three.start(2, None).await);
+    let not_after = act(&one, settle("pv", 7, 5)).await.now.plus(600_000);
+    let (leader, follower) = match one.gateway().status().leader {
+        Some(1) => (one, two),
+        _ => (two, one),
+    };
+    let node = follower.gateway().status().node;
+    let removal = Action::RevokeNode { node };
+    let removal = sign_envelope(&key(101), three.genesis.cluster(), [1; 16], not_after, removal);
+    (leader, follower, removal)
+}
+
+#[tokio::test]
+async fn the_leader_checks_what_an_older_build_forwards() {
+    on_local_set(async {
+        let three = Three::new("");
+        let (leader, follower, removal) = two_of(&three).await;
+        // As released: version 1, `Propose`, one envelope, no attestations.
+        let parts = (0u8, vec![Bytes::from(removal.to_bytes())], Vec::<Bytes>::new());
+        let request = postcard::to_extend(&parts, vec![1]).expect("bytes");
+        let to = leader.gateway().status().node;
+        let answer = follower
+            .gateway()
+            .replica()
+            .call(to, request.into(), Duration::from_secs(30));
+        // `Busy`, or `NotLeader` on a loaded machine: certainly not proposed.
+        let answer = answer.await.expect("an answer");
+        assert!(matches!(answer[..], [1, 2 | 3]), "{answer:?}");
+        act(&leader, settle("pv", 7, 5)).await;
+        assert!(leader.gateway().ledger().read().members().removed.is_empty());
+        stop([leader, follower]).await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_harmful_removal_that_is_in_the_log_waits_until_it_is_harmless() {
+    on_local_set(async {
+        let three = Three::new("");
+        let (leader, follower, removal) = two_of(&three).await;
+        let entry = Entry {
+            at: Timestamp::ZERO,
+            body: Body::Envelopes {
+                envelopes: vec![removal],
+            },
+        };
+        let replica = leader.gateway().replica();
+        let index = replica
+            .propose(vec![entry.encode().into()])
+            .await
+            .expect("it leads")[0];
+        // Beside the nodes' own few entries, only roll calls are written.
+        reached("some roll calls", || replica.status().applied >= Some(index + 4)).await;
+        act(&leader, settle("pv", 7, 5)).await;
+        assert_eq!(leader.gateway().status().configs, [[1, 2, 3].into()]);
+        let last = three.start(3, None).await;
+        reached("the removal", || leader.gateway().status().voters.len() == 2).await;
+        stop([leader, follower, last]).await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn simultaneous_removals_at_leader_and_follower_are_both_told_why_not() {
+    on_local_set(async {
+        let three = Three::new("");
+        let (leader, follower, _) = two_of(&three).await;
+        let id = |node: &Node| node.gateway().status().node;
+        let remove = |via: &Node, node| {
+            let gateway = via.gateway().clone();
+            async move { gateway.submit(Action::RevokeNode { node }, None).await }
+        };
+        let both = async { tokio::join!(remove(&leader, id(&follower)), remove(&follower, id(&leader))) };
+        let answers: [_; 2] = within("answers", both).await.into();
+        for answer in answers {
+            let refused = matches!(&answer, Err(Unanswered::ChangeRefused(ChangeRefusal::NoMajorityLeft { silent, .. })) if *silent == [3]);
+            assert!(refused, "{answer:?}");
+        }
+        stop([leader, follower]).await;
+    })
+    .await;
+}
