@@ -180,16 +180,9 @@ impl<'a> Collector<'a> {
         Ok(())
     }
 
-    /// The epochs that a series has values for.
-    #[allow(dead_code, reason = "used by the next change")]
-    pub(crate) fn epochs(&self, series: usize) -> &Epochs {
-        &self.series[series].seen
-    }
-
-    /// The watt-hours of a series in a span, if its readings fill the span and are still remembered.
-    #[allow(dead_code, reason = "used by the next change")]
-    pub(crate) fn sum(&self, series: usize, span: (i64, i64)) -> Option<f64> {
-        self.series[series].recent.sum(span)
+    /// The number and the watt-hours of a series' readings in a span, if they fill it and are still remembered.
+    pub(crate) fn count(&self, series: usize, span: (i64, i64)) -> Option<(usize, f64)> {
+        self.series[series].recent.count(span)
     }
 
     /// A counter shows less than before.

@@ -34,6 +34,12 @@ impl Epochs {
         word.is_some_and(|word| word >> epoch.rem_euclid(64) & 1 == 1)
     }
 
+    pub(crate) fn overlaps(&self, other: &Self) -> bool {
+        let shares =
+            |(place, word): (&i64, &u64)| other.words.get(place).is_some_and(|other| other & word != 0);
+        self.words.iter().any(shares)
+    }
+
     /// The first and the last.
     pub(crate) fn range(&self) -> Option<(i64, i64)> {
         let (first, low) = self.words.first_key_value()?;

@@ -4,9 +4,17 @@ use unicode_normalization::UnicodeNormalization as _;
 
 pub use crate::energy::Flow;
 use crate::energy::Unit;
-use crate::obis::Obis;
+use crate::foreign;
+use crate::obis::{self, Measure, Obis};
 use crate::quantity::{self, Quantity};
+use crate::rank::Form;
 use crate::zone;
+
+mod vocabulary;
+use vocabulary::{
+    AMOUNT, CALENDAR, COUNTER, END, ENERGY, HOUR, IDENTIFIER, KIND, METER, PEAK, POWER, QUALITY, REGISTER,
+    RESOLUTION, START, UNIT, WHOSE,
+};
 
 /// Which end of its time a stamp names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
@@ -20,6 +28,12 @@ pub enum Names {
 
 /// Words in lower case, without accents; anything else parts them.
 pub(crate) fn words(text: &str) -> Vec<String> {
+    if text.is_ascii() {
+        let words = text
+            .split(|c: char| !c.is_ascii_alphanumeric())
+            .filter(|word| !word.is_empty());
+        return words.map(str::to_ascii_lowercase).collect();
+    }
     let plain: String = text
         .nfkd()
         .filter(|c| !('\u{300}'..='\u{36f}').contains(c))
@@ -69,154 +83,6 @@ pub(crate) fn flow_of_title(text: &str) -> Option<Flow> {
     Quantity::of(&said).map(Quantity::flow)
 }
 
-const COUNTER: &[&str] = &[
-    "zahlerstand",
-    "zahlerstande",
-    "zaehlerstand",
-    "meterstand",
-    "stand",
-    "index",
-    "counter",
-    "lectura",
-];
-const START: &[&str] = &[
-    "from", "start", "von", "beginn", "begin", "van", "desde", "inicio", "debut", "od", "fra", "fran",
-    "alkuaika", "poczatek", "kezdete",
-];
-const END: &[&str] = &[
-    "until",
-    "end",
-    "bis",
-    "ende",
-    "tot",
-    "hasta",
-    "fim",
-    "fine",
-    "fin",
-    "do",
-    "to",
-    "messzeitpunkt",
-    "ablesezeitpunkt",
-    "horodate",
-    "til",
-    "till",
-    "loppuaika",
-    "koniec",
-    "vege",
-];
-const METER: &[&str] = &[
-    "ean",
-    "cups",
-    "pod",
-    "prm",
-    "zahlpunkt",
-    "zahlpunktbezeichnung",
-    "zahlpunktnummer",
-    "zaehlpunkt",
-    "messpunkt",
-    "meterid",
-    "meteringpoint",
-    "mpan",
-    "cpe",
-    "messlokation",
-    "marktlokation",
-    "malepunkts",
-    "malepunkt",
-    "mprn",
-    "esiid",
-    "lclid",
-    "dataid",
-    "mittauspisteen",
-];
-/// A whole heading that tells the rows of several meters apart.
-const WHOSE: &[&str] = &[
-    "id",
-    "meter",
-    "household",
-    "house",
-    "home",
-    "building",
-    "customer",
-    "member",
-    "participant",
-    "prosumer",
-    "site",
-    "user",
-    "name",
-    "haushalt",
-    "haus",
-    "kunde",
-    "mitglied",
-    "zahler",
-];
-const REGISTER: &[&str] = &[
-    "register",
-    "registre",
-    "registro",
-    "energierichtung",
-    "obis",
-    "kennzahl",
-    "richtung",
-    "direction",
-    "richting",
-    "sens",
-    "retning",
-];
-const UNIT: &[&str] = &[
-    "unit",
-    "units",
-    "einheit",
-    "eenheid",
-    "unite",
-    "unidad",
-    "unidade",
-    "abrechnungsmasseinheit",
-    "maleenhed",
-    "yksikkotyyppi",
-];
-const QUALITY: &[&str] = &[
-    "validation",
-    "validatiestatus",
-    "validatie",
-    "qualitat",
-    "quality",
-    "status",
-    "statut",
-    "metodo",
-    "obtencion",
-    "interpolated",
-    "messwertstatus",
-    "kvalitet",
-    "laatu",
-    "estimado",
-];
-/// A plain word for a value, beside columns that say what it is of.
-const AMOUNT: &[&str] = &[
-    "wert", "value", "valeur", "valor", "waarde", "volume", "menge", "quantity", "amount", "mængde", "maara",
-    "varde", "ilosc", "hodnota",
-];
-/// Words for energy and power that don't say which way they flowed.
-const ENERGY: &[&str] = &[
-    "energy",
-    "energie",
-    "energia",
-    "energija",
-    "power",
-    "leistung",
-    "puissance",
-    "potencia",
-    "potenza",
-    "vermogen",
-    "electricity",
-    "elektrizitat",
-    "lastgang",
-    "arbeit",
-    "wirkarbeit",
-    "wirkenergie",
-    "wirkleistung",
-];
-/// Names of a time that mean an hour's number in the day where the values are whole hours.
-const HOUR: &[&str] = &["hora", "hour", "stunde", "heure", "godzina"];
 /// What one heading says.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Heading {
@@ -229,6 +95,12 @@ pub(crate) struct Heading {
     pub(crate) is_pair: bool,
     /// What is left of it without the meter, the unit and brackets.
     pub(crate) label: String,
+    /// Why it is no metered electricity.
+    pub(crate) foreign: Option<&'static str>,
+    /// It has a short text in brackets that is no unit of energy: `Strom L1 (A)`.
+    pub(crate) has_other_unit: bool,
+    /// How its OBIS number expresses energy, and whether that is a tariff.
+    pub(crate) obis_form: Option<(Form, bool)>,
 }
 
 impl Heading {
@@ -257,9 +129,23 @@ impl Heading {
             }
             label.push_str(part);
         }
+        let (said, obis) = (spoken(text), Obis::of(text));
+        let has_unit = said.iter().any(|word| unit(word).is_some());
+        let is_short = |part: &str| {
+            let inside = part.split([')', ']']).next().unwrap_or_default();
+            let is_tariff = words(inside)
+                .iter()
+                .any(|word| quantity::is_tariff(word) || is_numbered_part(word));
+            inside.chars().count() <= 5 && !is_tariff && !inside.starts_with(|c: char| c.is_ascii_digit())
+        };
+        let other_code =
+            (obis == Some(Obis::Other)).then_some("its OBIS code is not that of metered active energy");
         Self {
-            words: spoken(text),
-            obis: Obis::of(text),
+            foreign: foreign::reason(text, &said, has_unit).or(other_code),
+            has_other_unit: !has_unit && text.split(['(', '[']).skip(1).any(is_short),
+            obis_form: obis::form(text),
+            words: said,
+            obis,
             is_pair: matches!(numbers[..], [one, other] if one.len() == other.len()),
             meter: meter.map(str::to_owned),
             label,
@@ -311,7 +197,121 @@ impl Heading {
     }
 
     pub(crate) fn is_derived(&self) -> bool {
-        self.obis == Some(Obis::Other) || self.words.iter().any(|word| quantity::is_derived(word))
+        self.foreign.is_some()
+    }
+
+    /// Whether anything in it suggests a column of electric energy.
+    pub(crate) fn may_be_energy(&self) -> bool {
+        let is_energy = self.is_energy() && !self.has_other_unit;
+        !self.is_derived()
+            && (self.flow().is_some() || self.unit().is_some() || self.is_amount() || is_energy)
+    }
+
+    /// Whether it names a direction, and not just a thing like `Haus 1`.
+    pub(crate) fn has_direction_word(&self) -> bool {
+        matches!(self.obis, Some(Obis::Energy(..)))
+            || self.words.iter().any(|word| Quantity::of_word(word).is_some())
+    }
+
+    /// `Lieferung` is delivery to the grid for some portals, and to the customer for others.
+    pub(crate) fn is_ambiguous(&self) -> bool {
+        let mut directions = self.words.iter().filter(|word| Quantity::of_word(word).is_some());
+        self.obis.is_none() && self.is("lieferung") && directions.all(|word| word == "lieferung")
+    }
+
+    /// Its subject without the words for a direction: `electricity` of `Electricity 1 Returned`.
+    pub(crate) fn topic(&self) -> Vec<&str> {
+        let mut subject = self.subject();
+        subject.retain(|word| Quantity::of_word(word).is_none());
+        subject
+    }
+
+    /// Whether it names a tariff or a phase.
+    pub(crate) fn is_part(&self) -> bool {
+        match self.obis_form {
+            Some((_, is_tariff)) => is_tariff,
+            None => self
+                .words
+                .iter()
+                .any(|word| quantity::is_tariff(word) || is_numbered_part(word)),
+        }
+    }
+
+    /// Which of a community member's measures it is.
+    pub(crate) fn measure(&self) -> Measure {
+        match self.obis {
+            Some(Obis::Energy(_, measure)) if measure != Measure::Whole => measure,
+            _ if self.has(&["restnetzbezug", "restnetzlieferung", "restbezug"]) => Measure::Rest,
+            _ => Measure::Whole,
+        }
+    }
+
+    /// Whether it is the part of a member's consumption that the community covered.
+    pub(crate) fn is_community_share(&self) -> bool {
+        self.has(&["eigendeckung", "gemeinschaftsnutzung"])
+            || self.words.windows(2).any(|pair| pair == ["g", "03"])
+    }
+
+    pub(crate) fn is_power(&self) -> bool {
+        self.has(POWER) || self.words.iter().any(|word| word.ends_with("leistung"))
+    }
+
+    pub(crate) fn is_peak(&self) -> bool {
+        self.has(PEAK)
+    }
+
+    pub(crate) fn is_kind(&self) -> bool {
+        self.has(KIND) && self.words.len() <= 3 && !self.has(&["address", "adresse", "name"])
+            || self.is_register()
+    }
+
+    /// Whether its numbers identify a row, a device or a part of the calendar.
+    pub(crate) fn is_identifier(&self) -> bool {
+        self.has(IDENTIFIER) || self.has(CALENDAR)
+    }
+
+    pub(crate) fn is_resolution(&self) -> bool {
+        let is = |word: &String| {
+            RESOLUTION
+                .iter()
+                .any(|stem| word == stem || stem.len() > 3 && word.starts_with(stem))
+        };
+        self.words.iter().any(is)
+    }
+
+    pub(crate) fn is_electricity(&self) -> bool {
+        foreign::is_electricity(&self.words)
+    }
+
+    pub(crate) fn is_other_medium(&self) -> bool {
+        foreign::is_other_medium(&self.words)
+    }
+
+    /// Why rows of this type are no metered electricity. A long text, as a tariff's name, is not taken at its word.
+    pub(crate) fn other_kind(&self) -> Option<&'static str> {
+        let is_attribute =
+            self.words.len() > 1 && matches!(self.foreign, Some(foreign::PRICE | foreign::NOT_ENERGY));
+        let medium = self.is_other_medium().then_some(foreign::OTHER_MEDIUM);
+        medium
+            .or(self.foreign)
+            .filter(|_| self.obis.is_some() || self.words.len() <= 4 && !is_attribute)
+    }
+
+    /// Whether it is a balance of both directions.
+    pub(crate) fn is_netted(&self) -> bool {
+        self.has(&[
+            "net",
+            "netto",
+            "netted",
+            "saldo",
+            "saldiert",
+            "balance",
+            "zbilansowaniu",
+        ])
+    }
+
+    pub(crate) fn word_count(&self) -> usize {
+        self.words.len()
     }
 
     /// Whether it is a plain word for a value.
@@ -324,8 +324,14 @@ impl Heading {
         self.has(ENERGY) && !self.has(&["factor", "faktor"])
     }
 
+    /// Whether a word says that it is a counter.
     pub(crate) fn is_counter(&self) -> bool {
-        self.has(COUNTER) || (self.flow().is_some() && (self.is("t1") || self.is("t2")))
+        self.has(COUNTER)
+    }
+
+    /// `Import T1`: mostly a counter, as Dutch meters name theirs.
+    pub(crate) fn is_tariff_register(&self) -> bool {
+        self.flow().is_some() && (self.is("t1") || self.is("t2"))
     }
 
     pub(crate) fn names(&self) -> Option<Names> {
@@ -406,6 +412,11 @@ impl Heading {
     pub(crate) fn zone(&self) -> Option<&'static str> {
         zone::of_words(&self.words)
     }
+}
+
+/// `t1`, `l3`, `f2`: a tariff or a phase.
+fn is_numbered_part(word: &str) -> bool {
+    matches!(word.as_bytes(), [b't' | b'l' | b'f', b'1'..=b'4'])
 }
 
 /// A unit by its plain word.

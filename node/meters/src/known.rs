@@ -1,56 +1,63 @@
-//! Sources whose headings say too little, told by the columns that only they have.
+//! Layouts of known portals. Each is a file in `layouts/`, in the format that users write, with a sample and its result beside it.
+
+use std::sync::LazyLock;
 
 use crate::options::Options;
 
-/// Headings that all stand in such a file, and what is known of it, as a layout.
-const SOURCES: &[(&[&str], &str)] = &[
-    // PVGIS, hourly values of a simulated roof. They are stamped at the minute when the satellite looked.
-    (
-        &["time", "P", "G(i)"],
-        "time_zone = 'UTC'\nstamp = 'start'\n[columns]\nP = { unit = 'W', flow = 'fed-in', label = 'PV' }",
-    ),
-    // Open Power System Data, household profiles.
-    (
-        &["utc_timestamp", "cet_cest_timestamp"],
-        "unit = 'kWh'\ncounter = true",
-    ),
-    // HomeWizard, a reader of Dutch and Belgian meters.
-    (
-        &["time", "Import T1 kWh"],
-        "time_zone = 'Europe/Amsterdam'\ncounter = true",
-    ),
-    // Italian operators: a row a day.
-    (&["Giorno", "00:00-00:15"], "unit = 'kWh'\nflow = 'drawn'"),
-    // Ausgrid's solar homes: general consumption, controlled load, gross generation.
-    (
-        &["Customer", "Consumption Category", "0:30"],
-        "time_zone = 'Australia/Sydney'\nunit = 'kWh'\ndates = 'day-first'\n[columns]\nPostcode = 'ignore'\n\
-         'Consumption Category' = 'register'\n[registers]\nGC = 'drawn'\nCL = 'drawn'\nGG = 'fed-in'",
-    ),
-];
-
-/// What is known of a table with these headings, where the user says nothing else.
-pub(crate) fn complete(options: &Options, headings: &[String]) -> Options {
-    let has = |name: &&&str| headings.iter().any(|heading| heading.trim() == **name);
-    let source = SOURCES
-        .iter()
-        .find(|(names, _)| names.iter().filter(has).count() == names.len());
-    match source {
-        Some((_, layout)) => options
-            .clone()
-            .or(Options::from_toml(layout).expect("the test has read each")),
-        None => options.clone(),
-    }
+/// A portal's layout. It applies to a table whose heading its `columns` describe.
+pub(crate) struct Known {
+    pub(crate) name: &'static str,
+    layout: Options,
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+macro_rules! layouts {
+    ($($name:literal),* $(,)?) => {
+        [$(($name, include_str!(concat!("../layouts/", $name, ".toml")))),*]
+    };
+}
 
-    #[test]
-    fn every_layout_can_be_read() {
-        for (names, layout) in SOURCES {
-            Options::from_toml(layout).unwrap_or_else(|error| panic!("{names:?}: {error}"));
+static KNOWN: LazyLock<Vec<Known>> = LazyLock::new(|| {
+    let files = layouts![
+        "ausgrid-solar-homes",
+        "austrian-load-profile",
+        "dsmr-reader",
+        "e-distribuzione",
+        "e-redes",
+        "eda-community-report",
+        "engie-nl",
+        "esb-networks",
+        "finnish-hourly-report",
+        "homewizard-kwh-meter",
+        "homewizard-p1",
+        "load-profile-generator",
+        "moj-elektro",
+        "open-power-system-data",
+        "pvgis",
+        "sma-webui",
+    ];
+    let known = |(name, text): (&'static str, &str)| Known {
+        name,
+        layout: Options::from_toml(text).expect("the tests read every known layout"),
+    };
+    files.into_iter().map(known).collect()
+});
+
+/// The first known layout that describes these headings.
+pub(crate) fn find(headings: &[String]) -> Option<&'static Known> {
+    KNOWN.iter().find(|known| known.layout.fits(headings))
+}
+
+impl Known {
+    /// The user's options, completed by this layout.
+    pub(crate) fn complete(&self, options: &Options) -> Options {
+        let mut layout = self.layout.clone();
+        for column in layout.columns.values_mut() {
+            // What the user says of all columns overrides what is known of one.
+            if let crate::Column::Values(values) = column {
+                values.unit = values.unit.filter(|_| options.unit.is_none());
+                values.counter = values.counter.filter(|_| options.counter.is_none());
+            }
         }
+        options.clone().or(layout)
     }
 }

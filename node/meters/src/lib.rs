@@ -12,6 +12,7 @@
 //! Absent on purpose: the ledger, HTTP, and any opinion on whose meter it is.
 
 mod archive;
+mod booking;
 mod channels;
 mod collect;
 mod consumption_record;
@@ -19,6 +20,7 @@ mod covered;
 mod edifact;
 mod energy;
 mod error;
+mod foreign;
 mod format;
 mod green_button;
 mod heading;
@@ -31,7 +33,9 @@ mod number;
 mod obis;
 mod options;
 pub mod overlap;
+mod profile;
 mod quantity;
+mod rank;
 mod recent;
 mod register;
 mod registers;

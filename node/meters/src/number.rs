@@ -1,6 +1,7 @@
 //! Numbers as people write them: `0,172`, `1.234,5`, `1 234.50`, `1,2E-05`.
 
-use std::collections::BTreeSet;
+use crate::energy::Unit;
+use crate::rows::is_said;
 
 /// What separates whole numbers from fractions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Deserialize)]
@@ -32,38 +33,69 @@ impl Mark {
         matches!(c, ' ' | '\'' | '\u{2019}' | '\u{a0}' | '\u{202f}') || c == char::from(self.other().byte())
     }
 
-    /// The mark that these cells agree on; `None` if both readings are possible, or they disagree.
-    pub(crate) fn of<'a>(cells: impl Iterator<Item = &'a str>) -> Option<Self> {
-        let mut proved = BTreeSet::new();
-        let mut doubtful = false;
-        for cell in cells {
-            let last = cell.rfind([',', '.']);
-            let Some(last) = last else { continue };
-            let mark = if cell.as_bytes()[last] == b',' {
-                Self::Comma
-            } else {
-                Self::Point
-            };
-            let groups = cell.matches(char::from(mark.byte())).count();
-            let (whole, fraction) = (&cell[..last], &cell[last + 1..]);
-            if groups > 1 {
-                proved.insert(mark.other());
-            } else if whole.contains(char::from(mark.other().byte()))
-                || fraction.len() != 3
-                || whole.trim_start_matches(['-', '+']).len() > 3
-                || matches!(whole.trim_start_matches(['-', '+']), "" | "0" | "00" | "000")
-            {
-                proved.insert(mark);
-            } else {
-                doubtful = true;
-            }
+    /// The mark that a number can only be read with: `0,055` and `1.234,5` settle it, `5,200` does not.
+    pub(crate) fn proved_by(cell: &str) -> Option<Self> {
+        let last = cell.rfind([',', '.'])?;
+        let mark = if cell.as_bytes()[last] == b',' {
+            Self::Comma
+        } else {
+            Self::Point
+        };
+        let whole = cell[..last].trim_start_matches(|c: char| !c.is_ascii_digit());
+        if whole.contains(char::from(mark.byte())) {
+            return Some(mark.other());
         }
-        match (proved.len(), doubtful) {
-            (1, _) => proved.pop_first(),
-            (0, false) => Some(Self::Point),
-            _ => None,
-        }
+        let fraction = &cell[last + 1..];
+        let digits = fraction.bytes().take_while(u8::is_ascii_digit).count();
+        let may_group = digits == 3 && (1..=3).contains(&whole.len()) && !whole.starts_with('0');
+        (!may_group || fraction[digits..].starts_with(['e', 'E'])).then_some(mark)
     }
+}
+
+/// Whether a cell of a column of values has something in it. Portals have many ways to write that a value is missing.
+pub(crate) fn is_present(cell: &str) -> bool {
+    const MISSING: &[&str] = &[
+        "n.v.",
+        "k.a.",
+        "n.a.",
+        "na",
+        "n/d",
+        "none",
+        "nil",
+        "?",
+        "---",
+        "\u{2013}",
+        "\u{2014}",
+        "#nv",
+        "no data",
+        "missing",
+        "keine daten",
+        "undefined",
+        "unknown",
+        "unavailable",
+    ];
+    let cell = cell.trim();
+    cell.starts_with(|c: char| c.is_ascii_digit())
+        || is_said(cell) && !MISSING.iter().any(|missing| cell.eq_ignore_ascii_case(missing))
+}
+
+/// The number in a cell, and the unit of energy behind it: `0.412 kWh`, `="0,412"`.
+pub(crate) fn split_unit(cell: &str) -> (&str, Option<Unit>) {
+    let cell = cell.trim().trim_start_matches('=').trim_matches(['"', '\'']);
+    let number = cell.trim_end_matches(|c: char| c.is_ascii_alphabetic());
+    let suffix = Some(&cell[number.len()..]).filter(|suffix| (1..=3).contains(&suffix.len()));
+    match suffix.and_then(|suffix| crate::heading::unit(&suffix.to_ascii_lowercase())) {
+        Some(unit) => (number.trim_end(), Some(unit)),
+        None => (cell, None),
+    }
+}
+
+/// Whether a cell is a number with either decimal mark.
+pub(crate) fn is_number(cell: &str) -> bool {
+    let (number, _) = split_unit(cell);
+    Decimal::parse(number, Mark::Point)
+        .or_else(|| Decimal::parse(number, Mark::Comma))
+        .is_some()
 }
 
 /// A decimal number, exactly as written: `mantissa × 10^-scale`.
@@ -105,7 +137,7 @@ impl Decimal {
                 }
                 _ if c == char::from(mark.byte()) && scale.is_none() => scale = Some(0),
                 _ if scale.is_none()
-                    && seen > 0
+                    && mantissa > 0
                     && group.is_none_or(|digits| digits == 3)
                     && mark.groups(c) =>
                 {
@@ -135,6 +167,11 @@ impl Decimal {
             Some(divisor) => divide_rounded(product, divisor),
             None => 0,
         })
+    }
+
+    /// For comparisons that tolerate rounding.
+    pub(crate) fn lossy(self) -> f64 {
+        self.mantissa as f64 / 10_f64.powi(i32::try_from(self.scale).unwrap_or(i32::MAX))
     }
 
     /// `self × 10^power`.
@@ -201,13 +238,25 @@ mod tests {
     }
 
     #[test]
-    fn the_decimal_mark_is_found_or_asked_for() {
-        assert_eq!(Mark::of(["0,172", "1,000"].into_iter()), Some(Mark::Comma));
-        assert_eq!(Mark::of(["1.234,5"].into_iter()), Some(Mark::Comma));
-        assert_eq!(Mark::of(["1.234.567"].into_iter()), Some(Mark::Comma));
-        assert_eq!(Mark::of(["12", "0.5"].into_iter()), Some(Mark::Point));
-        assert_eq!(Mark::of(["12", "7"].into_iter()), Some(Mark::Point));
-        assert_eq!(Mark::of(["1.234", "2.500"].into_iter()), None);
-        assert_eq!(Mark::of(["0,5", "0.5"].into_iter()), None);
+    fn some_numbers_settle_the_decimal_mark() {
+        for cell in [
+            "0,172",
+            "1.234,5",
+            "1.234.567",
+            "-0,055 kWh",
+            "1234,567",
+            "1,234E-03",
+        ] {
+            assert_eq!(Mark::proved_by(cell), Some(Mark::Comma), "{cell}");
+        }
+        assert_eq!(Mark::proved_by("0.5"), Some(Mark::Point));
+        for cell in ["12", "1.234", "5,200 ", "-5,200 kWh"] {
+            assert_eq!(Mark::proved_by(cell), None, "{cell}");
+        }
+        assert_eq!(
+            Decimal::parse("0,172", Mark::Point),
+            None,
+            "no thousands follow a zero"
+        );
     }
 }

@@ -1,6 +1,7 @@
 //! OBIS numbers, which say what a register of a meter counts: `1-1:1.29.0` is energy drawn.
 
 use crate::quantity::Quantity;
+use crate::rank::Form;
 
 /// What an OBIS number stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -12,9 +13,10 @@ pub(crate) enum Obis {
 }
 
 /// Austrian operators give members of a community several measures of the same energy. The least one is the whole.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Measure {
     /// `G.01`, or no such code: what the meter counted
+    #[default]
     Whole,
     /// `G.01T`: the part of it that takes part in the community
     Taking,
@@ -40,6 +42,21 @@ impl Obis {
             _ => Self::Other,
         })
     }
+}
+
+/// How the first OBIS number of electric energy in a text expresses it, and whether it is a tariff rather than the total.
+pub(crate) fn form(text: &str) -> Option<(Form, bool)> {
+    let word = text
+        .split([' ', '(', ')', '[', ']', '_', ';'])
+        .find(|word| number(word).flatten().is_some())?;
+    let mut parts = word.rsplit(':').next()?.split(['.', '*']).skip(1);
+    let form = match parts.next()?.parse().ok()? {
+        8_u8 => Form::Counter,
+        9 => Form::Period,
+        _ => Form::Profile,
+    };
+    let tariff = parts.next().and_then(|tariff| tariff.parse::<u8>().ok());
+    Some((form, tariff.is_some_and(|tariff| tariff > 0 && tariff < 255)))
 }
 
 /// `G.02`, `G.03R`

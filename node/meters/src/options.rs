@@ -38,9 +38,9 @@ pub struct Options {
     pub peak_kw: Option<String>,
     /// The first day of a profile that has only times: `2026-05-12`.
     pub first_day: Option<String>,
-    /// Columns by their heading.
+    /// Columns by their heading. A key with `*` is a pattern: `*` stands for any text, and case is ignored.
     pub columns: BTreeMap<String, Column>,
-    /// What rows count, by what stands in their register's column.
+    /// What rows count, by their register, their type or their meter.
     pub registers: BTreeMap<String, Says>,
 }
 
@@ -110,6 +110,46 @@ impl Options {
         toml::from_str(text)
     }
 
+    /// What is said of the column with this heading: under the heading itself, or else under the longest pattern that matches.
+    pub(crate) fn column(&self, heading: &str) -> Option<&Column> {
+        let heading = heading.trim();
+        let patterns = self.columns.iter().filter(|(key, _)| matches(key, heading));
+        let longest = || {
+            patterns
+                .max_by_key(|(key, _)| key.len())
+                .map(|(_, column)| column)
+        };
+        self.columns.get(heading).or_else(longest)
+    }
+
+    /// Whether `columns` describes a table with these headings. Patterns for values and for ignored columns are optional, but if
+    /// values are listed, one of them must be there.
+    pub(crate) fn fits(&self, headings: &[String]) -> bool {
+        let is_there = |key: &String| headings.iter().any(|heading| matches(key, heading.trim()));
+        let is_optional = |key: &String, column: &Column| {
+            key.contains('*') && matches!(column, Column::Values(_) | Column::Role(Role::Ignore))
+        };
+        let mut values = self
+            .columns
+            .iter()
+            .filter(|(_, column)| matches!(column, Column::Values(_)))
+            .peekable();
+        self.columns
+            .iter()
+            .all(|(key, column)| is_optional(key, column) || is_there(key))
+            && match values.peek() {
+                Some(_) => values.any(|(key, _)| is_there(key)),
+                None => self.columns.keys().any(is_there),
+            }
+    }
+
+    /// Whether `columns` lists values, which are then the only ones that are read.
+    pub(crate) fn lists_values(&self) -> bool {
+        self.columns
+            .values()
+            .any(|column| matches!(column, Column::Values(_)))
+    }
+
     /// These, and what `other` says beside them.
     #[must_use]
     pub fn or(mut self, other: Self) -> Self {
@@ -133,4 +173,25 @@ impl Options {
             registers: other.registers.into_iter().chain(self.registers).collect(),
         }
     }
+}
+
+/// Whether a key of `columns` names a heading.
+fn matches(key: &str, heading: &str) -> bool {
+    if !key.contains('*') {
+        return key == heading;
+    }
+    let (key, heading) = (key.to_lowercase(), heading.to_lowercase());
+    let mut parts = key.split('*');
+    let (first, last) = (
+        parts.next().unwrap_or_default(),
+        parts.next_back().unwrap_or_default(),
+    );
+    let middle = heading
+        .strip_prefix(first)
+        .and_then(|rest| rest.strip_suffix(last));
+    middle.is_some_and(|middle| {
+        parts
+            .try_fold(middle, |rest, part| Some(rest.split_once(part)?.1))
+            .is_some()
+    })
 }

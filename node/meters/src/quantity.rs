@@ -77,6 +77,7 @@ const MADE: &[&str] = &[
     "symo",
     "pac",
     "ppv",
+    "eac",
 ];
 const IMPORTED: &[&str] = &[
     "bezug",
@@ -102,6 +103,7 @@ const IMPORTED: &[&str] = &[
     "vetelezes",
     "prejeta",
     "preuzeta",
+    "whin",
     "fromgrid",
 ];
 const EXPORTED: &[&str] = &[
@@ -136,6 +138,9 @@ const EXPORTED: &[&str] = &[
     "betaplalas",
     "visszataplalas",
     "predana",
+    "whout",
+    "restnetzlieferung",
+    "ruckspeisung",
     "togrid",
 ];
 /// What words of German, Dutch and the North end in: `Netzeinspeisung`, `Stromverbrauch`.
@@ -148,6 +153,13 @@ const ENDINGS: &[(&str, Quantity)] = &[
     ("ertrag", Quantity::Made),
     ("bezug", Quantity::Imported),
     ("einspeisung", Quantity::Exported),
+];
+/// What German compounds begin with: `Einspeiseleistung`, `Bezugsmenge`.
+const STEMS: &[(&str, Quantity)] = &[
+    ("verbrauchs", Quantity::Used),
+    ("erzeugungs", Quantity::Made),
+    ("bezugs", Quantity::Imported),
+    ("einspeise", Quantity::Exported),
 ];
 /// Things whose energy it is, where no other word says what it did.
 const THINGS: &[(&str, Quantity)] = &[
@@ -173,6 +185,7 @@ const PHRASES: &[(&str, &str, &str)] = &[
     ("self", "consumption", "selfconsumption"),
     ("self", "consumed", "selfconsumption"),
     ("self", "use", "selfconsumption"),
+    ("direkt", "verbraucht", "selfconsumption"),
     ("own", "use", "selfconsumption"),
     ("own", "consumption", "selfconsumption"),
     ("consumed", "directly", "selfconsumption"),
@@ -188,41 +201,6 @@ const PHRASES: &[(&str, &str, &str)] = &[
     ("kwh", "h", "kw"),
     ("mwh", "h", "mw"),
 ];
-/// Shares, rests and sums that follow from what the meter counted, what a battery moved, and what is no energy at all.
-const DERIVED: &[&str] = &[
-    "restnetzbezug",
-    "eigendeckung",
-    "eigenverbrauch",
-    "direktverbrauch",
-    "selfconsumption",
-    "eigenverbruik",
-    "autoconsommation",
-    "ideeller",
-    "anteil",
-    "restuberschuss",
-    "gemeinschaftsuberschuss",
-    "uberschusserzeugung",
-    "teilnahmefaktor",
-    "autoconsumo",
-    "autoconsumida",
-    "reactive",
-    "blindarbeit",
-    "blindleistung",
-    "kvarh",
-    "kvar",
-    "qload",
-    "qgen",
-    "cost",
-    "kosten",
-    "price",
-    "preis",
-    "temperature",
-    "cumulative",
-    "autocons",
-    "bateria",
-    "accu",
-];
-const BATTERY: &[&str] = &["akku", "batter", "speicher", "powerwall"];
 const TOTAL: &[&str] = &[
     "total",
     "totale",
@@ -232,6 +210,17 @@ const TOTAL: &[&str] = &[
     "summe",
     "sum",
     "suma",
+    "totals",
+    "subtotal",
+    "gesamtsumme",
+    "spaltensumme",
+    "tagessumme",
+    "somme",
+    "totalt",
+    "yhteensa",
+    "celkem",
+    "razem",
+    "skupaj",
 ];
 const TARIFFS: &[&str] = &[
     "ht",
@@ -283,7 +272,8 @@ impl Quantity {
             .or_else(|| words.iter().find_map(thing))
     }
 
-    fn of_word(word: &str) -> Option<Self> {
+    /// What one word says by itself.
+    pub(crate) fn of_word(word: &str) -> Option<Self> {
         let lists = [
             (USED, Self::Used),
             (MADE, Self::Made),
@@ -292,7 +282,14 @@ impl Quantity {
         ];
         let listed = lists.iter().find(|(list, _)| list.contains(&word));
         let ending = || ENDINGS.iter().find(|(ending, _)| word.ends_with(ending));
-        listed.map(|(_, it)| *it).or_else(|| ending().map(|(_, it)| *it))
+        let compound = || {
+            let mut nouns = ["leistung", "menge", "energie", "arbeit", "werte", "wert"].iter();
+            let stem = nouns.find_map(|noun| word.strip_suffix(noun))?;
+            STEMS.iter().find(|(known, _)| stem.ends_with(known))
+        };
+        listed
+            .map(|(_, it)| *it)
+            .or_else(|| ending().or_else(compound).map(|(_, it)| *it))
     }
 
     pub(crate) fn flow(self) -> Flow {
@@ -318,18 +315,6 @@ pub(crate) fn joined(words: Vec<String>) -> Vec<String> {
         }
     }
     joined
-}
-
-/// Energy that isn't electric; but heat pumps are.
-fn is_fuel(word: &str) -> bool {
-    matches!(word, "gas" | "gaz" | "erdgas" | "fernwarme")
-        || ["gasver", "gasbe", "warmever", "warmemeng"]
-            .iter()
-            .any(|start| word.starts_with(start))
-}
-
-pub(crate) fn is_derived(word: &str) -> bool {
-    DERIVED.contains(&word) || is_fuel(word) || BATTERY.iter().any(|battery| word.starts_with(battery))
 }
 
 pub(crate) fn is_total(word: &str) -> bool {

@@ -53,17 +53,18 @@ impl Recent {
         block.is_some_and(|entries| entries.contains(&entry(span, amount)))
     }
 
-    /// The watt-hours of the readings that start within a span; `None` unless they fill it.
-    pub(crate) fn sum(&self, (start, end): (i64, i64)) -> Option<f64> {
-        let (mut seconds, mut sum) = (0, 0.0);
+    /// The number and the watt-hours of the readings that start within a span; `None` unless they fill it.
+    pub(crate) fn count(&self, (start, end): (i64, i64)) -> Option<(usize, f64)> {
+        let (mut count, mut seconds, mut sum) = (0, 0, 0.0);
         for (block, entries) in self.blocks.range(start.div_euclid(BLOCK)..=end.div_euclid(BLOCK)) {
             let is_within =
                 |entry: &&Entry| (start..end).contains(&(block * BLOCK + i64::from(entry.offset)));
             for entry in entries.iter().filter(is_within) {
+                count += 1;
                 seconds += i64::from(entry.seconds);
                 sum += entry.watt_hours;
             }
         }
-        (seconds == end - start).then_some(sum)
+        (seconds == end - start).then_some((count, sum))
     }
 }

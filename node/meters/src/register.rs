@@ -1,15 +1,17 @@
 //! What one register of a meter says, row after row: when each value was, and what it comes to.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
 
-use crate::collect::Collector;
+use crate::Summary;
+use crate::booking::{Amount, Booking};
 use crate::energy::{Energy, Unit};
 use crate::error::Problem;
 use crate::heading::{Flow, Names};
-use crate::layout::Layout;
+use crate::layout::{Layout, SHORTEST_DAY};
 use crate::number::Decimal;
+use crate::profile::{Daily, Trend};
 use crate::stamp::{Clock, Moment};
 
 /// When a value was, as its row says.
@@ -17,7 +19,6 @@ use crate::stamp::{Clock, Moment};
 pub(crate) enum Stamp {
     Between(Moment, Moment),
     One(Moment, Names),
-    Reading(Moment),
     /// The start, already known.
     From(i64),
 }
@@ -29,56 +30,97 @@ pub(crate) struct Reading {
     pub(crate) stamp: Stamp,
     pub(crate) number: Decimal,
     pub(crate) unit: Unit,
-    pub(crate) flow: Flow,
     pub(crate) estimated: bool,
+}
+
+/// What is the same for all values of a register.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Meaning {
+    /// Its number in the [`Booking`].
+    pub(crate) source: usize,
+    pub(crate) flow: Flow,
+    /// If it is fed in and has numbers of both signs: whether the positive ones are fed in.
+    pub(crate) positive_is_fed_in: Option<bool>,
+    pub(crate) is_counter: bool,
+}
+
+/// Where a register's values go.
+pub(crate) struct Output<'a, 'b, 'c> {
+    pub(crate) layout: &'a Layout,
+    pub(crate) booking: &'a mut Booking<'b, 'c>,
+    pub(crate) summary: &'a mut Summary,
 }
 
 /// A register waits with each value for the next one: only then some times are clear.
 pub(crate) struct Register {
-    series: usize,
+    pub(crate) meaning: Meaning,
     waiting: Option<Reading>,
-    /// Times that its clock shows twice, and that have come once.
+    /// Times that its clock shows twice, and that have come an odd number of times.
     once: BTreeSet<DateTime>,
     /// The end of the last value, and how long it took.
     last: Option<(i64, i64)>,
     /// A counter's last reading: when, and what.
     counter: Option<(i64, Energy)>,
+    /// Readings of 0 since then, which may be errors or a restart.
+    zeros: Vec<(i64, Reading)>,
+    /// Zeros that end when the clocks go forward, by their end; `None` once another value has that end.
+    fillers: BTreeMap<i64, Option<Amount>>,
+    /// Seconds that its clock was ahead of UTC at the first value.
+    offset: Option<i64>,
+    /// How its numbers moved. They are negated where the newest row comes first.
+    pub(crate) trend: Trend,
+    pub(crate) daily: Daily,
 }
 
 /// Longest step of a meter that gives power: what is longer are rows that are missing.
 const LONGEST_STEP: i64 = 3_600;
-/// A day has 23 hours when clocks are put forward.
-const SHORTEST_DAY: i64 = 23 * 3_600;
+/// A counter that has shown 0 this often has restarted.
+const MOST_ZEROS: usize = 3_000;
+const NEVER: &str = "a local time that this clock never shows: does the file go by another one, as UTC?";
+const TOO_MUCH: &str = "more energy than any meter counts";
 
 impl Register {
-    pub(crate) fn new(series: usize) -> Self {
+    pub(crate) fn new(meaning: Meaning) -> Self {
         Self {
-            series,
+            meaning,
             waiting: None,
             once: BTreeSet::new(),
             last: None,
             counter: None,
+            zeros: Vec::new(),
+            fillers: BTreeMap::new(),
+            offset: None,
+            trend: Trend::default(),
+            daily: Daily::default(),
         }
     }
 
-    /// Takes the next value and books the one before.
-    pub(crate) fn push(
-        &mut self,
-        next: Reading,
-        layout: &Layout,
-        into: &mut Collector<'_>,
-    ) -> Result<(), Problem> {
-        match self.waiting.replace(next) {
-            Some(reading) => self.book(&reading, Some(&next), layout, into),
-            None => Ok(()),
+    /// Takes the next value, or `None` at the end, and books the one before.
+    pub(crate) fn push(&mut self, next: Option<Reading>, out: &mut Output<'_, '_, '_>) {
+        if let Some(reading) = std::mem::replace(&mut self.waiting, next) {
+            let number = reading.number.lossy();
+            self.trend
+                .add(if out.layout.descending { -number } else { number });
+            let booked = match self.meaning.is_counter {
+                true if next.is_none() => self
+                    .count(&reading, None, out)
+                    .and_then(|()| self.accept_zeros(out)),
+                true => self.count(&reading, next.as_ref(), out),
+                false => self.book(&reading, next.as_ref(), out),
+            };
+            if let Err(reason) = booked {
+                out.summary.problem(Problem {
+                    line: reading.line,
+                    reason: reason.to_owned(),
+                });
+            }
         }
-    }
-
-    /// Books the last value.
-    pub(crate) fn finish(&mut self, layout: &Layout, into: &mut Collector<'_>) -> Result<(), Problem> {
-        match self.waiting.take() {
-            Some(reading) => self.book(&reading, None, layout, into),
-            None => Ok(()),
+        if next.is_none() {
+            // Steps shorter than a quarter-hour have given it a value already.
+            let zeros = std::mem::take(&mut self.fillers).into_values().flatten();
+            for zero in zeros.filter(|zero| zero.span.1 - zero.span.0 >= 900) {
+                self.add(zero, out);
+            }
         }
     }
 
@@ -86,50 +128,40 @@ impl Register {
         &mut self,
         reading: &Reading,
         next: Option<&Reading>,
-        layout: &Layout,
-        into: &mut Collector<'_>,
-    ) -> Result<(), Problem> {
-        let problem = |reason: String| Problem {
-            line: reading.line,
-            reason,
-        };
-        let never = || {
-            problem(
-                "a local time that this clock never shows: does the file go by another one, as UTC?"
-                    .to_owned(),
-            )
-        };
-        let too_much = || problem("more energy than any meter counts".to_owned());
-        if let Stamp::Between(Moment::Local(start), _) | Stamp::One(Moment::Local(start), Names::Start) =
-            reading.stamp
-            && layout.clock.is_skipped(start)
-        {
-            // Some fill the hour that was left out with nothing.
-            let is_nothing = reading.unit.energy(reading.number, layout.step) == Some(Energy(0));
-            return if is_nothing { Ok(()) } else { Err(never()) };
+        out: &mut Output<'_, '_, '_>,
+    ) -> Result<(), &'static str> {
+        let layout = out.layout;
+        // Some fill the hour that the clocks skip with zeros.
+        let is_zero = reading.number.lossy() == 0.0;
+        let is_skipped = |local: DateTime| local.hour() < 5 && layout.clock.is_skipped(local);
+        let (mut is_filler, mut ends_at_change) = (false, false);
+        match reading.stamp {
+            Stamp::Between(Moment::Local(start), _) | Stamp::One(Moment::Local(start), Names::Start)
+                if layout.clock.is_skipped(start) =>
+            {
+                return if is_zero { Ok(()) } else { Err(NEVER) };
+            }
+            Stamp::One(Moment::Local(end), Names::End) if end.hour() < 5 => {
+                let before = crate::stamp::at(end.date(), seconds_of(end) - 1).is_some_and(is_skipped);
+                (is_filler, ends_at_change) = (is_skipped(end) && before, is_skipped(end) != before);
+            }
+            _ => {}
+        }
+        if is_filler && is_zero {
+            return Ok(());
         }
         let span = match reading.stamp {
-            Stamp::Reading(moment) => {
-                let at = self
-                    .seconds(moment, &layout.clock, layout.descending)
-                    .ok_or_else(never)?;
-                let shown = reading.unit.energy(reading.number, 0).ok_or_else(too_much)?;
-                return self.count(at, shown, reading, layout, into);
-            }
             Stamp::From(start) => (start, start + layout.step),
             Stamp::Between(from, until) => {
                 let start = self
                     .seconds(from, &layout.clock, layout.descending)
-                    .ok_or_else(never)?;
-                (
-                    start,
-                    start + length(start, from, until, layout).ok_or_else(never)?,
-                )
+                    .ok_or(NEVER)?;
+                (start, start + length(start, from, until, layout).ok_or(NEVER)?)
             }
             Stamp::One(moment, Names::Start) => {
                 let start = self
                     .seconds(moment, &layout.clock, layout.descending)
-                    .ok_or_else(never)?;
+                    .ok_or(NEVER)?;
                 let start = if layout.step == 3_600 {
                     start - start.rem_euclid(900)
                 } else {
@@ -138,42 +170,52 @@ impl Register {
                 (start, start + layout.step)
             }
             Stamp::One(moment, Names::End) => {
-                let end = self.end(moment, next, layout).ok_or_else(never)?;
-                let step = self.step(end, reading, next, layout);
-                (end - step, end)
+                let end = self.end(moment, next, layout).ok_or(NEVER)?;
+                (end - self.step(end, reading, next, layout), end)
             }
         };
         if span.1 <= span.0 {
-            return Err(problem("it ends before it begins".to_owned()));
+            return Err("it ends before it begins");
         }
-        // The sum of a day stands among its hours.
         if layout.step <= LONGEST_STEP && span.1 - span.0 >= SHORTEST_DAY {
+            out.summary
+                .skip("rows of a day or longer", "sums among shorter intervals");
             return Ok(());
         }
-        let amount = reading
+        let energy = reading
             .unit
             .energy(reading.number, span.1 - span.0)
-            .ok_or_else(too_much)?;
-        self.last = Some((span.1, span.1 - span.0));
-        self.add(
+            .ok_or(TOO_MUCH)?;
+        let amount = Amount {
             span,
-            reading.flow.direct(amount),
-            reading.estimated,
-            reading,
-            into,
-        )
+            energy,
+            estimated: reading.estimated,
+            line: reading.line,
+        };
+        self.last = Some((span.1, span.1 - span.0));
+        // 02:00 and 03:00 are the same moment in that night, and either may be the filler.
+        if ends_at_change && is_zero {
+            self.fillers.entry(span.1).or_insert(Some(amount));
+            return Ok(());
+        } else if ends_at_change {
+            self.fillers.insert(span.1, None);
+        }
+        self.add(amount, out);
+        Ok(())
     }
 
-    fn add(
-        &self,
-        span: (i64, i64),
-        amount: Energy,
-        estimated: bool,
-        reading: &Reading,
-        into: &mut Collector<'_>,
-    ) -> Result<(), Problem> {
-        into.add(self.series, span, amount, estimated, reading.line)
-            .map_err(|twice| twice.problem(reading.line))
+    fn add(&mut self, amount: Amount, out: &mut Output<'_, '_, '_>) {
+        let (start, end) = amount.span;
+        let offset = *self.offset.get_or_insert_with(|| out.layout.clock.offset(start));
+        self.daily
+            .add((start + offset, end + offset), amount.energy.lossy());
+        let energy = match (self.meaning.flow, self.meaning.positive_is_fed_in) {
+            (Flow::FedIn, Some(true)) => Energy(-amount.energy.0),
+            (Flow::FedIn, Some(false)) => amount.energy,
+            (flow, _) => flow.direct(amount.energy),
+        };
+        out.booking
+            .add(self.meaning.source, Amount { energy, ..amount }, out.summary);
     }
 
     /// Unix seconds of a moment. The n-th time that a register gives a time that the clock shows twice, it is the n-th.
@@ -181,7 +223,7 @@ impl Register {
         match moment {
             Moment::Exact(seconds) => Some(seconds),
             Moment::Local(local) if clock.is_twice(local) => {
-                let again = !self.once.insert(local);
+                let again = self.once.remove(&local) || !self.once.insert(local);
                 clock.seconds(local, again != descending)
             }
             Moment::Local(local) => clock.seconds(local, false),
@@ -220,42 +262,98 @@ impl Register {
             .unwrap_or(layout.step)
     }
 
+    /// Books what a counter has added since its last reading.
     fn count(
         &mut self,
-        at: i64,
-        shown: Energy,
         reading: &Reading,
-        layout: &Layout,
-        into: &mut Collector<'_>,
-    ) -> Result<(), Problem> {
-        let Some(before) = self.counter.replace((at, shown)) else {
+        next: Option<&Reading>,
+        out: &mut Output<'_, '_, '_>,
+    ) -> Result<(), &'static str> {
+        let layout = out.layout;
+        let at = match reading.stamp {
+            Stamp::One(moment, _) => self
+                .seconds(moment, &layout.clock, layout.descending)
+                .ok_or(NEVER)?,
+            Stamp::From(start) => start + layout.step,
+            Stamp::Between(from, until) => {
+                let start = self
+                    .seconds(from, &layout.clock, layout.descending)
+                    .ok_or(NEVER)?;
+                start + length(start, from, until, layout).ok_or(NEVER)?
+            }
+        };
+        let shown = |reading: &Reading| reading.unit.energy(reading.number, 0);
+        let now = shown(reading).ok_or(TOO_MUCH)?;
+        // Loggers write 0 when they cannot reach the meter, and the step back up would be all that it has ever counted.
+        if let Some((_, before)) = self.counter {
+            let continues = |after: Energy, low: Energy| {
+                let (earlier, later) = if layout.descending {
+                    (after, before)
+                } else {
+                    (before, after)
+                };
+                low < earlier && earlier <= later && later.0 - earlier.0 < earlier.0 / 10
+            };
+            if now == Energy(0) && before > now && self.zeros.len() < MOST_ZEROS {
+                self.zeros.push((at, *reading));
+                return Ok(());
+            }
+            let is_dip =
+                self.zeros.is_empty() && next.and_then(shown).is_some_and(|after| continues(after, now));
+            if is_dip || !self.zeros.is_empty() && continues(now, Energy(0)) {
+                out.summary
+                    .skip("counter readings that drop and come back", "reading errors");
+                self.zeros.clear();
+            }
+            if is_dip {
+                return Ok(());
+            }
+        }
+        self.accept_zeros(out)?;
+        self.advance((at, now), reading, out)
+    }
+
+    /// The counter has really restarted at 0.
+    fn accept_zeros(&mut self, out: &mut Output<'_, '_, '_>) -> Result<(), &'static str> {
+        let zeros = std::mem::take(&mut self.zeros);
+        zeros
+            .iter()
+            .try_for_each(|(at, reading)| self.advance((*at, Energy(0)), reading, out))
+    }
+
+    fn advance(
+        &mut self,
+        now: (i64, Energy),
+        reading: &Reading,
+        out: &mut Output<'_, '_, '_>,
+    ) -> Result<(), &'static str> {
+        let layout = out.layout;
+        let Some(before) = self.counter.replace(now) else {
             return Ok(());
         };
-        let (first, second) = if before.0 <= at {
-            (before, (at, shown))
+        let (first, second) = if layout.descending {
+            (now, before)
         } else {
-            ((at, shown), before)
+            (before, now)
         };
-        if second.0 == first.0 {
-            return Err(Problem {
-                line: reading.line,
-                reason: "the counter has a reading of this moment further up".to_owned(),
-            });
-        }
-        if second.1 < first.1 {
+        if first.0 == second.0 && first.1 != second.1 {
+            return Err("the counter has another reading of this moment further up");
+        } else if second.0 <= first.0 {
+            // A repeated row, or the start of another download.
+            return Ok(());
+        } else if second.1 < first.1 {
             // Another meter, or one that began anew: what flowed meanwhile isn't known.
-            into.began_anew();
+            out.booking.into.began_anew();
             return Ok(());
         }
-        let amount = Energy(second.1.0 - first.1.0);
-        let has_gap = second.0 - first.0 > layout.step;
-        self.add(
-            (first.0, second.0),
-            reading.flow.direct(amount),
-            reading.estimated || has_gap,
-            reading,
-            into,
-        )
+        let amount = Amount {
+            span: (first.0, second.0),
+            energy: Energy(second.1.0 - first.1.0),
+            estimated: reading.estimated || second.0 - first.0 > layout.step,
+            line: reading.line,
+        };
+        self.add(amount, out);
+        Ok(())
     }
 }
 

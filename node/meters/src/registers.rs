@@ -1,138 +1,298 @@
-//! Tables with a row for each register of a meter: which way the energy of each flowed, and which count it a second time.
+//! Tables with a row for each register or type: which way the energy of each flowed, and which count it a second time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::energy::Flow;
+use crate::energy::{Flow, Unit};
+use crate::foreign::OTHER_MEDIUM;
 use crate::heading::Heading;
-use crate::obis::{Measure, Obis};
+use crate::layout::{Beside, clean};
 use crate::options::Says;
 use crate::quantity::Quantity;
+use crate::rank::Rank;
 
-/// What a row's register says of its value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Counts {
-    /// Energy of the meter; which way, if it says so.
-    Energy(Option<Flow>),
-    /// Nothing that the meter drew or fed in, or the same again.
-    Nothing,
+/// The cells of a row that say whose its values are, and of what.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct RowType {
+    pub(crate) meter: String,
+    pub(crate) register: String,
+    pub(crate) kinds: Vec<String>,
 }
 
-#[derive(Clone, Copy, Debug)]
-struct Meaning {
-    counts: Counts,
-    /// Which of several measures of the same energy it is.
-    measure: Option<(Quantity, Measure)>,
+impl RowType {
+    /// Those cells as they are written.
+    pub(crate) fn cells<'a>(beside: &Beside, row: &'a [String]) -> impl Iterator<Item = &'a str> {
+        let columns = [beside.meter, beside.register]
+            .into_iter()
+            .chain(beside.kinds.iter().copied().map(Some));
+        columns.map(|column| {
+            column
+                .and_then(|column| row.get(column))
+                .map_or("", String::as_str)
+        })
+    }
+
+    pub(crate) fn of(beside: &Beside, row: &[String]) -> Self {
+        let mut cells = Self::cells(beside, row).map(clean);
+        Self {
+            meter: cells.next().unwrap_or_default(),
+            register: cells.next().unwrap_or_default(),
+            kinds: cells.filter(|kind| !kind.is_empty()).collect(),
+        }
+    }
+
+    /// The register, then the kinds.
+    fn texts(&self) -> impl Iterator<Item = &String> {
+        std::iter::once(&self.register)
+            .chain(&self.kinds)
+            .filter(|text| !text.is_empty())
+    }
+
+    /// What questions and notes call it.
+    pub(crate) fn name(&self) -> String {
+        self.texts().next().cloned().unwrap_or_default()
+    }
+}
+
+/// What a row's type says of its value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Counts {
+    /// Energy of the meter.
+    Energy {
+        flow: Option<Flow>,
+        /// The user's layout states the direction.
+        is_stated: bool,
+        /// Empty if the column's heading is the label.
+        label: String,
+        unit: Option<Unit>,
+        rank: Rank,
+    },
+    /// Nothing that the meter drew or fed in.
+    Nothing { what: String, reason: &'static str },
 }
 
 /// What the registers of a table mean.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Registers {
     said: BTreeMap<String, Says>,
-    known: BTreeMap<String, Meaning>,
-    /// The measure that is taken of each meter's energy.
-    taken: BTreeMap<(String, Quantity), Measure>,
+    /// The registers and kinds in the sample.
+    texts: BTreeMap<String, Heading>,
+    /// The quantities of each meter in the sample.
+    quantities: BTreeSet<(String, Quantity)>,
+    /// Whether `Lieferung` is delivery to the customer in this table.
+    is_delivery_drawn: bool,
+    /// Whether some rows are of gas, water or heat.
+    has_other_media: bool,
+    /// Rows that the numbers show to be of gas.
+    pub(crate) gas: BTreeSet<RowType>,
 }
 
 impl Registers {
-    pub(crate) fn new(said: &BTreeMap<String, Says>) -> Self {
-        Self {
+    /// `sample` has the types of row that the table has, and `heading` is the direction that its columns name.
+    pub(crate) fn new(
+        said: &BTreeMap<String, Says>,
+        sample: &BTreeSet<RowType>,
+        heading: Option<Flow>,
+    ) -> Self {
+        let texts: BTreeSet<&String> = sample.iter().flat_map(RowType::texts).collect();
+        let texts: BTreeMap<_, _> = texts
+            .into_iter()
+            .map(|text| (text.clone(), Heading::read(text)))
+            .collect();
+        let has = |flow| {
+            texts
+                .values()
+                .any(|text| !text.is_ambiguous() && !text.is_derived() && text.flow() == Some(flow))
+        };
+        let mut registers = Self {
             said: said.clone(),
+            is_delivery_drawn: !has(Flow::Drawn) && (has(Flow::FedIn) || heading == Some(Flow::Drawn)),
+            has_other_media: sample
+                .iter()
+                .flat_map(|row| &row.kinds)
+                .any(|kind| texts[kind].is_other_medium()),
+            texts,
             ..Self::default()
+        };
+        let quantity = |row: &RowType| Some((row.meter.clone(), registers.quantity(row)?));
+        registers.quantities = sample.iter().filter_map(quantity).collect();
+        registers
+    }
+
+    /// The ambiguous texts, and how they are read.
+    pub(crate) fn reinterpreted(&self) -> impl Iterator<Item = (&str, Flow)> {
+        let flow = if self.is_delivery_drawn {
+            Flow::Drawn
+        } else {
+            Flow::FedIn
+        };
+        let ambiguous = self.texts.iter().filter(|(text, heading)| {
+            heading.is_ambiguous() && !heading.is_derived() && !self.said.contains_key(*text)
+        });
+        ambiguous.map(move |(text, _)| (text.as_str(), flow))
+    }
+
+    fn heading(&self, text: &str) -> Heading {
+        self.texts
+            .get(text)
+            .cloned()
+            .unwrap_or_else(|| Heading::read(text))
+    }
+
+    fn quantity_of(&self, heading: &Heading) -> Option<Quantity> {
+        match heading.is_ambiguous() && self.is_delivery_drawn {
+            true => Some(Quantity::Imported),
+            false => heading.quantity(),
         }
     }
 
-    fn meaning(&mut self, register: &str) -> Meaning {
-        if let Some(known) = self.known.get(register) {
-            return *known;
-        }
-        let heading = Heading::read(register);
-        let counts = match self.said.get(register) {
-            Some(Says::Drawn) => Counts::Energy(Some(Flow::Drawn)),
-            Some(Says::FedIn) => Counts::Energy(Some(Flow::FedIn)),
-            Some(Says::Ignore) => Counts::Nothing,
-            None if heading.is_derived() => Counts::Nothing,
-            None => Counts::Energy(heading.flow()),
+    /// What a row's words say that it counts, unless the layout speaks of it.
+    fn quantity(&self, row: &RowType) -> Option<Quantity> {
+        let headings: Vec<Heading> = row.texts().map(|text| self.heading(text)).collect();
+        let is_out =
+            row.texts().any(|text| self.said.contains_key(text)) || headings.iter().any(Heading::is_derived);
+        let whole = headings
+            .iter()
+            .filter(|heading| !is_out && heading.measure() == Default::default());
+        whole.filter_map(|heading| self.quantity_of(heading)).next()
+    }
+
+    fn has(&self, row: &RowType, quantity: Quantity) -> bool {
+        self.quantities.contains(&(row.meter.clone(), quantity))
+    }
+
+    /// Whether the meter has both of the house's quantities, and whether it has both of the grid's.
+    fn pairs(&self, row: &RowType) -> (bool, bool) {
+        let has = |quantity| self.has(row, quantity);
+        (
+            has(Quantity::Used) && has(Quantity::Made),
+            has(Quantity::Imported) && has(Quantity::Exported),
+        )
+    }
+
+    /// Whether a row has the grid's share of another row's energy, and the meter has no complete pair to choose.
+    pub(crate) fn overlapping(&self, row: &RowType) -> bool {
+        let whole = match self.quantity(row) {
+            Some(Quantity::Imported) => Quantity::Used,
+            Some(Quantity::Exported) => Quantity::Made,
+            _ => return false,
         };
-        let measure = match heading.obis {
-            Some(Obis::Energy(quantity, measure)) if !self.said.contains_key(register) => {
-                Some((quantity, measure))
+        self.has(row, whole) && self.pairs(row) == (false, false)
+    }
+
+    /// What a type of row counts. The error is a kind that names neither electricity nor anything else, beside kinds of other media.
+    pub(crate) fn counts(&self, row: &RowType) -> Result<Counts, String> {
+        let nothing = |what: &String, reason| {
+            Ok(Counts::Nothing {
+                what: what.clone(),
+                reason,
+            })
+        };
+        let said = |text: &String| self.said.get(text).copied();
+        if let Some(text) = row
+            .texts()
+            .chain([&row.meter])
+            .find(|text| said(text) == Some(Says::Ignore))
+        {
+            return nothing(text, "ignored by the layout");
+        }
+        let stated = row.texts().chain([&row.meter]).filter_map(said).last();
+        let stated = stated.map(|says| {
+            if says == Says::Drawn {
+                Flow::Drawn
+            } else {
+                Flow::FedIn
             }
-            _ => None,
-        };
-        let meaning = Meaning { counts, measure };
-        self.known.insert(register.to_owned(), meaning);
-        meaning
-    }
-
-    /// Looks at a row before any is taken: the whole of an energy goes before its parts.
-    pub(crate) fn look(&mut self, meter: &str, register: &str) {
-        if let Some((quantity, measure)) = self.meaning(register).measure {
-            let taken = self.taken.entry((meter.to_owned(), quantity)).or_insert(measure);
-            *taken = measure.min(*taken);
-        }
-    }
-
-    /// What a row of this meter and register counts.
-    pub(crate) fn counts(&mut self, meter: &str, register: &str) -> Result<Counts, String> {
-        let Meaning { counts, measure } = self.meaning(register);
-        let Some((quantity, measure)) = measure.filter(|_| counts != Counts::Nothing) else {
-            return Ok(counts);
-        };
-        let taken = match self.taken.get(&(meter.to_owned(), quantity)) {
-            Some(taken) => *taken,
-            None => {
-                self.taken.insert((meter.to_owned(), quantity), measure);
-                measure
+        });
+        let headings: Vec<(&String, Heading)> = row.texts().map(|text| (text, self.heading(text))).collect();
+        for (text, heading) in headings.iter().filter(|(text, _)| said(text).is_none()) {
+            let of_register = heading.foreign.filter(|_| **text == row.register);
+            if let Some(reason) = of_register.or(heading.other_kind()) {
+                return nothing(text, reason);
             }
+        }
+        if stated.is_none() && (self.gas.contains(row) || Heading::read(&row.meter).is_other_medium()) {
+            return nothing(
+                if row.meter.is_empty() {
+                    &row.register
+                } else {
+                    &row.meter
+                },
+                OTHER_MEDIUM,
+            );
+        }
+        let is_electric = |heading: &Heading| {
+            heading.is_electricity() || heading.is_energy() || heading.has_direction_word()
         };
-        match measure.cmp(&taken) {
-            std::cmp::Ordering::Equal => Ok(counts),
-            std::cmp::Ordering::Greater => Ok(Counts::Nothing),
-            std::cmp::Ordering::Less => Err(format!(
-                "{register:?} counts energy again of which a part stands further up: leave one out, with a layout's registers = {{ {register:?} = \"ignore\" }}"
-            )),
+        let kinds = &headings[usize::from(!row.register.is_empty())..];
+        if let Some((kind, _)) = kinds.first()
+            && self.has_other_media
+            && stated.is_none()
+            && !kinds.iter().any(|(_, heading)| is_electric(heading))
+        {
+            return Err((*kind).clone());
+        }
+        // A kind like `PV` may describe the customer.
+        let directed = headings
+            .iter()
+            .filter(|(text, heading)| **text == row.register || heading.has_direction_word())
+            .find_map(|(text, heading)| Some((*text, heading, self.quantity_of(heading)?)));
+        // A kind is part of the label only where it tells rows apart that would collide without it.
+        let kind = directed
+            .map(|(text, ..)| text)
+            .or(row.kinds.iter().find(|kind| said(kind).is_some()));
+        let label = match kind.filter(|kind| **kind != row.register) {
+            Some(kind) => format!("{} {kind}", row.register).trim().to_owned(),
+            None => row.register.clone(),
+        };
+        let mut rank = directed.map_or_else(Rank::default, |(text, heading, _)| {
+            self.rank(row, heading, said(text).is_some())
+        });
+        rank.is_part |= stated.is_none()
+            && directed.is_some_and(|(_, heading, quantity)| self.has_total(heading, quantity));
+        Ok(Counts::Energy {
+            flow: stated.or(directed.map(|(.., quantity)| quantity.flow())),
+            is_stated: stated.is_some(),
+            label,
+            unit: headings.iter().find_map(|(_, heading)| heading.unit()),
+            rank,
+        })
+    }
+
+    fn rank(&self, row: &RowType, heading: &Heading, is_said: bool) -> Rank {
+        let (form, is_part) = heading.obis_form.unwrap_or_default();
+        let is_other_pair = match (self.quantity(row), self.pairs(row)) {
+            (Some(Quantity::Imported | Quantity::Exported), (has_house, _)) => has_house,
+            (Some(Quantity::Used | Quantity::Made), (has_house, has_grid)) => has_grid && !has_house,
+            (None, _) => false,
+        };
+        Rank {
+            measure: if is_said {
+                Default::default()
+            } else {
+                heading.measure()
+            },
+            is_other_pair: is_other_pair || heading.is_netted() && !is_said,
+            form,
+            is_part,
+            is_daily: false,
         }
     }
 
-    /// Registers that count nothing of a meter's energy.
-    pub(crate) fn passed_over(&self) -> impl Iterator<Item = &String> {
-        let known = self.known.iter();
-        known
-            .filter(|(_, meaning)| meaning.counts == Counts::Nothing)
-            .map(|(register, _)| register)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn energy_is_counted_once_and_nothing_else_is() {
-        let drawn = Counts::Energy(Some(Flow::Drawn));
-        let mut registers = Registers::new(&[("GG".to_owned(), Says::FedIn)].into());
-        registers.look("A", "1-1:1.9.0 P.01");
-        registers.look("A", "1-1:1.9.0 G.01");
-        let mut counts =
-            |meter: &str, register: &str| registers.counts(meter, register).expect("it is clear");
-        assert_eq!(
-            counts("A", "1-1:1.9.0 P.01"),
-            Counts::Nothing,
-            "a part of the whole"
-        );
-        assert_eq!(counts("A", "1-1:1.9.0 G.01"), drawn);
-        assert_eq!(counts("A", "1-1:2.9.0 G.03"), Counts::Nothing);
-        assert_eq!(
-            counts("B", "1-1:1.9.0 P.01"),
-            drawn,
-            "who shares nothing has no other"
-        );
-        assert_eq!(counts("B", "1-1:3.8.0"), Counts::Nothing);
-        assert_eq!(counts("B", "GG"), Counts::Energy(Some(Flow::FedIn)));
-        assert_eq!(counts("B", "GC"), Counts::Energy(None));
-        let again = registers
-            .counts("B", "1-1:1.9.0 G.01")
-            .expect_err("it counts again");
-        assert!(again.contains("\"ignore\""), "{again}");
+    /// Whether a register is a part of another one: `Afname Dag` of `Afname Totaal`, or `Bezug HT` and `Bezug NT` of `Bezug`.
+    fn has_total(&self, heading: &Heading, quantity: Quantity) -> bool {
+        let same = || {
+            self.texts
+                .iter()
+                .filter(|(text, other)| {
+                    !self.said.contains_key(*text)
+                        && !other.is_derived()
+                        && self.quantity_of(other) == Some(quantity)
+                })
+                .map(|(_, other)| other)
+        };
+        let is_plain = |other: &Heading| !other.is_part() && other.subject() == heading.subject();
+        let has_plain =
+            heading.is_part() && same().filter(|other| other.is_part()).count() > 1 && same().any(is_plain);
+        heading.obis.is_none() && !heading.is_total() && (has_plain || same().any(Heading::is_total))
     }
 }

@@ -1,6 +1,5 @@
 //! Rows of a table, and CSV as their source.
 
-use std::collections::VecDeque;
 use std::io::Read;
 
 use csv::ByteRecord;
@@ -25,11 +24,6 @@ impl Row {
     pub(crate) fn is_empty(&self) -> bool {
         !self.cells.iter().any(|cell| is_said(cell))
     }
-
-    /// Roughly the memory that it takes.
-    fn bytes(&self) -> usize {
-        self.cells.iter().map(|cell| 48 + cell.len()).sum()
-    }
 }
 
 /// Whether a cell says anything: `-` and `NULL` don't.
@@ -42,12 +36,9 @@ pub(crate) fn is_said(cell: &str) -> bool {
 
 type Source<'a> = Box<dyn Iterator<Item = Result<Row, Error>> + 'a>;
 
-/// Rows that one can look at before taking them.
+/// The rows of a file, within the limits.
 pub(crate) struct Rows<'a> {
     source: Source<'a>,
-    ahead: VecDeque<Row>,
-    /// Roughly the memory that `ahead` takes.
-    ahead_bytes: usize,
     count: u64,
     /// Rows since the last one with a number or a date.
     text_rows: u64,
@@ -55,14 +46,9 @@ pub(crate) struct Rows<'a> {
 }
 
 impl<'a> Rows<'a> {
-    /// Of very wide rows, fewer are read ahead than asked for.
-    const MAX_AHEAD_BYTES: usize = 200 << 20;
-
     pub(crate) fn new(source: impl Iterator<Item = Result<Row, Error>> + 'a) -> Self {
         Self {
             source: Box::new(source),
-            ahead: VecDeque::new(),
-            ahead_bytes: 0,
             count: 0,
             text_rows: 0,
             empty_rows: 0,
@@ -74,24 +60,6 @@ impl<'a> Rows<'a> {
     }
 
     pub(crate) fn next(&mut self) -> Result<Option<Row>, Error> {
-        let Some(row) = self.ahead.pop_front() else {
-            return self.read();
-        };
-        self.ahead_bytes -= row.bytes();
-        Ok(Some(row))
-    }
-
-    /// The next rows, at most so many.
-    pub(crate) fn peek(&mut self, most: usize) -> Result<impl Iterator<Item = &Row>, Error> {
-        while self.ahead.len() < most && self.ahead_bytes < Self::MAX_AHEAD_BYTES {
-            let Some(row) = self.read()? else { break };
-            self.ahead_bytes += row.bytes();
-            self.ahead.push_back(row);
-        }
-        Ok(self.ahead.iter().take(most))
-    }
-
-    fn read(&mut self) -> Result<Option<Row>, Error> {
         let Some(row) = self.source.next().transpose()? else {
             return Ok(None);
         };

@@ -4,6 +4,9 @@ use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 use jiff::{Span, Timestamp};
 
+mod verbose;
+pub(crate) use verbose::month;
+
 /// Which part of `03/04/2026` is the day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -61,25 +64,10 @@ impl Scanner<'_> {
 
     /// `Jun`, in English or as others write it.
     fn month(&mut self) -> Option<i64> {
-        const MONTHS: [&[&str]; 12] = [
-            &["jan"],
-            &["feb"],
-            &["mar", "m\u{e4}r"],
-            &["apr"],
-            &["may", "mai"],
-            &["jun"],
-            &["jul"],
-            &["aug"],
-            &["sep"],
-            &["oct", "okt"],
-            &["nov"],
-            &["dec", "dez"],
-        ];
         let length = self.rest.find(|c: char| !c.is_alphabetic())?;
-        let name = self.rest[..length].to_lowercase();
-        let month = MONTHS.iter().position(|names| names.contains(&name.as_str()))?;
+        let month = month(&self.rest[..length])?;
         self.rest = &self.rest[length..];
-        i64::try_from(month + 1).ok()
+        Some(month)
     }
 
     fn spaces(&mut self) {
@@ -90,6 +78,24 @@ impl Scanner<'_> {
 impl Written {
     /// Reads a date, a time, or both; or where a span of time begins.
     pub(crate) fn parse(text: &str, order: Option<DateOrder>) -> Option<Self> {
+        Self::plain(text, order).or_else(|| Self::plain(&verbose::plain(text)?, order))
+    }
+
+    /// Reads where a span of time ends. An end without a date gets that of the start.
+    pub(crate) fn parse_end(text: &str, order: Option<DateOrder>) -> Option<Self> {
+        let end = |text: &str| {
+            let (start, end) = ends(text.trim())?;
+            let (start, end) = (Self::moment_of(start, order)?, Self::moment_of(end, order)?);
+            Some(Self {
+                date: end.date.or(start.date),
+                offset: end.offset.or(start.offset),
+                ..end
+            })
+        };
+        end(text).or_else(|| end(&verbose::plain(text)?))
+    }
+
+    fn plain(text: &str, order: Option<DateOrder>) -> Option<Self> {
         let Some((start, end)) = ends(text.trim()) else {
             return Self::moment_of(text, order);
         };
@@ -324,6 +330,16 @@ impl Clock {
         Self { zone }
     }
 
+    pub(crate) fn zone(&self) -> &TimeZone {
+        &self.zone
+    }
+
+    /// Seconds that it is ahead of UTC at a moment.
+    pub(crate) fn offset(&self, seconds: i64) -> i64 {
+        let at = Timestamp::from_second(seconds).unwrap_or_default();
+        self.zone.to_offset(at).seconds().into()
+    }
+
     /// Whether the clock shows this time twice.
     pub(crate) fn is_twice(&self, local: DateTime) -> bool {
         matches!(
@@ -379,6 +395,17 @@ mod tests {
             "25.10.2026 02:15-02:30",
             "25.10.2026 02B:15",
             "25-Oct-2026 02:15",
+            "sunnuntai 25.10.2026 02:15",
+            "So., 25.10.2026, 02:15 Uhr",
+            "25.10.2026 klo 2.15",
+            "25. 10. 2026 02:15:00",
+            "Sun, Oct 25, 2026 2:15 AM",
+            "25 octobre 2026 02:15",
+            "25. Oktober 2026 02:15",
+            "02:15 25.10.2026",
+            "25.10.2026 - 02:15",
+            "So 25.10.2026 02:15 - So 25.10.2026 02:30",
+            "=\"25.10.2026 02:15\"",
             "46320.09375",
             "46320,0938",
         ] {
@@ -402,6 +429,7 @@ mod tests {
             "0,172",
             "31.02.2026",
             "Summe",
+            "Summe 25.10.2026",
             "25.10.2026 25:00",
             "1.5",
             "12345",

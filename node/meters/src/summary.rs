@@ -94,20 +94,23 @@ impl Summary {
         }
     }
 
-    pub(crate) fn describe(&mut self, layout: &Layout) {
+    /// Takes in what is known of a table. `is_further` if an earlier table has been described.
+    pub(crate) fn describe(&mut self, layout: &Layout, is_further: bool) {
         "table".clone_into(&mut self.layout);
         self.zone.clone_from(&layout.zone);
-        self.step = layout.step;
+        self.step = if is_further {
+            self.step.min(layout.step)
+        } else {
+            layout.step
+        };
         self.pair = layout.pair;
         self.unit = self.unit.or(layout.series.first().and_then(|series| series.unit));
-        for heading in &layout.ignored {
-            self.ignore(heading.clone());
+        for (what, reason) in &layout.notes.skipped {
+            self.skip(what, reason);
         }
-    }
-
-    /// Lists data that holds no metered electricity as not taken.
-    pub(crate) fn ignore(&mut self, what: String) {
-        self.skip(what, "not metered electricity");
+        for (what, option) in &layout.notes.assumed {
+            self.assume(what, option);
+        }
     }
 
     /// Lists data as not taken, once per name.
@@ -123,7 +126,6 @@ impl Summary {
     }
 
     /// Records an inference once, with the option that overrides it.
-    #[allow(dead_code, reason = "the readers begin to call it next")]
     pub(crate) fn assume(&mut self, what: impl Into<String>, option: impl Into<String>) {
         let (what, option) = (what.into(), option.into());
         let assumption = Assumption { what, option };

@@ -1,165 +1,326 @@
 //! Tables: a heading, rows of values, and whatever people put around them.
+//!
+//! Each table is surveyed to its end before its layout is decided. Whatever has numbers and is not taken is listed in the summary.
+
+mod header;
+mod houses;
+mod lookahead;
+mod survey;
 
 use std::ops::Range;
 
 use crate::Summary;
+use crate::booking::Booking;
 use crate::collect::Collector;
 use crate::error::Error;
-use crate::heading::{unit, words};
-use crate::layout::{Layout, Title, begins_with_digit};
+use crate::heading::Heading;
+use crate::layout::{Found, Layout, Sample, Title, is_stamp};
+use crate::number::is_number;
 use crate::options::Options;
 use crate::row::Values;
 use crate::rows::{Row, Rows, is_said};
+use header::Header;
+use lookahead::Lookahead;
 
-/// Rows that show what a table's columns are.
-const SAMPLE: usize = 1_000;
-const DAY: i64 = 86_400;
+/// Rows above a table that are kept as possible parts of its heading.
+const MOST_ABOVE: usize = 24;
+/// Surveys that may find no table before the file counts as something else.
+const MOST_MISSES: usize = 200;
+/// This many rows with a time of day and a number are metered values, even if no heading says so.
+const MANY_ROWS: u64 = 24;
 
-/// A table that is being read, and where its columns stand.
+/// A table that is being read, and its columns.
 struct Table {
     columns: Range<usize>,
     values: Values,
 }
 
+/// The state between the rows of a file.
+struct Reader<'a, 'b, 'c> {
+    name: &'a str,
+    options: &'a Options,
+    booking: Booking<'b, 'c>,
+    summary: &'a mut Summary,
+    title: Title,
+    /// The rows since the last table.
+    above: Vec<Row>,
+    tables: Vec<Table>,
+    /// The column of stamps of the tables being read, or of a table being skipped.
+    stamp: Option<usize>,
+    /// The last heading, until other text follows its table: a report repeats it on each page.
+    last: Option<Vec<String>>,
+    sheet: Option<String>,
+    has_houses: bool,
+    found: usize,
+    /// How much the summary listed as skipped before this file.
+    listed_before: usize,
+    has_intervals: bool,
+    misses: usize,
+    /// Why a table was skipped. It is the answer if no other table is found.
+    deferred: Option<Error>,
+    /// A question about a table of days. It matters only if no table has shorter intervals.
+    daily_question: Option<Error>,
+    /// The first of this sheet's rows that have numbers and belong to no table, and how many of them have a time of day.
+    strays: Option<(u64, u64)>,
+    /// The first line of many such rows.
+    unread: Option<u64>,
+    /// Columns that the user's layout names and no heading has had yet.
+    missing: Vec<&'a String>,
+}
+
 /// Reads every table of a file.
 pub(crate) fn read(
-    mut rows: Rows<'_>,
+    rows: Rows<'_>,
     name: &str,
     options: &Options,
     into: &mut Collector<'_>,
     summary: &mut Summary,
 ) -> Result<(), Error> {
-    let mut title = Title::default();
-    let mut above: Option<Row> = None;
-    let mut tables: Vec<Table> = Vec::new();
-    // The last heading, until something else stands below its table: on each page of a report it comes again.
-    let mut last: Option<Vec<String>> = None;
-    let mut is_found = false;
-    let mut only_days = None;
-    let mut unheard: Vec<&String> = options.columns.keys().collect();
-    while let Some(row) = rows.next()? {
-        if let Some(sheet) = &row.sheet {
-            finish(&mut tables, into, summary);
-            title.begin_sheet(sheet);
-            (above, last) = (None, None);
-        }
-        if row.is_empty() || take(&mut tables, &row, into, summary) {
-            continue;
-        }
-        if last.as_ref() == Some(&row.cells) {
-            continue;
-        }
-        let with_units = above
-            .as_ref()
-            .filter(|names| is_of_units(&row) && said(names) == said(&row))
-            .map(|names| both(names, &row));
-        let heading = with_units.as_ref().unwrap_or(&row);
-        // A heading: the first, or that of a second table below.
-        let sample: Vec<&Row> = rows.peek(SAMPLE)?.take_while(|row| row.sheet.is_none()).collect();
-        let sample: Vec<&Row> = sample.into_iter().filter(|row| !row.is_empty()).collect();
-        let is_heading = sample.first().is_some_and(|next| is_above(heading, next));
-        let new = match is_heading {
-            true => recognise(heading, &sample, &title, name, options, summary),
-            false => Ok(Vec::new()),
-        };
-        let new = match new {
-            Err(Error::OnlyDays(line)) => {
-                only_days.get_or_insert(line);
-                Vec::new()
-            }
-            other => other?,
-        };
-        if !new.is_empty() {
-            finish(&mut tables, into, summary);
-            into.use_zone(crate::zone::named(&summary.zone).unwrap_or(jiff::tz::TimeZone::UTC));
-            (tables, is_found, last) = (new, true, Some(row.cells.clone()));
-            unheard.retain(|name| !heading.cells.iter().any(|cell| cell.trim() == name.as_str()));
-            continue;
-        }
-        if !tables.is_empty() {
-            summary.skipped_lines += 1;
-            if is_heading && !row.cells.iter().any(|cell| begins_with_digit(cell)) {
-                // What follows has other columns.
-                finish(&mut tables, into, summary);
-                summary.ignore(format!("the table below line {}", row.line));
-            }
-        }
-        title.read(&row, above.as_ref());
-        (above, last) = (Some(row), None);
-    }
-    finish(&mut tables, into, summary);
-    match unheard.first() {
-        _ if !is_found => Err(only_days.map_or(Error::NoTable, Error::OnlyDays)),
-        // Its values would be missing, and nobody would know.
-        Some(name) => Err(Error::NoColumn((*name).clone())),
-        None => Ok(()),
-    }
-}
-
-/// Gives a row to the tables; `false` if it belongs to none.
-fn take(tables: &mut [Table], row: &Row, into: &mut Collector<'_>, summary: &mut Summary) -> bool {
-    let mut is_taken = false;
-    for table in tables {
-        let end = table.columns.end.min(row.cells.len());
-        if let Some(cells) = row.cells.get(table.columns.start..end) {
-            is_taken |= table.values.take(row.line, cells, into, summary);
-        }
-    }
-    is_taken
-}
-
-fn finish(tables: &mut Vec<Table>, into: &mut Collector<'_>, summary: &mut Summary) {
-    for table in tables.drain(..) {
-        table.values.finish(into, summary);
-    }
-}
-
-fn said(row: &Row) -> usize {
-    row.cells.iter().filter(|cell| is_said(cell)).count()
-}
-
-/// Whether numbers stand below a row where it has words.
-fn is_above(row: &Row, next: &Row) -> bool {
-    let mut pairs = row.cells.iter().zip(&next.cells);
-    said(row) > 1 && pairs.any(|(cell, next)| begins_with_digit(next) && !begins_with_digit(cell))
-}
-
-/// The tables that a heading begins. Some files have two side by side: days beside quarter-hours.
-fn recognise(
-    heading: &Row,
-    sample: &[&Row],
-    title: &Title,
-    name: &str,
-    options: &Options,
-    summary: &mut Summary,
-) -> Result<Vec<Table>, Error> {
-    let mut found = Vec::new();
-    for columns in side_by_side(&heading.cells) {
-        let part = |row: &Row| {
-            let end = columns.end.min(row.cells.len());
-            let cells = row.cells.get(columns.start..end).unwrap_or_default();
-            Row {
-                line: row.line,
-                cells: cells.to_vec(),
-                sheet: None,
-            }
-        };
-        let (heading, title) = (part(heading), title.above(&columns));
-        let sample: Vec<Row> = sample.iter().map(|row| part(row)).collect();
-        let sample: Vec<&Row> = sample.iter().collect();
-        if let Some(layout) = Layout::recognise(&heading, &sample, &title, options)? {
-            found.push((columns, layout, heading, title));
-        }
-    }
-    if found.iter().any(|(_, layout, ..)| layout.step < DAY) {
-        found.retain(|(_, layout, ..)| layout.step < DAY);
-    }
-    let table = |(columns, layout, heading, title): (Range<usize>, Layout, Row, Title)| {
-        summary.describe(&layout);
-        let values = Values::new(layout, &heading, name, title.meter.as_deref(), options);
-        Table { columns, values }
+    let mut rows = Lookahead::new(rows);
+    let mut reader = Reader {
+        name,
+        options,
+        booking: Booking::new(into),
+        listed_before: summary.skipped.len(),
+        summary,
+        title: Title::of_file(name),
+        above: Vec::new(),
+        tables: Vec::new(),
+        stamp: None,
+        last: None,
+        sheet: None,
+        has_houses: false,
+        found: 0,
+        has_intervals: false,
+        misses: 0,
+        deferred: None,
+        daily_question: None,
+        strays: None,
+        unread: None,
+        missing: options.columns.keys().filter(|key| !key.contains('*')).collect(),
     };
-    Ok(found.into_iter().map(table).collect())
+    let mut row = Row::default();
+    while rows.next(&mut row)? {
+        if let Some(sheet) = &row.sheet {
+            if reader.sheet.is_none() {
+                reader.has_houses = houses::has_sheet_per_house(&row, &mut rows)?;
+            }
+            reader.begin_sheet(sheet)?;
+        }
+        if !row.is_empty() && !reader.take(&row)? && reader.last.as_ref() != Some(&row.cells) {
+            reader.other(&row, &mut rows)?;
+        }
+    }
+    reader.finish()
+}
+
+impl Reader<'_, '_, '_> {
+    fn begin_sheet(&mut self, name: &str) -> Result<(), Error> {
+        self.end_tables()?;
+        self.list_strays();
+        self.title
+            .begin_sheet(name, self.has_houses.then(|| houses::house(name)));
+        self.above.clear();
+        (self.sheet, self.last) = (Some(name.to_owned()), None);
+        Ok(())
+    }
+
+    /// Gives a row to the tables; `false` if it belongs to none.
+    fn take(&mut self, row: &Row) -> Result<bool, Error> {
+        let stamp = self.stamp.and_then(|stamp| row.cells.get(stamp));
+        let mut is_taken = self.tables.is_empty() && stamp.is_some_and(|cell| is_stamp(cell));
+        for table in &mut self.tables {
+            let cells = part(&row.cells, &table.columns);
+            is_taken |= table
+                .values
+                .take(row.line, cells, &mut self.booking, self.summary)?;
+        }
+        if is_taken {
+            self.above.clear();
+        }
+        Ok(is_taken)
+    }
+
+    /// Handles a row without values: a heading, a title, a sum or a remark.
+    fn other(&mut self, row: &Row, rows: &mut Lookahead<'_>) -> Result<(), Error> {
+        let mut stamp = None;
+        rows.scan(|next| {
+            stamp = header::stamp_below(row, next).filter(|_| next.sheet.is_none());
+            next.sheet.is_none() && next.is_empty()
+        })?;
+        let begins_table = |stamp: &usize| {
+            let is_heading = |row: &Row| header::is_heading(row, *stamp);
+            let is_new = self.tables.is_empty()
+                || self.stamp != Some(*stamp)
+                || is_heading(row)
+                || self.above.iter().any(is_heading);
+            is_new && self.misses < MOST_MISSES
+        };
+        if let Some(stamp) = stamp.filter(begins_table) {
+            let sample = survey::survey(rows, row, stamp)?;
+            if self.begin_tables(row, stamp, &sample)? {
+                self.above.clear();
+                self.last = Some(row.cells.clone());
+                return Ok(());
+            }
+            self.misses += usize::from(sample.rows.len() as u64 > MANY_ROWS);
+        }
+        self.summary.skipped_lines += u64::from(!self.tables.is_empty());
+        for table in &mut self.tables {
+            table
+                .values
+                .pass(row.line, part(&row.cells, &table.columns), self.summary);
+        }
+        if row.cells.iter().any(|cell| is_number(cell)) && self.tables.is_empty() {
+            let is_clock = |cell: &String| is_stamp(cell) && cell.contains(':');
+            self.strays.get_or_insert((row.line, 0)).1 += u64::from(row.cells.iter().any(is_clock));
+        }
+        self.title.read(row, self.above.last());
+        if self.above.len() == MOST_ABOVE {
+            self.above.remove(0);
+        }
+        self.above.push(row.clone());
+        self.last = None;
+        Ok(())
+    }
+
+    /// Starts reading or skipping the rows below `last`; `false` if they are no table.
+    fn begin_tables(&mut self, last: &Row, stamp: usize, sample: &Sample) -> Result<bool, Error> {
+        let header = Header {
+            above: &self.above,
+            last,
+            stamp,
+            sample,
+        };
+        let heading = header.compose(&mut self.title, self.options);
+        let has_energy = heading
+            .cells
+            .iter()
+            .any(|cell| Heading::read(cell).may_be_energy());
+        // `Period; 1 June` in a title looks like a short table.
+        let may_be_title = !has_energy && sample.rows.len() < 8 && self.stamp.is_none();
+        let (mut layouts, mut skipped) = (Vec::new(), None);
+        for columns in side_by_side(&heading.cells) {
+            let own = Row {
+                cells: part(&heading.cells, &columns).to_vec(),
+                ..heading.clone()
+            };
+            let title = self.title.above(&columns);
+            match Layout::recognise(&own, sample.part(&columns), &title, self.options) {
+                Ok(Found::Table(layout)) => layouts.push((columns, *layout, own, title)),
+                Ok(Found::Other(reason)) => skipped = Some(reason),
+                Ok(Found::Daily(error)) => {
+                    match error {
+                        Error::OnlyDays(_) => self.deferred.get_or_insert(error),
+                        _ => self.daily_question.get_or_insert(error),
+                    };
+                    skipped = Some("totals of days or longer");
+                }
+                Ok(Found::Nothing) => {}
+                Err(error) if may_be_title => _ = self.deferred.get_or_insert(error),
+                Err(error) => return Err(error),
+            }
+        }
+        if layouts.is_empty() && (skipped.is_none() || may_be_title) {
+            if header::is_heading(last, stamp) {
+                self.end_tables()?;
+            }
+            return Ok(false);
+        }
+        self.end_tables()?;
+        self.list_long_strays();
+        self.stamp = Some(stamp);
+        self.missing
+            .retain(|name| !heading.cells.iter().any(|cell| cell.trim() == name.as_str()));
+        if let Some(reason) = skipped {
+            self.summary.skip(self.place(heading.line), reason);
+        }
+        if layouts.iter().any(|(_, layout, ..)| !layout.is_daily)
+            && layouts.iter().any(|(_, layout, ..)| layout.is_daily)
+        {
+            layouts.retain(|(_, layout, ..)| !layout.is_daily);
+            self.summary.skip(
+                format!("part of {}", self.place(heading.line)),
+                "totals of days or longer",
+            );
+        }
+        for (columns, layout, heading, title) in layouts {
+            if !(layout.is_daily && self.has_intervals) {
+                self.summary.describe(&layout, self.has_intervals);
+                self.booking.into.use_zone(layout.clock.zone().clone());
+            }
+            self.has_intervals |= !layout.is_daily;
+            self.title.settle(&layout);
+            self.found += 1;
+            let values = Values::new(layout, &heading, self.name, &title, self.options, self.found);
+            self.tables.push(Table { columns, values });
+        }
+        self.title.end_table();
+        Ok(true)
+    }
+
+    fn place(&self, line: u64) -> String {
+        match &self.sheet {
+            Some(sheet) => format!("the table below line {line} of sheet {sheet}"),
+            None => format!("the table below line {line}"),
+        }
+    }
+
+    fn end_tables(&mut self) -> Result<(), Error> {
+        self.stamp = None;
+        for table in self.tables.drain(..) {
+            table.values.finish(&mut self.booking, self.summary)?;
+        }
+        Ok(())
+    }
+
+    /// Before a table, a few rows with numbers are its title.
+    fn list_long_strays(&mut self) {
+        if self.strays.is_some_and(|(_, timed)| timed >= MANY_ROWS) {
+            self.list_strays();
+        }
+        self.strays = None;
+    }
+
+    fn list_strays(&mut self) {
+        let Some((line, timed)) = self.strays.take() else {
+            return;
+        };
+        if timed >= MANY_ROWS {
+            self.unread.get_or_insert(line);
+        }
+        self.summary
+            .skip(self.place(line.saturating_sub(1)), "no values by date and time");
+    }
+
+    fn finish(mut self) -> Result<(), Error> {
+        self.end_tables()?;
+        self.list_strays();
+        if let Some(question) = self.daily_question.filter(|_| !self.has_intervals) {
+            return Err(question);
+        }
+        if self.found == 0 {
+            // An archive lists the whole file instead.
+            self.summary.ignored.truncate(self.listed_before);
+            self.summary.skipped.truncate(self.listed_before);
+            return Err(self.deferred.unwrap_or(Error::NoTable));
+        }
+        if let Some(name) = self.missing.first() {
+            // Its values would be missing unnoticed.
+            return Err(Error::NoColumn((*name).clone()));
+        }
+        if let Some(line) = self.unread {
+            let message = "these rows have times and numbers, but no heading or date that can be read: correct or remove them";
+            return Err(Error::broken(line, message));
+        }
+        self.booking.finish(self.summary)
+    }
+}
+
+fn part<'a>(cells: &'a [String], columns: &Range<usize>) -> &'a [String] {
+    cells
+        .get(columns.start..columns.end.min(cells.len()))
+        .unwrap_or_default()
 }
 
 /// The parts of a heading that repeats itself: `Von;Bis;Wert;Von;Bis;Wert`.
@@ -169,34 +330,14 @@ fn side_by_side(names: &[String]) -> Vec<Range<usize>> {
         .rposition(|name| is_said(name))
         .map_or(0, |last| last + 1);
     let repeats = |width: &usize| {
-        let pairs = names[..length].iter().zip(&names[*width..length]);
-        is_said(&names[0]) && pairs.clone().all(|(name, again)| name.trim() == again.trim())
+        let mut pairs = names[..length].iter().zip(&names[*width..length]);
+        is_said(&names[0]) && pairs.all(|(name, again)| name.trim() == again.trim())
     };
-    let width = (2..=length / 2).find(repeats).unwrap_or(names.len().max(1));
-    let starts = (0..length.max(1)).step_by(width);
-    starts.map(|start| start..start + width).collect()
-}
-
-/// Whether it is the second row of a heading: `[dd.MM.yyyy HH:mm],[Wh],[Wh]`.
-fn is_of_units(row: &Row) -> bool {
-    let said = || row.cells.iter().filter(|cell| is_said(cell));
-    let has_unit = |cell: &String| matches!(&words(cell)[..], [word] if unit(word).is_some());
-    let is_format = |cell: &String| {
-        let letters = cell.chars().filter(|c| c.is_alphabetic());
-        cell.trim().starts_with(['[', '('])
-            || letters.clone().count() > 0 && letters.clone().all(|c| "dDmMyYhHsS".contains(c))
-    };
-    said().any(has_unit) && said().all(|cell| has_unit(cell) || is_format(cell))
-}
-
-/// A heading of two rows as one.
-fn both(names: &Row, units: &Row) -> Row {
-    let cells = names.cells.iter().zip(&units.cells);
-    Row {
-        line: units.line,
-        cells: cells
-            .map(|(name, unit)| format!("{} {}", name.trim(), unit.trim()))
+    match (2..=length / 2).find(repeats) {
+        Some(width) => (0..length)
+            .step_by(width)
+            .map(|start| start..start + width)
             .collect(),
-        sheet: None,
+        None => std::iter::once(0..usize::MAX).collect(),
     }
 }

@@ -89,10 +89,9 @@ fn quantities_that_overlap_are_asked_about() {
     let text = "Time,Production (Wh),Export (Wh)\n2026-06-01 00:00,5,2\n2026-06-01 00:15,6,3\n";
     let asked = asks(text, "");
     assert!(
-        asked.contains("columns = { \"Production (Wh)\" = { flow = \"fed-in\" }, \"Export (Wh)\""),
+        asked.ends_with("columns = { \"Production (Wh)\" = { flow = \"fed-in\" } }"),
         "{asked}"
     );
-    // Its answer can be given, and shortened.
     reads(
         text,
         "columns = { \"Production (Wh)\" = { flow = \"fed-in\" } }",

@@ -1,9 +1,14 @@
 //! Meter files as their readers' callers see them.
 
+mod accounted;
+mod assumed;
 mod cases;
 mod formats;
 mod fuzz;
 mod houses;
 mod layouts;
+mod once;
 mod portals;
+mod property;
 mod rounding;
+mod support;

@@ -1,64 +1,119 @@
-//! A heading with the rows below it, before it is clear what they are.
+//! A heading with a sample of its table, before it is clear what the columns are.
 
 use std::collections::BTreeSet;
 
-use super::{begins_with_digit, clean};
+use super::{Sample, is_stamp};
 use crate::heading::Heading;
-use crate::number::{Decimal, Mark};
-use crate::options::{Column, Options, Role};
-use crate::rows::is_said;
+use crate::known::Known;
+use crate::number::{Decimal, Mark, is_number, is_present, split_unit};
+use crate::options::{Column, Options, Role, Values};
+use crate::profile::{Daily, Trend};
 use crate::stamp::Written;
 
 pub(super) struct Candidate<'a> {
+    /// The line of the heading.
+    pub(super) line: u64,
     pub(super) headings: Vec<Heading>,
-    pub(super) names: &'a [String],
-    pub(super) sample: Vec<&'a [String]>,
+    /// Trimmed, and as many as the widest row has cells.
+    pub(super) names: Vec<String>,
+    /// How many cells the heading itself has.
+    pub(super) width: usize,
+    pub(super) sample: Sample,
+    /// The start of each sampled row in seconds of the file's own clock, once that is known.
+    pub(super) times: Vec<Option<i64>>,
+    /// The user's options, completed by the known layout.
     pub(super) options: &'a Options,
+    pub(super) user: &'a Options,
+    pub(super) known: Option<&'a Known>,
+    roles: Vec<Option<&'a Column>>,
 }
 
-/// Columns that say something of the values beside them.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Beside {
-    pub(super) meter: Option<usize>,
-    pub(super) register: Option<usize>,
-    pub(super) unit: Option<usize>,
-    pub(super) quality: Option<usize>,
-}
-
-impl Beside {
-    pub(super) fn has(&self, column: usize) -> bool {
-        [self.meter, self.register, self.unit, self.quality].contains(&Some(column))
-    }
-}
-
-impl Candidate<'_> {
-    pub(super) fn cells(&self, column: usize) -> impl Iterator<Item = &str> {
-        self.sample
-            .iter()
-            .filter_map(move |row| row.get(column).map(String::as_str))
-            .filter(|cell| is_said(cell))
-    }
-
-    pub(super) fn role(&self, column: usize) -> Option<&Column> {
-        self.options.columns.get(self.names[column].trim())
-    }
-
-    pub(super) fn first_where(&self, role: Role, is: impl Fn(usize) -> bool) -> Option<usize> {
-        (0..self.names.len()).find(|column| match self.role(*column) {
-            Some(Column::Role(said)) => *said == role,
-            Some(Column::Values(_)) => false,
-            None => is(*column),
-        })
+impl<'a> Candidate<'a> {
+    pub(super) fn new(
+        (line, cells): (u64, &[String]),
+        sample: Sample,
+        (user, options): (&'a Options, &'a Options),
+        known: Option<&'a Known>,
+    ) -> Self {
+        let mut names: Vec<String> = cells.iter().map(|cell| cell.trim().to_owned()).collect();
+        names.resize(names.len().max(sample.width()), String::new());
+        let role = |name: &String| {
+            let of_layout = options.column(name);
+            // A user who lists values means these alone.
+            let is_overruled = user.lists_values() && matches!(of_layout, Some(Column::Values(_)));
+            let own = options
+                .columns
+                .get(name)
+                .filter(|_| user.columns.contains_key(name));
+            own.or(user.column(name)).or(of_layout.filter(|_| !is_overruled))
+        };
+        Self {
+            line,
+            headings: names.iter().map(|name| Heading::read(name)).collect(),
+            roles: names.iter().map(role).collect(),
+            width: cells.len(),
+            names,
+            sample,
+            times: Vec::new(),
+            options,
+            user,
+            known,
+        }
     }
 
-    /// Whether most of what stands in a column reads as a date, a time, or both. Legends below a table don't count.
+    /// The sampled cells of a column that have something in them.
+    pub(super) fn cells(&self, column: usize) -> impl Iterator<Item = &str> + Clone {
+        let cells = self.sample.rows.iter().filter_map(move |row| row.get(column));
+        cells.map(String::as_str).filter(|cell| is_present(cell))
+    }
+
+    /// The different texts of a column.
+    pub(super) fn texts(&self, column: usize) -> BTreeSet<&str> {
+        self.cells(column).map(str::trim).collect()
+    }
+
+    /// What the summary calls a column.
+    pub(super) fn name(&self, column: usize) -> String {
+        match self.names[column].as_str() {
+            "" => format!("column {}", column + 1),
+            name => name.to_owned(),
+        }
+    }
+
+    pub(super) fn role(&self, column: usize) -> Option<&'a Column> {
+        self.roles[column]
+    }
+
+    /// What a layout says of a column of values.
+    pub(super) fn listed(&self, column: usize) -> Option<&'a Values> {
+        match self.role(column)? {
+            Column::Values(values) => Some(values),
+            Column::Role(_) => None,
+        }
+    }
+
+    /// The columns that have a role in the layout, or no role and `is`.
+    pub(super) fn all_where(&self, role: Role, is: impl Fn(usize) -> bool) -> Vec<usize> {
+        let has_role =
+            |column: &usize| matches!(self.role(*column), Some(Column::Role(said)) if *said == role);
+        let said: Vec<usize> = (0..self.names.len()).filter(has_role).collect();
+        if !said.is_empty() {
+            return said;
+        }
+        (0..self.names.len())
+            .filter(|column| self.role(*column).is_none() && is(*column))
+            .collect()
+    }
+
+    /// Whether most of what is in a column reads as a date, a time, or both. Legends below a table don't count.
     pub(super) fn written(&self, column: usize) -> Option<Written> {
-        let cells = || self.cells(column).filter(|cell| begins_with_digit(cell));
+        let cells = || self.cells(column).filter(|cell| is_stamp(cell));
         // Numbers may be moments, counted in seconds or in days, or a meter's.
-        if cells().all(is_count) && !self.headings[column].is_time() {
+        if !self.headings[column].is_time() && cells().all(is_count) {
             return None;
         }
         let read: Vec<_> = cells()
+            .take(200)
             .map(|cell| Written::parse(cell, self.options.dates))
             .collect();
         let good = read.iter().flatten().count();
@@ -75,80 +130,74 @@ impl Candidate<'_> {
                 .is_some_and(|written| written.date.is_some())
         };
         let day = (0..self.names.len()).find(is_day);
-        day.is_some_and(|day| !self.values(&[day].into(), &Beside::default()).is_empty())
+        day.is_some_and(|day| (0..self.names.len()).any(|column| column != day && self.is_numeric(column)))
     }
 
-    /// What stands beside the values, of a table that tells time by these columns.
-    pub(super) fn beside(&self, when: &BTreeSet<usize>) -> Beside {
-        let is = |is: fn(&Heading) -> bool| {
-            move |column: usize| is(&self.headings[column]) && !when.contains(&column)
-        };
-        let meter = self.first_where(Role::Meter, is(Heading::is_meter));
-        let register = self.first_where(Role::Register, is(Heading::is_register));
-        Beside {
-            meter: meter.or_else(|| self.first_where(Role::Meter, |column| self.is_whose(column, when))),
-            register: register.or_else(|| self.register(when)),
-            unit: self.first_where(Role::Unit, is(Heading::is_unit)),
-            quality: self.first_where(Role::Quality, is(Heading::is_quality)),
-        }
+    /// Whether most of what is in a column is a number.
+    pub(super) fn is_numeric(&self, column: usize) -> bool {
+        let cells = self.cells(column).take(200);
+        cells.clone().filter(|cell| is_number(cell)).count() * 2 > cells.count()
     }
 
-    /// Whether a column tells rows of the same time apart.
-    fn is_whose(&self, column: usize, when: &BTreeSet<usize>) -> bool {
-        if when.contains(&column) || !self.headings[column].is_whose() {
-            return false;
-        }
-        let distinct = |columns: &BTreeSet<usize>| {
-            let rows = self.sample.iter();
-            let of = |row: &&&[String]| {
-                columns
-                    .iter()
-                    .map(|column| row.get(*column).cloned())
-                    .collect::<Vec<_>>()
+    /// A column's number in each sampled row, for comparisons. Where the decimal mark is in doubt, both marks are decimal.
+    pub(super) fn numbers(&self, column: usize) -> Vec<Option<f64>> {
+        let mark = self
+            .options
+            .decimal
+            .or_else(|| self.cells(column).find_map(Mark::proved_by));
+        let number = |row: &Vec<String>| {
+            let (text, _) = split_unit(row.get(column)?);
+            let guess = if text.contains(',') {
+                Mark::Comma
+            } else {
+                Mark::Point
             };
-            rows.map(|row| of(&row)).collect::<BTreeSet<_>>().len()
+            Decimal::parse(text, mark.unwrap_or(guess)).map(Decimal::lossy)
         };
-        distinct(&[column].into()) == 1 || distinct(when) < self.sample.len()
+        self.sample.rows.iter().map(number).collect()
     }
 
-    /// The column whose every cell says which way energy flowed, whatever its heading.
-    fn register(&self, when: &BTreeSet<usize>) -> Option<usize> {
-        let says = |cell: &str| {
-            self.options.registers.contains_key(&clean(cell)) || Heading::read(cell).flow().is_some()
-        };
-        let texts = |column: usize| self.cells(column).collect::<BTreeSet<_>>();
-        let found = (0..self.names.len()).find(|column| {
-            let heading = &self.headings[*column];
-            !when.contains(column)
-                && self.role(*column).is_none()
-                && !heading.is_quality()
-                && !heading.is_meter()
-                && self.cells(*column).next().is_some()
-                && texts(*column).into_iter().all(says)
-        })?;
-        // One text in all rows says nothing where headings say it.
-        let flows = (0..self.names.len())
-            .filter(|column| self.is_value(*column) && self.headings[*column].flow().is_some());
-        (texts(found).len() > 1 || flows.count() < 2).then_some(found)
+    pub(super) fn has_fractions(&self, column: usize) -> bool {
+        self.cells(column)
+            .any(|cell| cell.contains([',', '.']) || cell.contains("e-"))
     }
 
-    fn is_value(&self, column: usize) -> bool {
-        self.is_number(column, Mark::Point) || self.is_number(column, Mark::Comma)
-    }
-
-    pub(super) fn is_number(&self, column: usize, mark: Mark) -> bool {
-        let numbers = self
+    pub(super) fn is_zero(&self, column: usize) -> bool {
+        !self
             .cells(column)
-            .filter(|cell| Decimal::parse(cell, mark).is_some());
-        numbers.count() * 2 > self.cells(column).count()
+            .any(|cell| cell.contains(|c| matches!(c, '1'..='9')))
     }
 
-    /// Columns of numbers that say neither when nor of what.
-    pub(super) fn values(&self, when: &BTreeSet<usize>, beside: &Beside) -> Vec<usize> {
-        let columns = 0..self.names.len();
-        columns
-            .filter(|column| !when.contains(column) && !beside.has(*column) && self.is_value(*column))
-            .collect()
+    /// How a column moves over time, in the rows that `is_wanted`. Each time counts once.
+    pub(super) fn trend(&self, column: usize, is_wanted: impl Fn(&[String]) -> bool) -> Trend {
+        let numbers = self
+            .numbers(column)
+            .into_iter()
+            .zip(&self.times)
+            .zip(&self.sample.rows);
+        let numbers = numbers.filter(|(_, row)| is_wanted(row));
+        let mut numbers: Vec<(i64, f64)> = numbers
+            .filter_map(|((number, time), _)| time.zip(number))
+            .collect();
+        numbers.sort_by_key(|(time, _)| *time);
+        numbers.dedup_by_key(|(time, _)| *time);
+        let mut trend = Trend::default();
+        numbers.into_iter().for_each(|(_, number)| trend.add(number));
+        trend
+    }
+
+    /// Whether a column is zero at night and highest around noon.
+    pub(super) fn is_diurnal(&self, column: usize) -> bool {
+        let mut daily = Daily::default();
+        for (time, number) in self
+            .times
+            .iter()
+            .zip(self.numbers(column))
+            .filter_map(|(time, number)| time.zip(number))
+        {
+            daily.add((time, time + 1), number);
+        }
+        daily.is_diurnal()
     }
 }
 

@@ -1,14 +1,14 @@
 //! Which of a meter's columns belong together: portals show what a house used beside what it took from the grid, and adding them
 //! up would count it twice.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-use super::Series;
 use super::candidate::Candidate;
+use super::series::Series;
+use super::{Notes, suggest};
 use crate::error::Error;
-use crate::heading::{Flow, Heading};
-use crate::number::{Decimal, Mark};
-use crate::options::Role;
+use crate::heading::Heading;
+use crate::number::is_number;
 use crate::quantity::Quantity;
 
 /// What was taken where a table has more than one such pair.
@@ -16,158 +16,226 @@ const HOUSE: &str = "the house's consumption and production";
 const GRID: &str = "import from the grid and export";
 
 /// The columns to read.
+#[derive(Default)]
 pub(super) struct Choice {
     pub(super) series: Vec<Series>,
-    /// Which of several pairs they are; nothing if there is one.
+    /// Columns of energy that say no direction, beside columns that say both.
+    pub(super) others: Vec<Series>,
+    /// Which of several pairs was taken; empty if there is one.
     pub(super) pair: &'static str,
 }
 
-/// Leaves one consistent pair of each meter's columns, and asks where there is none. What is left out goes to `ignored`.
+/// Leaves one consistent pair of each meter's columns, and asks where there is none. `meter` is the column that names meters.
 pub(super) fn choose(
     table: &Candidate<'_>,
-    line: u64,
-    mark: Mark,
     series: Vec<Series>,
-    ignored: &mut Vec<String>,
+    meter: Option<usize>,
+    notes: &mut Notes,
 ) -> Result<Choice, Error> {
-    let meters: BTreeSet<Option<String>> = series.iter().map(|one| one.meter.clone()).collect();
-    let mut taken = BTreeSet::new();
-    let mut pair = "";
-    for meter in &meters {
-        let all: Vec<&Series> = series.iter().filter(|one| one.meter == *meter).collect();
-        let (chosen, of) = consistent(table, &all).map_err(|why| ask(table, line, &all, why))?;
-        if let [one] = chosen[..] {
-            if is_unclear(table, one, mark) {
-                return Err(ask(table, line, &all, "could be drawn or fed in"));
-            }
-        } else if let Some(unclear) = chosen.iter().find(|one| one.flow.is_none()) {
-            let why = "could be drawn or fed in";
-            return Err(ask_about(table, line, unclear, &all, why));
-        }
-        taken.extend(chosen.iter().map(|one| one.column));
-        pair = if of.is_empty() { pair } else { of };
+    let is_alone = series.len() == 1;
+    let mut meters = BTreeMap::<Option<String>, Vec<Series>>::new();
+    for one in series {
+        meters.entry(one.meter.clone()).or_default().push(one);
     }
-    let (series, others): (Vec<_>, Vec<_>) = series.into_iter().partition(|one| taken.contains(&one.column));
-    ignored.extend(others.iter().map(|one| table.names[one.column].trim().to_owned()));
-    Ok(Choice { series, pair })
+    let mut choice = Choice::default();
+    // The first doubt. The answer has to list the columns of all meters.
+    let mut doubt: Option<(usize, &str)> = None;
+    let mut are_all_unknown = true;
+    for all in meters.into_values() {
+        let mut doubts = Vec::new();
+        let (mut chosen, pair) = consistent(table, &all, notes, &mut doubts);
+        let (has_both_ways, unknown) = (
+            has_both_ways(&all),
+            all.iter().filter(|one| one.quantity.is_none()),
+        );
+        are_all_unknown &= all.iter().all(|one| one.flow.is_none());
+        let known = chosen.clone();
+        for one in unknown {
+            if has_both_ways {
+                choice.others.push(one.clone());
+            } else if known
+                .iter()
+                .any(|other| other.is_power() && other.flow == one.flow.or(other.flow))
+                && rises(table, one)
+            {
+                doubts.push((one.column, "may count the same energy as a column of power"));
+            } else if one.flow.is_none() && (all.len() > 1 || is_unclear(table, one, meter)) {
+                doubts.push((one.column, "could be drawn or fed in"));
+                chosen.push(suggest::guess(table, one, &known));
+            } else {
+                chosen.push(one.clone());
+            }
+        }
+        doubt = doubt.or(doubts.first().copied());
+        choice.series.append(&mut chosen);
+        choice.pair = if pair.is_empty() { choice.pair } else { pair };
+    }
+    choice.series.sort_by_key(|one| one.column);
+    let Some((column, why)) = doubt else {
+        return Ok(choice);
+    };
+    let answer = match suggest::layout(table, &choice.series) {
+        _ if is_alone => "--flow drawn or --flow fed-in".to_owned(),
+        layout if are_all_unknown => format!("--flow drawn if all was drawn, or {layout}"),
+        layout => layout,
+    };
+    Err(Error::ask(
+        format!("line {}: {} {why}", table.line, table.name(column)),
+        answer,
+    ))
 }
 
-fn consistent<'a>(
+/// Whether a column of energy rises like a counter, or like one that restarts each day.
+fn rises(table: &Candidate<'_>, one: &Series) -> bool {
+    let trend = table.trend(one.column, |_| true);
+    !one.is_power() && trend.rises >= 8 && !trend.is_erratic()
+}
+
+fn has_both_ways(all: &[Series]) -> bool {
+    let mut flows = all.iter().filter_map(|one| one.quantity.map(Quantity::flow));
+    flows.next().is_some_and(|first| flows.any(|flow| flow != first))
+}
+
+/// The columns with a quantity that count each energy once. Where that is in doubt, they are the best guess.
+fn consistent(
     table: &Candidate<'_>,
-    all: &[&'a Series],
-) -> Result<(Vec<&'a Series>, &'static str), &'static str> {
+    all: &[Series],
+    notes: &mut Notes,
+    doubts: &mut Vec<(usize, &'static str)>,
+) -> (Vec<Series>, &'static str) {
     use Quantity::{Exported, Imported, Made, Used};
-    let of = |one: &Series| table.headings[one.column].quantity();
-    let has = |quantity| all.iter().any(|one| of(one) == Some(quantity));
-    let both_ways = (has(Used) || has(Imported)) && (has(Made) || has(Exported));
+    let has = |quantity| all.iter().any(|one| one.quantity == Some(quantity));
     let overlap = has(Used) && has(Imported) || has(Made) && has(Exported);
-    let (wanted, pair): (&[Quantity], _) = if !overlap {
-        (&[Used, Made, Imported, Exported], "")
+    let (wanted, pair) = if !overlap {
+        (vec![Used, Made, Imported, Exported], "")
     } else if has(Used) && has(Made) {
-        (&[Used, Made], HOUSE)
+        (vec![Used, Made], HOUSE)
     } else if has(Imported) && has(Exported) {
-        (&[Imported, Exported], GRID)
+        (vec![Imported, Exported], GRID)
     } else {
-        return Err("is one of several quantities that overlap");
+        doubts.push((all[0].column, "is one of several quantities that overlap"));
+        // The house's own figures go together, and so do the grid's.
+        (
+            if has(Imported) {
+                vec![Imported, Made, Exported]
+            } else {
+                vec![Used, Made]
+            },
+            "",
+        )
     };
     let mut chosen = Vec::new();
-    for quantity in wanted {
-        let same: Vec<&Series> = all
+    for quantity in [Used, Made, Imported, Exported] {
+        let same: Vec<Series> = all
             .iter()
-            .copied()
-            .filter(|one| of(one) == Some(*quantity))
+            .filter(|one| one.quantity == Some(quantity))
+            .cloned()
             .collect();
-        chosen.extend(once(table, same)?);
+        if wanted.contains(&quantity) {
+            chosen.extend(once(table, same, notes, doubts));
+        } else {
+            same.iter()
+                .for_each(|one| notes.skip(table.name(one.column), format!("overlaps {pair}")));
+        }
     }
-    // With both ways known, a column of something else is a part of them.
-    if !both_ways {
-        chosen.extend(all.iter().copied().filter(|one| of(one).is_none()));
-    }
-    Ok((chosen, pair))
+    (chosen, pair)
 }
 
-/// Of columns with the same quantity those that add up to it: its energy rather than its power, its total, or its tariffs.
-fn once<'a>(table: &Candidate<'_>, mut same: Vec<&'a Series>) -> Result<Vec<&'a Series>, &'static str> {
-    let is_energy = |one: &&Series| one.unit.is_some_and(|unit| !unit.is_power());
-    if same.iter().any(is_energy) {
-        same.retain(is_energy);
-    }
+/// Of columns with the same quantity those that add up to it: its total, or its tariffs.
+fn once(
+    table: &Candidate<'_>,
+    same: Vec<Series>,
+    notes: &mut Notes,
+    doubts: &mut Vec<(usize, &'static str)>,
+) -> Vec<Series> {
     let heading = |one: &Series| &table.headings[one.column];
-    let totals: Vec<&Series> = same
+    let totals: Vec<&Series> = same.iter().filter(|one| heading(one).is_total()).collect();
+    if let [total] = totals[..] {
+        for part in same.iter().filter(|one| one.column != total.column) {
+            notes.skip(
+                table.name(part.column),
+                format!("counted in {}", table.name(total.column)),
+            );
+        }
+        return vec![total.clone()];
+    }
+    let Some(first) = same.first() else {
+        return same;
+    };
+    let has_plain_and_parts =
+        same.iter().filter(|one| heading(one).is_part()).count() + 1 == same.len() && same.len() > 2;
+    if !has_plain_and_parts
+        && same
+            .iter()
+            .all(|one| heading(one).subject() == heading(first).subject())
+    {
+        return same;
+    }
+    doubts.push((
+        first.column,
+        "is one of several columns that may count the same energy",
+    ));
+    // A column of the whole house is never less than its circuits together; neighbours are meters of their own.
+    let numbers: Vec<_> = same.iter().map(|one| table.numbers(one.column)).collect();
+    let holds_the_others = |at: &usize| {
+        let sum = |row: usize| {
+            numbers
+                .iter()
+                .filter_map(|column| column[row])
+                .map(f64::abs)
+                .sum::<f64>()
+        };
+        numbers[*at]
+            .iter()
+            .enumerate()
+            .all(|(row, own)| own.is_none_or(|own| 2.02 * own.abs() >= sum(row)))
+    };
+    let is_whole = |at: &usize| {
+        let words = [
+            "house", "home", "haus", "whole", "main", "mains", "site", "grid", "net", "netz",
+        ];
+        let heading = heading(&same[*at]);
+        heading.topic().is_empty() && !heading.is_part() || words.iter().any(|word| heading.is(word))
+    };
+    let wholes: Vec<usize> = (0..same.len()).filter(is_whole).collect();
+    let whole = Some(wholes)
+        .filter(|wholes| wholes.len() == 1)
+        .and_then(|wholes| wholes.into_iter().find(holds_the_others));
+    // Before and after an inverter, the same energy differs by a few per cent.
+    let sums: Vec<f64> = numbers
         .iter()
-        .copied()
-        .filter(|one| heading(one).is_total())
+        .map(|column| column.iter().flatten().sum())
         .collect();
-    if totals.len() == 1 {
-        return Ok(totals);
+    let is_one_plant = first.quantity == Some(Quantity::Made)
+        && same.len() == 2
+        && (0.93..1.07).contains(&(sums[0] / sums[1]))
+        && same.iter().all(|one| {
+            heading(one)
+                .topic()
+                .iter()
+                .all(|word| ["pv", "ac", "dc", "solar"].contains(word))
+        });
+    match whole.or(is_one_plant.then_some(usize::from(sums[1] < sums[0]))) {
+        Some(at) => vec![same[at].clone()],
+        None => same.iter().map(|one| suggest::own_meter(table, one)).collect(),
     }
-    let subject = same.first().map(|one| heading(one).subject());
-    if same.iter().any(|one| Some(heading(one).subject()) != subject) {
-        return Err("is one of several columns that may count the same energy");
-    }
-    Ok(same)
 }
 
 /// Whether a meter's only column may be either way: `Energy (Wh)` may be a roof's. A plain `Value` beside a meter's number is what it
 /// drew, and numbers of both signs say which way themselves.
-fn is_unclear(table: &Candidate<'_>, one: &Series, mark: Mark) -> bool {
+fn is_unclear(table: &Candidate<'_>, one: &Series, meter: Option<usize>) -> bool {
     let heading = &table.headings[one.column];
     // `sensor.energy_export`
-    let is_named = |column: usize| {
-        table
-            .cells(column)
-            .all(|cell| Heading::read(cell).flow().is_some())
+    let says = |cell: &str| {
+        let name = Heading::read(cell);
+        name.flow().is_some() || name.is_derived() || table.options.registers.contains_key(cell)
     };
-    let is_negative = |cell: &str| Decimal::parse(cell, mark).is_some() && cell.trim().starts_with('-');
-    one.flow.is_none()
-        && !heading.is_amount()
+    let is_named =
+        |column: usize| table.headings[column].is_meter() && table.texts(column).into_iter().all(says);
+    let is_negative = |cell: &str| cell.trim().starts_with('-') && is_number(cell);
+    !heading.is_amount()
         && !heading.subject().is_empty()
         && !table.headings.iter().any(|heading| heading.is("interval"))
-        && !table
-            .first_where(Role::Meter, |column| table.headings[column].is_meter())
-            .is_some_and(is_named)
+        && !meter.is_some_and(is_named)
         && !table.cells(one.column).any(is_negative)
-}
-
-fn ask(table: &Candidate<'_>, line: u64, all: &[&Series], why: &str) -> Error {
-    ask_about(table, line, all[0], all, why)
-}
-
-/// Columns that an answer has as an example.
-const EXAMPLES: usize = 6;
-
-/// Asks what the columns are, with an answer to start from.
-fn ask_about(table: &Candidate<'_>, line: u64, one: &Series, all: &[&Series], why: &str) -> Error {
-    let mut flows = BTreeSet::new();
-    let columns: Vec<String> = all
-        .iter()
-        .take(EXAMPLES)
-        .map(|one| {
-            // A heading that says nothing of energy says whose it is.
-            let heading = &table.headings[one.column];
-            let is_name = all.len() > 1 && heading.quantity().is_none() && !heading.is_energy();
-            let is_drawn = match one.flow {
-                Some(flow) => flow == Flow::Drawn,
-                None => is_name || !flows.contains(&true),
-            };
-            flows.insert(is_drawn);
-            let name = toml::Value::from(table.names[one.column].trim());
-            let flow = if is_drawn { "drawn" } else { "fed-in" };
-            let meter = match is_name {
-                true => format!("meter = {}, ", toml::Value::from(one.label.as_str())),
-                false => String::new(),
-            };
-            format!("{name} = {{ {meter}flow = \"{flow}\" }}")
-        })
-        .collect();
-    let question = format!("line {line}: {} {why}", table.names[one.column].trim());
-    let flag = match all {
-        [_] => "--flow drawn or --flow fed-in".to_owned(),
-        _ if all.iter().all(|one| one.flow.is_none()) => format!(
-            "--flow drawn if all was drawn, or --layout FILE with columns = {{ {} }}",
-            columns.join(", ")
-        ),
-        _ => format!("--layout FILE with columns = {{ {} }}", columns.join(", ")),
-    };
-    Error::ask(question, flag)
 }

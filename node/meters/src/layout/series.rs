@@ -1,162 +1,339 @@
 //! Which columns of a table are metered values.
 
-use super::Series;
+use super::Notes;
+use super::beside::{Beside, describing};
 use super::candidate::Candidate;
-use super::stamps::Stamps;
 use super::title::Title;
-use crate::energy::Unit;
-use crate::number::{Decimal, Mark};
+use crate::energy::{Flow, Unit};
+use crate::heading::Heading;
+use crate::number::{Mark, is_number, split_unit};
 use crate::options::{Column, Options, Values};
-use crate::rows::is_said;
+use crate::quantity::Quantity;
+use crate::rank::Rank;
+use crate::stamp::Written;
+
+/// A column of values.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Series {
+    pub(crate) column: usize,
+    pub(crate) meter: Option<String>,
+    pub(crate) label: String,
+    pub(crate) unit: Option<Unit>,
+    pub(crate) flow: Option<Flow>,
+    /// What its heading says that it counts.
+    pub(crate) quantity: Option<Quantity>,
+    /// The user or a known layout states the direction.
+    pub(crate) is_flow_stated: bool,
+    /// A layout lists it.
+    pub(crate) is_listed: bool,
+    /// The columns with each row's unit and quality.
+    pub(crate) unit_column: Option<usize>,
+    pub(crate) quality_column: Option<usize>,
+    /// `None` if no sampled number has a fraction.
+    pub(crate) mark: Option<Mark>,
+    pub(crate) rank: Rank,
+    /// The column that has the same energy and comes first.
+    pub(crate) spare_for: Option<usize>,
+    /// If it is fed in and has numbers of both signs: whether the positive ones are fed in.
+    pub(crate) positive_is_fed_in: Option<bool>,
+}
 
 impl Series {
     /// The only series of a table with a row a day.
-    pub(super) fn day(title: &Title, options: &Options) -> Self {
+    pub(super) fn day(title: &Title, beside: &Beside, options: &Options) -> Self {
         let (label, flow) = title.label.clone().unwrap_or_else(|| ("energy".to_owned(), None));
         Self {
-            column: 0,
-            meter: None,
             label,
             unit: options.unit.or(title.unit),
             flow: flow.or(options.flow),
+            is_flow_stated: options.flow.is_some(),
+            unit_column: beside.units.first().copied(),
+            quality_column: beside.qualities.first().copied(),
+            ..Self::default()
         }
+    }
+
+    pub(super) fn is_power(&self) -> bool {
+        self.unit.is_some_and(Unit::is_power)
     }
 }
 
-/// In so many seconds no house uses more and more, and the sun goes down.
-const MOST_OF_A_DAY: i64 = 20 * 3_600;
 /// Rows that make a table of numbers one of values, though no heading says so.
 const MANY: usize = 8;
 
-/// Which columns of numbers are metered values; and the headings of those that aren't.
+/// Whether a column has numbers, or should have by its heading. One that is empty so far may fill up later.
+pub(super) fn has_values(table: &Candidate<'_>, column: usize) -> bool {
+    let heading = &table.headings[column];
+    let is_expected = table.listed(column).is_some() || heading.unit().is_some() || heading.flow().is_some();
+    let is_amount = |cell: &str| {
+        is_number(cell)
+            || cell.starts_with(|c: char| c.is_ascii_digit()) && Written::parse(cell, None).is_none()
+    };
+    match table.cells(column).next() {
+        None => !table.sample.is_complete && (is_expected || heading.meter.is_some()),
+        Some(_) => table.is_numeric(column) || is_expected && table.cells(column).any(is_amount),
+    }
+}
+
+/// The columns of numbers that are metered values by their headings, and those whose headings say nothing known.
 pub(super) fn series(
     table: &Candidate<'_>,
     numbers: &[usize],
-    has_register: bool,
+    beside: &Beside,
     title: &Title,
-) -> (Vec<Series>, Vec<String>) {
-    let (mut found, mut ignored) = (Vec::new(), Vec::new());
-    let is_known = |column: &usize| {
-        let heading = &table.headings[*column];
-        !heading.is_derived()
-            && (heading.flow().is_some()
-                || heading.unit().is_some()
-                || heading.meter.is_some()
-                || heading.is_amount()
-                // `Strom L1 (A)` has a unit, and it is none of energy.
-                || heading.is_energy() && !table.names[*column].contains(['(', '[']))
+    notes: &mut Notes,
+) -> (Vec<Series>, Vec<Series>) {
+    let mut columns = Vec::new();
+    for column in numbers.iter().copied() {
+        match (table.role(column), other(table, column, numbers, beside, title)) {
+            (Some(Column::Role(_)), _) if table.user.column(&table.names[column]).is_some() => {}
+            (Some(Column::Role(_)), reason) => notes.skip(
+                table.name(column),
+                reason.unwrap_or("not metered energy in this portal's layout"),
+            ),
+            (Some(Column::Values(_)), _) if title.is_total(column) => notes.skip(
+                format!("totals of {}", table.name(column)),
+                "sum of other columns",
+            ),
+            (Some(Column::Values(_)), _) => columns.push(column),
+            (None, _) if table.user.lists_values() => {
+                notes.skip(table.name(column), "not in the layout's `columns`")
+            }
+            (None, Some(reason)) => notes.skip(table.name(column), reason),
+            (None, None) => columns.push(column),
+        }
+    }
+    // `--unit` corrects a heading, but not the headings of a table that has energy and power.
+    let units = || columns.iter().filter_map(|column| table.headings[*column].unit());
+    let has_both = units().any(Unit::is_power) && units().any(|unit| !unit.is_power());
+    let unit = table.options.unit.filter(|_| !has_both);
+    let describe = |column: &usize| describe(table, *column, unit, (beside, numbers), title);
+    let mut all: Vec<Series> = columns.iter().map(describe).collect();
+    infer_drawn(table, &mut all, notes);
+    let is_known = |one: &Series| {
+        let heading = &table.headings[one.column];
+        let has_cell_unit = table.cells(one.column).any(|cell| split_unit(cell).1.is_some());
+        one.is_listed
+            || one.quantity.is_some()
+            || heading.may_be_energy()
+            || heading.meter.is_some()
+            || has_cell_unit
+            || title.meter_above(one.column).is_some() && heading.label.is_empty()
+            || title.unit_above(one.column).is_some()
     };
     // Where no heading says anything known, they may be names of houses.
-    let others = numbers
-        .iter()
-        .filter(|column| !table.headings[**column].is_derived())
-        .count();
-    let is_nameless = (others == 1 || table.sample.len() >= MANY) && !numbers.iter().any(is_known);
-    let known = |column: &usize| is_known(column) || is_nameless && !table.headings[*column].is_derived();
-    for column in numbers {
-        let heading = &table.headings[*column];
-        let said = match table.role(*column) {
-            Some(Column::Values(values)) => values.clone(),
-            Some(Column::Role(_)) => continue,
-            None if table
-                .options
-                .columns
-                .values()
-                .any(|column| matches!(column, Column::Values(_))) =>
-            {
-                // Whoever lists columns of values means these alone.
-                ignored.push(table.names[*column].trim().to_owned());
-                continue;
-            }
-            None if known(column) => Values::default(),
-            None => {
-                ignored.push(table.names[*column].trim().to_owned());
-                continue;
-            }
-        };
-        let (prefix, rest) = split_prefix(&heading.label);
-        let titled = title
-            .label
-            .as_ref()
-            .filter(|_| heading.flow().is_none() && !has_register);
-        let above = title.meter_above(*column);
-        found.push(Series {
-            column: *column,
-            meter: said.meter.or(above).or_else(|| heading.meter.clone()).or(prefix),
-            label: said
-                .label
-                .or_else(|| titled.map(|(label, _)| label.clone()))
-                .unwrap_or(rest),
-            unit: said
-                .unit
-                .or(table.options.unit)
-                .or(heading.unit())
-                .or(title.unit)
-                .or_else(|| {
-                    table
-                        .options
-                        .peak_kw
-                        .as_ref()
-                        .filter(|_| heading.is("pload"))
-                        .map(|_| Unit::KW)
-                }),
-            flow: said
-                .flow
-                .or(title.flow_above(*column))
-                .or(heading.flow())
-                .or(titled.and_then(|(_, flow)| *flow))
-                .or(table.options.flow),
-        });
-    }
+    let named = all.iter().filter(|one| one.column < table.width).count();
+    let is_nameless = (named == 1 || table.sample.rows.len() >= MANY) && !all.iter().any(is_known);
+    let has_layout = table.known.is_some() && all.iter().any(|one| one.is_listed);
+    let is_taken = |one: &Series| match has_layout {
+        true => one.is_listed,
+        false => is_known(one) || is_nameless && one.column < table.width,
+    };
+    let (mut found, unknown): (Vec<_>, Vec<_>) = all.into_iter().partition(is_taken);
     // Of one column the user knows best.
-    if let ([one], Some(flow)) = (&mut found[..], table.options.flow) {
-        one.flow = Some(flow);
+    if let ([one], Some(flow)) = (&mut found[..], table.user.flow) {
+        (one.flow, one.is_flow_stated) = (Some(flow), true);
     }
-    (found, ignored)
+    (found, unknown)
 }
 
-/// Leaves out what counts the same energy as another column: its power, or the counter that it was read from.
-pub(super) fn once_each(table: &Candidate<'_>, series: &mut Vec<Series>, ignored: &mut Vec<String>) {
-    let heading = |one: &Series| &table.headings[one.column];
-    let is_power = |one: &Series| one.unit.is_some_and(Unit::is_power);
-    let is_counter = |one: &Series| heading(one).is_counter() && table.options.counter.is_none();
-    let all = series.clone();
-    let others = |one: &Series| {
-        let (column, quantity) = (one.column, heading(one).quantity());
-        let meter = one.meter.clone();
-        let all = all
-            .iter()
-            .filter(move |other| other.column != column && other.meter == meter);
-        all.filter(move |other| quantity.is_none() || heading(other).quantity() == quantity)
+/// Why a column of numbers is certainly no metered electricity.
+fn other(
+    table: &Candidate<'_>,
+    column: usize,
+    numbers: &[usize],
+    beside: &Beside,
+    title: &Title,
+) -> Option<&'static str> {
+    let heading = &table.headings[column];
+    let is_row_number = || {
+        let numbers = table.numbers(column);
+        let head = &numbers[..table.sample.head];
+        head.len() >= 4
+            && head
+                .windows(2)
+                .all(|pair| pair[0].is_some() && pair[0].map(|number| number + 1.0) == pair[1])
     };
-    series.retain(|one| {
-        let again = table.role(one.column).is_none()
-            && (is_power(one) && others(one).any(|other| other.unit.is_some() && !is_power(other))
-                || is_counter(one) && others(one).any(|other| !is_counter(other)));
-        if again {
-            ignored.push(table.names[one.column].trim().to_owned());
+    let own_unit = describing(&beside.units, column, numbers).filter(|_| beside.units.len() > 1);
+    let is_foreign = |text: &str| Heading::read(&format!("({text})")).is_derived();
+    let has_foreign_unit = own_unit
+        .map(|unit| table.texts(unit))
+        .is_some_and(|texts| !texts.is_empty() && texts.into_iter().all(is_foreign));
+    let is_plain = heading.unit().is_none() && heading.flow().is_none() && !heading.is_amount();
+    heading.foreign.or_else(|| match () {
+        () if title.is_total(column) => Some("sum of other columns"),
+        () if has_foreign_unit => Some("its unit is not one of active energy"),
+        () if is_plain && numbers.len() > 1 && is_row_number() => Some("row number"),
+        () if is_plain
+            && heading.is_identifier()
+            && heading.meter.is_none()
+            && heading.label.chars().all(|c| !c.is_ascii_digit())
+            && !table.has_fractions(column) =>
+        {
+            Some("an id or a part of the date")
         }
-        !again
-    });
+        () => None,
+    })
 }
 
-/// Columns whose headings say nothing known are called after someone: each is a meter.
-pub(super) fn name_meters(table: &Candidate<'_>, series: &mut [Series]) {
-    let is_name = |one: &Series| {
-        let heading = &table.headings[one.column];
-        one.meter.is_none()
-            && heading.quantity().is_none()
-            && !heading.is_energy()
-            && table.role(one.column).is_none()
+/// What layout, title and heading say of a column. `unit` overrides the heading's.
+fn describe(
+    table: &Candidate<'_>,
+    column: usize,
+    unit: Option<Unit>,
+    (beside, numbers): (&Beside, &[usize]),
+    title: &Title,
+) -> Series {
+    let heading = &table.headings[column];
+    let said = table.listed(column).cloned().unwrap_or_else(Values::default);
+    let (prefix, rest) = split_prefix(&heading.label);
+    let titled = title
+        .label
+        .as_ref()
+        .filter(|_| heading.flow().is_none() && beside.register.is_none());
+    let is_shared = beside.units.len() == 1 && numbers.len() > 1 && heading.unit().is_some();
+    let unit_column = describing(&beside.units, column, numbers).filter(|_| {
+        !is_shared
+            || numbers
+                .iter()
+                .filter(|other| table.headings[**other].may_be_energy())
+                .count()
+                == 1
+    });
+    let of_column = || {
+        let texts = table.texts(unit_column.filter(|_| beside.units.len() > 1)?);
+        Heading::read(texts.first().filter(|_| texts.len() == 1)?).unit()
     };
-    if series.len() > 1 && series.iter().all(is_name) {
+    let of_cells = || {
+        let mut units = table.cells(column).filter_map(|cell| split_unit(cell).1);
+        units.next().filter(|first| units.all(|unit| unit == *first))
+    };
+    let of_peak = table
+        .options
+        .peak_kw
+        .as_ref()
+        .filter(|_| heading.is("pload"))
+        .map(|_| Unit::KW);
+    let of_file = title
+        .flow_above(column)
+        .or(heading.flow())
+        .or(titled.and_then(|(_, flow)| *flow));
+    let flow = said.flow.or(of_file).or(table.options.flow);
+    Series {
+        column,
+        meter: said
+            .meter
+            .or(title.meter_above(column))
+            .or_else(|| heading.meter.clone())
+            .or(prefix),
+        label: said
+            .label
+            .or_else(|| titled.map(|(label, _)| label.clone()))
+            .unwrap_or(rest),
+        unit: said
+            .unit
+            .or(unit)
+            .or(heading.unit())
+            .or_else(of_column)
+            .or(title.unit_above(column))
+            .or_else(of_cells)
+            .or(table.options.unit)
+            .or(title.unit)
+            .or(of_peak),
+        flow,
+        quantity: heading.quantity(),
+        is_flow_stated: said.flow.is_some() || flow.is_some() && flow == table.options.flow,
+        is_listed: table.listed(column).is_some(),
+        unit_column,
+        quality_column: describing(&beside.qualities, column, numbers),
+        ..Series::default()
+    }
+}
+
+/// A column is drawn if its counterpart is fed in: `Electricity 1` beside `Electricity 1 Returned`, `Lieferung` beside `Einspeisung`.
+fn infer_drawn(table: &Candidate<'_>, all: &mut [Series], notes: &mut Notes) {
+    let heading = |one: &Series| &table.headings[one.column];
+    let is_exported =
+        |one: &&Series| one.quantity == Some(Quantity::Exported) && !heading(one).is_ambiguous();
+    let exported: Vec<Series> = all.iter().filter(is_exported).cloned().collect();
+    let has_drawn = all
+        .iter()
+        .any(|one| one.quantity.map(Quantity::flow) == Some(Flow::Drawn));
+    for one in all.iter_mut().filter(|one| !one.is_listed && !has_drawn) {
+        let own = heading(one);
+        let is_counterpart = |other: &Series| {
+            let is_plain =
+                own.flow().is_none() && (own.is_electricity() || own.is_energy()) && !own.has_other_unit;
+            other.meter == one.meter
+                && (own.is_ambiguous() || is_plain && own.subject() == heading(other).topic())
+        };
+        if let Some(other) = exported.iter().find(|other| is_counterpart(other)) {
+            (one.flow, one.quantity) = (Some(Flow::Drawn), Some(Quantity::Imported));
+            notes.assume(
+                format!(
+                    "{} is drawn, since {} is fed in",
+                    table.name(one.column),
+                    table.name(other.column)
+                ),
+                "--layout FILE with `columns`",
+            );
+        }
+    }
+}
+
+/// Whether a column's heading says nothing known, and so is the name of a house or a member.
+pub(super) fn is_name(table: &Candidate<'_>, one: &Series) -> bool {
+    let heading = &table.headings[one.column];
+    let is_only_part =
+        heading.is_part() && heading.subject().is_empty() && !heading.label.starts_with(['T', 'F']);
+    one.meter.is_none() && one.quantity.is_none() && !heading.is_energy() && !one.is_listed && !is_only_part
+}
+
+/// Columns that are all named after someone are a meter each.
+pub(super) fn name_meters(table: &Candidate<'_>, series: &mut [Series]) {
+    if series.len() > 1 && series.iter().all(|one| is_name(table, one)) {
         for one in series {
-            let name = if one.label.is_empty() {
-                table.names[one.column].trim()
-            } else {
-                &one.label
-            };
-            one.meter = Some(name.to_owned());
+            let label = &table.headings[one.column].label;
+            one.meter = Some(
+                if label.is_empty() {
+                    &table.names[one.column]
+                } else {
+                    label
+                }
+                .clone(),
+            );
+        }
+    }
+}
+
+/// A fed-in column with numbers of both signs is a balance: its sign says which way the energy flowed.
+pub(super) fn find_signs(table: &Candidate<'_>, series: &mut [Series], notes: &mut Notes) {
+    for one in series.iter_mut().filter(|one| one.flow == Some(Flow::FedIn)) {
+        if !table
+            .cells(one.column)
+            .any(|cell| cell.trim_start().starts_with(['-', '\u{2212}']))
+        {
+            continue;
+        }
+        let numbers = table.numbers(one.column);
+        let sum = |sign: f64| {
+            numbers
+                .iter()
+                .flatten()
+                .map(|number| (number * sign).max(0.0))
+                .sum::<f64>()
+        };
+        let (positive, negative) = (sum(1.0), sum(-1.0));
+        if positive > 0.0 && negative > 0.0 {
+            // Production may be written negative, with a little standby consumption at night.
+            let is_positive = one.quantity != Some(Quantity::Made) || negative < 20.0 * positive;
+            one.positive_is_fed_in = Some(is_positive);
+            if is_positive {
+                notes.assume(
+                    format!("negative values of {} are drawn", table.name(one.column)),
+                    "--flow drawn",
+                );
+            }
         }
     }
 }
@@ -165,69 +342,12 @@ pub(super) fn name_meters(table: &Candidate<'_>, series: &mut [Series]) {
 fn split_prefix(label: &str) -> (Option<String>, String) {
     let mut at = 0;
     for (place, _) in label.match_indices('_') {
-        if label[at..place].bytes().any(|b| b.is_ascii_digit())
-            && !label[place + 1..].bytes().any(|b| b.is_ascii_digit())
+        let (before, after) = (&label[..place], &label[place + 1..]);
+        if label[at..place].bytes().any(|b| b.is_ascii_digit()) && !after.bytes().any(|b| b.is_ascii_digit())
         {
-            return (Some(label[..place].to_owned()), label[place + 1..].to_owned());
+            return (Some(before.to_owned()), after.to_owned());
         }
         at = place + 1;
     }
     (None, label.to_owned())
-}
-
-/// Counters never fall, and what they add is little beside what they show; or they begin anew each day, where energy would rise and fall.
-///
-/// `of` are the columns that say whose reading a row is, and of which register: those of the first row's are looked at.
-pub(super) fn is_counter(
-    table: &Candidate<'_>,
-    series: &[Series],
-    of: &[Option<usize>],
-    mark: Mark,
-    stamps: &Stamps,
-) -> bool {
-    let whose = |row: &[String]| -> Vec<Option<String>> {
-        of.iter()
-            .flatten()
-            .map(|column| row.get(*column).cloned())
-            .collect()
-    };
-    let first = table.sample.first().map(|row| whose(row));
-    let cells = |column: usize| {
-        let rows = table.sample.iter().filter(|row| Some(whose(row)) == first);
-        rows.filter_map(move |row| row.get(column))
-            .filter(|cell| is_said(cell))
-    };
-    let said = |one: &Series| match table.role(one.column) {
-        Some(Column::Values(values)) => values.counter,
-        _ => table.headings[one.column].is_counter().then_some(true),
-    };
-    if let Some(said) = table.options.counter.or_else(|| series.iter().find_map(said)) {
-        return said;
-    }
-    if series
-        .iter()
-        .any(|one| one.unit.is_some_and(|unit| unit.is_power()))
-    {
-        return false;
-    }
-    let mut has_grown = false;
-    for one in series {
-        let mut numbers: Vec<i128> = cells(one.column)
-            .filter_map(|cell| Decimal::parse(cell, mark)?.times(1_000_000))
-            .collect();
-        if stamps.descending {
-            numbers.reverse();
-        }
-        let steps: Vec<i128> = numbers.windows(2).map(|pair| pair[1] - pair[0]).collect();
-        let fallen = steps.iter().filter(|step| **step < 0).count();
-        // A new meter begins anew once; energy falls about as often as it rises.
-        if fallen * 4 > steps.len() {
-            return false;
-        }
-        let grown = steps.iter().filter(|step| **step > 0).count();
-        let is_high = steps.iter().max().is_some_and(|most| numbers[0] > 3 * most);
-        let is_a_day = i64::try_from(numbers.len()).is_ok_and(|count| count * stamps.step >= MOST_OF_A_DAY);
-        has_grown |= fallen == 0 && grown >= 4 && is_high || is_a_day && grown >= 16 && fallen * 12 <= grown;
-    }
-    has_grown
 }

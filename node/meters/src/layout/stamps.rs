@@ -1,156 +1,225 @@
-//! What the stamps of a table's first rows show together.
+//! What the stamps of a table's sample show together.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::tz::TimeZone;
 
 use super::candidate::Candidate;
-use super::{At, When};
+use super::{At, Notes, When, locale};
 use crate::error::Error;
 use crate::heading::Names;
 use crate::options::{Column, Role};
 use crate::stamp::{DateOrder, Moment, Written};
 
-/// What the first rows show.
+const DAY: i64 = 86_400;
+
+/// What the sample shows.
 pub(super) struct Stamps {
     pub(super) local: bool,
-    pub(super) order: Option<DateOrder>,
     pub(super) step: i64,
     pub(super) step_changes: bool,
     pub(super) descending: bool,
-    /// The first time of day, by the clock that the file goes by.
-    first: Option<i64>,
+    /// Each row's stamp in seconds, as the file's clock shows it.
+    pub(super) shown: Vec<Option<i64>>,
+    is_utc: bool,
+    has_hour_24: bool,
+}
+
+/// A row's stamp in seconds: as it is shown, and without its offset.
+fn seconds(row: &[String], at: At, order: Option<DateOrder>) -> Option<(i64, i64, Written)> {
+    let (mut date, time) = at.read(row, order)?;
+    if Some(at.date) == at.time {
+        date.date = Some(jiff::civil::date(2000, 1, 1));
+    }
+    let written = Written {
+        seconds: time.and_then(|time| time.seconds).or(date.seconds),
+        offset: time.and_then(|time| time.offset).or(date.offset),
+        ..date
+    };
+    let Moment::Local(civil) = (Written {
+        offset: None,
+        ..written
+    })
+    .moment(None)?
+    else {
+        return None;
+    };
+    let shown = TimeZone::UTC.to_timestamp(civil).ok()?.as_second();
+    Some((
+        shown,
+        shown - written.offset.map_or(0, |offset| i64::from(offset.seconds())),
+        written,
+    ))
+}
+
+/// The most frequent number; of several the least.
+fn usual(counts: &BTreeMap<i64, usize>) -> Option<i64> {
+    counts
+        .iter()
+        .max_by_key(|(number, times)| (**times, -**number))
+        .map(|(number, _)| *number)
+}
+
+fn count(numbers: impl Iterator<Item = i64>) -> BTreeMap<i64, usize> {
+    let mut counts = BTreeMap::new();
+    numbers.for_each(|number| *counts.entry(number).or_default() += 1);
+    counts
 }
 
 impl Stamps {
-    pub(super) fn read(table: &Candidate<'_>, when: &When) -> Result<Self, Error> {
+    pub(super) fn read(table: &Candidate<'_>, when: &When, order: Option<DateOrder>) -> Self {
         let at = match when {
-            When::Between(at, _) | When::One(at, _) | When::Reading(at) => *at,
+            When::Between(at, _) | When::One(at, _) => *at,
             When::Hour { .. } | When::Day { .. } => At {
                 date: when.date(),
                 time: None,
+                is_end: false,
             },
         };
-        let order = order(table, at.date)?;
-        let (mut seconds, mut first) = (Vec::new(), None);
-        let mut local = false;
-        for row in &table.sample {
-            let cell = |column: usize| row.get(column).and_then(|cell| Written::parse(cell, order));
-            let Some(mut date) = cell(at.date) else { continue };
-            if Some(at.date) == at.time {
-                date.date = Some(jiff::civil::date(2000, 1, 1));
-            }
-            let written = at.time.filter(|time| *time != at.date).and_then(cell);
-            let Some(moment) = date.moment(written) else {
-                continue;
+        let rows = &table.sample.rows;
+        let read = |row: &Vec<String>| {
+            let (shown, exact, written) = seconds(row, at, order)?;
+            let hour = match when {
+                When::Hour { hour, .. } => number_of_hour(row.get(*hour)?)?.clamp(0, 25) * 3_600,
+                _ => 0,
             };
-            first = first.or(Some(
-                written
-                    .and_then(|time| time.seconds)
-                    .or(date.seconds)
-                    .unwrap_or(0),
-            ));
-            seconds.push(match moment {
-                Moment::Exact(seconds) => seconds,
-                Moment::Local(civil) => {
-                    local = true;
-                    TimeZone::UTC.to_timestamp(civil).map_or(0, |at| at.as_second())
-                }
-            });
-        }
-        let descending = seconds.first() > seconds.last();
-        let distinct: BTreeSet<i64> = seconds.into_iter().collect();
-        let mut steps = BTreeMap::<i64, usize>::new();
-        for (a, b) in distinct.iter().zip(distinct.iter().skip(1)) {
-            *steps.entry(b - a).or_default() += 1;
-        }
-        let usual = steps
-            .iter()
-            .max_by_key(|(step, times)| (**times, -**step))
-            .map(|(step, _)| *step);
-        let step = match when {
-            When::Hour { .. } => 3_600,
-            When::Day { times, .. } => times.step,
-            _ => table
-                .options
-                .step_minutes
-                .map(|minutes| i64::from(minutes) * 60)
-                .or(usual)
-                .unwrap_or(900),
+            Some((shown + hour, exact + hour, written))
         };
-        // Two steps that both come often: a meter that changed its rhythm, not one that lost rows.
-        let step_changes = steps
-            .iter()
-            .filter(|(step, times)| **step <= 3_600 && **times > 1)
-            .count()
-            > 1;
-        Ok(Self {
-            local,
-            order,
+        let all: Vec<_> = rows.iter().map(read).collect();
+        let exact = |rows: usize| {
+            all[..rows]
+                .iter()
+                .flatten()
+                .map(|(_, exact, _)| *exact)
+                .collect::<Vec<_>>()
+        };
+        // With many meters, all first rows may have the same time.
+        let head = Some(exact(table.sample.head)).filter(|head| head.iter().any(|time| *time != head[0]));
+        let times = head.unwrap_or_else(|| exact(all.len()));
+        let direction: i64 = times.windows(2).map(|pair| (pair[1] - pair[0]).signum()).sum();
+        let distinct: BTreeSet<i64> = times.iter().copied().collect();
+        let steps = count(distinct.iter().zip(distinct.iter().skip(1)).map(|(a, b)| b - a));
+        let step = match (when, table.options.step_minutes) {
+            (When::Hour { .. }, _) => 3_600,
+            (When::Day { times, .. }, _) => times.step,
+            (_, Some(minutes)) => i64::from(minutes.max(1)) * 60,
+            (When::Between(_, end), None) => {
+                let length = |(row, start): (&Vec<String>, &Option<(i64, i64, Written)>)| {
+                    Some(seconds(row, *end, order)?.1 - start.as_ref()?.1)
+                };
+                // Some name the last minute or second: 00:00 to 00:14.
+                let whole = |length: i64| {
+                    if matches!(length % 900, 840 | 899) {
+                        length + 900 - length % 900
+                    } else {
+                        length
+                    }
+                };
+                let lengths = rows
+                    .iter()
+                    .zip(&all)
+                    .filter_map(length)
+                    .filter(|length| *length > 0);
+                match (usual(&count(lengths.map(whole))), usual(&steps)) {
+                    (Some(length), Some(step)) if length < DAY - 3_600 => length.min(step),
+                    (length, step) => length.or(step).unwrap_or(900),
+                }
+            }
+            (When::One(..), None) => usual(&steps).unwrap_or(900),
+        };
+        let written = || all.iter().flatten().map(|(_, _, written)| written);
+        Self {
+            local: written().any(|written| written.offset.is_none()),
             step,
-            step_changes,
-            descending,
-            first,
-        })
+            // Two steps that both come often: a meter that changed its rhythm, not one that lost rows.
+            step_changes: steps
+                .iter()
+                .filter(|(step, times)| **step <= 3_600 && **times > 1)
+                .count()
+                > 1,
+            descending: direction < 0 || direction == 0 && times.first() > times.last(),
+            shown: all.iter().map(|row| row.map(|(shown, ..)| shown)).collect(),
+            is_utc: written().all(|written| written.offset.is_some_and(|offset| offset.seconds() == 0)),
+            has_hour_24: written().any(|written| written.seconds == Some(DAY)),
+        }
     }
 
     /// Which end a single stamp names.
-    pub(super) fn names(&self, table: &Candidate<'_>, at: At, line: u64) -> Result<Names, Error> {
-        if [at.time, Some(at.date)]
-            .into_iter()
-            .flatten()
-            .any(|column| is_span(table, column))
-        {
+    pub(super) fn names(&self, table: &Candidate<'_>, at: At, notes: &mut Notes) -> Result<Names, Error> {
+        let columns = || [at.time, Some(at.date)].into_iter().flatten();
+        if columns().any(|column| table.written(column).is_some_and(|written| written.is_span)) {
             return Ok(Names::Start);
         }
-        if let Some(said) = table.options.stamp {
+        let said = columns().find_map(|column| match table.role(column) {
+            Some(Column::Role(Role::Start)) => Some(Names::Start),
+            Some(Column::Role(Role::End)) => Some(Names::End),
+            _ => table.headings[column].names(),
+        });
+        if let Some(said) = table.options.stamp.or(said) {
             return Ok(said);
         }
-        let said =
-            [at.time, Some(at.date)]
-                .into_iter()
-                .flatten()
-                .find_map(|column| match table.role(column) {
-                    Some(Column::Role(Role::Start)) => Some(Names::Start),
-                    Some(Column::Role(Role::End)) => Some(Names::End),
-                    _ => table.headings[column].names(),
-                });
-        if let Some(said) = said {
-            return Ok(said);
-        }
-        // Profiles of research name where a value starts; so does a file that begins at midnight. One that begins a step
-        // after it names ends.
+        let names = self.infer(table, at).ok_or_else(|| {
+            Error::ask(
+                format!(
+                    "line {}: {} could be where a value's time starts, or where it ends",
+                    table.line,
+                    table.name(at.date)
+                ),
+                "--stamp start or --stamp end",
+            )
+        })?;
+        assume(names, notes);
+        Ok(names)
+    }
+
+    /// A download covers whole days: its first stamp is midnight if it names starts, and a step later if it names ends.
+    fn infer(&self, table: &Candidate<'_>, at: At) -> Option<Names> {
+        let times = || self.shown.iter().flatten();
+        let of_day = |time: &i64| time.rem_euclid(DAY);
+        let (first, earliest, latest) = (
+            of_day(times().next()?),
+            of_day(times().min()?),
+            of_day(times().max()?),
+        );
+        let ends_at_midnight = latest == 0 || !table.sample.is_complete;
+        // Programs that write English headings or UTC mostly name starts, and their files begin at any time.
+        let is_english = ["timestamp", "time", "datetime"]
+            .iter()
+            .any(|word| table.headings[at.time.unwrap_or(at.date)].is(word));
+        let is_from_program = self.is_utc || is_english && !locale::is_european(table);
         let is_profile = table
             .headings
             .iter()
             .any(|heading| heading.is("pload") || heading.is("interval"));
-        match self.first {
-            _ if is_profile => Ok(Names::Start),
-            Some(0) if !self.descending => Ok(Names::Start),
-            Some(first) if first == self.step && !self.descending => Ok(Names::End),
-            _ => Err(Error::ask(
-                format!(
-                    "line {}: {} could be where a value's time starts, or where it ends",
-                    line,
-                    table.names[at.date].trim()
-                ),
-                "--stamp start or --stamp end",
-            )),
+        match () {
+            () if is_profile => Some(Names::Start),
+            () if self.has_hour_24 => Some(Names::End).filter(|_| earliest != 0 || self.step >= DAY),
+            () if first == 0 && !self.descending => Some(Names::Start),
+            () if first == self.step && !self.descending && (ends_at_midnight || !is_from_program) => {
+                Some(Names::End)
+            }
+            () if earliest == 0 && latest + self.step == DAY => Some(Names::Start),
+            () if earliest == self.step && latest == 0 => Some(Names::End),
+            () => None,
         }
     }
 }
 
-fn is_span(table: &Candidate<'_>, column: usize) -> bool {
-    table.written(column).is_some_and(|written| written.is_span)
+pub(super) fn assume(names: Names, notes: &mut Notes) {
+    match names {
+        Names::Start => notes.assume("times are the start of each interval", "--stamp end"),
+        Names::End => notes.assume("times are the end of each interval", "--stamp start"),
+    }
 }
 
 /// Whether the hours of a day are counted from 0, and so name where they start, or from 1 to 24. Some write 0 for the 24th.
-pub(super) fn hours(table: &Candidate<'_>, date: usize, hour: usize, line: u64) -> Result<Names, Error> {
+pub(super) fn hours(table: &Candidate<'_>, date: usize, hour: usize) -> Result<Names, Error> {
     if let Some(said) = table.options.stamp {
         return Ok(said);
     }
     let rows: Vec<(&str, i64)> = table
         .sample
+        .rows
         .iter()
         .filter_map(|row| Some((row.get(date)?.trim(), number_of_hour(row.get(hour)?)?)))
         .collect();
@@ -174,7 +243,8 @@ pub(super) fn hours(table: &Candidate<'_>, date: usize, hour: usize, line: u64) 
     } else {
         Err(Error::ask(
             format!(
-                "line {line}: {} could count from 0 or from 1",
+                "line {}: {} could count from 0 or from 1",
+                table.line,
                 table.names[hour].trim()
             ),
             "--stamp start for 0 to 23, or --stamp end for 1 to 24",
@@ -185,40 +255,4 @@ pub(super) fn hours(table: &Candidate<'_>, date: usize, hour: usize, line: u64) 
 /// `7`, `07:00`
 pub(crate) fn number_of_hour(cell: &str) -> Option<i64> {
     cell.trim().split(':').next()?.parse().ok()
-}
-
-/// Day or month first, where the dates can't be read without knowing.
-fn order(table: &Candidate<'_>, column: usize) -> Result<Option<DateOrder>, Error> {
-    if let Some(order) = table.options.dates {
-        return Ok(Some(order));
-    }
-    let (mut either, mut proved) = (None, None);
-    for cell in table.cells(column) {
-        let Some(written) = Written::parse(cell, None) else {
-            continue;
-        };
-        if written.either_way {
-            either = Some(cell);
-            continue;
-        }
-        let mut parts = cell.split(['/', '-']);
-        let (first, second) = (
-            parts.next().and_then(|p| p.parse::<u32>().ok()),
-            parts.next().and_then(|p| p.parse::<u32>().ok()),
-        );
-        match (first, second) {
-            (Some(13..=31), _) => proved = Some(DateOrder::DayFirst),
-            (Some(1..=12), Some(13..=31)) => proved = Some(DateOrder::MonthFirst),
-            _ => {}
-        }
-    }
-    let is_european = table.headings.iter().any(|heading| heading.zone().is_some());
-    match (either, proved) {
-        (None, _) | (_, Some(_)) => Ok(proved),
-        (Some(_), None) if is_european => Ok(Some(DateOrder::DayFirst)),
-        (Some(cell), None) => Err(Error::ask(
-            format!("{cell} could be two dates"),
-            "--dates day-first or --dates month-first",
-        )),
-    }
 }

@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::clean;
+use super::{Layout, clean};
 use crate::energy::{Flow, Unit};
+use crate::foreign::OTHER_MEDIUM;
 use crate::heading::{Heading, flow_of_title, unit, words};
+use crate::number::Mark;
 use crate::rows::{Row, is_said};
+use crate::stamp::DateOrder;
 use crate::zone;
 
 /// What the rows above a table said.
@@ -17,19 +20,83 @@ pub(crate) struct Title {
     pub(crate) label: Option<(String, Option<Flow>)>,
     /// What stands above single columns: reports of communities have a meter above each.
     columns: BTreeMap<usize, Above>,
+    /// `columns` is about an earlier table, and holds until another meter is named.
+    is_stale: bool,
+    /// The meter is the sheet's name.
+    pub(super) is_house: bool,
+    /// Why the sheet's tables are not taken.
+    sheet_is_other: Option<&'static str>,
+    /// The title says that the next table is of gas, water or heat.
+    is_other_medium: bool,
+    /// A file name or a title that mentions gas, water or heat, and may be a company's.
+    pub(super) doubt: Option<String>,
+    /// What earlier tables have settled.
+    pub(super) mark: Option<Mark>,
+    pub(super) order: Option<DateOrder>,
+    pub(super) zone: Option<String>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Above {
     meter: Option<String>,
     flow: Option<Flow>,
+    unit: Option<Unit>,
+    /// A row of meters has `TOTAL` here.
+    is_total: bool,
 }
 
 impl Title {
-    /// A sheet may be called after what it shows.
-    pub(crate) fn begin_sheet(&mut self, name: &str) {
-        self.label = None;
+    pub(crate) fn of_file(name: &str) -> Self {
+        let stem = crate::stem(name);
+        Self {
+            doubt: mentions_other_medium(&stem).then_some(stem),
+            ..Self::default()
+        }
+    }
+
+    /// A sheet may be named after what it shows. `house` is given in a workbook with a sheet per house.
+    #[expect(clippy::option_option, reason = "such a workbook may have other sheets too")]
+    pub(crate) fn begin_sheet(&mut self, name: &str, house: Option<Option<String>>) {
+        let heading = Heading::read(name);
+        (self.label, self.is_other_medium) = (None, false);
+        self.columns.clear();
+        self.sheet_is_other = heading.is_other_medium().then_some(OTHER_MEDIUM);
+        if let Some(house) = house {
+            let is_sum = heading.is_total().then_some("sum of the other sheets");
+            self.sheet_is_other = self.sheet_is_other.or(is_sum);
+            (self.is_house, self.meter) = (house.is_some(), house);
+        }
         self.say("sheet", name);
+    }
+
+    pub(crate) fn end_table(&mut self) {
+        (self.is_stale, self.is_other_medium) = (true, false);
+    }
+
+    /// Remembers how a table writes numbers, dates and times: the file's other tables do the same.
+    pub(crate) fn settle(&mut self, layout: &Layout) {
+        self.mark = layout.series.iter().find_map(|series| series.mark).or(self.mark);
+        self.order = layout.order.or(self.order);
+        self.zone = Some(layout.zone.clone()).filter(|zone| zone != "UTC");
+    }
+
+    /// Why the next table is not of metered electricity.
+    pub(super) fn other(&self) -> Option<&'static str> {
+        self.sheet_is_other
+            .or(self.is_other_medium.then_some(OTHER_MEDIUM))
+    }
+
+    pub(crate) fn name_column(&mut self, column: usize, meter: &str) {
+        let above = self.columns.entry(column).or_default();
+        (above.meter, above.is_total) = (Some(meter.to_owned()), Heading::read(meter).is_total());
+    }
+
+    pub(super) fn unit_above(&self, column: usize) -> Option<Unit> {
+        self.columns.get(&column)?.unit
+    }
+
+    pub(super) fn is_total(&self, column: usize) -> bool {
+        self.columns.get(&column).is_some_and(|above| above.is_total)
     }
 
     /// What it says of some columns alone, counted from the first of them.
@@ -59,10 +126,21 @@ impl Title {
     /// Reads a row: `Meter: 123`, something for each column, or values below a heading of their own.
     pub(crate) fn read(&mut self, row: &Row, before: Option<&Row>) {
         let cells: Vec<(usize, &str)> = said(row).collect();
+        let is_id = |cell: &str| zone::of_meter(&clean(cell)).is_some();
+        let has_ids = cells.iter().any(|(_, cell)| is_id(cell));
+        let names_meter = has_ids
+            || cells
+                .first()
+                .is_some_and(|(_, cell)| Heading::read(cell).is_meter());
+        if self.is_stale && (names_meter || cells.len() > 1 && !is_said(&row.cells[0])) {
+            self.columns.clear();
+            self.is_stale = false;
+        }
         for (column, cell) in &cells {
-            let cell = clean(cell);
-            if zone::of_meter(&cell).is_some() {
-                self.columns.entry(*column).or_default().meter = Some(cell);
+            if is_id(cell) {
+                self.columns.entry(*column).or_default().meter = Some(clean(cell));
+            } else if has_ids && Heading::read(cell).is_total() {
+                self.columns.entry(*column).or_default().is_total = true;
             }
         }
         match cells[..] {
@@ -89,8 +167,15 @@ impl Title {
         let words = words(&cell);
         let has_number = cell.contains(|c: char| c.is_ascii_digit());
         let is_meter = heading.is_meter() && cell.len() >= 8 && has_number || zone::of_meter(&cell).is_some();
+        if heading.is_kind() || is_alone && words.len() == 1 {
+            let medium = Heading::read(&cell);
+            self.is_other_medium = medium.is_other_medium() && medium.word_count() <= 2
+                || self.is_other_medium && !medium.is_electricity();
+        } else if is_alone && mentions_other_medium(&cell) {
+            self.doubt = Some(cell.clone());
+        }
         if is_meter {
-            self.meter = Some(cell);
+            (self.meter, self.is_house) = (Some(cell), false);
         } else if let Some(unit) = words.first().and_then(|word| unit(word)) {
             self.unit = Some(unit);
         } else if is_alone {
@@ -115,6 +200,16 @@ impl Title {
             }
             return true;
         }
+        let units: Vec<_> = others
+            .iter()
+            .map(|(_, cell)| Heading::read(cell).unit())
+            .collect();
+        if heading.is_unit() && units.iter().any(Option::is_some) {
+            for ((column, _), unit) in others.iter().zip(units) {
+                self.columns.entry(*column).or_default().unit = unit;
+            }
+            return true;
+        }
         let flows: Vec<_> = others
             .iter()
             .map(|(_, cell)| Heading::read(cell).flow())
@@ -125,6 +220,12 @@ impl Title {
         }
         is_direction
     }
+}
+
+/// British Gas sells electricity too.
+fn mentions_other_medium(text: &str) -> bool {
+    let heading = Heading::read(text);
+    heading.is_other_medium() && !heading.is("british")
 }
 
 fn said(row: &Row) -> impl Iterator<Item = (usize, &str)> {

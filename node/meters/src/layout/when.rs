@@ -1,11 +1,72 @@
 //! Which columns of a table say when.
 
+use std::collections::BTreeSet;
+
 use super::candidate::Candidate;
-use super::{At, When, day};
+use super::day;
 use crate::heading::Names;
-use crate::number::Mark;
 use crate::options::{Column, Role};
-use crate::stamp::Written;
+use crate::stamp::{DateOrder, Written};
+
+/// Where a row says when.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct At {
+    pub(crate) date: usize,
+    pub(crate) time: Option<usize>,
+    /// The cell has a span, and its end is meant.
+    pub(crate) is_end: bool,
+}
+
+impl At {
+    /// What the date's cell says, and the time's if it has one of its own.
+    pub(crate) fn read(self, row: &[String], order: Option<DateOrder>) -> Option<(Written, Option<Written>)> {
+        let parse = |column: usize, is_end: bool| {
+            let cell = row.get(column)?;
+            if is_end {
+                Written::parse_end(cell, order)
+            } else {
+                Written::parse(cell, order)
+            }
+        };
+        match self.time.filter(|time| *time != self.date) {
+            Some(time) => Some((parse(self.date, false)?, Some(parse(time, self.is_end)?))),
+            None => Some((parse(self.date, self.is_end)?, None)),
+        }
+    }
+}
+
+/// How a table tells time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum When {
+    /// Both ends.
+    Between(At, At),
+    /// One end, or the moment of a counter's reading.
+    One(At, Names),
+    /// The day, and the number of the hour in it: from 0 if it names where the hour starts, else from 1.
+    Hour { date: usize, hour: usize, names: Names },
+    /// A row a day, a column a time.
+    Day { date: usize, times: day::Times },
+}
+
+impl When {
+    /// The column in which every row of values has something.
+    pub(crate) fn date(&self) -> usize {
+        match self {
+            Self::Between(at, _) | Self::One(at, _) => at.date,
+            Self::Hour { date, .. } | Self::Day { date, .. } => *date,
+        }
+    }
+
+    pub(super) fn columns(&self) -> BTreeSet<usize> {
+        let of = |at: &At| [Some(at.date), at.time].into_iter().flatten();
+        match self {
+            Self::Between(start, end) => of(start).chain(of(end)).collect(),
+            Self::One(at, _) => of(at).collect(),
+            Self::Hour { date, hour, .. } => [*date, *hour].into(),
+            Self::Day { date, .. } => [*date].into(),
+        }
+    }
+}
 
 /// Columns with moments of one kind, and the ends that their headings name.
 type Stamps = Vec<(usize, Option<Names>)>;
@@ -33,7 +94,7 @@ pub(super) fn when(table: &Candidate<'_>) -> Option<When> {
             }
             Some(written) if written.date.is_some() => dates.push((column, names)),
             Some(_) => times.push((column, names)),
-            None if heading.is_hour() && dates.len() == 1 && table.is_number(column, Mark::Point) => {
+            None if heading.is_hour() && dates.len() == 1 && table.is_numeric(column) => {
                 return Some(When::Hour {
                     date: dates[0].0,
                     hour: column,
@@ -43,11 +104,41 @@ pub(super) fn when(table: &Candidate<'_>) -> Option<When> {
             None => {}
         }
     }
-    if let Some(times) = day::times(table.names) {
+    // The period of the whole download may be repeated in every row.
+    let varies = |column: &usize| {
+        table
+            .cells(*column)
+            .any(|cell| Some(cell) != table.cells(*column).next())
+    };
+    if table.sample.rows.len() > 2 && both.iter().any(|(column, _)| varies(column)) {
+        both.retain(|(column, _)| varies(column) || table.role(*column).is_some());
+    }
+    // Spreadsheets write a date as its midnight.
+    let is_midnight = |cell: &str| {
+        Written::parse(cell, None).is_none_or(|written| written.seconds.is_none_or(|seconds| seconds == 0))
+    };
+    if times.iter().any(|(column, _)| varies(column)) && dates.is_empty() {
+        dates.extend(both.extract_if(.., |(column, _)| table.cells(*column).all(is_midnight)));
+    }
+    if let Some(times) = day::times(&table.names) {
         let date = dates.first().or(both.first())?.0;
         return Some(When::Day { date, times });
     }
-    let at = |date: usize, time: Option<usize>| At { date, time };
+    let at = |date: usize, time: Option<usize>| At {
+        date,
+        time,
+        is_end: false,
+    };
+    let span = |start: At| {
+        When::Between(
+            start,
+            At {
+                is_end: true,
+                ..start
+            },
+        )
+    };
+    let is_span = |column: usize| table.written(column).is_some_and(|written| written.is_span);
     let find = |set: &Stamps, names| {
         set.iter()
             .find(|(_, own)| *own == Some(names))
@@ -65,6 +156,9 @@ pub(super) fn when(table: &Candidate<'_>) -> Option<When> {
         return Some(When::Between(at(*date, Some(start)), at(end_date, Some(end))));
     }
     if let Some((column, names)) = both.first() {
+        if is_span(*column) {
+            return Some(span(at(*column, None)));
+        }
         return Some(When::One(at(*column, None), names.unwrap_or(Names::Start)));
     }
     if dates.is_empty() && !times.is_empty() {
@@ -75,6 +169,9 @@ pub(super) fn when(table: &Candidate<'_>) -> Option<When> {
     }
     let date = dates.first()?.0;
     let (time, names) = *times.first()?;
+    if is_span(time) {
+        return Some(span(at(date, Some(time))));
+    }
     let hours = || {
         table
             .cells(time)

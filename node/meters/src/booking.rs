@@ -1,0 +1,279 @@
+//! Energy counts once: of the columns, registers and tables that measure the same energy, one is booked per quarter-hour.
+//!
+//! A value that may repeat another one is held back until the better one has had its turn. It is booked only if that one is missing.
+
+use std::collections::BTreeMap;
+
+use crate::Summary;
+use crate::collect::Collector;
+use crate::covered::Epochs;
+use crate::energy::{EPOCH_SECONDS, Energy, Flow, epoch_of};
+use crate::error::Error;
+use crate::limits;
+use crate::rank::Rank;
+
+/// Readings that are held back at most, at 64 bytes each.
+const MOST_HELD: usize = 200_000;
+
+/// A column, or a register in it, of one meter.
+pub(crate) struct Source {
+    pub(crate) meter: String,
+    pub(crate) label: String,
+    /// The column's heading.
+    pub(crate) heading: String,
+    /// What the summary calls it.
+    pub(crate) name: String,
+    pub(crate) flow: Flow,
+    pub(crate) rank: Rank,
+    /// The number of its table in the file.
+    pub(crate) table: usize,
+    /// It is a tariff, or listed by the user: it adds to others of its kind in other tables.
+    pub(crate) adds: bool,
+}
+
+/// An amount, and when it flowed.
+#[derive(Clone, Copy)]
+pub(crate) struct Amount {
+    pub(crate) span: (i64, i64),
+    pub(crate) energy: Energy,
+    pub(crate) estimated: bool,
+    pub(crate) line: u64,
+}
+
+impl Amount {
+    /// Its length if it covers several whole quarter-hours, which shorter readings may cover too; else 0.
+    fn coarseness(&self) -> i64 {
+        let (start, end) = self.span;
+        let is_aligned = start % EPOCH_SECONDS == 0 && end % EPOCH_SECONDS == 0;
+        if is_aligned && end - start > EPOCH_SECONDS {
+            end - start
+        } else {
+            0
+        }
+    }
+
+    fn epochs(&self) -> impl Iterator<Item = i64> + use<> {
+        epoch_of(self.span.0)..=epoch_of(self.span.1 - 1)
+    }
+}
+
+struct Entry {
+    source: Source,
+    series: usize,
+    group: usize,
+    booked: Epochs,
+    /// A source that some of its values were dropped for.
+    yielded_to: Option<usize>,
+}
+
+/// Passes the values of a file's tables to the collector.
+pub(crate) struct Booking<'a, 'b> {
+    pub(crate) into: &'a mut Collector<'b>,
+    entries: Vec<Entry>,
+    /// The sources of each meter and direction.
+    groups: Vec<Vec<usize>>,
+    group_of: BTreeMap<(String, bool), usize>,
+    held: Vec<(usize, Amount)>,
+    has_intervals: bool,
+    /// Quarter-hours from readings longer than an hour.
+    spread: u64,
+    /// The first limit that was exceeded.
+    exceeded: Option<Error>,
+}
+
+impl<'a, 'b> Booking<'a, 'b> {
+    pub(crate) fn new(into: &'a mut Collector<'b>) -> Self {
+        Self {
+            into,
+            entries: Vec::new(),
+            groups: Vec::new(),
+            group_of: BTreeMap::new(),
+            held: Vec::new(),
+            has_intervals: false,
+            spread: 0,
+            exceeded: None,
+        }
+    }
+
+    /// Registers a source, and returns its number.
+    pub(crate) fn source(&mut self, source: Source) -> usize {
+        let key = (source.meter.clone(), source.flow == Flow::Drawn);
+        let group = *self.group_of.entry(key).or_insert_with(|| {
+            self.groups.push(Vec::new());
+            self.groups.len() - 1
+        });
+        // A report repeats its table on every page.
+        let is_same = |known: &&usize| {
+            let known = &self.entries[**known].source;
+            (&known.label, &known.name, known.rank) == (&source.label, &source.name, source.rank)
+        };
+        if let Some(known) = self.groups[group].iter().find(is_same) {
+            return *known;
+        }
+        self.groups[group].push(self.entries.len());
+        self.has_intervals |= !source.rank.is_daily;
+        self.entries.push(Entry {
+            series: self.into.series(&source.meter, &source.label),
+            source,
+            group,
+            booked: Epochs::default(),
+            yielded_to: None,
+        });
+        self.entries.len() - 1
+    }
+
+    /// Fails if a reading so far was beyond the limits.
+    pub(crate) fn check_limits(&mut self) -> Result<(), Error> {
+        self.exceeded.take().map_or(Ok(()), Err)
+    }
+
+    pub(crate) fn add(&mut self, source: usize, amount: Amount, summary: &mut Summary) {
+        let seconds = amount.span.1 - amount.span.0;
+        if seconds > 3_600 {
+            self.spread += (seconds / EPOCH_SECONDS).unsigned_abs();
+            if let Err(error) = limits::check_reading(seconds).and(limits::SPREAD.check(self.spread)) {
+                self.exceeded.get_or_insert(error);
+                return;
+            }
+        }
+        if self.entries[source].source.rank == Rank::default() && amount.coarseness() == 0 {
+            return self.book(source, &amount, summary);
+        }
+        self.held.push((source, amount));
+        if self.held.len() >= MOST_HELD {
+            self.settle(MOST_HELD / 4, summary);
+        }
+    }
+
+    fn book(&mut self, source: usize, amount: &Amount, summary: &mut Summary) {
+        let entry = &mut self.entries[source];
+        let Amount {
+            span,
+            energy,
+            estimated,
+            line,
+        } = *amount;
+        let Err(twice) = self.into.add(entry.series, span, energy, estimated, line) else {
+            return amount.epochs().for_each(|epoch| _ = entry.booked.mark(epoch));
+        };
+        // Portals round an hour and its quarters separately.
+        let agrees = |sum: f64| (sum - energy.lossy()).abs() <= 10.0 + sum.abs() / 50.0;
+        if amount.coarseness() > 0
+            && self
+                .into
+                .count(entry.series, span)
+                .is_some_and(|(count, sum)| count > 1 && agrees(sum))
+        {
+            let what = format!("longer intervals of {}", entry.source.name);
+            summary.skip(what, "sums of shorter intervals that were taken");
+        } else {
+            summary.problem(twice.problem(line));
+        }
+    }
+
+    /// Books the held readings, best first, except about the last `keep`, whose rows may not be complete yet.
+    fn settle(&mut self, keep: usize, summary: &mut Summary) {
+        let held = std::mem::take(&mut self.held);
+        let mut levels = BTreeMap::<_, Vec<usize>>::new();
+        for (at, (source, amount)) in held.iter().enumerate() {
+            let level = (self.entries[*source].source.rank, amount.coarseness());
+            levels.entry(level).or_default().push(at);
+        }
+        let mut kept = Vec::new();
+        for (level, readings) in levels.values().enumerate() {
+            // Each level stops before the better ones do, so that it sees all that they cover.
+            let end = held.len() - keep * (level + 1) / levels.len();
+            for at in readings {
+                let (source, amount) = &held[*at];
+                if *at >= end {
+                    kept.push(*at);
+                } else if let Some(better) = self.better(*source, amount) {
+                    self.entries[*source].yielded_to = Some(better);
+                } else if self.is_stray_total(*source) {
+                    summary.skip(
+                        self.entries[*source].source.name.clone(),
+                        "totals of days or longer",
+                    );
+                } else {
+                    self.book(*source, amount, summary);
+                }
+            }
+        }
+        kept.sort_unstable();
+        self.held = kept.into_iter().map(|at| held[at]).collect();
+    }
+
+    /// A source of a better rank that has the same energy.
+    fn better(&self, source: usize, amount: &Amount) -> Option<usize> {
+        let own = &self.entries[source];
+        self.groups[own.group].iter().copied().find(|other| {
+            let other = &self.entries[*other];
+            let Rank {
+                is_daily, is_part, ..
+            } = own.source.rank;
+            let is_related =
+                other.source.table == own.source.table || other.series == own.series || is_daily || is_part;
+            other.source.rank < own.source.rank
+                && is_related
+                && amount.epochs().any(|epoch| other.booked.has(epoch))
+        })
+    }
+
+    /// Whether it is from an overview of days or months that names its meter differently than the file's other tables.
+    fn is_stray_total(&self, source: usize) -> bool {
+        let source = &self.entries[source].source;
+        let has_intervals = |is_drawn: bool| {
+            let group = self.group_of.get(&(source.meter.clone(), is_drawn));
+            group.is_some_and(|group| {
+                self.groups[*group]
+                    .iter()
+                    .any(|other| !self.entries[*other].source.rank.is_daily)
+            })
+        };
+        source.rank.is_daily && self.has_intervals && !has_intervals(true) && !has_intervals(false)
+    }
+
+    /// Books what is still held, lists what was dropped, and asks if two tables may have counted the same energy.
+    pub(crate) fn finish(mut self, summary: &mut Summary) -> Result<(), Error> {
+        self.check_limits()?;
+        self.settle(0, summary);
+        summary.problems.sort_by_key(|problem| problem.line);
+        for entry in &self.entries {
+            let name = &entry.source.name;
+            if let Some(better) = entry.yielded_to {
+                let better = &self.entries[better].source.name;
+                let reason = match entry.booked.range() {
+                    None => format!("counted in {better}"),
+                    Some(_) => format!("taken only where {better} has no value"),
+                };
+                summary.skip(name.clone(), reason);
+            }
+            let others = self.groups[entry.group].iter().map(|other| &self.entries[*other]);
+            let mut rivals = others.filter(|other| {
+                let (a, b) = (&entry.source, &other.source);
+                let is_apart = a.table != b.table && !(a.adds && b.adds);
+                other.series != entry.series
+                    && (is_apart || a.rank != b.rank && !(a.adds && b.adds && a.table != b.table))
+            });
+            if let Some(other) = rivals.find(|other| other.booked.overlaps(&entry.booked)) {
+                return Err(ask(&entry.source, &other.source));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn ask(one: &Source, other: &Source) -> Error {
+    let quoted = |text: &str| toml::Value::from(text).to_string();
+    let answer = match other.name == other.heading {
+        true => format!("columns = {{ {} = \"ignore\" }}", quoted(&other.heading)),
+        false => format!("registers = {{ {} = \"ignore\" }}", quoted(&other.name)),
+    };
+    Error::ask(
+        format!(
+            "{} and {} both have values of meter {} for the same times, and may count the same energy (if they add up, list both in `columns`)",
+            one.name, other.name, one.meter
+        ),
+        format!("--layout FILE with {answer}"),
+    )
+}

@@ -1,0 +1,199 @@
+//! Words and units that mark a column or a row as something other than metered electricity.
+
+use crate::quantity::Quantity;
+
+pub(crate) const PRICE: &str = "price or cost";
+pub(crate) const NOT_ENERGY: &str = "not energy";
+pub(crate) const OTHER_MEDIUM: &str = "gas, water or heat";
+
+/// Shares and remainders that follow from what the meter counted.
+const DERIVED: &[&str] = &[
+    "eigendeckung",
+    "eigenverbrauch",
+    "direktverbrauch",
+    "selfconsumption",
+    "eigenverbruik",
+    "autoconsommation",
+    "ideeller",
+    "anteil",
+    "restuberschuss",
+    "gemeinschaftsuberschuss",
+    "gemeinschaftsnutzung",
+    "uberschusserzeugung",
+    "teilnahmefaktor",
+    "autoconsumo",
+    "autoconsumida",
+    "autocons",
+];
+const REACTIVE: &[&str] = &[
+    "reactive",
+    "reactiva",
+    "reativa",
+    "reattiva",
+    "reactief",
+    "blindarbeit",
+    "blindleistung",
+    "blindenergie",
+    "blindstrom",
+    "jalova",
+    "bierna",
+    "loisteho",
+    "kvarh",
+    "kvar",
+    "varh",
+    "kvah",
+    "qload",
+    "qgen",
+];
+const MONEY: &[&str] = &[
+    "cost", "costs", "kosten", "price", "preis", "prijs", "prix", "precio", "preco", "prezzo", "cena",
+    "pris", "hinta", "betrag", "bedrag", "montant", "importe", "coste", "costo", "cout", "eur", "euro",
+    "chf", "usd", "gbp", "pln", "czk", "dkk", "sek", "nok",
+];
+/// Other measurements. With a unit of energy beside them, these words may describe a load: `Water heater (kWh)`.
+const MEASUREMENTS: &[&str] = &[
+    "temp",
+    "temperatur",
+    "temperatura",
+    "temperatuur",
+    "lampotila",
+    "ulkolampotila",
+    "aussentemperatur",
+    "voltage",
+    "spannung",
+    "tension",
+    "tensione",
+    "spanning",
+    "volt",
+    "ampere",
+    "amps",
+    "frequency",
+    "frequenz",
+    "hz",
+    "humidity",
+    "irradiance",
+    "soc",
+    "factor",
+    "faktor",
+    "pf",
+    "cos",
+    "vat",
+    "kva",
+    "wind",
+    "speed",
+    "cloud",
+    "pressure",
+];
+const FUELS: &[&str] = &[
+    "gas",
+    "gaz",
+    "erdgas",
+    "aardgas",
+    "gaas",
+    "kaasu",
+    "plyn",
+    "plin",
+    "fernwarme",
+    "nahwarme",
+    "stadsverwarming",
+    "stadswarmte",
+    "fjernvarme",
+    "fjarrvarme",
+    "kaukolampo",
+];
+const FUEL_STEMS: &[&str] = &[
+    "gasver",
+    "gasbe",
+    "gaszahl",
+    "gasmeter",
+    "warmever",
+    "warmemeng",
+    "waterver",
+    "wasserver",
+];
+const WATER_AND_HEAT: &[&str] = &[
+    "water", "wasser", "eau", "agua", "acqua", "vand", "vatten", "vesi", "woda", "voda", "warme", "warmte",
+    "heat", "chaleur", "varme", "teplo", "cieplo", "steam",
+];
+/// Words that may go with water or heat when it is what a meter counts, unlike `Heat pump` or `Haus am Wasser`.
+const OF_A_MEDIUM: &[&str] = &[
+    "meter", "zahler", "sensor", "total", "hot", "cold", "warm", "kalt", "district", "volume", "energy",
+    "m3", "l", "dl", "gj", "kwh", "mwh",
+];
+const BATTERY: &[&str] = &["akku", "batter", "bateria", "speicher", "powerwall"];
+const ELECTRICITY: &[&str] = &[
+    "electri", "elektri", "elettri", "eletri", "elektra", "strom", "stroom", "sahko", "elektro",
+];
+const CURRENCIES: &[&str] = &[
+    "ct", "c", "p", "rp", "cent", "ore", "snt", "g", "kg", "\u{20ac}", "$", "\u{a3}",
+];
+
+fn has(words: &[String], list: &[&str]) -> bool {
+    words.iter().any(|word| list.contains(&word.as_str()))
+}
+
+fn has_stem(words: &[String], stems: &[&str]) -> bool {
+    words
+        .iter()
+        .any(|word| stems.iter().any(|stem| word.starts_with(stem)))
+}
+
+/// Whether the words name electricity.
+pub(crate) fn is_electricity(words: &[String]) -> bool {
+    has_stem(words, ELECTRICITY) || has(words, &["el", "elec", "power", "luz", "prad"])
+}
+
+/// Whether the words name gas, water or heat, and not electricity too.
+pub(crate) fn is_other_medium(words: &[String]) -> bool {
+    let fits = |word: &String| {
+        WATER_AND_HEAT.contains(&word.as_str())
+            || OF_A_MEDIUM.contains(&word.as_str())
+            || Quantity::of_word(word).is_some()
+    };
+    let is_water_or_heat = has(words, WATER_AND_HEAT) && words.iter().all(fits);
+    (is_fuel(words) || is_water_or_heat) && !is_electricity(words)
+}
+
+fn is_fuel(words: &[String]) -> bool {
+    has(words, FUELS) || has_stem(words, FUEL_STEMS)
+}
+
+/// Whether a text has a unit of volume.
+pub(crate) fn is_volume(text: &str) -> bool {
+    let text = text.to_lowercase();
+    text.trim() == "m3" || ["m\u{b3}", "(m3", "[m3"].iter().any(|unit| text.contains(unit))
+}
+
+/// Why a heading or a register is no metered electricity, if it says so.
+pub(crate) fn reason(text: &str, words: &[String], has_energy_unit: bool) -> Option<&'static str> {
+    let lower = text.to_lowercase();
+    let is_per_energy = ["/kwh", "/mwh"]
+        .iter()
+        .filter_map(|per| lower.split_once(per))
+        .any(|(before, _)| {
+            let unit = before.trim_end().rsplit([' ', '(', '[', '_']).next();
+            unit.is_some_and(|unit| CURRENCIES.contains(&unit))
+        });
+    let is_charge = |word: &String| {
+        ["preis", "kosten", "gebuhr", "vergutung"]
+            .iter()
+            .any(|end| word.ends_with(end))
+    };
+    let is_ratio = ["w/m", "h/m2", "h/m\u{b2}", "/kwp"]
+        .iter()
+        .any(|unit| lower.contains(unit));
+    let is_battery = has_stem(words, BATTERY) && !has_stem(words, &["speicherheiz"]) || has(words, &["accu"]);
+    Some(match () {
+        () if has(words, DERIVED) => "derived from metered values",
+        () if has(words, REACTIVE) => "reactive or apparent energy",
+        () if is_fuel(words) && !is_electricity(words) => OTHER_MEDIUM,
+        () if is_battery => "battery",
+        () if is_per_energy || has(words, MONEY) || words.iter().any(is_charge) => PRICE,
+        () if is_ratio || has(words, &["temperature", "co2"]) => NOT_ENERGY,
+        () if has_energy_unit => return None,
+        () if is_other_medium(words) || is_volume(text) && text.trim().len() > 2 => OTHER_MEDIUM,
+        () if text.contains(['\u{20ac}', '$', '\u{a3}']) => PRICE,
+        () if text.contains(['\u{b0}', '%']) || has(words, MEASUREMENTS) => NOT_ENERGY,
+        () => return None,
+    })
+}

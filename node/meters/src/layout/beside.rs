@@ -1,0 +1,147 @@
+//! Columns that describe the values beside them: whose they are, of what, in which unit, and how good.
+
+use std::collections::BTreeSet;
+
+use super::candidate::Candidate;
+use super::clean;
+use crate::heading::Heading;
+use crate::options::Role;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Beside {
+    pub(crate) meter: Option<usize>,
+    pub(crate) register: Option<usize>,
+    /// Further columns that say what a row measures: `Type` with `Electricity` and `Gas`.
+    pub(crate) kinds: Vec<usize>,
+    pub(super) units: Vec<usize>,
+    pub(super) qualities: Vec<usize>,
+}
+
+impl Beside {
+    /// Finds them in a table that tells time by the columns `when`.
+    pub(super) fn find(table: &Candidate<'_>, when: &BTreeSet<usize>) -> Self {
+        let named = |role: Role, is: fn(&Heading) -> bool| {
+            table.all_where(role, |column| {
+                let heading = &table.headings[column];
+                // `Verbrauch (Einheit kWh)` and `Zählpunkt AT00… kWh` are values.
+                let may_be_value = heading.unit().is_some()
+                    || role == Role::Unit
+                    || role == Role::Register && heading.obis.is_some();
+                is(heading) && !when.contains(&column) && !(may_be_value && table.is_numeric(column))
+            })
+        };
+        let whose = || table.all_where(Role::Meter, |column| is_whose(table, column, when));
+        let meters = named(Role::Meter, Heading::is_meter);
+        let mut beside = Self {
+            meter: meters.first().copied().or_else(|| whose().first().copied()),
+            register: named(Role::Register, Heading::is_register).first().copied(),
+            kinds: Vec::new(),
+            units: named(Role::Unit, Heading::is_unit),
+            qualities: named(Role::Quality, Heading::is_quality),
+        };
+        beside.register = beside.register.or_else(|| register(table, when));
+        let is_free =
+            |column: &usize| !when.contains(column) && !beside.has(*column) && table.role(*column).is_none();
+        let free: Vec<usize> = (0..table.names.len()).filter(is_free).collect();
+        for column in free {
+            // Austrian reports grade each value L1 to L3, in a column without a heading.
+            let is_grade = |cell: &str| matches!(cell.trim(), "L1" | "L2" | "L3");
+            if table.cells(column).next().is_some() && table.cells(column).all(is_grade) {
+                if matches!(table.names[column].as_str(), "" | "MM") {
+                    beside.qualities.push(column);
+                }
+            } else if is_kind(table, column) {
+                beside.kinds.push(column);
+            }
+        }
+        beside.qualities.sort_unstable();
+        beside
+    }
+
+    pub(super) fn has(&self, column: usize) -> bool {
+        [self.meter, self.register].contains(&Some(column))
+            || [&self.kinds, &self.units, &self.qualities]
+                .iter()
+                .any(|columns| columns.contains(&column))
+    }
+}
+
+/// Which of these describing columns belongs to a column of values. A single one describes all.
+pub(super) fn describing(columns: &[usize], value: usize, values: &[usize]) -> Option<usize> {
+    let is_before = match columns {
+        [] => return None,
+        [only] => return Some(*only),
+        [first, ..] => {
+            values.iter().all(|value| first < value)
+                && values
+                    .iter()
+                    .any(|value| columns.iter().all(|column| column < value))
+        }
+    };
+    let nearest = match is_before {
+        true => columns.iter().rfind(|column| **column < value),
+        false => columns.iter().find(|column| **column > value),
+    };
+    nearest.copied()
+}
+
+/// Whether a column tells rows of the same time apart.
+fn is_whose(table: &Candidate<'_>, column: usize, when: &BTreeSet<usize>) -> bool {
+    if when.contains(&column) || !table.headings[column].is_whose() {
+        return false;
+    }
+    let head = &table.sample.rows[..table.sample.head];
+    let time = |row| {
+        when.iter()
+            .map(|column| <[String]>::get(row, *column))
+            .collect::<Vec<_>>()
+    };
+    let times: BTreeSet<_> = head.iter().map(|row| time(row)).collect();
+    let ids: BTreeSet<_> = head.iter().map(|row| row.get(column)).collect();
+    ids.len() == 1 || times.len() < head.len()
+}
+
+/// The column whose every cell says which way energy flowed, whatever its heading.
+fn register(table: &Candidate<'_>, when: &BTreeSet<usize>) -> Option<usize> {
+    let says = |cell: &str| {
+        table.options.registers.contains_key(&clean(cell)) || Heading::read(cell).flow().is_some()
+    };
+    let found = (0..table.names.len()).find(|column| {
+        let heading = &table.headings[*column];
+        !when.contains(column)
+            && table.role(*column).is_none()
+            && !heading.is_quality()
+            && !heading.is_meter()
+            && table.cells(*column).next().is_some_and(says)
+            && table.texts(*column).into_iter().all(says)
+    })?;
+    // One text in all rows says nothing where headings say it.
+    let flows = (0..table.names.len())
+        .filter(|column| table.headings[*column].flow().is_some() && table.is_numeric(*column));
+    (table.texts(found).len() > 1 || flows.count() < 2).then_some(found)
+}
+
+/// Whether a column of short texts names another medium in some rows, or a direction.
+fn is_kind(table: &Candidate<'_>, column: usize) -> bool {
+    if table.is_numeric(column) || table.cells(column).count() * 10 < table.sample.rows.len() * 9 {
+        return false;
+    }
+    let texts = table.texts(column);
+    if texts.len() > 24 {
+        return false;
+    }
+    let kinds: Vec<Heading> = texts.iter().map(|text| Heading::read(text)).collect();
+    let is_named = table.headings[column].is_kind();
+    let is_other = |kind: &Heading| match is_named {
+        true => kind.other_kind().is_some(),
+        false => kind.is_other_medium() && kind.word_count() <= 2,
+    };
+    let is_telling = |kind: &Heading| kind.has_direction_word() || kind.is_electricity() || kind.is_derived();
+    let has_direction =
+        kinds.iter().any(Heading::has_direction_word) && (is_named || kinds.iter().all(is_telling));
+    kinds.iter().any(is_other) && (is_named || kinds.len() > 1 || kinds[0].word_count() == 1)
+        || kinds.len() > 1 && has_direction
+        || texts
+            .iter()
+            .any(|text| table.options.registers.contains_key(*text))
+}

@@ -1,0 +1,151 @@
+//! From a table's columns of numbers to the series that are read.
+
+use super::candidate::Candidate;
+use super::{Beside, Notes, Series, Title, duplicate, house, leftover, rows, series};
+use crate::error::Error;
+use crate::heading::Heading;
+use crate::number::split_unit;
+use crate::rank::{Form, Rank};
+
+/// The columns to read of a table with a row per time, and which pair of a house's quantities they are.
+pub(super) fn choose(
+    table: &Candidate<'_>,
+    numeric: &[usize],
+    beside: &Beside,
+    title: &Title,
+    step: i64,
+    notes: &mut Notes,
+) -> Result<(duplicate::Distinct, &'static str), Error> {
+    if let Some(pair) = numeric.iter().find(|column| table.headings[**column].is_pair) {
+        let message = format!(
+            "{} names two meters: what was shared between them, not what they counted",
+            table.names[*pair]
+        );
+        return Err(Error::broken(table.line, message));
+    }
+    let (found, mut others) = series::series(table, numeric, beside, title, notes);
+    if found.is_empty() {
+        return Ok(Default::default());
+    }
+    let mut distinct = duplicate::remove(table, found, step, notes)?;
+    let mut pair = "";
+    if beside.register.is_some() {
+        remove_idle_twins(table, &mut distinct.series, notes);
+    }
+    let has_row_flows = beside.register.is_some() || rows::has_directions(table, beside);
+    if !has_row_flows && !distinct.series.iter().any(|one| one.is_listed) {
+        let mut choice = house::choose(table, distinct.series, beside.meter, notes)?;
+        (distinct.series, pair) = (choice.series, choice.pair);
+        others.append(&mut choice.others);
+    }
+    let series = &mut distinct.series;
+    if table.options.meter.is_some() && series.iter().all(|one| one.meter == series[0].meter) {
+        series
+            .iter_mut()
+            .for_each(|one| one.meter.clone_from(&table.options.meter));
+    }
+    if beside.meter.is_none() && beside.register.is_none() {
+        series::name_meters(table, series);
+        series::find_signs(table, series, notes);
+    } else if !has_row_flows {
+        series::find_signs(table, series, notes);
+    }
+    leftover::account(table, series, &others, notes)?;
+    Ok((distinct, pair))
+}
+
+/// Ranks the columns, and adds those that stand in for one that is taken.
+pub(super) fn add_spares(
+    table: &Candidate<'_>,
+    series: &mut Vec<Series>,
+    spares: Vec<Series>,
+    notes: &mut Notes,
+) {
+    // Another table of the file may have the energy of this one's power, or the total of its tariffs.
+    let is_tariff = |one: &Series| {
+        table.headings[one.column]
+            .obis_form
+            .is_some_and(|(_, is_tariff)| is_tariff)
+    };
+    let rank = Rank {
+        form: if series.iter().all(Series::is_power) {
+            Form::Power
+        } else {
+            Form::Profile
+        },
+        is_part: series.iter().all(is_tariff),
+        ..Rank::default()
+    };
+    series.iter_mut().for_each(|one| one.rank = rank);
+    for spare in spares {
+        let of = series
+            .iter()
+            .find(|one| Some(one.column) == spare.spare_for && one.spare_for.is_none());
+        match of.filter(|_| spare.rank > rank && (spare.unit.is_some() || spare.unit_column.is_some())) {
+            Some(of) => series.push(Series {
+                meter: of.meter.clone(),
+                flow: of.flow,
+                ..spare
+            }),
+            None => notes.skip(
+                table.name(spare.column),
+                format!("counted in {}", table.name(spare.spare_for.unwrap_or_default())),
+            ),
+        }
+    }
+}
+
+pub(super) fn ask_for_units(
+    table: &Candidate<'_>,
+    series: &[Series],
+    beside: &Beside,
+    is_day: bool,
+) -> Result<(), Error> {
+    let names_units = |column: &usize| {
+        let texts: Vec<Heading> = table.texts(*column).into_iter().map(Heading::read).collect();
+        texts.iter().any(|text| text.unit().is_some())
+            && texts
+                .iter()
+                .all(|text| text.unit().is_some() || text.is_derived())
+    };
+    if beside.register.iter().chain(&beside.kinds).any(names_units) {
+        return Ok(());
+    }
+    let has_unit = |one: &&Series| {
+        let is_in_cells = !is_day && table.cells(one.column).all(|cell| split_unit(cell).1.is_some());
+        one.unit.is_some() || one.unit_column.is_some() || is_in_cells
+    };
+    let Some(unknown) = series.iter().find(|one| !has_unit(one)) else {
+        return Ok(());
+    };
+    let name = if is_day {
+        "the table".to_owned()
+    } else {
+        table.name(unknown.column)
+    };
+    Err(match table.headings[unknown.column].is("pload") {
+        true => Error::ask(
+            format!("line {}: {name} is a share of a peak", table.line),
+            "--peak-kw, as in --peak-kw 3.5",
+        ),
+        false => Error::ask(
+            format!("line {}: {name} has no unit", table.line),
+            "--unit kWh, Wh, W or kW",
+        ),
+    })
+}
+
+/// A register has one value in a row. A further column of the same direction with only zeros is unused.
+fn remove_idle_twins(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mut Notes) {
+    let busy: Vec<_> = series
+        .iter()
+        .filter(|one| !table.is_zero(one.column))
+        .map(|one| (one.meter.clone(), one.flow))
+        .collect();
+    let is_idle = |one: &mut Series| {
+        table.sample.is_complete && table.is_zero(one.column) && busy.contains(&(one.meter.clone(), one.flow))
+    };
+    for idle in series.extract_if(.., is_idle) {
+        notes.skip(table.name(idle.column), "only zeros");
+    }
+}

@@ -1,0 +1,312 @@
+//! Whether numbers are a counter's readings or the amounts of each interval.
+
+use std::collections::BTreeMap;
+
+use super::beside::Beside;
+use super::candidate::Candidate;
+use super::series::Series;
+use super::{Notes, When, clean, suggest};
+use crate::error::Error;
+use crate::heading::Heading;
+use crate::profile::Trend;
+use crate::rank::Form;
+use crate::registers::{Counts, Registers, RowType};
+
+/// The answer to the question whether something is a counter.
+pub(crate) const ANSWER: &str = "--counter, or --layout FILE with counter = false";
+/// In so many seconds no house uses more and more, and the sun goes down.
+const MOST_OF_A_DAY: i64 = 20 * 3_600;
+
+/// Which columns and registers are counters.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Counters {
+    /// By column and register.
+    decided: BTreeMap<(usize, String), bool>,
+    /// For registers that the sample does not have.
+    others: bool,
+    /// The user or a known layout has said it, so the numbers are not checked.
+    pub(crate) is_stated: bool,
+}
+
+impl Counters {
+    pub(crate) fn has(&self, column: usize, register: &str) -> bool {
+        let of_code = || {
+            Heading::read(register)
+                .obis_form
+                .map(|(form, _)| form == Form::Counter)
+        };
+        self.decided
+            .get(&(column, register.to_owned()))
+            .copied()
+            .or_else(of_code)
+            .unwrap_or(self.others)
+    }
+
+    pub(super) fn are_all(&self) -> bool {
+        self.decided.values().all(|is| *is) && self.others
+    }
+}
+
+/// What a heading or a register says of it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Hint {
+    Settled(bool),
+    /// `Zählerstand`
+    Word,
+    /// `Import T1`
+    Tariff,
+    /// `1.8.0`, which some portals write above amounts too
+    Code,
+    None,
+}
+
+/// A column, or one register in it, for the first meter that has it.
+struct Sequence<'a> {
+    series: &'a Series,
+    register: String,
+    trend: Trend,
+}
+
+pub(super) struct Evidence<'a, 'b> {
+    pub(super) table: &'a Candidate<'b>,
+    pub(super) when: &'a When,
+    pub(super) step: i64,
+    /// A counter was dropped for the amounts beside it.
+    pub(super) had_counter: bool,
+}
+
+impl Evidence<'_, '_> {
+    pub(super) fn decide(
+        &self,
+        series: &[Series],
+        beside: &Beside,
+        registers: &Registers,
+        notes: &mut Notes,
+    ) -> Result<Counters, Error> {
+        let table = self.table;
+        let stated = |one: &Series| {
+            table
+                .listed(one.column)
+                .and_then(|said| said.counter)
+                .or(table.options.counter)
+        };
+        let mut counters = Counters {
+            is_stated: series.iter().any(|one| stated(one).is_some()),
+            ..Counters::default()
+        };
+        if matches!(self.when, When::Day { .. }) {
+            counters.others = table.options.counter == Some(true);
+            return Ok(counters);
+        }
+        let mut groups = BTreeMap::<Hint, Vec<Sequence<'_>>>::new();
+        for (register, (row_type, is_power)) in first_rows(table, beside, registers) {
+            for one in series {
+                let is_wanted =
+                    |row: &[String]| RowType::cells(beside, row).eq(RowType::cells(beside, row_type));
+                let (heading, of_row) = (&table.headings[one.column], Heading::read(&register));
+                let hint = match (stated(one), heading.obis_form.or(of_row.obis_form)) {
+                    _ if one.is_power() && one.unit_column.is_none()
+                        || is_power
+                        || of_row.unit().is_some_and(|unit| unit.is_power()) =>
+                    {
+                        Hint::Settled(false)
+                    }
+                    (Some(said), _) => Hint::Settled(said),
+                    _ if heading.is_counter() || of_row.is_counter() => Hint::Word,
+                    _ if self.had_counter => Hint::Settled(false),
+                    (_, Some((Form::Counter, _))) => Hint::Code,
+                    _ if heading.is_tariff_register() => Hint::Tariff,
+                    _ => Hint::None,
+                };
+                let trend = table.trend(one.column, is_wanted);
+                groups.entry(hint).or_default().push(Sequence {
+                    series: one,
+                    register: register.clone(),
+                    trend,
+                });
+            }
+        }
+        for (hint, group) in &groups {
+            let is_counter = self.is_counter(*hint, group, counters.others, series)?;
+            if !matches!(hint, Hint::Settled(_) | Hint::Word) && (is_counter || self.has_moments()) {
+                match is_counter {
+                    true => notes.assume(
+                        "the numbers are counter readings",
+                        "--layout FILE with counter = false",
+                    ),
+                    false => notes.assume(
+                        "the numbers are amounts per interval, not counter readings",
+                        "--counter",
+                    ),
+                }
+            }
+            counters.others |= is_counter;
+            let keys = group
+                .iter()
+                .map(|one| ((one.series.column, one.register.clone()), is_counter));
+            counters.decided.extend(keys);
+        }
+        Ok(counters)
+    }
+
+    /// Whether each row names one moment, as a counter's readings do, and not an interval.
+    fn has_moments(&self) -> bool {
+        matches!(self.when, When::One(..))
+    }
+
+    /// Decides for sequences with the same hint. `has_counters` if others of the table are counters.
+    fn is_counter(
+        &self,
+        hint: Hint,
+        group: &[Sequence<'_>],
+        has_counters: bool,
+        series: &[Series],
+    ) -> Result<bool, Error> {
+        let find = |is: &dyn Fn(&Trend) -> bool| group.iter().find(|one| is(&one.trend));
+        let ask = |one: &Sequence<'_>, why: &str, answer: String| {
+            let name = if one.register.is_empty() {
+                self.table.name(one.series.column)
+            } else {
+                one.register.clone()
+            };
+            Err(Error::ask(
+                format!("line {}: {name} {why}", self.table.line),
+                answer,
+            ))
+        };
+        let rises = "only ever rises, so it could be a counter's readings or the amounts of each interval";
+        let is_high = |trend: &Trend| trend.rises > 0 && trend.starts_above(20.0);
+        let falling = find(&|trend| trend.is_erratic() || trend.falls_often() && !is_high(trend));
+        let rising = find(&|trend| self.is_counter_like(trend));
+        match hint {
+            Hint::Settled(said) => Ok(said),
+            Hint::Word => match find(&Trend::is_erratic) {
+                Some(one) => ask(one, "is named like a counter, but often falls", ANSWER.to_owned()),
+                None => Ok(true),
+            },
+            _ if falling.is_some() => match find(&Trend::is_clearly_a_counter) {
+                Some(one) if one.register.is_empty() => {
+                    let is_counter = |one: &Series| {
+                        group.iter().any(|own| {
+                            own.series.column == one.column
+                                && own.trend.falls == 0
+                                && own.trend.starts_above(20.0) | self.is_counter_like(&own.trend)
+                        })
+                    };
+                    let setting = |one: &Series| {
+                        if is_counter(one) {
+                            ", counter = true"
+                        } else {
+                            ", counter = false"
+                        }
+                    };
+                    ask(
+                        one,
+                        "only ever rises like a counter, unlike other columns",
+                        suggest::with(self.table, series, setting),
+                    )
+                }
+                Some(one) => ask(
+                    one,
+                    "only ever rises like a counter, unlike other registers",
+                    format!(
+                        "--layout FILE with registers = {{ {} = \"ignore\" }}",
+                        suggest::quoted(&one.register)
+                    ),
+                ),
+                None => Ok(false),
+            },
+            _ if !self.has_moments() => match (find(&is_high), find(&Trend::is_clearly_a_counter)) {
+                (Some(_), _) if hint == Hint::Code => Ok(true),
+                (_, Some(one)) => ask(one, rises, ANSWER.to_owned()),
+                _ => Ok(false),
+            },
+            Hint::Tariff => Ok(true),
+            _ if has_counters || rising.is_some() => Ok(true),
+            Hint::Code => match (
+                find(&|trend| trend.starts_above(3.0)),
+                find(&|trend| trend.rises > 0),
+            ) {
+                (None, Some(one)) => ask(one, rises, ANSWER.to_owned()),
+                _ => Ok(true),
+            },
+            Hint::None if find(&|trend| trend.falls > 0).is_some() => {
+                match find(&|trend| is_high(trend) && trend.starts_above(1_000.0) && !trend.falls_often()) {
+                    Some(one) => ask(
+                        one,
+                        "could be a counter's readings or the amounts of each interval",
+                        ANSWER.to_owned(),
+                    ),
+                    None => Ok(false),
+                }
+            }
+            Hint::None => {
+                // One counter stands still while the other runs.
+                let is_idle = |trend: &Trend| trend.count >= 4 && trend.rises == 0 && trend.first > 0.0;
+                let needed = if find(&is_idle).is_some() { 2 } else { 6 };
+                let is_large = |trend: &Trend| {
+                    trend.count > 1
+                        && trend.first > 100.0
+                        && trend.first.fract() != 0.0
+                        && trend.starts_above(100.0)
+                };
+                let is_kwh =
+                    |one: &&Sequence<'_>| one.series.unit != Some(crate::Unit::Wh) && !one.series.is_power();
+                let large = group.iter().filter(is_kwh).find(|one| is_large(&one.trend));
+                match find(&|trend| trend.rises >= needed || trend.count >= 3 && is_high(trend)).or(large) {
+                    Some(one) => ask(one, rises, ANSWER.to_owned()),
+                    None => Ok(false),
+                }
+            }
+        }
+    }
+
+    /// Counters never fall, and add little beside what they show; or they restart each day, where energy would rise and fall.
+    fn is_counter_like(&self, trend: &Trend) -> bool {
+        let is_a_day =
+            i64::try_from(trend.count).is_ok_and(|count| count.saturating_mul(self.step) >= MOST_OF_A_DAY);
+        trend.falls == 0 && trend.rises >= 4 && trend.starts_above(3.0)
+            || is_a_day && trend.rises >= 16 && trend.falls * 12 <= trend.rises
+    }
+}
+
+/// The first sampled row of each register that counts energy, and whether its unit is one of power.
+fn first_rows<'a>(
+    table: &'a Candidate<'_>,
+    beside: &Beside,
+    registers: &Registers,
+) -> BTreeMap<String, (&'a [String], bool)> {
+    /// More registers than this are no registers.
+    const MOST: usize = 64;
+    let mut first = BTreeMap::new();
+    let mut previous: Option<&[String]> = None;
+    for row in &table.sample.rows {
+        let cell = |column: Option<usize>| {
+            column
+                .and_then(|column| row.get(column))
+                .map(|cell| clean(cell))
+                .unwrap_or_default()
+        };
+        let register = cell(beside.register);
+        let is_repeated = previous
+            .replace(row)
+            .is_some_and(|previous| RowType::cells(beside, previous).eq(RowType::cells(beside, row)));
+        if is_repeated || first.len() >= MOST || first.contains_key(&register) {
+            continue;
+        }
+        if matches!(
+            registers.counts(&RowType::of(beside, row)),
+            Ok(Counts::Energy { .. })
+        ) {
+            let unit = Heading::read(&cell(
+                beside.units.first().copied().filter(|_| beside.units.len() == 1),
+            ))
+            .unit();
+            first.insert(
+                register,
+                (row.as_slice(), unit.is_some_and(|unit| unit.is_power())),
+            );
+        }
+    }
+    first
+}

@@ -1,0 +1,404 @@
+//! Columns that count the same energy as another column: its power, its counter, its tariffs, its hourly sums.
+
+use std::collections::BTreeMap;
+
+use super::candidate::Candidate;
+use super::series::{Series, is_name};
+use super::{Notes, suggest};
+use crate::energy::Flow;
+use crate::error::Error;
+use crate::obis::Measure;
+use crate::rank::{Form, Rank};
+
+/// A meter with more columns than this has them from a list of houses, and they are not compared with each other.
+const MOST_COMPARED: usize = 48;
+
+/// The columns of a table without those that repeat others.
+#[derive(Default)]
+pub(super) struct Distinct {
+    pub(super) series: Vec<Series>,
+    /// Columns that stand in where the one that they repeat has no value.
+    pub(super) spares: Vec<Series>,
+    /// A counter was dropped for the amounts beside it.
+    pub(super) had_counter: bool,
+}
+
+struct Comparison<'a, 'b> {
+    table: &'a Candidate<'b>,
+    step: i64,
+    notes: &'a mut Notes,
+    /// The columns of one meter that are still in.
+    series: Vec<Series>,
+    result: &'a mut Distinct,
+}
+
+pub(super) fn remove(
+    table: &Candidate<'_>,
+    mut series: Vec<Series>,
+    step: i64,
+    notes: &mut Notes,
+) -> Result<Distinct, Error> {
+    remove_grand_totals(table, &mut series, notes);
+    let mut meters = BTreeMap::<Option<String>, Vec<Series>>::new();
+    for one in series {
+        meters.entry(one.meter.clone()).or_default().push(one);
+    }
+    let mut result = Distinct::default();
+    for series in meters.into_values() {
+        let mut meter = Comparison {
+            table,
+            step,
+            notes,
+            series,
+            result: &mut result,
+        };
+        if (2..=MOST_COMPARED).contains(&meter.series.len()) {
+            meter.counters();
+            meter.power();
+            meter.obis();
+            meter.subtotals();
+            meter.parts();
+        }
+        meter.remainders()?;
+        let Comparison { mut series, .. } = meter;
+        result.series.append(&mut series);
+    }
+    result.series.sort_by_key(|one| one.column);
+    Ok(result)
+}
+
+/// Drops `Total` beside the columns of several meters.
+fn remove_grand_totals(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mut Notes) {
+    let is_total =
+        |one: &Series| table.headings[one.column].is_total() && one.meter.is_none() && !one.is_listed;
+    let others = || series.iter().filter(|one| !is_total(one));
+    if others().count() >= 2
+        && (others().all(|one| is_name(table, one))
+            || others().all(|one| one.meter.is_some())
+                && others().any(|one| others().next().is_some_and(|first| first.meter != one.meter)))
+    {
+        for total in series.extract_if(.., |one| is_total(one)) {
+            notes.skip(table.name(total.column), "sum of other columns");
+        }
+    }
+}
+
+/// Whether most pairs of numbers agree, allowing for rounding, and not only in zeros.
+fn agree(pairs: impl Iterator<Item = (f64, f64)>) -> bool {
+    let pairs: Vec<_> = pairs.filter(|(a, b)| *a != 0.0 || *b != 0.0).collect();
+    let largest = pairs.iter().map(|(a, _)| a.abs()).fold(0.0, f64::max);
+    let is_close = |(a, b): &&(f64, f64)| (a - b).abs() <= a.abs() / 50.0 + largest / 200.0;
+    !pairs.is_empty() && pairs.iter().filter(is_close).count() * 10 >= pairs.len() * 9
+}
+
+impl Comparison<'_, '_> {
+    /// The other columns that may count the same quantity.
+    fn peers(&self, one: &Series) -> Vec<&Series> {
+        let is_peer = |other: &&Series| match (one.quantity, other.quantity) {
+            _ if one.is_listed && other.is_listed => one.flow == other.flow,
+            (Some(own), Some(other)) => own == other,
+            (own, _) => {
+                own.is_none()
+                    || !is_name(self.table, other)
+                    || self.table.headings[other.column].subject().is_empty()
+            }
+        };
+        self.series
+            .iter()
+            .filter(|other| other.column != one.column)
+            .filter(is_peer)
+            .collect()
+    }
+
+    /// Removes a column that repeats column `of`. With a rank it stands in where that one has no value.
+    fn remove(&mut self, column: usize, of: usize, spare: Option<Rank>) {
+        let Some(at) = self.series.iter().position(|one| one.column == column) else {
+            return;
+        };
+        let one = self.series.remove(at);
+        match spare {
+            Some(rank) => self.result.spares.push(Series {
+                rank,
+                spare_for: Some(of),
+                ..one
+            }),
+            None => self.notes.skip(
+                self.table.name(column),
+                format!("counted in {}", self.table.name(of)),
+            ),
+        }
+    }
+
+    /// Counter readings beside the amounts that they grow by.
+    fn counters(&mut self) {
+        let table = self.table;
+        let is_counter = |one: &Series| {
+            let heading = &table.headings[one.column];
+            let trend = table.trend(one.column, |_| true);
+            let is_coded = matches!(heading.obis_form, Some((Form::Counter, _)))
+                && trend.falls == 0
+                && trend.starts_above(20.0);
+            heading.is_counter() || is_coded
+        };
+        for one in self.series.clone() {
+            if one.is_listed || table.options.counter.is_some() || !is_counter(&one) {
+                continue;
+            }
+            let first = table.trend(one.column, |_| true).first;
+            let is_amount = |other: &&Series| {
+                let trend = table.trend(other.column, |_| true);
+                let is_like_it = trend.falls == 0 && trend.starts_above(3.0) && trend.first * 50.0 > first;
+                !is_counter(other)
+                    && !is_like_it
+                    && !other.is_power()
+                    && !(table.is_zero(other.column) && table.headings[other.column].is_part())
+            };
+            if let Some(of) = self
+                .peers(&one)
+                .into_iter()
+                .find(is_amount)
+                .map(|other| other.column)
+            {
+                self.remove(one.column, of, None);
+                self.result.had_counter = true;
+            }
+        }
+    }
+
+    /// Power beside energy. Without a unit, the numbers tell: 1.648 kW beside 0.412 kWh in a quarter-hour.
+    fn power(&mut self) {
+        let table = self.table;
+        let powers = self
+            .series
+            .iter()
+            .filter(|one| one.is_power() && !table.headings[one.column].is_peak());
+        let powers: Vec<_> = powers.map(|one| one.quantity).collect();
+        for one in self.series.clone() {
+            let heading = &table.headings[one.column];
+            let is_proportional = |other: &Series| {
+                let (own, other) = (table.numbers(one.column), table.numbers(other.column));
+                let pairs = || own.iter().zip(&other).filter_map(|(own, other)| own.zip(*other));
+                let factor = 3_600.0 / self.step as f64;
+                [factor, factor * 1e3, factor / 1e3]
+                    .iter()
+                    .any(|factor| agree(pairs().map(|(own, other)| (own, other * factor))))
+            };
+            let is_energy_of_it = |other: &&Series| {
+                let other_heading = &table.headings[other.column];
+                if !one.is_power() {
+                    let is_unstated = heading.unit().is_none()
+                        && table.listed(one.column).is_none_or(|said| said.unit.is_none());
+                    let are_zero = table.is_zero(one.column) && table.is_zero(other.column);
+                    return is_unstated
+                        && heading.is_power()
+                        && !other_heading.is_power()
+                        && (are_zero || is_proportional(other));
+                }
+                let is_other_house = is_name(table, &one)
+                    && is_name(table, other)
+                    && heading.subject() != other_heading.subject()
+                    && !heading.subject().is_empty()
+                    && !heading.is_peak()
+                    && !heading.is_power()
+                    && !heading.is_part();
+                let is_energy = other
+                    .unit
+                    .map_or(other.unit_column.is_some(), |unit| !unit.is_power());
+                is_energy
+                    && if one.is_listed {
+                        is_proportional(other)
+                    } else {
+                        !is_other_house
+                    }
+            };
+            let Some(of) = self.peers(&one).into_iter().find(is_energy_of_it) else {
+                continue;
+            };
+            if heading.is_peak() && one.is_power() {
+                self.series.retain(|other| other.column != one.column);
+                self.notes.skip(table.name(one.column), "peak power");
+                continue;
+            }
+            let is_only = powers
+                .iter()
+                .filter(|quantity| **quantity == one.quantity)
+                .count()
+                == 1;
+            let is_whole = one.quantity.is_some() && one.quantity == of.quantity || is_proportional(of);
+            let rank = Rank {
+                form: Form::Power,
+                ..Rank::default()
+            };
+            self.remove(
+                one.column,
+                of.column,
+                Some(rank).filter(|_| one.is_power() && is_only && is_whole),
+            );
+        }
+    }
+
+    /// OBIS codes say it: tariff 0 is the total of tariffs 1 to 9, and `x.9.0` is the same energy as `x.29.0`.
+    fn obis(&mut self) {
+        let table = self.table;
+        let rank = |one: &Series| {
+            let heading = &table.headings[one.column];
+            let (form, is_part) = heading.obis_form?;
+            let measure = if one.is_listed {
+                Measure::Whole
+            } else {
+                heading.measure()
+            };
+            let form = if one.is_power() { Form::Power } else { form };
+            Some(Rank {
+                measure,
+                form,
+                is_part,
+                ..Rank::default()
+            })
+        };
+        for one in self.series.clone() {
+            let peers = self
+                .peers(&one)
+                .into_iter()
+                .filter(|other| other.flow == one.flow);
+            let best = peers.filter_map(|other| Some((rank(other)?, other.column))).min();
+            if let (Some(own), Some((best, of))) = (rank(&one), best)
+                && best < own
+            {
+                let can_stand_in = (own.form == Form::Counter) == (best.form == Form::Counter);
+                self.remove(one.column, of, can_stand_in.then_some(own));
+            }
+        }
+    }
+
+    /// Sums of hours or days, in a column that has a value only in every few rows.
+    fn subtotals(&mut self) {
+        let table = self.table;
+        let head = |column: usize| table.numbers(column)[..table.sample.head].to_vec();
+        let count = |column: usize| table.cells(column).count();
+        for one in self.series.clone() {
+            let is_summed = |other: &&Series| {
+                let (sums, parts) = (head(one.column), head(other.column));
+                let rows: Vec<usize> = (0..sums.len()).filter(|row| sums[*row].is_some()).collect();
+                let is_sparse = rows.windows(2).all(|pair| pair[1] - pair[0] > 1);
+                let sum = |rows: std::ops::Range<usize>| parts[rows].iter().flatten().sum::<f64>();
+                let pair = |at: usize, span| (sums[rows[at]].unwrap_or_default(), sum(span));
+                let following =
+                    |at: usize| pair(at, rows[at]..rows.get(at + 1).copied().unwrap_or(sums.len()));
+                let preceding = |at: usize| {
+                    pair(
+                        at,
+                        at.checked_sub(1).map_or(0, |before| rows[before] + 1)..rows[at] + 1,
+                    )
+                };
+                let are_zero =
+                    table.is_zero(one.column) && table.is_zero(other.column) && one.label == other.label;
+                is_sparse
+                    && (are_zero
+                        || agree((0..rows.len()).map(following))
+                        || agree((0..rows.len()).map(preceding)))
+            };
+            let denser = self
+                .series
+                .iter()
+                .filter(|other| count(other.column) >= 2 * count(one.column).max(1));
+            let mut denser =
+                denser.filter(|other| one.flow.is_none() || other.flow.is_none() || one.flow == other.flow);
+            if denser.any(|other| is_summed(&other)) {
+                self.series.retain(|other| other.column != one.column);
+                let what = format!("{} in column {}", table.name(one.column), one.column + 1);
+                self.notes.skip(what, "sums of shorter intervals that were taken");
+            }
+        }
+    }
+
+    /// Tariffs or phases beside their total.
+    fn parts(&mut self) {
+        let table = self.table;
+        for total in self.series.clone() {
+            let heading = &table.headings[total.column];
+            let is_same = |other: &&Series| {
+                other.quantity == total.quantity
+                    && other.flow == total.flow
+                    && other.is_power() == total.is_power()
+            };
+            let parts: Vec<usize> = self
+                .peers(&total)
+                .into_iter()
+                .filter(is_same)
+                .map(|other| other.column)
+                .collect();
+            let are_marked = parts.iter().all(|part| table.headings[*part].is_part());
+            let is_in = self.series.iter().any(|one| one.column == total.column);
+            if !is_in || parts.is_empty() || heading.is_part() || !(heading.is_total() || are_marked) {
+                continue;
+            }
+            let numbers: Vec<_> = parts.iter().map(|part| table.numbers(*part)).collect();
+            let sum = |row: usize| numbers.iter().filter_map(|part| part[row]).sum::<f64>();
+            let totals = table.numbers(total.column).into_iter().enumerate();
+            let adds_up = agree(totals.filter_map(|(row, total)| Some((total?, sum(row)))));
+            // Counters of tariffs need not start at the same time as their total.
+            let is_counter = table.trend(total.column, |_| true).falls == 0;
+            if adds_up || are_marked && parts.len() > 1 && !total.is_listed && is_counter {
+                let form = if total.is_power() {
+                    Form::Power
+                } else {
+                    Form::Profile
+                };
+                let rank = Rank {
+                    form,
+                    is_part: true,
+                    ..Rank::default()
+                };
+                for part in parts {
+                    self.remove(part, total.column, adds_up.then_some(rank));
+                }
+            }
+        }
+    }
+
+    /// What a community's member still drew from the grid is all that the meter counted only while nothing is shared.
+    fn remainders(&mut self) -> Result<(), Error> {
+        let table = self.table;
+        let is_rest = |one: &Series| table.headings[one.column].measure() == Measure::Rest && !one.is_listed;
+        for one in self.series.clone().into_iter().filter(is_rest) {
+            let whole = self
+                .series
+                .iter()
+                .find(|other| other.flow == one.flow && !is_rest(other));
+            let is_share = |column: &usize| {
+                table.headings[*column].is_community_share()
+                    && table.is_numeric(*column)
+                    && !table.is_zero(*column)
+            };
+            if let Some(whole) = whole {
+                self.remove(
+                    one.column,
+                    whole.column,
+                    Some(Rank {
+                        measure: Measure::Rest,
+                        ..Rank::default()
+                    }),
+                );
+            } else if let Some(share) = (0..table.names.len())
+                .find(is_share)
+                .filter(|_| one.flow == Some(Flow::Drawn))
+            {
+                let mut both = self.series.clone();
+                both.push(Series {
+                    column: share,
+                    ..one.clone()
+                });
+                return Err(Error::ask(
+                    format!(
+                        "line {}: {} is only the part that the community did not cover",
+                        table.line,
+                        table.name(one.column)
+                    ),
+                    suggest::layout(table, &both),
+                ));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,214 @@
+//! Columns of numbers that nothing explains. They are listed as skipped, unless they may be metered electricity.
+
+use super::candidate::Candidate;
+use super::series::Series;
+use super::{Notes, Title, suggest};
+use crate::energy::{Flow, Unit};
+use crate::error::Error;
+use crate::foreign::NOT_ENERGY;
+use crate::number::is_number;
+use crate::quantity::Quantity;
+
+/// Lists the `others` as skipped, or asks about those that may be energy that the `taken` columns do not have.
+pub(super) fn account(
+    table: &Candidate<'_>,
+    taken: &[Series],
+    others: &[Series],
+    notes: &mut Notes,
+) -> Result<(), Error> {
+    let mut doubtful = Vec::new();
+    for one in others {
+        if is_split_number(table, one, taken) {
+            return Err(Error::broken(
+                table.line + 1,
+                "the rows have more cells than the heading: if commas are decimal marks, put the numbers in quotes or separate the columns with `;`",
+            ));
+        }
+        match reason(table, one, taken) {
+            Some(reason) => notes.skip(table.name(one.column), reason),
+            None => doubtful.push(one),
+        }
+    }
+    let Some(first) = doubtful.first() else {
+        return Ok(());
+    };
+    let mut all = taken.to_vec();
+    all.extend(doubtful.iter().map(|one| suggest::guess(table, one, taken)));
+    Err(Error::ask(
+        format!(
+            "line {}: {} may be metered electricity too (if it is not, leave it out of `columns`)",
+            table.line,
+            table.name(first.column)
+        ),
+        suggest::layout(table, &all),
+    ))
+}
+
+/// `0,412` in a file that separates its columns with commas.
+fn is_split_number(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> bool {
+    let is_whole = |column: usize| {
+        table.cells(column).all(|cell| {
+            cell.trim_start_matches('-')
+                .bytes()
+                .all(|byte| byte.is_ascii_digit())
+        })
+    };
+    one.column >= table.width
+        && !table.is_zero(one.column)
+        && is_whole(one.column)
+        && taken.iter().all(|other| is_whole(other.column))
+}
+
+/// Why a column is no further metered electricity; `None` if it may be.
+fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<&'static str> {
+    let heading = &table.headings[one.column];
+    if table.is_zero(one.column) {
+        return Some("only zeros");
+    } else if heading.has_other_unit || heading.is_peak() {
+        return Some(NOT_ENERGY);
+    } else if heading.is_netted() && heading.unit().is_none() {
+        return Some("a balance");
+    }
+    let has = |flow| {
+        taken
+            .iter()
+            .any(|other| other.quantity.map(Quantity::flow).or(other.flow) == Some(flow))
+    };
+    let has_both_ways = has(Flow::Drawn) && has(Flow::FedIn);
+    if heading.unit().is_some() || heading.flow().is_some() {
+        let is_explained = has_both_ways
+            && !one.is_power() == taken.iter().any(|other| !other.is_power())
+            && !exceeds(table, one, taken);
+        return match () {
+            () if table.known.is_some() && heading.flow().is_some() => None,
+            () if is_explained => Some("a part or the balance of the columns that were taken"),
+            () if one.is_power() != taken.iter().all(Series::is_power) => {
+                Some("the columns that were taken have both directions")
+            }
+            () if table.trend(one.column, |_| true).falls == 0 => {
+                Some("a counter beside the columns that were taken")
+            }
+            () => None,
+        };
+    }
+    let looks_like_energy = || {
+        let mean = |column: usize| {
+            let numbers: Vec<f64> = table
+                .numbers(column)
+                .into_iter()
+                .flatten()
+                .map(f64::abs)
+                .collect();
+            numbers.iter().sum::<f64>() / numbers.len().max(1) as f64
+        };
+        let is_like = |other: &Series| {
+            let is_written_alike = table.has_fractions(one.column)
+                || !table.has_fractions(other.column) && mean(one.column) > 10.0;
+            is_written_alike && (1.0 / 20.0..20.0).contains(&(mean(one.column) / mean(other.column)))
+        };
+        let is_never_negative = !table.cells(one.column).any(|cell| cell.starts_with('-'));
+        table.texts(one.column).len() >= 3.min(table.sample.rows.len())
+            && is_never_negative
+            && taken.iter().take(8).any(is_like)
+    };
+    let shares_topic = taken.iter().any(|other| {
+        let topic = table.headings[other.column].topic();
+        !topic.is_empty() && topic == heading.subject()
+    });
+    // Logs of inverters have many measurements beside their power, and a unit's column describes the one value beside it.
+    let is_complete = has_both_ways
+        || taken
+            .iter()
+            .all(|other| other.is_power() || other.unit_column.is_some());
+    // Where the energy columns name their unit and their direction, a heading without either is something else. But feed-in shows
+    // under any name.
+    let is_described =
+        |other: &Series| table.headings[other.column].unit().is_some() && other.quantity.is_some();
+    let is_feed_in = || suggest::alternates(table, one, taken);
+    let is_suspect = || {
+        !taken.iter().all(is_described) || !has(Flow::Drawn) && !table.is_diurnal(one.column) || is_feed_in()
+    };
+    let may_be_energy =
+        shares_topic || !is_complete && table.known.is_none() && looks_like_energy() && is_suspect();
+    (!may_be_energy).then_some("its heading names no energy")
+}
+
+/// Whether a column is often more than all energy columns together, and so cannot be a part of them.
+fn exceeds(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> bool {
+    let scale = |one: &Series| match one.unit {
+        Some(Unit::KWh | Unit::KW) => 1e3,
+        Some(Unit::MWh | Unit::MW) => 1e6,
+        _ => 1.0,
+    };
+    let mut sums = vec![0.0; table.sample.rows.len()];
+    for other in taken {
+        for (sum, number) in sums.iter_mut().zip(table.numbers(other.column)) {
+            *sum += number.unwrap_or(f64::INFINITY).abs() * scale(other);
+        }
+    }
+    let numbers = table.numbers(one.column).into_iter().zip(&sums);
+    let more =
+        numbers.filter(|(own, sum)| own.is_some_and(|own| own.abs() * scale(one) > **sum * 1.05 + 1.0));
+    more.count() * 5 > sums.len()
+}
+
+/// Lists the columns without numbers that a reader might miss. Returns those that are empty.
+pub(super) fn list_others(table: &Candidate<'_>, columns: &[usize], notes: &mut Notes) -> Vec<usize> {
+    let mut empty = Vec::new();
+    for column in columns
+        .iter()
+        .copied()
+        .filter(|column| table.role(*column).is_none() || table.listed(*column).is_some())
+    {
+        let heading = &table.headings[column];
+        let is_measurement = |cell: &str| {
+            cell.starts_with(|c: char| c.is_ascii_digit())
+                && is_number(cell.split(' ').next().unwrap_or_default())
+        };
+        if table.cells(column).next().is_none() {
+            if heading.may_be_energy() || heading.meter.is_some() {
+                notes.skip(table.name(column), "empty");
+            }
+            empty.extend(
+                (!heading.is_derived() && !table.user.lists_values() || table.listed(column).is_some())
+                    .then_some(column),
+            );
+        } else if heading.unit().is_some() || table.cells(column).all(is_measurement) {
+            notes.skip(
+                table.name(column),
+                heading.foreign.unwrap_or("no values of energy"),
+            );
+        }
+    }
+    empty
+}
+
+/// Asks if the file's name or title mentions gas, water or heat, and no column accounts for that.
+pub(super) fn ask_about_medium(
+    table: &Candidate<'_>,
+    series: &[Series],
+    numeric: &[usize],
+    title: &Title,
+) -> Result<(), Error> {
+    let is_settled = |column: &usize| {
+        let heading = &table.headings[*column];
+        table.listed(*column).is_some()
+            || heading.is_electricity()
+            || heading.is_other_medium()
+            || heading.obis.is_some()
+    };
+    match &title.doubt {
+        Some(doubt)
+            if !numeric.iter().any(is_settled) && series.iter().all(|one| one.flow != Some(Flow::FedIn)) =>
+        {
+            Err(Error::ask(
+                format!(
+                    "{doubt:?} suggests gas, water or heat, which cannot be booked. If {} is electricity",
+                    table.name(series[0].column)
+                ),
+                suggest::layout(table, series),
+            ))
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,191 @@
+//! How a table writes numbers and dates, and which clock it uses.
+
+use std::collections::BTreeSet;
+
+use jiff::civil::Date;
+
+use super::beside::Beside;
+use super::candidate::Candidate;
+use super::series::Series;
+use super::{Notes, Title, When, clean};
+use crate::error::Error;
+use crate::heading::Heading;
+use crate::number::{Mark, is_number};
+use crate::stamp::{DateOrder, Written};
+use crate::zone::{self, Said};
+
+/// Whether the headings are in a language of continental Europe.
+pub(super) fn is_european(table: &Candidate<'_>) -> bool {
+    table.headings.iter().any(|heading| heading.zone().is_some())
+}
+
+/// The decimal mark of the columns `own`; `None` if they have only whole numbers and nothing else tells. Numbers that can be read in
+/// two ways follow the other `taken` columns, then all `numeric` columns, then earlier tables.
+pub(super) fn mark(
+    table: &Candidate<'_>,
+    [own, taken, numeric]: [&[usize]; 3],
+    title: &Title,
+    notes: &mut Notes,
+) -> Result<Option<Mark>, Error> {
+    if table.options.decimal.is_some() {
+        return Ok(table.options.decimal);
+    }
+    let marked = |columns: &'_ [usize]| {
+        let cells = columns.iter().flat_map(|column| table.cells(*column));
+        cells
+            .filter(|cell| cell.contains([',', '.']) && is_number(cell))
+            .collect::<Vec<_>>()
+    };
+    let proved = |cells: &[&str]| {
+        cells
+            .iter()
+            .filter_map(|cell| Mark::proved_by(cell))
+            .collect::<BTreeSet<_>>()
+    };
+    let cells = marked(own);
+    let mut marks = proved(&cells);
+    if cells.is_empty() && table.sample.is_complete {
+        return Ok(None);
+    }
+    for columns in [taken, numeric] {
+        if marks.is_empty() {
+            // A wide table proves it in its first columns, if at all.
+            marks = proved(&marked(&columns[..columns.len().min(32)]));
+        }
+    }
+    match (marks.first(), marks.len(), title.mark) {
+        (Some(mark), 1, _) => Ok(Some(*mark)),
+        (None, _, Some(mark)) => Ok(Some(mark)),
+        _ if cells.is_empty() => Ok(None),
+        // Where people write such headings, a comma never groups thousands.
+        _ if is_european(table) && !cells.iter().any(|cell| cell.contains('.')) => {
+            notes.assume("commas are decimal marks", "--decimal point");
+            Ok(Some(Mark::Comma))
+        }
+        _ => Err(Error::ask(
+            format!(
+                "line {}: {} could be a fraction or thousands",
+                table.line + 1,
+                cells[0]
+            ),
+            "--decimal comma or --decimal point",
+        )),
+    }
+}
+
+/// Day or month first, where the dates can't be read without knowing.
+pub(super) fn order(
+    table: &Candidate<'_>,
+    column: usize,
+    title: &Title,
+    notes: &mut Notes,
+) -> Result<Option<DateOrder>, Error> {
+    if table.options.dates.is_some() {
+        return Ok(table.options.dates);
+    }
+    let (mut either, mut proved) = (None, None);
+    for cell in table.cells(column) {
+        let Some(written) = Written::parse(cell, None) else {
+            continue;
+        };
+        if written.either_way {
+            either = either.or(Some(cell));
+            continue;
+        }
+        let mut parts = cell
+            .trim_start_matches(|c: char| !c.is_ascii_digit())
+            .split(['/', '-']);
+        let mut next = || parts.next().and_then(|part| part.parse::<u32>().ok());
+        match (next(), next()) {
+            (Some(13..=31), Some(_)) => proved = Some(DateOrder::DayFirst),
+            (Some(1..=12), Some(13..=31)) => proved = Some(DateOrder::MonthFirst),
+            _ => {}
+        }
+    }
+    let Some(cell) = either.filter(|_| proved.is_none()) else {
+        return Ok(proved);
+    };
+    // Rows run on from one day to the next, not to the next month.
+    let is_consecutive = |order: &DateOrder| {
+        let dates = table
+            .cells(column)
+            .filter_map(|cell| Written::parse(cell, Some(*order))?.date);
+        let dates: BTreeSet<Date> = dates.collect();
+        let has_successor = |date: &&Date| date.tomorrow().is_ok_and(|next| dates.contains(&next));
+        dates.iter().filter(has_successor).count() * 2 >= dates.len() && table.sample.rows.len() > dates.len()
+    };
+    let by_run = [DateOrder::DayFirst, DateOrder::MonthFirst]
+        .into_iter()
+        .find(is_consecutive);
+    let order = by_run
+        .or(title.order)
+        .or(is_european(table).then_some(DateOrder::DayFirst));
+    match order {
+        Some(DateOrder::DayFirst) => notes.assume("dates have the day first", "--dates month-first"),
+        Some(DateOrder::MonthFirst) => notes.assume("dates have the month first", "--dates day-first"),
+        None => {
+            return Err(Error::ask(
+                format!("{cell} could be two dates"),
+                "--dates day-first or --dates month-first",
+            ));
+        }
+    }
+    Ok(order)
+}
+
+/// The name of a table's time zone. `is_local` if its times have no offset.
+pub(super) fn zone(
+    table: &Candidate<'_>,
+    (when, is_local): (&When, bool),
+    (beside, series): (&Beside, &[Series]),
+    title: &Title,
+    notes: &mut Notes,
+) -> Result<String, Error> {
+    let mut assume = |zone: &str| {
+        if is_local {
+            notes.assume(format!("times are those of {zone}"), "--time-zone");
+        }
+        Ok(zone.to_owned())
+    };
+    match (&table.user.time_zone, &table.options.time_zone) {
+        (Some(zone), _) => return Ok(zone.clone()),
+        (None, Some(zone)) => return assume(zone),
+        (None, None) => {}
+    }
+    let said = when
+        .columns()
+        .into_iter()
+        .find_map(|column| Some((column, table.headings[column].clock()?)));
+    match said.filter(|_| is_local) {
+        Some((_, Said::Utc)) => return Ok("UTC".to_owned()),
+        Some((column, Said::Offset)) => {
+            return Err(Error::ask(
+                format!(
+                    "line {}: {} could hold all year, or change in summer",
+                    table.line, table.names[column]
+                ),
+                "--time-zone, as in --time-zone Etc/GMT-1 or --time-zone Europe/Vienna",
+            ));
+        }
+        None => {}
+    }
+    let meters = beside.meter.and_then(|column| table.cells(column).next());
+    let meters = meters.or(title.meter.as_deref()).into_iter();
+    let mut meters = meters.chain(series.iter().filter_map(|one| one.meter.as_deref()));
+    let of_words = || Heading::read(&table.names.join(" ")).zone();
+    match (
+        meters.find_map(|meter| zone::of_meter(&clean(meter))),
+        &table.options.usual_zone,
+    ) {
+        (Some(zone), _) => assume(zone),
+        (None, Some(zone)) => Ok(zone.clone()),
+        (None, None) => match of_words().or(title.zone.as_deref()) {
+            Some(zone) => assume(zone),
+            None if is_local => Err(Error::ask(
+                format!("line {}: the times have no offset from UTC", table.line + 1),
+                "--time-zone, as in --time-zone Europe/Vienna",
+            )),
+            None => Ok("UTC".to_owned()),
+        },
+    }
+}

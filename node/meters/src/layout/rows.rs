@@ -1,0 +1,141 @@
+//! What the sampled rows say of their registers and types, and questions about those that say too little.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Notes;
+use super::beside::Beside;
+use super::candidate::Candidate;
+use super::series::Series;
+use super::suggest::{flow_name, quoted};
+use crate::energy::Flow;
+use crate::error::Error;
+use crate::foreign::is_volume;
+use crate::heading::Heading;
+use crate::registers::{Counts, Registers, RowType};
+
+/// Whether a column of row types names directions.
+pub(super) fn has_directions(table: &Candidate<'_>, beside: &Beside) -> bool {
+    let says =
+        |text: &str| Heading::read(text).has_direction_word() || table.options.registers.contains_key(text);
+    beside
+        .kinds
+        .iter()
+        .any(|column| table.texts(*column).into_iter().any(says))
+}
+
+/// What the rows' registers mean. Asks where one of them doesn't say which way its energy flowed, and nothing else does.
+pub(super) fn registers(
+    table: &Candidate<'_>,
+    beside: &Beside,
+    series: &[Series],
+    is_day: bool,
+    notes: &mut Notes,
+) -> Result<Registers, Error> {
+    let mut seen = BTreeSet::new();
+    let rows = table
+        .sample
+        .rows
+        .iter()
+        .filter(|row| seen.insert(RowType::cells(beside, row).collect::<Vec<_>>()));
+    let types: BTreeSet<RowType> = rows.map(|row| RowType::of(beside, row)).collect();
+    let heading_flow = series
+        .first()
+        .and_then(|one| one.flow)
+        .filter(|flow| series.iter().all(|one| one.flow == Some(*flow)));
+    let mut registers = Registers::new(&table.options.registers, &types, heading_flow);
+    if let ([one], false) = (series, is_day) {
+        registers.gas = gas(table, beside, one);
+    }
+    for (text, flow) in registers.reinterpreted() {
+        let other = flow_name(if flow == Flow::Drawn {
+            Flow::FedIn
+        } else {
+            Flow::Drawn
+        });
+        let option = format!(
+            "--layout FILE with registers = {{ {} = \"{other}\" }}",
+            quoted(text)
+        );
+        notes.assume(
+            format!("{text} is {}", flow_name(flow).replace('-', " ")),
+            &option,
+        );
+    }
+    let has_directions = has_directions(table, beside);
+    let needs_flow = series.iter().any(|one| one.flow.is_none());
+    let doubt = |row: &RowType| match registers.counts(row) {
+        Err(text) => Some((text, "could be electricity or something else")),
+        Ok(Counts::Energy { flow: None, .. }) if needs_flow && Heading::read(&row.meter).flow().is_none() => {
+            let is_unclear = !row.register.is_empty()
+                || has_directions && !row.kinds.iter().any(|kind| Heading::read(kind).is_electricity());
+            is_unclear.then(|| (row.name(), "could be drawn or fed in"))
+        }
+        _ => registers
+            .overlapping(row)
+            .then(|| (row.name(), "is one of several quantities that overlap")),
+    };
+    let Some((text, why)) = types.iter().find_map(doubt) else {
+        return Ok(registers);
+    };
+    let mut each = BTreeMap::new();
+    for row in &types {
+        let (name, meaning) = match registers.counts(row) {
+            Err(text) => (text, "drawn"),
+            Ok(Counts::Energy { flow, .. }) if !registers.overlapping(row) => (
+                row.name(),
+                flow_name(flow.or(heading_flow).unwrap_or(Flow::Drawn)),
+            ),
+            Ok(_) => (row.name(), "ignore"),
+        };
+        // Another meter's rows of the same name may count.
+        let said = each.entry(name).or_insert(meaning);
+        *said = if *said == "ignore" { meaning } else { said };
+    }
+    let each: Vec<String> = each
+        .iter()
+        .map(|(name, meaning)| format!("{} = \"{meaning}\"", quoted(name)))
+        .collect();
+    let layout = format!("--layout FILE with registers = {{ {} }}", each.join(", "));
+    let column = beside
+        .register
+        .or(beside.kinds.first().copied())
+        .unwrap_or_default();
+    Err(Error::ask(
+        format!("line {}: {text:?} in {} {why}", table.line, table.name(column)),
+        if why.ends_with("fed in") {
+            format!("--flow drawn if all was drawn, or {layout}")
+        } else {
+            layout
+        },
+    ))
+}
+
+/// The meters that count gas and give each value twice: as a volume, and as about ten times as many kilowatt-hours.
+fn gas(table: &Candidate<'_>, beside: &Beside, series: &Series) -> BTreeSet<RowType> {
+    let Some(unit) = series
+        .unit_column
+        .filter(|unit| table.cells(*unit).any(is_volume))
+    else {
+        return BTreeSet::new();
+    };
+    let mut sums = BTreeMap::<RowType, (f64, f64)>::new();
+    for (row, number) in table.sample.rows[..table.sample.head]
+        .iter()
+        .zip(table.numbers(series.column))
+    {
+        let (volume, energy) = sums.entry(RowType::of(beside, row)).or_insert((f64::NAN, 0.0));
+        if row.get(unit).is_some_and(|unit| is_volume(unit)) {
+            *volume = volume.max(0.0) + number.unwrap_or(0.0);
+        } else {
+            *energy += number.unwrap_or(0.0);
+        }
+    }
+    // A meter with an id of its own measures one medium.
+    let is_gas = |row: &RowType, (volume, energy): (f64, f64)| {
+        !row.meter.is_empty() && volume >= 0.0 || (8.0..13.0).contains(&(energy / volume))
+    };
+    sums.into_iter()
+        .filter(|(row, sums)| is_gas(row, *sums))
+        .map(|(row, _)| row)
+        .collect()
+}

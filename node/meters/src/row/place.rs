@@ -1,0 +1,348 @@
+//! The register that a value belongs to, and whether its values bear out what was inferred about it.
+
+use std::collections::BTreeMap;
+
+use crate::Summary;
+use crate::booking::{Booking, Source};
+use crate::energy::{Flow, Unit};
+use crate::error::Error;
+use crate::heading::{Heading, flow_of_title};
+use crate::layout::{Layout, Series, When, counter};
+use crate::rank::{Form, Rank};
+use crate::register::{Meaning, Output, Register};
+use crate::registers::{Counts, RowType};
+
+/// Where a register's direction comes from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Basis {
+    /// The user or a known layout.
+    Stated,
+    /// A heading or a register.
+    Named,
+    /// A word that portals use for both directions.
+    Ambiguous,
+    /// Nothing says it.
+    Default,
+}
+
+/// One register of a meter.
+struct Place {
+    register: Register,
+    name: String,
+    basis: Basis,
+    is_power: bool,
+    /// The register or the meter under which a layout's `registers` can speak of it.
+    key: Option<String>,
+}
+
+/// What is known of one type of row.
+pub(super) struct Kind {
+    row: RowType,
+    counts: Result<Counts, String>,
+    /// For each series the places of its energy and of its power.
+    places: Vec<[Option<usize>; 2]>,
+}
+
+impl Kind {
+    /// The unit that the register names; `None` if such rows are skipped.
+    #[expect(clippy::option_option, reason = "a register need not name a unit")]
+    pub(super) fn unit(&self) -> Result<Option<Option<Unit>>, String> {
+        match &self.counts {
+            Ok(Counts::Energy { unit, .. }) => Ok(Some(*unit)),
+            Ok(Counts::Nothing { .. }) => Ok(None),
+            Err(kind) => Err(format!(
+                "{kind:?} could be electricity or something else: say which in a layout's `registers`"
+            )),
+        }
+    }
+}
+
+/// The registers of a table.
+pub(super) struct Places {
+    /// The table's number in the file.
+    table: usize,
+    /// Whose values they are if neither column nor heading says so.
+    meter: String,
+    /// Whether that is only the file's name.
+    is_after_file: bool,
+    /// By the cells that tell rows apart.
+    keys: BTreeMap<String, usize>,
+    key: String,
+    pub(super) kinds: Vec<Kind>,
+    places: Vec<Place>,
+    /// Rows that differ only in what the label leaves out share a place.
+    shared: BTreeMap<(usize, usize), usize>,
+}
+
+impl Places {
+    pub(super) fn new(table: usize, meter: Option<&str>, file: &str) -> Self {
+        Self {
+            table,
+            meter: meter.map_or_else(|| crate::stem(file), str::to_owned),
+            is_after_file: meter.is_none(),
+            keys: BTreeMap::new(),
+            key: String::new(),
+            kinds: Vec::new(),
+            places: Vec::new(),
+            shared: BTreeMap::new(),
+        }
+    }
+
+    /// The number of a row's type.
+    pub(super) fn kind(&mut self, layout: &Layout, cells: &[String], summary: &mut Summary) -> usize {
+        self.key.clear();
+        self.key
+            .extend(RowType::cells(&layout.beside, cells).flat_map(|cell| [cell, "\0"]));
+        if let Some(kind) = self.keys.get(&self.key) {
+            return *kind;
+        }
+        let row = RowType::of(&layout.beside, cells);
+        let counts = layout.registers.counts(&row);
+        if let Ok(Counts::Nothing { what, reason }) = &counts {
+            summary.skip(what, *reason);
+        }
+        self.keys.insert(self.key.clone(), self.kinds.len());
+        self.kinds.push(Kind {
+            row,
+            counts,
+            places: vec![[None; 2]; layout.series.len()],
+        });
+        self.kinds.len() - 1
+    }
+
+    /// The register of a type of row in a series. `heading` is that of its column.
+    pub(super) fn register(
+        &mut self,
+        (kind, series): (usize, usize),
+        unit: Unit,
+        heading: &str,
+        out: &mut Output<'_, '_, '_>,
+    ) -> &mut Register {
+        let form = usize::from(unit.is_power());
+        let place = self.kinds[kind].places[series][form].unwrap_or_else(|| {
+            let place = self.open(kind, &out.layout.series[series], unit, heading, out);
+            let next = self.places.len();
+            let at = *self
+                .shared
+                .entry((place.register.meaning.source, series))
+                .or_insert(next);
+            self.places.extend((at == next).then_some(place));
+            at
+        });
+        self.kinds[kind].places[series][form] = Some(place);
+        &mut self.places[place].register
+    }
+
+    fn open(
+        &self,
+        kind: usize,
+        series: &Series,
+        unit: Unit,
+        heading: &str,
+        out: &mut Output<'_, '_, '_>,
+    ) -> Place {
+        let Kind { row, counts, .. } = &self.kinds[kind];
+        let (of_row, is_stated, label, rank) = match counts {
+            Ok(Counts::Energy {
+                flow,
+                is_stated,
+                label,
+                rank,
+                ..
+            }) => (*flow, *is_stated, label.as_str(), *rank),
+            _ => (None, false, "", Rank::default()),
+        };
+        let own = Some(&row.meter)
+            .filter(|meter| !meter.is_empty())
+            .or(series.meter.as_ref());
+        let meter = own.unwrap_or(&self.meter);
+        if own.is_none() && self.is_after_file {
+            out.summary.called = Some(meter.clone());
+        }
+        let name = [label, heading, "the table"]
+            .into_iter()
+            .find(|name| !name.is_empty())
+            .unwrap_or_default();
+        // A meter may be named after what it counts: `sensor.energy_export`.
+        let by_name = if own.is_some() {
+            Heading::read(meter).flow()
+        } else {
+            flow_of_title(meter)
+        };
+        let (flow, basis) = match (of_row, series.flow, by_name) {
+            (Some(flow), ..) if is_stated => (flow, Basis::Stated),
+            (None, Some(flow), _) if series.is_flow_stated => (flow, Basis::Stated),
+            (Some(flow), ..) | (None, Some(flow), _) if Heading::read(name).is_ambiguous() => {
+                (flow, Basis::Ambiguous)
+            }
+            (Some(flow), ..) | (None, Some(flow), _) => (flow, Basis::Named),
+            (None, None, flow) => (flow.unwrap_or(Flow::Drawn), Basis::Default),
+        };
+        if basis == Basis::Default || basis == Basis::Ambiguous && of_row.is_none() && flow == Flow::FedIn {
+            let whose = by_name
+                .filter(|_| basis == Basis::Default)
+                .map(|_| format!(" of {meter}"))
+                .unwrap_or_default();
+            match flow {
+                Flow::Drawn => out.summary.assume(
+                    format!("positive values of {name}{whose} are drawn"),
+                    "--flow fed-in",
+                ),
+                Flow::FedIn => out
+                    .summary
+                    .assume(format!("{name}{whose} is fed in"), "--flow drawn"),
+            }
+        }
+        let rank = Rank {
+            is_daily: out.layout.is_daily,
+            measure: rank.measure.max(series.rank.measure),
+            form: if unit.is_power() {
+                Form::Power
+            } else {
+                rank.form.max(series.rank.form.min(Form::Counter))
+            },
+            is_part: rank.is_part || series.rank.is_part,
+            ..rank
+        };
+        let has_both_ways = !label.is_empty()
+            && out
+                .layout
+                .series
+                .iter()
+                .any(|other| other.flow != series.flow && other.meter == series.meter);
+        let source = out.booking.source(Source {
+            meter: meter.clone(),
+            label: match (label, series.label.as_str()) {
+                ("", "") => "energy".to_owned(),
+                ("", own) | (own, "") => own.to_owned(),
+                // A register that is a tariff, beside a column for each direction.
+                (register, own) if of_row.is_none() && has_both_ways => format!("{own} {register}"),
+                (register, _) => register.to_owned(),
+            },
+            heading: heading.to_owned(),
+            name: if rank.form == Form::Power && !label.is_empty() && !name.contains('W') {
+                format!("{name} in {unit}")
+            } else {
+                name.to_owned()
+            },
+            flow,
+            rank,
+            table: self.table,
+            adds: series.is_listed || Heading::read(name).is_part() || Heading::read(&series.label).is_part(),
+        });
+        let is_counter = !unit.is_power()
+            && out
+                .layout
+                .counters
+                .has(series.spare_for.unwrap_or(series.column), &row.register);
+        Place {
+            register: Register::new(Meaning {
+                source,
+                flow,
+                positive_is_fed_in: series.positive_is_fed_in,
+                is_counter,
+            }),
+            name: if own.is_some() {
+                format!("{name} of {meter}")
+            } else {
+                name.to_owned()
+            },
+            basis: if series.spare_for.is_some() {
+                Basis::Stated
+            } else {
+                basis
+            },
+            is_power: unit.is_power(),
+            key: [row.name(), row.meter.clone()]
+                .into_iter()
+                .find(|key| !key.is_empty()),
+        }
+    }
+
+    /// Books the last values, and asks where the numbers contradict what was inferred.
+    pub(super) fn finish(
+        mut self,
+        layout: &Layout,
+        booking: &mut Booking<'_, '_>,
+        summary: &mut Summary,
+    ) -> Result<(), Error> {
+        let mut out = Output {
+            layout,
+            booking,
+            summary,
+        };
+        self.places
+            .iter_mut()
+            .for_each(|place| place.register.push(None, &mut out));
+        let is_alone = self.places.len() == 1;
+        self.places.iter().try_for_each(|place| {
+            place
+                .check_direction(is_alone)
+                .and_then(|()| place.check_counter(layout, is_alone))
+        })
+    }
+}
+
+impl Place {
+    fn answer(&self, says: &str) -> Option<String> {
+        let key = toml::Value::from(self.key.as_deref()?);
+        Some(format!("--layout FILE with registers = {{ {key} = \"{says}\" }}"))
+    }
+
+    /// `is_alone` if the table has no other register.
+    fn check_direction(&self, is_alone: bool) -> Result<(), Error> {
+        let daily = &self.register.daily;
+        let (finding, likely, other) = match (self.register.meaning.flow, self.basis) {
+            (Flow::Drawn, Basis::Default | Basis::Ambiguous) if daily.is_diurnal() => {
+                (true, "fed-in", "drawn")
+            }
+            (Flow::Drawn, Basis::Named) if is_alone && daily.is_solar() => (true, "fed-in", "drawn"),
+            (Flow::FedIn, Basis::Ambiguous) if is_alone && daily.runs_at_night() => {
+                (false, "drawn", "fed-in")
+            }
+            _ => return Ok(()),
+        };
+        let finding = match finding {
+            true => {
+                "is zero at night and peaks at noon like a solar roof, so it may be fed in rather than drawn"
+            }
+            false => "flows at night too, so it may be drawn rather than fed in",
+        };
+        let has_own_flow =
+            self.basis != Basis::Default && self.key.as_ref().is_some_and(|key| self.name.starts_with(key));
+        Err(match self.answer(likely).filter(|_| !is_alone || has_own_flow) {
+            Some(answer) => Error::ask(
+                format!("{} {finding} (if not, write \"{other}\")", self.name),
+                answer,
+            ),
+            None if is_alone => Error::ask(
+                format!("{} {finding}", self.name),
+                format!("--flow {likely} or --flow {other}"),
+            ),
+            None => Error::ask(
+                format!("{} {finding}", self.name),
+                "--flow drawn if all was drawn, or --layout FILE with `columns` that give each column's flow",
+            ),
+        })
+    }
+
+    fn check_counter(&self, layout: &Layout, is_alone: bool) -> Result<(), Error> {
+        let (trend, is_counter) = (&self.register.trend, self.register.meaning.is_counter);
+        let finding = match is_counter {
+            _ if layout.counters.is_stated || matches!(layout.when, When::Day { .. }) => return Ok(()),
+            true if trend.is_erratic() && trend.falls >= 8 => "falls too often for a counter",
+            false if trend.is_clearly_a_counter() && !self.is_power => "only ever rises like a counter",
+            _ => return Ok(()),
+        };
+        Err(match self.answer("ignore").filter(|_| !is_alone) {
+            Some(answer) => Error::ask(
+                format!(
+                    "{} {finding}, unlike the rest of its table, and needs a file of its own",
+                    self.name
+                ),
+                answer,
+            ),
+            None => Error::ask(format!("{} {finding}", self.name), counter::ANSWER),
+        })
+    }
+}

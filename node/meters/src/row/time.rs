@@ -1,0 +1,103 @@
+//! When the values of a row were.
+
+use jiff::civil::Date;
+
+use super::cell;
+use crate::heading::Names;
+use crate::layout::{At, Layout, When, number_of_hour};
+use crate::register::Stamp;
+use crate::stamp::{Moment, Written, at};
+
+/// What is remembered from row to row.
+pub(super) struct Times {
+    /// The last row's day, and its hour's number.
+    hour: Option<(Date, i64)>,
+    /// The day of a profile without dates, and its last time.
+    day: Option<(Date, i64)>,
+}
+
+impl Times {
+    pub(super) fn new(layout: &Layout) -> Self {
+        Self {
+            hour: None,
+            day: layout.first_day.map(|day| (day, -1)),
+        }
+    }
+
+    pub(super) fn stamp(&mut self, layout: &Layout, cells: &[String]) -> Result<Stamp, String> {
+        Ok(match layout.when {
+            When::Between(start, end) => Stamp::Between(
+                self.moment(layout, start, cells)?,
+                self.moment(layout, end, cells)?,
+            ),
+            When::One(at, names) => Stamp::One(self.moment(layout, at, cells)?, names),
+            When::Hour { date, hour, names } => {
+                self.hour(layout, cell(cells, date), cell(cells, hour), names)?
+            }
+            When::Day { .. } => return Err("a row a day has no time of its own".to_owned()),
+        })
+    }
+
+    fn moment(&mut self, layout: &Layout, at: At, cells: &[String]) -> Result<Moment, String> {
+        let read = at.read(cells, layout.order);
+        let moment = match read {
+            Some((time, _)) if at.time == Some(at.date) => self.of_profile(time),
+            _ => read.and_then(|(date, time)| date.moment(time)),
+        };
+        moment.ok_or_else(|| {
+            let time = at
+                .time
+                .filter(|time| *time != at.date)
+                .map(|time| cell(cells, time));
+            let text = format!("{} {}", cell(cells, at.date), time.unwrap_or_default());
+            format!("{:?} is no time", text.trim_end())
+        })
+    }
+
+    /// In a profile of times alone, a new day begins when they start again.
+    fn of_profile(&mut self, time: Written) -> Option<Moment> {
+        let ((date, last), seconds) = (self.day?, time.seconds?);
+        let date = if seconds < last {
+            date.tomorrow().ok()?
+        } else {
+            date
+        };
+        self.day = Some((date, seconds));
+        Written {
+            date: Some(date),
+            ..time
+        }
+        .moment(None)
+    }
+
+    /// The n-th hour of a day, which has 23 or 25 when clocks change. Some write 0 for the last.
+    fn hour(&mut self, layout: &Layout, date: &str, hour: &str, names: Names) -> Result<Stamp, String> {
+        let (day, midnight) = midnight(layout, date)?;
+        let number = number_of_hour(hour).filter(|number| (0..=25).contains(number));
+        let number = number.ok_or_else(|| format!("{hour:?} is no hour of a day"))?;
+        if names == Names::Start {
+            let local = at(day, number * 3_600).filter(|_| number < 24);
+            let local = local.ok_or_else(|| format!("{hour:?} is no hour from 0 to 23"))?;
+            return Ok(Stamp::One(Moment::Local(local), Names::Start));
+        }
+        let number = match self.hour {
+            Some((last, before)) if number == 0 && last == day => before + 1,
+            _ => number,
+        };
+        self.hour = Some((day, number));
+        Ok(Stamp::From(midnight + (number - 1) * 3_600))
+    }
+}
+
+/// A day, and Unix seconds of its beginning.
+pub(super) fn midnight(layout: &Layout, date: &str) -> Result<(Date, i64), String> {
+    let day = Written::parse(date, layout.order).and_then(|written| written.date);
+    let day = day.ok_or_else(|| format!("{date:?} is no date"))?;
+    let start = layout
+        .clock
+        .seconds(day.to_datetime(jiff::civil::Time::midnight()), false);
+    Ok((
+        day,
+        start.ok_or_else(|| format!("{date:?} has no midnight by this clock"))?,
+    ))
+}

@@ -1,0 +1,92 @@
+//! Dates with words in them: weekdays, names of months, `Uhr`.
+
+use crate::heading::words;
+
+/// Full names in many languages, without accents. A word matches if it is one of them, or its first three or more letters.
+const MONTHS: [&str; 12] = [
+    "january januar janner janvier januari enero gennaio janeiro",
+    "february februar fevrier februari febrero febbraio fevereiro",
+    "march marz mars maart mrt mrz marzo marco",
+    "april avril abril aprile",
+    "may mai mei mayo maggio maio maj",
+    "june juni juin junio giugno junho",
+    "july juli juillet julio luglio julho",
+    "august aout augustus agosto augusti",
+    "september septembre septiembre settembre setembro",
+    "october oktober octobre octubre ottobre outubro",
+    "november novembre noviembre novembro",
+    "december dezember decembre diciembre dicembre dezembro",
+];
+/// A word matches if it is one of these, or its first two or more letters.
+const WEEKDAYS: &str = "monday tuesday wednesday thursday friday saturday sunday \
+    montag dienstag mittwoch donnerstag freitag samstag sonntag \
+    maandag dinsdag woensdag donderdag vrijdag zaterdag zondag \
+    lundi mardi mercredi jeudi vendredi samedi dimanche \
+    lunes martes miercoles jueves viernes sabado domingo \
+    lunedi martedi mercoledi giovedi venerdi sabato domenica \
+    segunda terca quarta quinta sexta \
+    maanantai tiistai keskiviikko torstai perjantai lauantai sunnuntai \
+    mandag tisdag tirsdag onsdag torsdag fredag lordag l\u{f8}rdag sondag s\u{f8}ndag \
+    poniedzia\u{142}ek wtorek sroda czwartek piatek sobota niedziela \
+    pondeli utery streda ctvrtek patek nedele";
+/// Words around a time or between the parts of a date.
+const FILLERS: &[&str] = &[
+    "uhr", "uur", "klo", "kl", "h", "at", "um", "om", "de", "godz", "hod",
+];
+
+/// The number of a month by its name or an abbreviation.
+pub(crate) fn month(name: &str) -> Option<i64> {
+    let name = Some(name)
+        .filter(|name| name.len() >= 3)
+        .map(|name| words(name).concat())?;
+    let is_named = |names: &&str| name.len() >= 3 && names.split(' ').any(|full| full.starts_with(&name));
+    i64::try_from(MONTHS.iter().position(is_named)? + 1).ok()
+}
+
+fn is_weekday(token: &str) -> bool {
+    let words = words(token);
+    let is_day =
+        |word: &String| word.len() >= 2 && WEEKDAYS.split(' ').any(|full| full.starts_with(word.as_str()));
+    words.first().is_some_and(is_day) && !token.contains(|c: char| c.is_ascii_digit())
+}
+
+/// The same moment in digits: `Sun, Oct 25, 2026 2:15` becomes `2026-10-25 2:15`. `None` if there is nothing to change.
+pub(super) fn plain(text: &str) -> Option<String> {
+    if text.len() > 100 || text.bytes().filter(u8::is_ascii_digit).count() < 3 {
+        return None;
+    }
+    let bare = text.trim().trim_start_matches('=').trim_matches(['"', '\'']);
+    let tokens = bare.split_whitespace().map(|token| token.trim_end_matches(','));
+    let is_filler = |token: &&str| FILLERS.contains(&token.trim_end_matches('.').to_lowercase().as_str());
+    let tokens: Vec<&str> = tokens.filter(|token| !is_filler(token)).collect();
+    let mut plain: Vec<String> = Vec::new();
+    let mut rest = &tokens[..];
+    while let [token, after @ ..] = rest {
+        if let Some(date) = rest.first_chunk().and_then(date) {
+            plain.push(date);
+            rest = &rest[3..];
+            continue;
+        }
+        let follows_date = *token == "-" && matches!(&plain[..], [date] if !date.contains(':'));
+        if !follows_date && !is_weekday(token) {
+            plain.push((*token).to_owned());
+        }
+        rest = after;
+    }
+    if matches!(&plain[..], [time, date] if time.contains(':') && !date.contains(':') && date.len() >= 8) {
+        plain.swap(0, 1);
+    }
+    Some(plain.join(" ")).filter(|plain| plain != text)
+}
+
+/// A date in three tokens: `25. 10. 2026`, `25 October 2026`, `Oct 25 2026`.
+fn date(tokens: &[&str; 3]) -> Option<String> {
+    let [a, b, c] = tokens.map(|token| token.trim_end_matches('.'));
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    if [a, b, c].into_iter().all(is_digits) {
+        return (tokens[0].ends_with('.') && tokens[1].ends_with('.')).then(|| format!("{a}.{b}.{c}"));
+    }
+    let (month, day) = if is_digits(a) { (b, a) } else { (a, b) };
+    let month = self::month(month).filter(|_| is_digits(day) && is_digits(c) && c.len() == 4)?;
+    Some(format!("{c}-{month}-{day}"))
+}

@@ -1,0 +1,245 @@
+//! The heading of a table, put together from the rows above its values.
+
+use std::collections::BTreeSet;
+
+use crate::heading::{Heading, unit, words};
+use crate::known;
+use crate::layout::{Sample, Title, clean, has_day_columns, is_stamp};
+use crate::number::is_number;
+use crate::options::Options;
+use crate::rows::{Row, is_said};
+use crate::stamp::Written;
+use crate::zone;
+
+fn cell(row: &Row, column: usize) -> &str {
+    row.cells
+        .get(column)
+        .map_or("", |cell| if is_said(cell) { cell.trim() } else { "" })
+}
+
+fn said(row: &Row) -> usize {
+    row.cells.iter().filter(|cell| is_said(cell)).count()
+}
+
+/// The first column in which `next` has a date or a time and `row` has none: `row` may be the last row of a heading.
+pub(super) fn stamp_below(row: &Row, next: &Row) -> Option<usize> {
+    // A long number may be an id, so it counts only if nothing else is there.
+    let columns = (0..next.cells.len()).filter(|column| Written::parse(cell(next, *column), None).is_some());
+    let columns: Vec<usize> = columns.collect();
+    let column = columns
+        .iter()
+        .find(|column| !is_number(cell(next, **column)))
+        .or(columns.first())?;
+    (!is_stamp(cell(row, *column))).then_some(*column)
+}
+
+/// Whether a row among values begins another table, and is no remark or sum.
+pub(super) fn is_heading(row: &Row, stamp: usize) -> bool {
+    let is_telling = |cell: &String| {
+        let heading = Heading::read(cell);
+        heading.is_time() || heading.may_be_energy()
+    };
+    let has_numbers = row.cells.iter().any(|cell| is_number(cell));
+    let has_names = cell(row, stamp).is_empty() && said(row) > 1;
+    said(row) > 1
+        && (has_day_columns(&row.cells) || !has_numbers && (has_names || row.cells.iter().any(is_telling)))
+}
+
+/// The rows above a table's values.
+pub(super) struct Header<'a> {
+    /// From the top down, without `last`.
+    pub(super) above: &'a [Row],
+    pub(super) last: &'a Row,
+    /// The column of dates or times.
+    pub(super) stamp: usize,
+    pub(super) sample: &'a Sample,
+}
+
+impl Header<'_> {
+    /// The heading as one row. Names of meters above groups of columns go into `title`.
+    pub(super) fn compose(&self, title: &mut Title, options: &Options) -> Row {
+        let values = self.value_columns();
+        let has_units = self.is_of_units(&values);
+        let with_units = |names: &Row| self.join(names, self.last, &values);
+        let upper = self
+            .above
+            .iter()
+            .rev()
+            .map(|row| if has_units { with_units(row) } else { row.clone() });
+        let is_described = |row: &Row| options.fits(&row.cells) || known::find(&row.cells).is_some();
+        let described = std::iter::once(self.last.clone()).chain(upper).find(is_described);
+        let heading = described.unwrap_or_else(|| {
+            let heading = match has_units {
+                true => self.names(&values).map(with_units),
+                false => self.above_sums(&values).cloned(),
+            };
+            self.with_directions(heading.unwrap_or_else(|| self.last.clone()), &values)
+        });
+        self.name_groups(&heading, &values, title);
+        heading
+    }
+
+    fn value_columns(&self) -> Vec<usize> {
+        let has_number = |column: &usize| {
+            let mut cells = self.sample.rows.iter().filter_map(|row| row.get(*column));
+            *column != self.stamp && cells.any(|cell| is_number(cell))
+        };
+        (0..self.sample.width()).filter(has_number).collect()
+    }
+
+    /// Whether the last row has only units and formats: `[dd.MM.yyyy HH:mm],[Wh],[Wh]`.
+    fn is_of_units(&self, values: &[usize]) -> bool {
+        let has_unit = |cell: &str| matches!(&words(cell)[..], [word] if unit(word).is_some());
+        let is_format = |cell: &str| {
+            let mut letters = cell.chars().filter(|c| c.is_alphabetic()).peekable();
+            cell.starts_with(['[', '('])
+                || letters.peek().is_some() && letters.all(|c| "dDmMyYhHsSTJ".contains(c))
+        };
+        let mut cells = (0..self.last.cells.len()).map(|column| (column, cell(self.last, column)));
+        cells.clone().any(|(_, cell)| has_unit(cell))
+            && cells.all(|(column, cell)| {
+                let is_other_unit = values.contains(&column) && cell.chars().count() <= 5;
+                cell.is_empty() || has_unit(cell) || is_format(cell) || is_other_unit
+            })
+    }
+
+    /// The row that names the columns whose units are in the last row.
+    fn names(&self, values: &[usize]) -> Option<&Row> {
+        let near = || self.above.iter().rev().take(4);
+        let has_flow = |row: &&Row| {
+            values
+                .iter()
+                .any(|column| Heading::read(cell(row, *column)).flow().is_some())
+        };
+        let previous = self.above.last()?;
+        if said(previous) == said(self.last) && !cell(previous, self.stamp).is_empty() {
+            return Some(previous);
+        }
+        let is_names =
+            |row: &&Row| self.is_part(row) && values.iter().any(|column| !cell(row, *column).is_empty());
+        near()
+            .filter(is_names)
+            .find(has_flow)
+            .or(Some(previous).filter(is_names))
+    }
+
+    /// Whether a row belongs to the heading, and is no `key; value` of the title.
+    fn is_part(&self, row: &Row) -> bool {
+        let first = cell(row, self.stamp);
+        first.is_empty() || Heading::read(first).is_time() || cell(self.last, self.stamp).is_empty()
+    }
+
+    /// The heading above, if the last row has the sums of the columns.
+    fn above_sums(&self, values: &[usize]) -> Option<&Row> {
+        let numbers = values
+            .iter()
+            .filter(|column| is_number(cell(self.last, **column)))
+            .count();
+        let first = Heading::read(cell(self.last, self.stamp));
+        let is_sums = numbers * 2 > values.len()
+            && !first.is_time()
+            && !first.is_meter()
+            && !has_day_columns(&self.last.cells);
+        let is_names = |row: &&Row| {
+            let named = values
+                .iter()
+                .filter(|column| !is_number(cell(row, **column)) && !cell(row, **column).is_empty());
+            let is_energy = |column: &usize| Heading::read(cell(row, *column)).may_be_energy();
+            named.count() * 2 > values.len() && (first.is_total() || values.iter().any(is_energy))
+        };
+        self.above.iter().rev().find(is_names).filter(|_| is_sums)
+    }
+
+    /// Adds the directions of a row above: `Bezug;;Einspeisung;` over `HT;NT;HT;NT`.
+    fn with_directions(&self, heading: Row, values: &[usize]) -> Row {
+        let has_flow = |row: &Row| {
+            values
+                .iter()
+                .any(|column| Heading::read(cell(row, *column)).flow().is_some())
+        };
+        let line = heading.line;
+        let above = self.above.iter().rev().filter(|row| row.line < line).take(2);
+        let mut above = above.filter(|row| self.is_part(row));
+        if has_flow(&heading) {
+            // The times may be named a row further up.
+            let mut heading = heading;
+            if let (Some(upper), "") = (above.next(), cell(&heading, self.stamp)) {
+                let blank = (0..heading.cells.len()).filter(|column| !values.contains(column));
+                for column in blank.filter(|column| Heading::read(cell(upper, *column)).is_time()) {
+                    if !is_said(&heading.cells[column]) {
+                        heading.cells[column] = cell(upper, column).to_owned();
+                    }
+                }
+            }
+            return heading;
+        }
+        let has_direction = |row: &&Row| {
+            values
+                .iter()
+                .any(|column| Heading::read(cell(row, *column)).has_direction_word())
+        };
+        match above.find(has_direction) {
+            Some(upper) => self.join(upper, &heading, values),
+            None => heading,
+        }
+    }
+
+    /// Two rows as one. A merged cell of the upper row is empty after its first column.
+    fn join(&self, upper: &Row, lower: &Row, values: &[usize]) -> Row {
+        let spread = spread(upper, self.stamp);
+        let cells = (0..upper.cells.len().max(lower.cells.len())).map(|column| {
+            let name = match values.contains(&column) && !cell(lower, column).is_empty() {
+                true => spread(column),
+                false => cell(upper, column),
+            };
+            format!("{name} {}", cell(lower, column)).trim().to_owned()
+        });
+        Row {
+            cells: cells.collect(),
+            ..lower.clone()
+        }
+    }
+
+    /// Where headings repeat, a row above says whose each group of columns is: `Anna;;Ben;` over `Bezug;Einspeisung;Bezug;Einspeisung`.
+    fn name_groups(&self, heading: &Row, values: &[usize], title: &mut Title) {
+        let is_value = |column: &usize| {
+            let heading = Heading::read(cell(heading, *column));
+            !(heading.is_quality() || heading.is_time()) || heading.unit().is_some()
+        };
+        let values: Vec<usize> = values.iter().copied().filter(is_value).collect();
+        let headings: BTreeSet<&str> = values.iter().map(|column| cell(heading, *column)).collect();
+        if headings.len() == values.len() || values.iter().all(|column| title.meter_above(*column).is_some())
+        {
+            return;
+        }
+        let names_of = |row: &Row| {
+            let spread = spread(row, usize::MAX);
+            let names: Vec<String> = values.iter().map(|column| clean(spread(*column))).collect();
+            let pairs: BTreeSet<_> = names
+                .iter()
+                .zip(values.iter().map(|column| cell(heading, *column)))
+                .collect();
+            let is_name = |name: &String| {
+                let name = Heading::read(name);
+                !name.label.is_empty() | name.meter.is_some() && !name.is_resolution() && !name.is_time()
+            };
+            (pairs.len() == values.len() && names.iter().all(is_name)).then_some(names)
+        };
+        let found: Vec<Vec<String>> = self.above.iter().rev().filter_map(names_of).collect();
+        let ids = found
+            .iter()
+            .find(|names| names.iter().any(|name| zone::of_meter(name).is_some()));
+        for (column, name) in values.iter().zip(ids.or(found.first()).into_iter().flatten()) {
+            title.name_column(*column, name);
+        }
+    }
+}
+
+/// For each column, the nearest text at or left of it, other than that in column `except`.
+fn spread<'a>(row: &'a Row, except: usize) -> impl Fn(usize) -> &'a str {
+    move |column| {
+        let mut left = (0..=column).rev().take_while(|column| *column != except);
+        left.find_map(|column| Some(cell(row, column)).filter(|cell| !cell.is_empty()))
+            .unwrap_or_default()
+    }
+}

@@ -1,0 +1,111 @@
+//! Workbooks with a sheet per house, as opposed to a sheet per month or per direction.
+
+use std::collections::BTreeSet;
+
+use super::lookahead::Lookahead;
+use crate::error::Error;
+use crate::heading::{Heading, words};
+use crate::layout::is_stamp;
+use crate::quantity::{self, Quantity};
+use crate::rows::Row;
+use crate::stamp::{self, Written};
+
+/// Names that spreadsheets and portals give to any sheet.
+const GENERIC: &[&str] = &[
+    "sheet", "tabelle", "blatt", "feuil", "feuille", "hoja", "foglio", "blad", "list", "arkusz", "taul",
+    "folha", "page", "seite", "data", "daten", "export", "import", "kw", "kwh", "wh",
+];
+
+/// What tells whether two sheets describe the same meter.
+struct Sheet {
+    house: Option<String>,
+    /// The cells above its values that name an energy.
+    headings: BTreeSet<String>,
+    /// The dates in its rows.
+    dates: BTreeSet<jiff::civil::Date>,
+    /// The column of its dates, and the start of the last cell in it.
+    date: Option<(usize, String)>,
+}
+
+impl Sheet {
+    fn new(name: &str) -> Self {
+        Self {
+            house: house(name),
+            headings: BTreeSet::new(),
+            dates: BTreeSet::new(),
+            date: None,
+        }
+    }
+
+    fn read(&mut self, row: &Row) {
+        let date_of = |cell: &str| Written::parse(cell, None)?.date;
+        if let Some((column, last)) = &self.date
+            && row.cells.get(*column).is_some_and(|cell| cell.starts_with(last))
+        {
+            return;
+        }
+        let mut dates = row.cells.iter().enumerate().filter(|(_, cell)| is_stamp(cell));
+        match dates.find_map(|(column, cell)| Some((column, cell, date_of(cell)?))) {
+            Some((column, cell, date)) if !self.headings.is_empty() => {
+                self.dates.insert(date);
+                self.date = Some((column, cell.chars().take(10).collect()));
+            }
+            None if self.dates.is_empty() && self.headings.len() < 1_000 => {
+                let energies = row
+                    .cells
+                    .iter()
+                    .filter(|cell| Heading::read(cell).may_be_energy());
+                self.headings.extend(energies.map(|cell| words(cell).concat()));
+            }
+            _ => {}
+        }
+    }
+
+    fn is_neighbour_of(&self, other: &Self) -> bool {
+        // Consecutive periods share the day at whose midnight one ends.
+        let shared = self.dates.intersection(&other.dates).count();
+        let overlaps = shared > 1 || shared == 1 && self.dates.first() == other.dates.first();
+        self.house != other.house && overlaps && !self.headings.is_disjoint(&other.headings)
+    }
+}
+
+/// The house that a sheet is named after: `Anna` of `Anna Verbrauch`. `None` for names like `Sheet2`, `June` or `Hourly`.
+pub(super) fn house(sheet: &str) -> Option<String> {
+    let is_direction = |word: &String| Quantity::of_word(word).is_some() || word == "pv";
+    let parts = sheet
+        .split([' ', '_'])
+        .filter(|part| !words(part).iter().any(is_direction));
+    let name = parts.collect::<Vec<_>>().join(" ");
+    let name = name.trim_matches([' ', '-', '(', ')']);
+    let heading = Heading::read(name);
+    let is_generic = |word: &String| {
+        let word = word.trim_end_matches(|c: char| c.is_ascii_digit());
+        word.is_empty()
+            || GENERIC.contains(&word)
+            || quantity::is_tariff(word)
+            || stamp::month(word).is_some() && word.len() != 3
+    };
+    let is_id = name.bytes().all(|byte| byte.is_ascii_digit()) && !name.is_empty();
+    let is_other =
+        heading.is_resolution() || heading.obis.is_some() || heading.is_derived() || heading.is_energy();
+    (is_id || !is_other && !words(name).iter().all(is_generic)).then(|| name.to_owned())
+}
+
+/// Whether sheets with different names have the same column for the same days. `first` is the workbook's first row.
+pub(super) fn has_sheet_per_house(first: &Row, rows: &mut Lookahead<'_>) -> Result<bool, Error> {
+    /// Sheets that are compared with each other.
+    const MOST: usize = 64;
+    let mut sheets: Vec<Sheet> = Vec::new();
+    let mut read = |row: &Row| {
+        sheets.extend(row.sheet.as_deref().map(Sheet::new));
+        if let Some(sheet) = sheets.last_mut().filter(|sheet| sheet.house.is_some()) {
+            sheet.read(row);
+        }
+        sheets.len() <= MOST
+    };
+    read(first);
+    rows.scan(read)?;
+    Ok(sheets
+        .iter()
+        .any(|one| sheets.iter().any(|other| one.is_neighbour_of(other))))
+}

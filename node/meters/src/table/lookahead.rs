@@ -1,0 +1,99 @@
+//! Rows that can be scanned before they are taken.
+
+use std::collections::VecDeque;
+
+use crate::error::Error;
+use crate::rows::{Row, Rows};
+
+/// Bytes of rows that are kept ahead at most. What a longer table shows later is checked as it is read.
+const WINDOW: usize = 32 << 20;
+
+/// A row in two allocations.
+struct Packed {
+    /// The row without its cells.
+    row: Row,
+    text: Box<str>,
+    lengths: Box<[u32]>,
+}
+
+impl Packed {
+    fn new(mut row: Row) -> Self {
+        let cells = std::mem::take(&mut row.cells);
+        let length = |cell: &String| u32::try_from(cell.len()).unwrap_or(0);
+        Self {
+            row,
+            text: cells.concat().into(),
+            lengths: cells.iter().map(length).collect(),
+        }
+    }
+
+    fn size(&self) -> usize {
+        size_of::<Self>() + self.text.len() + size_of_val(&*self.lengths)
+    }
+
+    /// Overwrites a row, and reuses its strings.
+    fn unpack(&self, row: &mut Row) {
+        let mut cells = std::mem::take(&mut row.cells);
+        cells.resize(self.lengths.len(), String::new());
+        let mut rest = &*self.text;
+        for (cell, length) in cells.iter_mut().zip(&self.lengths) {
+            let (text, after) = rest.split_at_checked(*length as usize).unwrap_or_default();
+            text.clone_into(cell);
+            rest = after;
+        }
+        *row = Row {
+            cells,
+            ..self.row.clone()
+        };
+    }
+}
+
+pub(super) struct Lookahead<'a> {
+    rows: Rows<'a>,
+    ahead: VecDeque<Packed>,
+    bytes: usize,
+}
+
+impl<'a> Lookahead<'a> {
+    pub(super) fn new(rows: Rows<'a>) -> Self {
+        Self {
+            rows,
+            ahead: VecDeque::new(),
+            bytes: 0,
+        }
+    }
+
+    /// Takes the next row into `row`; `false` at the end.
+    pub(super) fn next(&mut self, row: &mut Row) -> Result<bool, Error> {
+        if let Some(packed) = self.ahead.pop_front() {
+            self.bytes -= packed.size();
+            packed.unpack(row);
+            return Ok(true);
+        }
+        Ok(self.rows.next()?.map(|next| *row = next).is_some())
+    }
+
+    /// Shows `visit` the coming rows until it returns `false`. Returns `false` if the window was full before that.
+    pub(super) fn scan(&mut self, mut visit: impl FnMut(&Row) -> bool) -> Result<bool, Error> {
+        let mut row = Row::default();
+        for packed in &self.ahead {
+            packed.unpack(&mut row);
+            if !visit(&row) {
+                return Ok(true);
+            }
+        }
+        while self.bytes < WINDOW {
+            let Some(row) = self.rows.next()? else {
+                return Ok(true);
+            };
+            let goes_on = visit(&row);
+            let packed = Packed::new(row);
+            self.bytes += packed.size();
+            self.ahead.push_back(packed);
+            if !goes_on {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}

@@ -1,0 +1,93 @@
+//! A sample that stands for a whole table: its first rows, and every later row that shows something new.
+
+use std::collections::BTreeSet;
+
+use super::header::is_heading;
+use super::lookahead::Lookahead;
+use crate::error::Error;
+use crate::layout::{Sample, is_stamp};
+use crate::number::Mark;
+use crate::rows::{Row, is_said};
+
+/// Consecutive rows at the start, which show the step and the trend. A wide table has fewer.
+const HEAD_ROWS: usize = 1_000;
+const HEAD_CELLS: usize = 400_000;
+/// Different texts that are collected per column.
+const TEXTS: usize = 32;
+/// Beyond this many cells only new kinds of cells are collected; beyond twice as many, nothing.
+const CELLS: usize = 1_500_000;
+
+/// What a column has shown so far.
+#[derive(Clone, Default)]
+struct Seen {
+    texts: BTreeSet<String>,
+    kinds: u8,
+}
+
+/// One bit for each property of a cell that settles a question about its column.
+fn kinds(cell: &str) -> u8 {
+    let cell = cell.trim();
+    let mut date = cell
+        .split(['/', '-', ' '])
+        .map(|part| part.len() == 2 && part > "12");
+    let properties = [
+        true,
+        cell.contains([',', '.']),
+        Mark::proved_by(cell) == Some(Mark::Comma),
+        Mark::proved_by(cell) == Some(Mark::Point),
+        cell.starts_with('-'),
+        cell.ends_with(char::is_alphabetic),
+        date.next() == Some(true),
+        date.next() == Some(true),
+    ];
+    properties
+        .into_iter()
+        .fold(0, |bits, is| bits << 1 | u8::from(is))
+}
+
+/// Samples the table below `heading`, whose rows have a date or a time in column `stamp`.
+pub(super) fn survey(rows: &mut Lookahead<'_>, heading: &Row, stamp: usize) -> Result<Sample, Error> {
+    let mut sample = Sample::default();
+    let mut columns: Vec<Seen> = Vec::new();
+    let (mut cells, mut last) = (0, Vec::new());
+    sample.is_complete = rows.scan(|row| {
+        if row.sheet.is_some() {
+            return false;
+        }
+        if !row.cells.get(stamp).is_some_and(|cell| is_stamp(cell)) {
+            if row.is_empty() || row.cells == heading.cells {
+                return true;
+            } else if is_heading(row, stamp) {
+                return false;
+            }
+        }
+        if columns.len() < row.cells.len() {
+            columns.resize(row.cells.len(), Seen::default());
+        }
+        let mut is_new = false;
+        for (seen, cell) in columns
+            .iter_mut()
+            .zip(&row.cells)
+            .filter(|(_, cell)| is_said(cell))
+        {
+            let kinds = kinds(cell);
+            is_new |= kinds & !seen.kinds != 0 && cells < 2 * CELLS;
+            seen.kinds |= kinds;
+            if seen.texts.len() < TEXTS && cells < CELLS && !seen.texts.contains(cell) {
+                is_new |= seen.texts.insert(cell.clone());
+            }
+        }
+        let is_head = sample.head == sample.rows.len() && sample.head < HEAD_ROWS && cells < HEAD_CELLS;
+        if is_head || is_new {
+            sample.head += usize::from(is_head);
+            cells += row.cells.len();
+            sample.rows.push(row.cells.clone());
+            last.clear();
+        } else if row.cells.get(stamp).is_some_and(|cell| is_stamp(cell)) {
+            last.clone_from(&row.cells);
+        }
+        true
+    })?;
+    sample.rows.extend((!last.is_empty()).then_some(last));
+    Ok(sample)
+}

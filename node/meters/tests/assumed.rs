@@ -1,0 +1,223 @@
+//! What is inferred is stated with its option, and what the numbers contradict is asked.
+
+use crate::support::{JUNE, clock, kwh, load, quarters, question, read, read_as_suggested, surplus};
+
+/// A roof's watt-hours in a quarter-hour of the day.
+fn sun(at: usize) -> i64 {
+    let from_noon = (at % 96).abs_diff(50) as u32;
+    (900 - i64::from(from_noon * from_noon)).max(0)
+}
+
+fn table(heading: &str, count: usize, cells: impl Fn(usize) -> String) -> Vec<u8> {
+    format!("{heading}\n{}", quarters(count, cells)).into_bytes()
+}
+
+#[test]
+fn inferences_are_stated_until_the_user_confirms_them() {
+    let text = table("Zeit;Wert (kWh)", 8, |at| kwh(load(at)));
+    let options: Vec<String> = read("a.csv", &text, "")
+        .summary
+        .assumed
+        .into_iter()
+        .map(|one| one.option)
+        .collect();
+    assert_eq!(
+        options,
+        ["--counter", "--time-zone", "--stamp end", "--flow fed-in"]
+    );
+    let stated = "counter = false\ntime_zone = 'Europe/Vienna'\nstamp = 'start'\nflow = 'drawn'";
+    assert_eq!(read("a.csv", &text, stated).summary.assumed, []);
+}
+
+#[test]
+fn a_drawn_series_that_follows_the_sun_is_asked_about() {
+    let day: i64 = (0..96).map(sun).sum();
+    for heading in ["Zeit;Wert (kWh)", "Zeit;kWh", "Zeit;Verbrauch (kWh)"] {
+        let text = table(heading, 96, |at| kwh(sun(at)));
+        assert_eq!(question("a.csv", &text, "").1, "--flow fed-in or --flow drawn");
+        assert_eq!(read("a.csv", &text, "flow = 'fed-in'").totals(), (0, day));
+        assert_eq!(read("a.csv", &text, "flow = 'drawn'").totals(), (day, 0));
+    }
+    let counter = table(
+        "Zeit;kWh",
+        97,
+        |at| kwh(7_000_000 + (0..at).map(sun).sum::<i64>()),
+    );
+    assert!(question("a.csv", &counter, "").0.contains("solar roof"));
+    let rows = quarters(96, |at| format!("A1;{}", kwh(load(at))))
+        + &quarters(96, |at| format!("B2;{}", kwh(sun(at))));
+    let meters = read_as_suggested(
+        "a.csv",
+        format!("Zeit;Zählpunkt;Wert (kWh)\n{rows}").as_bytes(),
+        "",
+    );
+    assert_eq!(meters.meters(), [("A1", 36_000), ("B2", -day)]);
+    let shop = table("Zeit;Verbrauch (kWh)", 96, |at| {
+        kwh(if (32..72).contains(&at) { load(at) } else { 0 })
+    });
+    assert_eq!(read("a.csv", &shop, "").totals(), (15_000, 0));
+}
+
+#[test]
+fn lieferung_follows_what_is_beside_it() {
+    let block =
+        |register: &str, value: fn(usize) -> i64| quarters(8, |at| format!("{register};{}", kwh(value(at))));
+    let totals = |heading: &str, rows: String| {
+        read(
+            "a.csv",
+            format!("Zeit;Register;{heading} (kWh)\n{rows}").as_bytes(),
+            "",
+        )
+        .totals()
+    };
+    assert_eq!(
+        totals("Verbrauch", block("Wirkenergie Lieferung", load)),
+        (3_000, 0)
+    );
+    assert_eq!(
+        totals("Wert", block("Bezug", load) + &block("Lieferung", surplus)),
+        (3_000, 960)
+    );
+    assert_eq!(
+        totals("Wert", block("Lieferung", load) + &block("Einspeisung", surplus)),
+        (3_000, 960)
+    );
+    let all_night = table("Zeit;Lieferung (kWh)", 96, |at| kwh(load(at)));
+    assert_eq!(
+        question("a.csv", &all_night, "").1,
+        "--flow drawn or --flow fed-in"
+    );
+}
+
+#[test]
+fn a_fed_in_column_with_both_signs_is_a_balance() {
+    let text = table("Zeit;Einspeisung (kWh)", 8, |at| {
+        kwh(if at < 4 { -load(at) } else { load(at) })
+    });
+    assert_eq!(read("a.csv", &text, "").totals(), (1_560, 1_440));
+}
+
+#[test]
+fn amounts_that_only_rise_are_asked_about() {
+    let shown = |at: usize| (0..at).map(surplus).sum::<i64>();
+    let idle = table("Zeit;Bezug (kWh);Einspeisung (kWh)", 7, |at| {
+        format!("7,412;{}", kwh(130 + shown(at)))
+    });
+    let from_zero = table("Zeit;Bezug (kWh)", 9, |at| kwh((0..at).map(load).sum()));
+    let short = table("Zeit;Bezug (kWh)", 3, |at| {
+        kwh(800_000 + (0..at).map(load).sum::<i64>())
+    });
+    for (text, totals) in [(idle, (0, 900)), (from_zero, (3_000, 0)), (short, (800, 0))] {
+        assert!(question("a.csv", &text, "").1.starts_with("--counter"));
+        assert_eq!(read("a.csv", &text, "counter = true").totals(), totals);
+    }
+    let mixed = table("Zeit;Bezug (kWh);Einspeisung (kWh)", 9, |at| {
+        format!("{};{}", kwh(load(at)), kwh(900_000 + shown(at)))
+    });
+    assert_eq!(read_as_suggested("a.csv", &mixed, "").totals(), (3_412, 960));
+}
+
+#[test]
+fn counters_are_told_from_amounts_with_the_same_names() {
+    for heading in ["Import T1 (kWh)", "1-1:1.8.0 (kWh)"] {
+        assert_eq!(
+            read(
+                "a.csv",
+                &table(&format!("Zeit;{heading}"), 8, |at| kwh(load(at))),
+                ""
+            )
+            .totals(),
+            (3_000, 0),
+            "{heading}"
+        );
+    }
+    let spans = table("Von;Bis;Zählerstand Bezug (kWh)", 8, |at| {
+        format!(
+            "{};{}",
+            clock(at + 1),
+            kwh(500_000 + (0..=at).map(load).sum::<i64>())
+        )
+    });
+    assert!(
+        read("a.csv", &spans, "")
+            .flows(false)
+            .into_values()
+            .eq((1..8).map(load))
+    );
+}
+
+#[test]
+fn a_counter_that_drops_to_zero_and_comes_back_has_not_counted_everything_again() {
+    for lost in [3..4, 2..6] {
+        let text = table("Zeit;Zählerstand Bezug (kWh)", 9, |at| {
+            kwh(if lost.contains(&at) {
+                0
+            } else {
+                500_000 + (0..at).map(load).sum::<i64>()
+            })
+        });
+        let read = read("a.csv", &text, "");
+        assert_eq!(read.totals(), (3_000, 0));
+        read.assert_notes("drop and come back");
+    }
+}
+
+#[test]
+fn what_the_file_settles_is_not_asked() {
+    let zone = "time_zone = 'Europe/Vienna'";
+    let late = table("Start;Usage (kWh)", 1_100, |at| {
+        if at == 1_099 { "0,055" } else { "5,200" }.to_owned()
+    });
+    assert_eq!(read("a.csv", &late, zone).totals(), (1_099 * 5_200 + 55, 0));
+    let beside = table("Start;Usage (kWh);Export (kWh)", 2, |_| "5,200;0,055".to_owned());
+    assert_eq!(read("a.csv", &beside, zone).totals(), (10_400, 110));
+    let whole_days = |range: std::ops::Range<usize>| {
+        range
+            .rev()
+            .map(|at| format!("{};0,1\n", clock(at)))
+            .collect::<String>()
+    };
+    for range in [0..96, 1..97] {
+        let newest_first = read(
+            "a.csv",
+            format!("Time;Usage (kWh)\n{}", whole_days(range)).as_bytes(),
+            zone,
+        );
+        assert_eq!(newest_first.summary.covered.time(), JUNE..JUNE + 96);
+    }
+    let american = quarters(192, |_| "0,1".to_owned())
+        .replace("01.06.", "06/01/")
+        .replace("02.06.", "06/02/");
+    assert_eq!(
+        read("a.csv", format!("Start;Usage (kWh)\n{american}").as_bytes(), zone)
+            .summary
+            .covered
+            .time(),
+        JUNE..JUNE + 192
+    );
+}
+
+#[test]
+fn either_end_of_the_skipped_hour_may_be_the_filler() {
+    for [two, three] in [["0,2", "0"], ["0", "0,2"]] {
+        let rows = [
+            ("01:45", "0,1"),
+            ("02:00", two),
+            ("02:15", "0"),
+            ("02:30", "0"),
+            ("02:45", "0"),
+            ("03:00", three),
+            ("03:15", "0,3"),
+        ];
+        let mut rows = rows.map(|(time, value)| format!("29.03.2026 {time};{value}\n"));
+        for _ in 0..2 {
+            let read = read(
+                "a.csv",
+                format!("Ende;Bezug (kWh)\n{}", rows.concat()).as_bytes(),
+                "",
+            );
+            assert!(read.flows(false).into_values().eq([100, 200, 300]) && read.values.len() == 3);
+            rows.reverse();
+        }
+    }
+}
