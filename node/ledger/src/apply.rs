@@ -9,6 +9,7 @@ mod block;
 mod contract;
 mod envelope;
 mod reading;
+mod recovery;
 mod roster;
 mod rules;
 mod settlement;

@@ -23,7 +23,7 @@ pub struct Header {
     pub root: Digest,
     /// The digest of the header of the block before; zeros for the first.
     pub previous: Digest,
-    /// The ledger's running digest after this entry.
+    /// The ledger's running digest after this entry; after a recovery, a commitment to that and to the [`crate::generation`].
     pub state: Digest,
     /// The digest of the voters in force at this index.
     pub voters: Digest,

@@ -29,6 +29,7 @@ use crate::digest::{ClusterId, Digest};
 use crate::envelope::EnvelopeRef;
 use crate::event::Event;
 use crate::frozen::Frozen;
+use crate::generation::Generations;
 use crate::genesis::Genesis;
 use crate::journal::Book;
 use crate::key::PublicKey;
@@ -64,6 +65,7 @@ pub struct Ledger {
     pub(crate) nonces: NonceTable,
     pub(crate) membership: Membership,
     pub(crate) chain: Chain,
+    pub(crate) generations: Generations,
     pub(crate) in_force: InForce,
     /// The last of each meter.
     pub(crate) readings: BTreeMap<Handle, Reading>,
@@ -143,6 +145,7 @@ impl Ledger {
             nonces: NonceTable::default(),
             membership: Membership::default(),
             chain: Chain::default(),
+            generations: Generations::default(),
             in_force: InForce::default(),
             readings: BTreeMap::new(),
             deals: Deals::default(),

@@ -14,8 +14,8 @@ use crate::merkle::Frontier;
 use crate::nonce::Remembered;
 use crate::roster::{Roster, roster_id};
 use crate::snapshot::{
-    BEFORE_READINGS, BEFORE_RULES, Bounds, Captured, OLDEST, SnapshotError, VERSION, decode_stored,
-    inconsistent, restore_seals,
+    BEFORE_GENERATIONS, BEFORE_READINGS, BEFORE_RULES, Bounds, Captured, OLDEST, SnapshotError, VERSION,
+    decode_stored, inconsistent, restore_seals,
 };
 use crate::statement::Label;
 use crate::stored::Tag;
@@ -34,11 +34,13 @@ impl Ledger {
     /// The state at this moment, still to be encoded: assets, contracts and books are shared, not copied.
     pub fn capture(&self) -> Captured {
         let mut out = Encoder::new();
-        out.byte(match (self.in_force.is_old(), self.readings.is_empty()) {
+        let version = match (self.in_force.is_old(), self.readings.is_empty()) {
+            _ if !self.generations.recoveries.is_empty() => VERSION,
             (true, _) => BEFORE_RULES,
             (false, true) => BEFORE_READINGS,
-            (false, false) => VERSION,
-        });
+            (false, false) => BEFORE_GENERATIONS,
+        };
+        out.byte(version);
         self.genesis.encode(&mut out);
         self.applied.encode(&mut out);
         self.now.encode(&mut out);
@@ -49,16 +51,19 @@ impl Ledger {
         self.chain.blocks.encode(&mut behind);
         self.chain.certified.encode(&mut behind);
         self.frozen.encode(&mut behind);
-        if !self.in_force.is_old() {
+        if version > BEFORE_RULES {
             self.in_force.encode(&mut behind);
             self.assets.dated().encode(&mut behind);
             let courses = (0u32..).zip(self.contracts.records().iter());
             let courses =
                 courses.filter_map(|(number, record)| Some((number, record.course.as_deref()?.clone())));
             courses.collect::<BTreeMap<_, _>>().encode(&mut behind);
-            if !self.readings.is_empty() {
-                self.readings.encode(&mut behind);
-            }
+        }
+        if version > BEFORE_READINGS {
+            self.readings.encode(&mut behind);
+        }
+        if version > BEFORE_GENERATIONS {
+            self.generations.encode(&mut behind);
         }
         Captured {
             out,
@@ -146,6 +151,9 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
         if ledger.readings.keys().any(|meter| *meter >= bounds.assets) {
             return Err(inconsistent("readings"));
         }
+    }
+    if version > BEFORE_GENERATIONS {
+        ledger.generations = Canonical::decode(from)?;
     }
     if ledger.epochs.keys().any(|epoch| ledger.frozen.contains(*epoch)) {
         return Err(inconsistent("frozen epochs"));

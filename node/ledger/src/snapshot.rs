@@ -14,8 +14,8 @@
 //! Frozen epochs ([`crate::frozen`]) are not written but referred to: which files they lie in.
 //!
 //! Version 4 has at its end what came with rules 2: the rules in force and those that nodes know, upstreams by epoch, and the status and
-//! priority of contracts by epoch; version 5 the last reading of each counter behind that. A ledger without readings is written as version
-//! 4, one without any of it as version 3. Version 2 is still read. It had the labels of all epochs together, before the rosters; now each book begins with its own.
+//! priority of contracts by epoch; version 5 adds the last reading of each counter, version 6 the generations. A ledger is written
+//! in the oldest of the versions 3 to 6 that can hold it. Version 2 is still read. It had the labels of all epochs together, before the rosters; now each book begins with its own.
 //!
 //! Absent on purpose: compression and encryption, which are the storage's business.
 
@@ -37,7 +37,9 @@ use std::sync::Arc;
 pub use crate::row::Bounds;
 
 /// The version of the layout.
-pub const VERSION: u8 = 5;
+pub const VERSION: u8 = 6;
+/// The version that is written in generation 0.
+pub(crate) const BEFORE_GENERATIONS: u8 = 5;
 /// The one that is written while there are no readings of counters.
 pub(crate) const BEFORE_READINGS: u8 = 4;
 /// The one that is written while the ledger has nothing of later rules: older builds read it.

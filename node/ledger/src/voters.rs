@@ -5,6 +5,7 @@
 
 use crate::canonical::{Canonical, canonical_struct};
 use crate::digest::{Digest, digest};
+use crate::generation::Member;
 use crate::key::PublicKey;
 use crate::refusal::Refusal;
 use serde::{Deserialize, Serialize};
@@ -173,6 +174,36 @@ impl Membership {
         self.members.removed.insert(node);
         self.revoked.insert(key);
         self.derive();
+        Ok(())
+    }
+
+    /// Makes these the only members and voters. All others are removed, and keys that are no longer used are revoked. An id that was
+    /// removed before may return with a new key: its old disk belongs to an earlier generation and is refused.
+    pub(crate) fn replace(
+        &mut self,
+        members: &[Member],
+        founders: &[(NodeId, PublicKey)],
+    ) -> Result<(), Refusal> {
+        let keys: BTreeMap<NodeId, PublicKey> =
+            members.iter().map(|member| (member.node, member.key)).collect();
+        let used: BTreeSet<PublicKey> = keys.values().copied().collect();
+        let moved = |(node, key): (&NodeId, &PublicKey)| used.contains(key) && keys.get(node) != Some(key);
+        if used.len() != keys.len() || !used.is_disjoint(&self.revoked) || self.keys.iter().any(moved) {
+            return Err(Refusal::KeyTaken {});
+        }
+        self.revoked
+            .extend(self.keys.values().filter(|key| !used.contains(key)));
+        let known = self.members.removed.iter().chain(self.keys.keys());
+        let joined = members
+            .iter()
+            .filter(|member| founders.iter().all(|(founder, _)| *founder != member.node));
+        self.members = Members {
+            joined: joined.map(|member| (member.node, member.peer.clone())).collect(),
+            voters: keys.keys().copied().collect(),
+            removed: known.filter(|node| !keys.contains_key(node)).copied().collect(),
+        };
+        self.keys = keys;
+        self.set(vec![self.members.voters.clone()]);
         Ok(())
     }
 

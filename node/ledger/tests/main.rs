@@ -7,6 +7,7 @@ mod books;
 mod certificates;
 mod common;
 mod frozen;
+mod generations;
 mod oracle;
 mod readings;
 mod replay;

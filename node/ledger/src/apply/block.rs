@@ -18,7 +18,7 @@ impl Ledger {
             count: u32::try_from(seals.len()).unwrap_or(u32::MAX),
             root: merkle::root(&seals),
             previous: self.chain.head(),
-            state: self.state,
+            state: self.generations.commit(index, self.state),
             voters: voters.digest(),
         };
         let block = Block {

@@ -1,0 +1,48 @@
+//! Starting a new generation.
+
+use crate::generation::{GenerationProof, INDEX_GAP, Lineage, Recovery};
+use crate::ledger::Ledger;
+use crate::refusal::Refusal;
+use crate::units::Timestamp;
+
+impl Ledger {
+    /// Starts a new generation at the log index `cut + INDEX_GAP`: the recovery's members become the only members and voters.
+    ///
+    /// A recovery is not a log entry. It is applied offline, and the nodes of the new generation start from the resulting snapshot.
+    ///
+    /// # Errors
+    /// No admin signed it, it was made for another state of the ledger, or a key is revoked or used twice. Nothing is changed then.
+    pub fn recover(&mut self, recovery: &Recovery) -> Result<(), Refusal> {
+        let genesis = self.genesis.as_ref().ok_or(Refusal::NoGenesis {})?;
+        if !recovery.is_authorized(genesis) {
+            return Err(Refusal::NotAdmin {});
+        }
+        let index = recovery.cut.saturating_add(INDEX_GAP);
+        let fits = recovery.parent == self.lineage().id()
+            && (recovery.head, recovery.state) == (self.chain.head(), self.state)
+            && self
+                .applied
+                .is_some_and(|applied| (recovery.cut..index).contains(&applied))
+            && self.chain.blocks.range(recovery.cut + 1..).next().is_none()
+            && !recovery.members.is_empty()
+            && recovery.members.is_sorted_by(|a, b| a.node < b.node);
+        if !fits {
+            // The signature covers a state that this ledger is not in.
+            return Err(Refusal::BadSignature {});
+        }
+        self.membership.replace(&recovery.members, &genesis.nodes)?;
+        self.generations.recoveries.push(recovery.clone());
+        self.begin(index, Timestamp::ZERO);
+        Ok(())
+    }
+
+    /// The current generation.
+    pub fn lineage(&self) -> Lineage {
+        self.generations.lineage_at(u64::MAX)
+    }
+
+    /// Shows the generation of the block at this log index; `None` in generation 0.
+    pub fn generation_proof(&self, block: u64) -> Option<GenerationProof> {
+        self.generations.generation_proof(block)
+    }
+}

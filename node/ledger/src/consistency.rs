@@ -1,0 +1,131 @@
+//! Checks that several proofs belong to one history.
+//!
+//! [`crate::certificate::verify`] shows that a quorum signed one seal. It can't show that the same nodes signed nothing else, for
+//! example after their disks were rolled back. [`History`] compares proofs that each verify, and reports those that can't all be final.
+
+use crate::asset::AssetId;
+use crate::block::Header;
+use crate::certificate::{Proof, Verdict};
+use crate::digest::{ClusterId, Digest};
+use crate::generation::Lineage;
+use crate::id::NodeId;
+use crate::units::Epoch;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What two proofs disagree about.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Subject {
+    /// The seal of one asset, epoch and version.
+    Seal(AssetId, Epoch, u32),
+    /// The block at a log index.
+    Block(u64),
+    /// The block that follows the header with this digest.
+    Successor(Digest),
+    /// The recovery that ended the generation with this number.
+    Recovery(u32),
+}
+
+/// Why proofs can't all be final. Proofs are numbered from 0 in the order in which they were added.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Conflict {
+    /// Two proofs of one generation differ, or two generations continue the same one.
+    Contradiction {
+        /// The two proofs.
+        proofs: [usize; 2],
+        /// What they disagree about.
+        subject: Subject,
+        /// The nodes that signed both.
+        signers: BTreeSet<NodeId>,
+    },
+    /// A proof's block is after the cut of a recovery that another proof shows.
+    Abandoned {
+        /// The abandoned proof.
+        proof: usize,
+        /// A proof of the later generation.
+        later: usize,
+        /// The last log index that the recovery kept.
+        cut: u64,
+    },
+}
+
+/// What is kept of a proof.
+#[derive(Debug)]
+struct Added {
+    generation: Generation,
+    block: u64,
+    signers: BTreeSet<NodeId>,
+}
+
+/// A cluster and the id of one of its generations.
+type Generation = (ClusterId, Digest);
+
+/// A set of verified proofs.
+#[derive(Debug, Default)]
+pub struct History {
+    proofs: Vec<Added>,
+    /// The first claim about each subject, and the proof that made it.
+    claims: BTreeMap<(Generation, Subject), (Digest, usize)>,
+    /// The earliest cut that ends each generation, and the proof that shows it.
+    cuts: BTreeMap<Generation, (u64, usize)>,
+    contradictions: Vec<Conflict>,
+}
+
+impl History {
+    /// Adds a proof that has been verified, with the generation of its seal's block.
+    pub fn add(&mut self, proof: &Proof, verdict: &Verdict, lineage: &Lineage) {
+        let (this, cluster) = (self.proofs.len(), proof.header.cluster);
+        let generation = (cluster, lineage.id());
+        self.proofs.push(Added {
+            generation,
+            block: proof.header.index,
+            signers: verdict.signers.clone(),
+        });
+        let seal = &proof.seal;
+        let version = |version| (generation, Subject::Seal(seal.asset.clone(), seal.epoch, version));
+        let mut claims = vec![(version(seal.version), verdict.digest)];
+        if let Some(before) = seal.version.checked_sub(1) {
+            claims.push((version(before), seal.previous));
+        }
+        // The headers after the seal's block may belong to later generations, which the proof doesn't name.
+        let Header { index, previous, .. } = proof.header;
+        let header = proof.header.digest();
+        claims.push(((generation, Subject::Block(index)), header));
+        claims.push(((generation, Subject::Successor(previous)), header));
+        let mut parent = Lineage::default();
+        for link in &lineage.0 {
+            let ended = (cluster, parent.id());
+            claims.push(((ended, Subject::Recovery(parent.number())), link.recovery));
+            let earliest = self.cuts.entry(ended).or_insert((link.cut, this));
+            *earliest = (link.cut, this).min(*earliest);
+            parent.0.push(*link);
+        }
+        // One contradiction for each proof is enough; the first is the most specific.
+        let mut found = None;
+        for (key, value) in claims {
+            match self.claims.entry(key) {
+                Entry::Vacant(vacant) => drop(vacant.insert((value, this))),
+                Entry::Occupied(claim) if claim.get().0 != value => {
+                    found.get_or_insert((claim.get().1, claim.key().1.clone()));
+                }
+                Entry::Occupied(_) => {}
+            }
+        }
+        if let Some((other, subject)) = found {
+            self.contradictions.push(Conflict::Contradiction {
+                proofs: [other, this],
+                subject,
+                signers: &self.proofs[other].signers & &verdict.signers,
+            });
+        }
+    }
+
+    /// All conflicts, contradictions first. Empty if the proofs fit one history.
+    pub fn conflicts(&self) -> Vec<Conflict> {
+        let abandoned = self.proofs.iter().enumerate().filter_map(|(proof, added)| {
+            let (cut, later) = *self.cuts.get(&added.generation)?;
+            (added.block > cut).then_some(Conflict::Abandoned { proof, later, cut })
+        });
+        self.contradictions.iter().cloned().chain(abandoned).collect()
+    }
+}
