@@ -29,7 +29,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use crate::disk::{Disk, DiskFile};
 use crate::fault::Faults;
 
-const DIR: &str = "archive";
+pub(crate) const DIR: &str = "archive";
 const DRAFT: &str = ".draft";
 const NAME_BYTES: usize = 128;
 /// Bytes written or synced at once: what is left to sync is what the log's own syncs wait behind.
@@ -65,7 +65,7 @@ impl Attachment {
             && !self.name.ends_with(DRAFT)
     }
 
-    fn path(&self) -> io::Result<String> {
+    pub(crate) fn path(&self) -> io::Result<String> {
         match self.is_sane() {
             true => Ok(format!("{DIR}/{}", self.name)),
             false => Err(bad(&self.name, "not a name of an attachment")),

@@ -95,6 +95,17 @@ impl LogStore {
         self.index.lock().cached_bytes
     }
 
+    /// Whether it has never had an entry.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.index.lock().last_log_id().is_none()
+    }
+
+    /// The durable vote, and the last entry known to be committed.
+    pub(crate) fn vote_and_committed(&self) -> (Option<Vote>, Option<LogId>) {
+        let index = self.index.lock();
+        (index.vote, index.committed)
+    }
+
     /// Whose log it is.
     pub(crate) fn identity(&self) -> &Identity {
         &self.identity

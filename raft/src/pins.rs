@@ -7,7 +7,7 @@
 //!
 //! A pin is an empty file, `peers/<id>-<disk>`, in hexadecimal; its name is all it says.
 //!
-//! What this can't see: a disk that was set back to an older state of itself.
+//! An older copy of the same disk passes this check; see `transport::quarantine`.
 
 use std::collections::BTreeMap;
 use std::io;

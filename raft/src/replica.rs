@@ -14,6 +14,7 @@
 //! Futures that reach openraft are boxed in here. The body of an `async fn` is compiled with whoever awaits it: without the
 //! boxes every crate that uses a replica would compile all of openraft again.
 
+mod admission;
 mod barrier;
 mod door;
 mod silence;
@@ -53,7 +54,7 @@ use crate::runtime::Seeds;
 use crate::service::Service;
 use crate::snapshot::Shelf;
 use crate::status::{Role, Status};
-use crate::transport::{self, Caller, Context, Peers, Registered, Served, Told, Troubles};
+use crate::transport::{self, Caller, Context, Peers, Registered, Rejections, Served, Stage, Told, Troubles};
 use crate::types::{AppData, PeerAddr, TypeConfig};
 
 /// One member of a group. Cheap to clone; all clones are the same replica.
@@ -80,6 +81,7 @@ struct Inner {
     /// Whether the supervisor is through.
     stopped: watch::Receiver<bool>,
     listen: String,
+    started_empty: bool,
 }
 
 impl Replica {
@@ -89,6 +91,32 @@ impl Replica {
     /// # Errors
     /// See [`StartError`].
     pub fn start(
+        config: Config,
+        disk: Arc<dyn Disk>,
+        network: Arc<dyn Network>,
+        machine: Box<dyn StateMachine>,
+        service: Arc<dyn Service>,
+    ) -> BoxFuture<'static, Result<Replica, StartError>> {
+        Self::start_in(Stage::Trusted, config, disk, network, machine, service)
+    }
+
+    /// [`Replica::start`] for a disk that is a copy, and may have forgotten votes and entries. The replica takes no part in Raft until
+    /// a leader confirms its leadership without it, or at least half of the voters turn out to be copies.
+    ///
+    /// # Errors
+    /// See [`StartError`].
+    pub fn start_quarantined(
+        config: Config,
+        disk: Arc<dyn Disk>,
+        network: Arc<dyn Network>,
+        machine: Box<dyn StateMachine>,
+        service: Arc<dyn Service>,
+    ) -> BoxFuture<'static, Result<Replica, StartError>> {
+        Self::start_in(Stage::Isolated, config, disk, network, machine, service)
+    }
+
+    fn start_in(
+        stage: Stage,
         config: Config,
         disk: Arc<dyn Disk>,
         network: Arc<dyn Network>,
@@ -120,6 +148,7 @@ impl Replica {
             let (shelf, newest) = Shelf::open(disk, attachments.clone(), cluster, node)
                 .await
                 .map_err(|e| Fault::disk(&e))?;
+            let started_empty = newest.is_none() && log.is_empty();
             let batch_bytes = config.log.max_batch_bytes;
             let applier = Applier::open(
                 machine,
@@ -150,6 +179,8 @@ impl Replica {
                 pins,
                 troubles: Troubles::default(),
                 registered: Registered::default(),
+                rejections: Rejections::default(),
+                stage: stage.into(),
                 withheld: watch::Sender::new(false),
                 sending: watch::Sender::new(Vec::new()),
                 floor: AtomicU64::new(0),
@@ -181,6 +212,7 @@ impl Replica {
             let served = Served {
                 context: Arc::clone(&context),
                 raft: raft.clone(),
+                log: log.clone(),
                 shelf,
                 service,
                 told: Told::default(),
@@ -212,6 +244,13 @@ impl Replica {
                 &config.snapshots,
             );
             seeds.spawn(transport::meet(Arc::clone(&context), status_rx.clone()));
+            if stage != Stage::Trusted {
+                seeds.spawn(transport::quarantine(
+                    Arc::clone(&context),
+                    raft.clone(),
+                    status_rx.clone(),
+                ));
+            }
             supervisor::forget_removed(&seeds, Arc::clone(&context), status_rx.clone(), faults.clone());
             let supervised = faults.clone();
             let (stop, stopped) =
@@ -232,6 +271,7 @@ impl Replica {
                 stop,
                 stopped,
                 listen,
+                started_empty,
             })))
         })
     }

@@ -34,7 +34,7 @@ use crate::disk::{Disk, DiskFile};
 use crate::threads::Pieces;
 use crate::types::SnapshotMeta;
 
-const DIR: &str = "snapshot";
+pub(crate) const DIR: &str = "snapshot";
 const MAGIC: &[u8; 8] = b"GRIDSNP\x02";
 const HEAD_BYTES: usize = 8 + 32 + 8 + 4 + 8 + 4 + 4;
 /// Bytes written or synced at once: what is left to sync is what the log's own syncs wait behind.

@@ -20,7 +20,7 @@
 //! append    vote · optional prev log id · optional committed log id · count u32 ·
 //!           count × (entry head · payload length u32 · payload)
 //!   answer  0 · optional matching log id   or   1 · conflicting log id   or   2 · higher vote
-//! control   1 vote, 2 pre-vote or 3 transfer · postcard        answer: 0 · postcard, or 1 · what failed
+//! control   1 vote, 2 pre-vote or 3 transfer · postcard; 4 probe   answer: 0 · postcard, or 1 · what failed
 //!           (sent right behind the hello)
 //! snapshot  1 begin · vote · body length u64 · body crc u32 · postcard meta
 //!           4 list · postcard attachments                      answer: 0 · postcard places of those wanted, or 1 · …
@@ -46,12 +46,15 @@ mod append;
 mod attachment;
 mod caller;
 mod client;
+mod fork;
 mod frame;
 mod heartbeat;
 mod hello;
 mod meet;
 mod mend;
+mod quarantine;
 mod reach;
+mod rejection;
 mod server;
 mod snapshot;
 mod suspect;
@@ -72,10 +75,28 @@ pub(crate) use addresses::Registered;
 pub(crate) use caller::Caller;
 pub(crate) use client::Peers;
 pub(crate) use heartbeat::Told;
-pub(crate) use meet::run as meet;
+pub(crate) use meet::{greet, run as meet};
 pub(crate) use mend::run as mend;
+pub(crate) use quarantine::run as quarantine;
 pub(crate) use reach::Troubles;
+pub use rejection::Rejection;
+pub(crate) use rejection::Rejections;
 pub(crate) use server::{Served, serve};
+
+/// How far a node takes part in Raft. Only a node in `quarantine` passes through the stages before the last.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Stage {
+    /// Neither follows a leader nor votes.
+    Isolated,
+    /// Follows a leader.
+    CatchingUp,
+    /// Also grants votes.
+    Voting,
+    /// Also asks for votes.
+    Campaigning,
+    /// Not in quarantine.
+    Trusted,
+}
 
 /// What every connection needs to know.
 pub(crate) struct Context {
@@ -86,6 +107,8 @@ pub(crate) struct Context {
     pub(crate) pins: Pins,
     pub(crate) troubles: Troubles,
     pub(crate) registered: Registered,
+    pub(crate) rejections: Rejections,
+    pub(crate) stage: parking_lot::Mutex<Stage>,
     /// Whether no peer gets a snapshot of this node any more.
     pub(crate) withheld: tokio::sync::watch::Sender<bool>,
     /// What the snapshots cover that peers are being sent: the log behind that must stay, or they would need the next one.
@@ -97,6 +120,16 @@ pub(crate) struct Context {
 }
 
 impl Context {
+    pub(crate) fn stage(&self) -> Stage {
+        *self.stage.lock()
+    }
+
+    /// Moves on to a stage, unless the node is past it.
+    pub(crate) fn advance(&self, to: Stage) {
+        let mut stage = self.stage.lock();
+        *stage = to.max(*stage);
+    }
+
     /// The largest frame that a peer may send: a batch, or one payload beyond it, and what is around them.
     fn max_frame(&self) -> usize {
         self.config.log.max_batch_bytes

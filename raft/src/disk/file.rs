@@ -7,7 +7,7 @@
 use std::cell::Cell;
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -31,6 +31,7 @@ const BLOCK: u64 = 4096;
 pub struct FileDisk {
     root: Arc<Path>,
     counted: Arc<Counted>,
+    writable: bool,
 }
 
 /// What was asked of a disk.
@@ -58,6 +59,15 @@ impl FileDisk {
         FileDisk {
             root: root.into().into(),
             counted: Arc::default(),
+            writable: true,
+        }
+    }
+
+    /// A disk whose files are opened for reading only, such as a backup on read-only media.
+    pub fn read_only(root: impl Into<PathBuf>) -> Self {
+        FileDisk {
+            writable: false,
+            ..FileDisk::new(root)
         }
     }
 
@@ -152,14 +162,16 @@ impl Disk for FileDisk {
 
     fn open<'a>(&'a self, path: &'a str, create: bool) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
         let (path, counted) = (self.path(path), Arc::clone(&self.counted));
+        let writable = self.writable;
         let open = move |path: &Path| {
             let mut options = OpenOptions::new();
-            options.create(create).truncate(false).read(true).write(true);
+            options.create(create).truncate(false).read(true).write(writable);
             options.open(path)
         };
         Box::pin(async move {
-            let file = Arc::new(patiently(path, open).await?);
-            Ok(Arc::new(OpenFile { file, counted }) as Arc<dyn DiskFile>)
+            let file = Arc::new(patiently(path.clone(), open).await?);
+            let path = path.into();
+            Ok(Arc::new(OpenFile { file, path, counted }) as Arc<dyn DiskFile>)
         })
     }
 
@@ -222,6 +234,7 @@ impl Disk for FileDisk {
 
 struct OpenFile {
     file: Arc<File>,
+    path: Arc<Path>,
     /// The disk's count.
     counted: Arc<Counted>,
 }
@@ -271,9 +284,18 @@ impl DiskFile for OpenFile {
     fn write_and_sync(&self, offset: u64, data: Bytes) -> BoxFuture<'_, io::Result<()>> {
         self.counted.write(offset, data.len());
         self.counted.sync();
+        let path = Arc::clone(&self.path);
         self.run(move |file| {
             file.write_all_at(&data, offset)?;
-            file.sync_data()
+            file.sync_data()?;
+            // A deleted file accepts writes and syncs, and loses them when it is closed.
+            match file.metadata()?.nlink() {
+                0 => Err(io::Error::new(
+                    io::ErrorKind::NotFound,
+                    format!("{} was deleted while the node was running", path.display()),
+                )),
+                _ => Ok(()),
+            }
         })
     }
 
@@ -331,6 +353,20 @@ mod tests {
         drop(locked);
         let again = FileDisk::new(dir.path()).lock().await;
         assert!(again.is_ok(), "it is free again");
+    }
+
+    #[tokio::test]
+    async fn a_write_to_a_deleted_file_is_not_reported_durable() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = FileDisk::new(dir.path())
+            .open("log", true)
+            .await
+            .expect("a new file");
+        let write = || file.write_and_sync(0, Bytes::from_static(b"x"));
+        write().await.expect("the file exists");
+        fs::remove_file(dir.path().join("log")).expect("remove");
+        let error = write().await.expect_err("the bytes are lost");
+        assert!(error.to_string().contains("log was deleted"), "{error}");
     }
 
     #[tokio::test(start_paused = true)]

@@ -22,7 +22,7 @@ use tokio::time::Instant;
 use super::append::Session;
 use super::frame::Frames;
 use super::hello::{self, Lane};
-use super::{Context, snapshot, wire};
+use super::{Context, Stage, snapshot, wire};
 use crate::applier::SnapshotData;
 use crate::codec;
 use crate::types::{PeerAddr, Snapshot, TypeConfig, Vote};
@@ -105,6 +105,11 @@ impl PeerClient {
         question: &Q,
         option: &RPCOption,
     ) -> Result<A, RpcError> {
+        if self.context.stage() < Stage::Campaigning {
+            return Err(RPCError::Unreachable(Unreachable::from_string(
+                "this node is in quarantine",
+            )));
+        }
         // openraft itself gives up at the hard limit.
         let deadline = option.hard_ttl();
         let mut body = BytesMut::new();

@@ -14,10 +14,11 @@ use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 use tokio::time::timeout;
 
-use super::Context;
 use super::frame::{Frames, invalid};
+use super::{Context, rejection};
 use crate::codec::{Malformed, Reader};
 use crate::config::Secret;
+use crate::group::generation_of;
 use crate::network::BoxStream;
 use crate::wal::{Identity, hex};
 
@@ -109,10 +110,15 @@ pub(super) async fn dial_at(
                     let why = "whoever answers there doesn't know the peers' secret";
                     return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
                 }
+                context.rejections.accepted(target);
                 context.pins.check(target, disk).await?;
             }
             Ok(1) => {
-                let why = format!("refused: {}", String::from_utf8_lossy(&reader.rest()));
+                let reason = String::from_utf8_lossy(&reader.rest()).into_owned();
+                let us = &context.identity;
+                let mac = refusal_mac(&context.config.secret, &us.cluster, target, us.node, us.disk);
+                context.rejections.refused(target, &reason, &mac);
+                let why = format!("refused: {reason}");
                 return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
             }
             _ => return Err(invalid("not a welcome".into())),
@@ -135,6 +141,12 @@ fn mac(secret: &Secret, cluster: &[u8; 32], from: u64, to: u64, lane: Lane, disk
         .chain_update(to.to_be_bytes())
         .chain_update([lane as u8])
         .chain_update(disk.to_be_bytes())
+}
+
+/// Authenticates the refusal, by node `by`, of node `of` with that disk. The suffix makes it useless in a hello.
+fn refusal_mac(secret: &Secret, cluster: &[u8; 32], by: u64, of: u64, disk: u128) -> [u8; 32] {
+    let mac = mac(secret, cluster, by, of, Lane::Control, disk).chain_update(b"refused");
+    mac.finalize().into_bytes().into()
 }
 
 fn hello(us: &Identity, secret: &Secret, target: u64, lane: Lane) -> Bytes {
@@ -239,6 +251,18 @@ fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16, Lane, u64
     };
     let (lane, cluster, from, to, disk, shown) = fields().map_err(|e: Malformed| e.to_string())?;
     if cluster != us.cluster {
+        let generation = |group| generation_of(group, &us.cluster);
+        let authentic = |lane| {
+            mac(secret, &cluster, from, to, lane, disk)
+                .verify_slice(&shown)
+                .is_ok()
+        };
+        if let Some((theirs, ours)) = generation(&cluster).zip(generation(&us.cluster))
+            && Lane::from(lane).is_some_and(authentic)
+        {
+            let mac = refusal_mac(secret, &cluster, us.node, from, disk);
+            return Err(rejection::other_generation((from, theirs), (us.node, ours), &mac));
+        }
         return Err(format!("cluster {} is not {}", hex(&cluster), hex(&us.cluster)));
     }
     if to != us.node {

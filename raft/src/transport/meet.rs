@@ -17,6 +17,11 @@ use crate::status::Status;
 /// Until those who could not be reached are tried again.
 const AGAIN: Duration = Duration::from_secs(1);
 
+/// Exchanges a hello with a peer.
+pub(crate) async fn greet(context: &Context, peer: u64, addr: &str) -> std::io::Result<()> {
+    hello::dial(context, peer, addr, Lane::Control).await.map(drop)
+}
+
 /// Runs until the status has no more changes.
 pub(crate) async fn run(context: Arc<Context>, mut status: watch::Receiver<Status>) {
     let mut met = BTreeSet::from([context.identity.node]);
@@ -30,8 +35,7 @@ pub(crate) async fn run(context: Arc<Context>, mut status: watch::Receiver<Statu
         for (peer, addr) in &members {
             // The hello is all that is wanted.
             if !met.contains(peer)
-                && (context.pins.knows(*peer).await
-                    || hello::dial(&context, *peer, &addr.0, Lane::Control).await.is_ok())
+                && (context.pins.knows(*peer).await || greet(&context, *peer, &addr.0).await.is_ok())
             {
                 met.insert(*peer);
             }

@@ -13,9 +13,11 @@ use super::client::{PRE_VOTE, TRANSFER, VOTE, split_control};
 use super::frame::Frames;
 use super::heartbeat::{self, Told};
 use super::hello::{self, Lane};
-use super::{Context, append, attachment, caller, snapshot, suspect, wire};
+use super::quarantine::{self, PROBE};
+use super::{Context, Stage, append, attachment, caller, fork, snapshot, suspect, wire};
 use crate::applier::{Applier, SnapshotData};
 use crate::codec;
+use crate::log_store::LogStore;
 use crate::network::{BoxStream, Listener};
 use crate::service::Service;
 use crate::snapshot::Shelf;
@@ -28,6 +30,7 @@ const REST: Duration = Duration::from_millis(50);
 pub(crate) struct Served {
     pub(crate) context: Arc<Context>,
     pub(crate) raft: Raft<TypeConfig, Applier>,
+    pub(crate) log: LogStore,
     pub(crate) shelf: Shelf,
     pub(crate) service: Arc<dyn Service>,
     pub(crate) told: Told,
@@ -62,12 +65,13 @@ impl Served {
             }
         };
         let ended = match lane {
+            Lane::Append | Lane::Snapshot if self.context.stage() < Stage::CatchingUp => Ok(()),
             Lane::Append => {
                 let ended = self.appends(frames).await;
                 suspect::lost(&self.context, &self.raft, from).await;
                 ended
             }
-            Lane::Control => self.control(frames).await,
+            Lane::Control => self.control(frames, from).await,
             Lane::Snapshot => self.snapshot(frames, from).await,
             Lane::Call => caller::serve(self.context.max_frame(), frames, from, &self.service).await,
             Lane::Attachment => attachment::serve(&self.context, frames).await,
@@ -83,6 +87,9 @@ impl Served {
             let Some(request) = append::next(&mut frames).await? else {
                 return Ok(());
             };
+            if !fork::check(&self.log, &self.context.faults, &request) {
+                return Ok(());
+            }
             if !request.entries.is_empty() {
                 break request;
             }
@@ -95,6 +102,9 @@ impl Served {
         };
         let vote = first.vote;
         append::serve(frames, first, |requests| {
+            let (log, faults) = (self.log.clone(), self.context.faults.clone());
+            let requests =
+                requests.take_while(move |request| std::future::ready(fork::check(&log, &faults, request)));
             self.raft.stream_append(requests).map(|answer| {
                 let answer = answer.map_err(io::Error::other)?;
                 if let Ok(matching) = &answer {
@@ -106,7 +116,7 @@ impl Served {
         .await
     }
 
-    async fn control(&self, mut frames: Frames) -> io::Result<()> {
+    async fn control(&self, mut frames: Frames, from: u64) -> io::Result<()> {
         let deadline = self.context.config.timing.connect;
         let question = hello::within(deadline, "a question", frames.next()).await?;
         let Some((kind, content)) = split_control(&question) else {
@@ -114,6 +124,10 @@ impl Served {
         };
         let malformed = |e: postcard::Error| io::Error::new(io::ErrorKind::InvalidData, e);
         let answer = match kind {
+            PROBE => wire::good(codec::encode_postcard(
+                &quarantine::answer(&self.context, &self.raft, from).await,
+            )),
+            _ if self.context.stage() < Stage::Voting => wire::failed("this node is in quarantine"),
             VOTE => encode(
                 self.raft
                     .vote(postcard::from_bytes(&content).map_err(malformed)?)

@@ -1,0 +1,91 @@
+//! A consistent copy of the disk of a running replica.
+//!
+//! The log is copied before the snapshot, so the snapshot covers everything that the copied log no longer has. The replica may
+//! write, replace or remove a file meanwhile; then the copy doesn't open, and the attempt is repeated. Attachments never change, so a
+//! later attempt copies only new ones.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::Arc;
+
+use super::read_only::ReadOnly;
+use super::{Image, write_file};
+use crate::disk::Disk;
+use crate::{attachments, snapshot, wal};
+
+/// Attempts before an error counts as damage.
+const ATTEMPTS: u32 = 8;
+/// Bytes of a snapshot that are in memory at once.
+const PIECE: usize = 4 << 20;
+
+/// Copies a replica's log, newest snapshot and attachments, and verifies the copy. `to` must be empty, or hold an earlier copy of the
+/// same disk.
+///
+/// # Errors
+/// `InvalidData` with the file if the source is damaged, `NotFound` if it has no data, else the disks' errors.
+pub async fn copy(from: Arc<dyn Disk>, to: Arc<dyn Disk>) -> io::Result<Image> {
+    let from = ReadOnly(from);
+    let mut attempts = 1..ATTEMPTS;
+    loop {
+        match attempt(&from, &to).await {
+            Err(error)
+                if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidData)
+                    && attempts.next().is_some() => {}
+            done => return done,
+        }
+    }
+}
+
+async fn attempt(from: &dyn Disk, to: &Arc<dyn Disk>) -> io::Result<Image> {
+    for dir in [wal::DIR, snapshot::DIR] {
+        to.create_dir(dir).await?;
+        for name in to.list(dir).await? {
+            to.remove(&format!("{dir}/{name}")).await?;
+        }
+    }
+    // An open file stays readable when the replica removes it.
+    let mut segments = Vec::new();
+    for path in super::files(from, wal::DIR, ".wal").await? {
+        segments.push((from.open(&path, false).await?, path));
+    }
+    for (segment, path) in segments {
+        let size = usize::try_from(segment.size().await?).map_err(io::Error::other)?;
+        let mut bytes = segment.read_at(0, size).await?;
+        // Segments are preallocated with zeros, and no frame ends with one.
+        bytes.truncate(
+            bytes
+                .iter()
+                .rposition(|byte| *byte != 0)
+                .map_or(0, |last| last + 1),
+        );
+        write_file(&**to, &path, bytes).await?;
+    }
+    let snapshots = super::files(from, snapshot::DIR, ".snap").await?;
+    if let Some(path) = snapshots.iter().rfind(|path| !path.ends_with("empty.snap")) {
+        let (source, target) = (from.open(path, false).await?, to.open(path, true).await?);
+        for offset in (0..source.size().await?).step_by(PIECE) {
+            target
+                .write_at(offset, source.read_at(offset, PIECE).await?)
+                .await?;
+        }
+        target.sync().await?;
+    }
+    let image = Image::open(Arc::clone(to)).await?;
+    image.snapshot().await?;
+
+    to.create_dir(attachments::DIR).await?;
+    let mut copied: BTreeSet<String> = to.list(attachments::DIR).await?.into_iter().collect();
+    for attachment in image.attachments() {
+        if !copied.remove(&attachment.name) {
+            let content = super::read_attachment(from, attachment).await?;
+            write_file(&**to, &attachment.path()?, content).await?;
+        }
+    }
+    for unused in copied {
+        to.remove(&format!("{}/{unused}", attachments::DIR)).await?;
+    }
+    for dir in [wal::DIR, snapshot::DIR, attachments::DIR] {
+        to.sync_dir(dir).await?;
+    }
+    Ok(image)
+}

@@ -1,0 +1,45 @@
+//! Whether the group accepts this node and its disk.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use futures::future::BoxFuture;
+use tokio::sync::watch;
+
+use super::Replica;
+use crate::transport::{self, Rejection, Stage};
+
+impl Replica {
+    /// The id that this node's disk got when it was first used.
+    pub fn disk_id(&self) -> u128 {
+        self.0.context.identity.disk
+    }
+
+    /// Whether the disk had neither log entries nor a snapshot when the replica started.
+    pub fn started_empty(&self) -> bool {
+        self.0.started_empty
+    }
+
+    /// Exchanges a hello with a peer, which need not be a member yet.
+    ///
+    /// # Errors
+    /// `PermissionDenied` if either side refuses the other, else the network's error.
+    pub fn greet<'a>(&'a self, peer: u64, addr: &'a str) -> BoxFuture<'a, io::Result<()>> {
+        Box::pin(transport::greet(&self.0.context, peer, addr))
+    }
+
+    /// The peers that refuse this node for good, as of the last attempt to connect to each.
+    pub fn rejections(&self) -> watch::Receiver<BTreeMap<u64, Rejection>> {
+        self.0.context.rejections.watch()
+    }
+
+    /// Whether the node is still in the quarantine of [`Replica::start_quarantined`].
+    pub fn is_quarantined(&self) -> bool {
+        self.0.context.stage() != Stage::Trusted
+    }
+
+    /// Ends the quarantine at once. Only safe if the disk has everything that the node ever wrote.
+    pub fn end_quarantine(&self) {
+        self.0.context.advance(Stage::Trusted);
+    }
+}
