@@ -1,4 +1,4 @@
-//! Backups as docs/operating.md has them made: nodes are stopped one after the other, copied, and started again. From the copies the
+//! Plain copies as backups: nodes are stopped one after the other, copied, and started again. From the copies the
 //! cluster comes back with all that was acknowledged before the last of them.
 
 use std::path::Path;

@@ -6,6 +6,7 @@
 //! | block | |
 //! |---|---|
 //! | `sh`, `python` | is run, in the order of the page, in a folder where a cluster is up as after `gridseal up` |
+//! | `sh drill` | is run likewise, in a folder with a cluster file, where nothing runs yet |
 //! | `text` after one | is what it prints; `…` stands for anything, on a line of its own for any number of lines |
 //! | `toml NAME` | is first written to that file |
 //! | `sh not-run` | takes too long, or changes the machine: its commands are only asked for `--help`, with their options |
@@ -48,6 +49,11 @@ fn every_example_runs_and_prints_what_the_page_shows() {
         shell.run(&Page::read("docs/notebooks.md"));
         shell.run(&Page::read("docs/studies.md"));
     }
+}
+
+#[test]
+fn the_drill_of_backup_and_recovery_runs() {
+    Shell::new(&Plan::nodes(3).newest_rules().prepare()).run_drill(&Page::read("docs/operating.md"));
 }
 
 /// Has a few epochs with a contract archived.

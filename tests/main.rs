@@ -24,6 +24,7 @@ mod members;
 mod pages;
 mod partitions;
 mod production;
+mod recovery;
 mod rules;
 mod source;
 mod stream;

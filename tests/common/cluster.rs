@@ -345,6 +345,12 @@ impl Cluster {
     #[track_caller]
     pub fn terminate(&mut self, id: u64) -> ExitStatus {
         self.signal(id, Signal::TERM);
+        self.wait_exit(id)
+    }
+
+    /// Waits until a node's process has ended.
+    #[track_caller]
+    pub fn wait_exit(&mut self, id: u64) -> ExitStatus {
         let mut child = self
             .nodes
             .get_mut(&id)

@@ -14,6 +14,7 @@ const MARK: &str = "--- the next block ---";
 /// built.
 const BEFORE: &str = r#"
 set -euo pipefail
+trap 'jobs -p | xargs -r kill' EXIT
 settled() {
     for try in $(seq 600); do
         [[ $(curl -s "$API/metrics") == *$'\ngridseal_uncertified_blocks 0'* ]] && return
@@ -71,13 +72,25 @@ impl<'a> Shell<'a> {
     /// Runs a page's examples in one shell, and compares what they print.
     #[track_caller]
     pub(crate) fn run(&self, page: &Page) {
+        self.run_marked(page, "", "settled");
+    }
+
+    /// The same for the blocks marked `sh drill`, which start and stop the nodes themselves.
+    #[track_caller]
+    pub(crate) fn run_drill(&self, page: &Page) {
+        self.run_marked(page, "drill", "true");
+    }
+
+    /// Runs the blocks with this note, and the command `after` after each.
+    #[track_caller]
+    fn run_marked(&self, page: &Page, note: &str, after: &str) {
         let blocks = page.blocks();
         let mut script = BEFORE.to_owned();
         let mut examples = Vec::new();
         for (position, block) in blocks.iter().enumerate() {
             match (block.language, block.note) {
-                ("sh", "") => script.push_str(block.body),
-                ("python", "") => {
+                ("sh", marked) if marked == note => script.push_str(block.body),
+                ("python", marked) if marked == note => {
                     script.push_str(&format!(
                         "\"$PYTHON\" - <<'END OF BLOCK'\n{}END OF BLOCK\n",
                         block.body
@@ -89,11 +102,16 @@ impl<'a> Shell<'a> {
                 }
                 _ => continue,
             }
-            script.push_str(&format!("settled\necho '{MARK}'\n"));
+            script.push_str(&format!("{after}\necho '{MARK}'\n"));
             let shown = blocks.get(position + 1).filter(|next| next.language == "text");
             examples.push((block, shown));
         }
 
+        assert!(
+            note.is_empty() || !examples.is_empty(),
+            "{} has no {note}",
+            page.name
+        );
         let (output, error) = self.bash(&script);
         let mut rest = output.as_str();
         for (block, shown) in examples {
@@ -125,8 +143,8 @@ impl<'a> Shell<'a> {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let path =
             std::env::join_paths([programs].into_iter().chain(std::env::split_paths(&path))).expect("a PATH");
-        let mut bash = Command::new("bash");
-        bash.args(["-c", &script])
+        let mut bash = Command::new("timeout");
+        bash.args(["600", "bash", "-c", &script])
             .current_dir(self.cluster.path(""))
             .stdin(Stdio::null());
         bash.env("PATH", path)

@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use ledger::generation::Lineage;
 use ledger::{
     Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, Outcome, PublicKey, Signature, Timestamp,
 };
@@ -70,6 +71,16 @@ pub trait Backend: Send + Sync + 'static {
     /// Who started this node, if it lets it be broken on purpose.
     fn parent(&self) -> Option<&Parent> {
         None
+    }
+
+    /// The generation of the cluster that this node belongs to.
+    fn lineage(&self) -> Lineage {
+        Lineage::default()
+    }
+
+    /// What the operator should know, in words; the node keeps working.
+    fn notices(&self) -> Vec<String> {
+        Vec::new()
     }
 
     /// What the archive holds.

@@ -4,14 +4,18 @@
 //! kept, so neither listeners nor their absence cost the ledger anything. Whoever falls behind, or comes back too late, is told that
 //! there is a gap, and reads the journals.
 
+mod id;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use ledger::{Applied, NodeId};
+use ledger::{Applied, Digest, NodeId};
 use parking_lot::Mutex;
 use raft::{Replica, Status};
 use tokio::sync::watch;
 
+use self::id::Checks;
+pub(crate) use self::id::EventId;
 use crate::alarm::Alarms;
 
 /// Memory that is kept, in bytes: nearly, for what an entry did is only estimated.
@@ -76,6 +80,9 @@ struct Kept {
     /// The last entry that was heard of.
     newest: u64,
     ended: bool,
+    checks: Checks,
+    /// On a node that was started from a copy: the last index that is certainly the same in the history it may have lost.
+    rollback: Option<u64>,
 }
 
 impl Default for Events {
@@ -95,6 +102,7 @@ impl Kept {
         self.bytes -= oldest.bytes();
         if let Happened::Applied(applied) = oldest {
             self.forgotten = applied.index;
+            self.checks.forget_before(applied.index);
         }
     }
 }
@@ -120,11 +128,24 @@ impl Events {
         self.0.count.send_replace(count);
     }
 
+    /// Records what an entry did, and the running digest after it.
+    pub(crate) fn put_entry(&self, applied: Arc<Applied>, state: Digest) {
+        self.0.kept.lock().checks.push(applied.index, state);
+        self.put(Happened::Applied(applied));
+    }
+
+    /// Sets the index after which this node's history may have been rolled back. While there is one, ids carry a check.
+    pub(crate) fn set_rollback(&self, after: Option<u64>) {
+        self.0.kept.lock().rollback = after;
+    }
+
     /// The ledger was replaced by one that has applied entries up to `index`: nobody here knows what they did.
-    pub(crate) fn skip_to(&self, index: u64) {
+    pub(crate) fn skip_to(&self, index: u64, state: Digest) {
         let count = {
             let mut kept = self.0.kept.lock();
             kept.latest.clear();
+            kept.checks = Checks::default();
+            kept.checks.push(index, state);
             kept.bytes = 0;
             (kept.forgotten, kept.newest) = (index, index);
             // One that nobody will find.
@@ -152,8 +173,26 @@ impl Events {
             events: self.clone(),
             next,
             position: after.unwrap_or(kept.newest),
+            unverified: None,
             changed: self.0.count.subscribe(),
         }
+    }
+
+    /// Listens for what happened after an event. The listener gets a gap if that event may belong to a history that was rolled back.
+    pub(crate) fn resume(&self, after: EventId) -> Listener {
+        let mut listener = self.listen(Some(after.index));
+        listener.unverified = after.check;
+        if after.check.is_none()
+            && self
+                .0
+                .kept
+                .lock()
+                .rollback
+                .is_some_and(|shared| after.index > shared)
+        {
+            listener.skip();
+        }
+        listener
     }
 
     /// Tells of leaders and alarms, until the node stops.
@@ -196,6 +235,8 @@ pub struct Listener {
     /// The number of what he hears next.
     next: u64,
     position: u64,
+    /// The check of the id that it resumed from, until this node has reached that entry.
+    unverified: Option<u32>,
     changed: watch::Receiver<u64>,
 }
 
@@ -205,6 +246,26 @@ impl Listener {
         self.position
     }
 
+    /// The id with which a client resumes from here.
+    pub(crate) fn id(&self) -> EventId {
+        let kept = self.events.0.kept.lock();
+        // A position that is about to get a gap must get it again after a reconnect, so it is not vouched for.
+        let is_valid = self.next != u64::MAX && self.position <= kept.newest;
+        let check = kept
+            .rollback
+            .filter(|_| is_valid)
+            .and_then(|_| kept.checks.at(self.position));
+        EventId {
+            index: self.position,
+            check: self.unverified.or(check),
+        }
+    }
+
+    /// Makes a gap the next thing that it hears.
+    pub(crate) fn skip(&mut self) {
+        self.next = u64::MAX;
+    }
+
     /// What happened next, once something has; `None` when the node ends. Safe to cancel.
     pub async fn next(&mut self) -> Option<Heard> {
         loop {
@@ -212,7 +273,10 @@ impl Listener {
             {
                 let kept = self.events.0.kept.lock();
                 let oldest = kept.count - kept.latest.len() as u64;
-                if self.next == u64::MAX || self.next < oldest {
+                let reached = self.unverified.take_if(|_| kept.newest >= self.position);
+                let differs = reached.is_some_and(|check| kept.checks.at(self.position) != Some(check));
+                if differs || self.next == u64::MAX || self.next < oldest {
+                    self.unverified = None;
                     (self.next, self.position) = (kept.count, kept.newest);
                     return Some(Heard::Gap);
                 }
@@ -308,10 +372,43 @@ mod tests {
         events.put(entry(5, 1));
         assert_eq!((hear(&mut slow).await, hear(&mut late).await), (Some(5), Some(5)));
         // A snapshot says what the ledger is, not what happened.
-        events.skip_to(9);
+        events.skip_to(9, Digest::ZERO);
         assert_eq!(hear(&mut slow).await, Some(0));
         assert_eq!(hear(&mut events.listen(Some(8))).await, Some(0));
         assert_eq!(hear(&mut events.listen(Some(9))).await, None);
+    }
+
+    /// A node that has applied entries 1 to `last`; those after 3 belong to this branch of history.
+    fn branch(branch: u8, last: u8) -> Events {
+        let events = Events::default();
+        for index in 1..=last {
+            let Happened::Applied(applied) = entry(index.into(), 1) else {
+                panic!("an entry")
+            };
+            events.put_entry(
+                applied,
+                Digest([if index > 3 { branch + index } else { index }; 32]),
+            );
+        }
+        events
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_listener_from_a_history_that_was_rolled_back_gets_a_gap() {
+        let id = |text: &str| EventId::parse(text).expect("an id");
+        let original = branch(0, 5).listen(None).id();
+        assert_eq!(original.to_string(), "5");
+
+        let copy = branch(100, 7);
+        copy.set_rollback(Some(3));
+        assert_eq!(hear(&mut copy.resume(original)).await, Some(0));
+        let mut shared = copy.resume(id("3"));
+        assert_eq!(hear(&mut shared).await, Some(4));
+        let checked = id(&shared.id().to_string());
+        assert_eq!(hear(&mut copy.resume(checked)).await, Some(5));
+        // Another node of the same history accepts it; a second restore of the same copy doesn't.
+        assert_eq!(hear(&mut branch(100, 7).resume(checked)).await, Some(5));
+        assert_eq!(hear(&mut branch(200, 7).resume(checked)).await, Some(0));
     }
 
     #[tokio::test(start_paused = true)]

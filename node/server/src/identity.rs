@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! DATA/genesis.json         the genesis, for people to read and to hand to new nodes
+//! DATA/generation.json      the generation, once the cluster has been recovered
 //! DATA/gateway.key          signs what a node seals by itself, and the unsigned calls of a development cluster
 //! DATA/admin.key            signs changes of membership and of audit rules
 //! DATA/peers.key            the same on all nodes: whoever doesn't know it is no peer
@@ -16,6 +17,7 @@
 //! Absent on purpose: keys in logs and messages (only public keys and thumbprints are ever shown), and any
 //! randomness but the caller's.
 
+mod generation;
 mod genesis;
 mod keys;
 
@@ -27,6 +29,7 @@ use ed25519_dalek::SigningKey;
 use ledger::jws::thumbprint;
 use ledger::{Genesis, PublicKey, Timestamp};
 
+pub use self::generation::{generation_path, load_lineage, write_generation};
 use self::genesis::GenesisJson;
 use self::keys::write_new;
 pub use self::keys::{
@@ -117,6 +120,8 @@ impl Identity {
     /// # Errors
     /// If a file is missing, exposed, damaged or another cluster's, or if `cluster` disagrees with the genesis.
     pub fn load(data: &Path, node: u64, cluster: &Cluster) -> Result<Self, IdentityError> {
+        refuse_backup(data)?;
+        refuse_backup(&node_dir(data, node).join("disk"))?;
         let genesis = load_genesis(data)?;
         agree(cluster, &genesis, &genesis_path(data))?;
 
@@ -182,6 +187,7 @@ pub fn init_with_rules(
     rules: Option<u32>,
     fill: Fill<'_>,
 ) -> Result<Genesis, IdentityError> {
+    refuse_backup(data)?;
     let path = genesis_path(data);
     if path.exists() {
         let genesis = load_genesis(data)?;
@@ -285,6 +291,26 @@ pub fn admin_key_path(data: &Path) -> PathBuf {
 #[must_use]
 pub fn peers_key_path(data: &Path) -> PathBuf {
     data.join("peers.key")
+}
+
+/// `DIR/backup.json`, which marks a directory as written by `gridseal backup`.
+#[must_use]
+pub fn backup_manifest_path(dir: &Path) -> PathBuf {
+    dir.join("backup.json")
+}
+
+/// A node is never started from a backup: that would continue the old generation from an earlier state.
+fn refuse_backup(dir: &Path) -> Result<(), IdentityError> {
+    match backup_manifest_path(dir).exists() {
+        true => Err(IdentityError::file(
+            dir,
+            format!(
+                "this is a backup; restore it with `gridseal recover --from {}`",
+                dir.display()
+            ),
+        )),
+        false => Ok(()),
+    }
 }
 
 /// Whether the cluster file and the genesis tell the same story.

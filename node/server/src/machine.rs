@@ -18,7 +18,7 @@ use tokio::sync::{mpsc, watch};
 use crate::alarm::Alarms;
 use crate::archive::{Archive, attachment};
 use crate::backend::Receipt;
-use crate::events::{Events, Happened};
+use crate::events::Events;
 use crate::falsify::{self, Falsify, Wrong};
 use crate::feed::{Backlog, Fed, Origin};
 use crate::glance::Board;
@@ -112,7 +112,7 @@ impl Machine {
         }
         let certified = !applied.certified.is_empty();
         let applied = Arc::new(applied);
-        self.events.put(Happened::Applied(Arc::clone(&applied)));
+        self.events.put_entry(Arc::clone(&applied), ledger.state());
         self.feed(Fed::Applied {
             entry: Arc::new(entry),
             applied,
@@ -234,13 +234,7 @@ impl StateMachine for Machine {
     }
 
     fn snapshot(&mut self) -> Capture {
-        let ledger = self.ledger.read();
-        let captured = ledger.capture();
-        let files = ledger.frozen().flat_map(|(_, files)| files);
-        Capture {
-            encode: Box::new(move |give| captured.encode(&mut |piece| give(Bytes::from(piece)))),
-            attachments: files.map(attachment).collect(),
-        }
+        capture(&self.ledger.read())
     }
 
     fn attachments(&self) -> Option<Attachments> {
@@ -288,10 +282,20 @@ impl StateMachine for Machine {
                 self.waiters.deliver(&told, || receipt);
             }
         }
-        self.events.skip_to(index);
+        self.events.skip_to(index, ledger.state());
         self.feed(Fed::Restored(origin));
         self.archive.restored();
         Ok(())
+    }
+}
+
+/// A ledger's state and the archive files it refers to, for a snapshot.
+pub(crate) fn capture(ledger: &Ledger) -> Capture {
+    let captured = ledger.capture();
+    let files = ledger.frozen().flat_map(|(_, files)| files);
+    Capture {
+        encode: Box::new(move |give| captured.encode(&mut |piece| give(Bytes::from(piece)))),
+        attachments: files.map(attachment).collect(),
     }
 }
 

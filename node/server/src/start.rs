@@ -6,20 +6,25 @@
 //!
 //! Its future is boxed, so that a node is compiled with this crate, and not again with each that starts one.
 
+mod disk;
+mod error;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::io;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
 use futures::future::LocalBoxFuture;
 use ledger::block::Header;
+use ledger::generation::Lineage;
 use ledger::{Genesis, Ledger, NodeId, PublicKey};
 use parking_lot::RwLock;
-use raft::{Attachments, PeerAddr, Replica, Role};
+use raft::{Attachments, Disk, PeerAddr, Replica, Role};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
+use self::disk::check_disk;
+pub use self::error::StartError;
 use crate::actors;
 use crate::alarm::Alarms;
 use crate::api;
@@ -28,16 +33,19 @@ use crate::config::Cluster;
 use crate::events::Events;
 use crate::falsify::Falsify;
 use crate::feed::Backlog;
-use crate::gateway::{self, Batcher, Gateway, Inner, Peers, Survey};
+use crate::founding::{Guard, RunRecord};
+use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Peers, Survey};
 use crate::glance::Board;
 use crate::listen::{self, HttpListener};
 use crate::machine::Machine;
 use crate::membership;
+use crate::notices::Notices;
 use crate::parts::Parts;
 use crate::rules;
 use crate::seams::Seams;
 use crate::signed::Record;
 use crate::waiters::Waiters;
+use crate::{recovery, restored};
 
 /// Offers that wait for the batcher; beyond, whoever offers waits.
 const OFFERS: usize = 4096;
@@ -63,44 +71,13 @@ pub struct NodeConfig {
     pub falsify: Option<Falsify>,
 }
 
-/// Why a node did not start.
-#[derive(Debug, thiserror::Error)]
-pub enum StartError {
-    /// The cluster file has no such node.
-    #[error("{file} has no node {id}")]
-    UnknownNode {
-        /// The cluster file.
-        file: String,
-        /// The id asked for.
-        id: NodeId,
-    },
-    /// A founder's first start needs all founders in the cluster file.
-    #[error(
-        "{file} has no node {id}, which genesis.json names as a founder; at a founder's first start the file must list all founders"
-    )]
-    MissingFounder {
-        /// The cluster file.
-        file: String,
-        /// The founder that it lacks.
-        id: NodeId,
-    },
-    /// The log, its disk or the peers' port.
-    #[error(transparent)]
-    Raft(#[from] raft::StartError),
-    /// The group could not be formed.
-    #[error("can't form the group: {0}")]
-    Form(raft::ChangeError),
-    /// What was signed can't be read.
-    #[error("can't read what this node has signed: {0}")]
-    Record(io::Error),
-    /// The HTTP port.
-    #[error("can't listen on {addr} for HTTP: {source}")]
-    Listen {
-        /// The address.
-        addr: String,
-        /// What the network said.
-        source: io::Error,
-    },
+/// What a node keeps next to its key, outside its disk.
+#[derive(Clone, Default)]
+pub struct Home {
+    /// The generation that it belongs to.
+    pub lineage: Lineage,
+    /// Where it records that it has run. Without it, only its peers notice that it has lost its disk.
+    pub directory: Option<Arc<dyn Disk>>,
 }
 
 /// A running node.
@@ -112,11 +89,23 @@ pub struct Node {
     foreign: watch::Receiver<Option<String>>,
 }
 
-/// Starts a node. Must be called on a `LocalSet`, which the balancing actors share.
+/// [`start_at`] for a node of generation 0 that keeps nothing outside its disk.
 ///
 /// # Errors
 /// See [`StartError`]; nothing goes on running then.
 pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result<Node, StartError>> {
+    start_at(Home::default(), config, seams)
+}
+
+/// Starts a node. Must be called on a `LocalSet`, which the balancing actors share.
+///
+/// # Errors
+/// See [`StartError`]; nothing goes on running then.
+pub fn start_at(
+    home: Home,
+    config: NodeConfig,
+    seams: Seams,
+) -> LocalBoxFuture<'static, Result<Node, StartError>> {
     Box::pin(async move {
         let NodeConfig {
             id,
@@ -135,6 +124,15 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
         };
         let cluster_id = genesis.cluster();
         let patience = Duration::from_millis(cluster.timing.request_ms);
+        let Home { lineage, directory } = home;
+        let group = recovery::group_id(&genesis, &lineage);
+        let run_record = directory.map(|home| RunRecord { home, group });
+        if let Some(record) = &run_record {
+            check_disk(id, record, &lineage, &seams.disk).await?;
+        }
+        let copy = restored::state(&*seams.disk)
+            .await
+            .map_err(StartError::Provenance)?;
 
         let ledger = Arc::new(RwLock::new(Ledger::new()));
         let board = Board::new();
@@ -142,6 +140,10 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
         let waiters = Waiters::new(cluster.limits.pending);
         let backlog = Backlog::new(cluster.limits.body_bytes);
         let events = Events::default();
+        if copy.is_some() {
+            let shared = restored::shared_up_to(&*seams.disk).await;
+            events.set_rollback(Some(shared.map_err(StartError::Provenance)?));
+        }
         let (fed, feed) = mpsc::unbounded_channel();
         let (foreign, foreign_seen) = watch::channel(None);
         let archive = Arc::new(Archive::new(
@@ -163,7 +165,7 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
             backlog: Arc::clone(&backlog),
             alarms: alarms.clone(),
             cluster: cluster_id,
-            foreign,
+            foreign: foreign.clone(),
             contradicted: BTreeMap::new(),
             falsify: falsify.zip(gateway_key.clone()),
         };
@@ -200,7 +202,7 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
             id,
             &cluster,
             member.bind_peer.clone(),
-            cluster_id.0,
+            group,
             seams.entropy.seed(),
         );
         raft_config.secret = peers_secret;
@@ -209,7 +211,11 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
             .iter()
             .map(|node| (node.id, node.peer.clone()))
             .collect();
-        let replica = Replica::start(
+        let start_replica = match copy {
+            Some(restored::State::Quarantined) => Replica::start_quarantined,
+            _ => Replica::start,
+        };
+        let replica = start_replica(
             raft_config,
             Arc::clone(&seams.disk),
             Arc::clone(&seams.network),
@@ -220,6 +226,26 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
         .inspect_err(|_| parts.stop())?;
         let _ = known_replica.set(replica.clone());
         begun.send_replace(Some(replica.clone()));
+        let notices = Notices::default();
+        let guard = Guard {
+            replica: replica.clone(),
+            founders: is_founder(id, &genesis, &lineage).then(|| founders(&cluster, &genesis)),
+            is_new: replica.started_empty(),
+            record: run_record,
+            notices: notices.clone(),
+        };
+        if let Some(record) = &guard.record {
+            record.write(replica.disk_id()).await;
+        }
+        if copy.is_some() {
+            let watching = restored::run(
+                Arc::clone(&seams.disk),
+                replica.clone(),
+                notices.clone(),
+                events.clone(),
+            );
+            parts.errand("copy monitor", watching);
+        }
         let started = finish(
             Begun {
                 parts: parts.clone(),
@@ -240,6 +266,8 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
                 ready_at,
                 patience,
                 falsify,
+                lineage,
+                notices,
             },
             &seams,
             replica.clone(),
@@ -252,7 +280,13 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
             parts.stop();
             // The error at hand says more than what stopping might add.
             let _ = replica.shutdown().await;
+            return started;
         }
+        parts.errand("founding guard", async move {
+            if let Some(reason) = guard.run().await {
+                foreign.send_replace(Some(reason));
+            }
+        });
         started
     })
 }
@@ -276,6 +310,8 @@ struct Begun {
     ready_at: watch::Sender<Option<u64>>,
     patience: Duration,
     falsify: Option<Falsify>,
+    lineage: Lineage,
+    notices: Notices,
 }
 
 /// Everything behind the replica's start, which must be stopped again if this fails.
@@ -306,6 +342,8 @@ async fn finish(
         ready_at,
         patience,
         falsify,
+        lineage,
+        notices,
     } = begun;
     let cluster_id = genesis.cluster();
     let record = Record::open(&*seams.disk).await.map_err(StartError::Record)?;
@@ -324,18 +362,15 @@ async fn finish(
         })?;
     let listener = HttpListener::new(listener);
 
-    if genesis.nodes.iter().any(|(founder, _)| *founder == id) && replica.status().last_log.is_none() {
-        // Some of the founders would form a group of their own.
-        if let Some((missing, _)) = genesis.nodes.iter().find(|(id, _)| cluster.node(*id).is_none()) {
-            return Err(StartError::MissingFounder {
-                file: cluster.source.clone(),
-                id: *missing,
-            });
-        }
-        replica
-            .initialize(founders(&cluster, &genesis))
-            .await
-            .map_err(StartError::Form)?;
+    // Some of the founders would form a group of their own.
+    if is_founder(id, &genesis, &lineage)
+        && replica.started_empty()
+        && let Some((missing, _)) = genesis.nodes.iter().find(|(id, _)| cluster.node(*id).is_none())
+    {
+        return Err(StartError::MissingFounder {
+            file: cluster.source.clone(),
+            id: *missing,
+        });
     }
     let gateway_key = gateway_key.filter(|key| {
         let public = PublicKey(key.verifying_key().to_bytes());
@@ -378,6 +413,8 @@ async fn finish(
         entropy: Arc::clone(&seams.entropy),
         disk: Arc::clone(&seams.disk),
         alarms: alarms.clone(),
+        notices,
+        lineage,
         signed: signed_seen,
         backlog: Arc::clone(&backlog),
         ready_at,
@@ -387,7 +424,7 @@ async fn finish(
     let surveying = Arc::clone(&survey).run(
         replica.clone(),
         Arc::clone(&seams.disk),
-        genesis.rules() > Some(1),
+        genesis.rules() > Some(1) || gateway.lineage().number() > 0,
     );
     parts.run("survey", surveying);
     let batcher = Batcher {
@@ -445,7 +482,8 @@ impl Node {
         &self.api_addr
     }
 
-    /// Waits until the node can't go on, and says why: its disk failed, or its log is another cluster's.
+    /// Waits until the node can't go on, and says why: its disk failed or was lost, its log is another cluster's, or its
+    /// generation was superseded.
     pub async fn stopped(&self) -> String {
         let mut fault = self.gateway.replica().fault();
         let mut foreign = self.foreign.clone();
@@ -498,6 +536,11 @@ async fn resign_when_alarmed(replica: Replica, alarms: Alarms) {
         // The role may lag behind the transfer; asking again at once would only spin.
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
+}
+
+/// Whether a node forms the group when its log is empty. After a recovery none does: the group exists already.
+fn is_founder(id: NodeId, genesis: &Genesis, lineage: &Lineage) -> bool {
+    lineage.0.is_empty() && genesis.nodes.iter().any(|(founder, _)| *founder == id)
 }
 
 /// Where the founders are. The cluster file has the last word on that: who has moved changes it there, on every node.

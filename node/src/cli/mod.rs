@@ -5,6 +5,7 @@
 //! over HTTP like any other client and have no way in of their own.
 
 mod admin;
+mod backup;
 mod bench;
 mod breaking;
 mod call;
@@ -14,13 +15,16 @@ mod demo;
 mod descriptors;
 mod import;
 mod keys;
+mod location;
 mod member;
 mod node;
 mod program;
 mod progress;
+mod recover;
 mod rules;
 mod status;
 mod study;
+mod survey;
 mod table;
 mod text;
 mod totals;
@@ -70,6 +74,8 @@ enum Command {
     Keys(keys::Keys),
     Member(member::Member),
     Rules(rules::Rules),
+    Backup(backup::Backup),
+    Recover(recover::Recover),
     Break(breaking::Break),
     Bench(bench::Bench),
     Study(study::Command),
@@ -207,6 +213,8 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Keys(command) => command.run().await,
         Command::Member(command) => command.run().await,
         Command::Rules(command) => command.run().await,
+        Command::Backup(command) => command.run().await,
+        Command::Recover(command) => command.run().await,
         Command::Break(command) => command.run().await,
         Command::Bench(command) => command.run().await,
         Command::Study(command) => command.run().await,

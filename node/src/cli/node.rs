@@ -11,12 +11,14 @@ use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
 use super::descriptors::Reserving;
-use super::{Failure, Place, cluster_file};
+use super::program::quoted;
+use super::{Failure, Place, cluster_file, location};
 use crate::breaking::{CutNetwork, Parent, SlowDisk};
 use crate::falsify::{Falsify, Wrong};
-use crate::identity::{Identity, node_dir};
+use crate::identity::{Identity, load_lineage, node_dir};
+use crate::restored;
 use crate::seams::{Seams, SystemClock, SystemEntropy};
-use crate::start::{NodeConfig, StartError, start};
+use crate::start::{Home, NodeConfig, StartError, start_at};
 
 /// For demonstrations: falsifies this node's ledger from that log index on, so that it must fall out.
 const CORRUPT: &str = "GRIDSEAL_TEST_CORRUPT";
@@ -100,6 +102,10 @@ impl Node {
             Err(_) => None,
         };
         let directory = node_dir(&self.place.data, self.id).join("disk");
+        let home = Home {
+            lineage: load_lineage(&self.place.data, &identity.genesis)?,
+            directory: Some(Arc::new(FileDisk::new(node_dir(&self.place.data, self.id)))),
+        };
         raise_descriptors();
         let clients = cluster.node(self.id).map(|node| node.bind_api.clone());
         let peers = cluster
@@ -158,9 +164,16 @@ impl Node {
             |kind| signal(kind).map_err(|error| Failure::Broken(format!("no signal handler: {error}")));
         let (mut interrupt, mut terminate) =
             (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
-        let node = start(config, seams)
+        let unusable = |error: std::io::Error| Failure::Broken(format!("{}: {error}", directory.display()));
+        if let Some(state) = location::detect_copy(&directory).map_err(unusable)? {
+            restored::mark(Arc::clone(&seams.disk), state)
+                .await
+                .map_err(unusable)?;
+        }
+        let node = start_at(home, config, seams)
             .await
             .map_err(|error| not_started(error, &directory))?;
+        location::stamp(&directory).map_err(unusable)?;
         if let Some(parent) = parent {
             node.gateway().let_break(parent);
         }
@@ -169,6 +182,7 @@ impl Node {
             _ = terminate.recv() => None,
             () = parent_ends => None,
             why = node.stopped() => Some(why),
+            why = location::lost(&directory) => Some(why),
         };
         let closed = node.shutdown().await;
         match (stopped, closed) {
@@ -186,6 +200,18 @@ fn not_started(error: StartError, directory: &Path) -> Failure {
             "{}: another process runs this node; stop that one first, or start this one elsewhere with --data DIR",
             directory.display()
         )),
+        StartError::LostDisk(_) => Failure::Usage(format!("{}: {error}", directory.display())),
+        StartError::OtherGeneration { found, expected } if found > expected => Failure::Usage(format!(
+            "{}: the disk belongs to generation {found} of the cluster; copy the generation.json that `gridseal recover` wrote into the data directory",
+            directory.display()
+        )),
+        StartError::OtherGeneration { .. } => {
+            let disk = quoted(&directory.display().to_string());
+            Failure::Usage(format!(
+                "{}: {error}. Move it away, and the node gets the recovered ledger from the others: mv {disk} {disk}.old",
+                directory.display()
+            ))
+        }
         StartError::UnknownNode { .. }
         | StartError::MissingFounder { .. }
         | StartError::Listen { .. }

@@ -100,6 +100,11 @@ impl Status {
             for problem in &problems {
                 say!("{}", problem.text);
             }
+            for status in reports.iter().filter_map(|report| report.status.as_ref().ok()) {
+                for notice in status["notices"].as_array().into_iter().flatten() {
+                    say!("Note: {}.", notice.as_str().unwrap_or_default());
+                }
+            }
             let mut said = reports.iter().filter_map(|report| report.status.as_ref().ok());
             let newer =
                 said.find_map(|status| Some(rules::hint(&status["rules"])).filter(|hint| !hint.is_empty()));

@@ -1,11 +1,16 @@
 //! `gridseal verify`: check a seal's proof with nothing but the keys one trusts.
 
+mod conflicts;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use ledger::certificate::{self, Proof, Verdict};
+use ledger::certificate::{self, Broken, Proof, Verdict};
+use ledger::consistency::History;
+use ledger::generation::{GenerationProof, Lineage};
 use ledger::{ClusterId, PublicKey};
+use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::json;
 
@@ -16,23 +21,23 @@ use crate::say;
 
 /// Check offline what `gridseal call balancing.proof assetId=… epoch=…` answered, or what `gridseal study --certify` wrote.
 ///
-/// Trust comes from your own list of node keys only: a JWK set (--keys, as `gridseal keys voters` prints it for someone you
-/// trust) or a genesis.json that you hold (--genesis). It must be the list of those who voted when the proof was signed, which
-/// `gridseal keys voters --proof FILE` prints after a change of members or keys. Nothing is asked of any node. Exit codes: 0 the proof holds, 1 it does
-/// not (and which part fails), 2 a file is missing, empty or no JSON.
+/// Trust comes from your own lists of node keys only: a JWK set (--keys, as `gridseal keys voters` prints it for someone you
+/// trust) or a genesis.json that you hold (--genesis). One of the lists must be that of the voters when the proof was signed, which
+/// `gridseal keys voters --proof FILE` prints after a change of members or keys. No node is contacted.
+///
+/// Several proofs are also checked against each other: two different seals of one asset, epoch and version are a contradiction, and a
+/// proof from after the cut of a recovery is abandoned.
+///
+/// Exit codes: 0 all proofs hold, 1 one does not (and which part fails), 2 a file is missing, empty or no JSON.
 #[derive(Debug, Args)]
 pub(super) struct Verify {
-    /// The proof, as balancing.proof answered it, or many, one a line; - is standard input.
-    file: PathBuf,
-    /// The node keys you trust, as a JWK set.
-    #[arg(
-        long,
-        value_name = "FILE",
-        required_unless_present = "genesis",
-        conflicts_with = "genesis"
-    )]
-    keys: Option<PathBuf>,
-    /// The genesis whose node keys you trust; the proof must be of its cluster.
+    /// Files with a proof as balancing.proof answered it, or with several, one after the other; - is standard input.
+    #[arg(required = true)]
+    file: Vec<PathBuf>,
+    /// The node keys you trust, as a JWK set. Repeat it for proofs from before and after a change of members or keys.
+    #[arg(long, value_name = "FILE", required_unless_present = "genesis")]
+    keys: Vec<PathBuf>,
+    /// The genesis whose node keys you trust; the proofs must be of its cluster.
     #[arg(long, value_name = "FILE")]
     genesis: Option<PathBuf>,
     /// Print {"valid": …, "verdict" or "error": …}.
@@ -42,19 +47,27 @@ pub(super) struct Verify {
 
 impl Verify {
     pub(super) fn run(self) -> Result<(), Failure> {
-        let trusted = match (&self.keys, &self.genesis) {
-            (Some(file), _) => Trusted {
-                keys: jwks::parse(&read(file)?)
-                    .map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?,
-                cluster: None,
-            },
-            (None, Some(file)) => Trusted::by_genesis(file)?,
-            (None, None) => return Err(Failure::Usage("expected --keys or --genesis".to_owned())),
+        let mut trusted = match &self.genesis {
+            Some(file) => Trusted::by_genesis(file)?,
+            None => Trusted::default(),
         };
-        let text = read(&self.file)?;
-        let verdict = match one_a_line(&text) {
-            true => check_all(&text, &trusted),
-            false => check(&text, &trusted),
+        for file in &self.keys {
+            let keys = jwks::parse(&read(file)?);
+            trusted
+                .lists
+                .push(keys.map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?);
+        }
+        let texts = self.file.iter().map(|file| read(file));
+        let texts = texts.collect::<Result<Vec<_>, _>>()?;
+        let mut proofs = Vec::new();
+        for (file, text) in self.file.iter().zip(&texts) {
+            let file = (texts.len() > 1).then(|| format!("{}, ", file.display()));
+            let place = |line| format!("{}line {line}", file.as_deref().unwrap_or_default());
+            proofs.extend(split(text).into_iter().map(|(line, proof)| (place(line), proof)));
+        }
+        let verdict = match &proofs[..] {
+            [(_, proof)] => check(proof, &trusted),
+            proofs => check_all(proofs, &trusted),
         };
         if self.json {
             let report = match &verdict {
@@ -79,8 +92,10 @@ pub(super) fn read(file: &Path) -> Result<String, Failure> {
 }
 
 /// What a proof is held against.
+#[derive(Default)]
 pub(super) struct Trusted {
-    keys: Vec<(u64, PublicKey)>,
+    /// Lists of voters' keys. A proof must fit one of them.
+    lists: Vec<Vec<(u64, PublicKey)>>,
     /// The cluster, if it is known: another one may have the same keys.
     cluster: Option<ClusterId>,
 }
@@ -91,7 +106,7 @@ impl Trusted {
         let genesis = identity::read_genesis(file)?;
         Ok(Trusted {
             cluster: Some(genesis.cluster()),
-            keys: genesis.nodes,
+            lists: vec![genesis.nodes],
         })
     }
 }
@@ -111,37 +126,50 @@ pub(super) fn read_proof(text: &str) -> Result<Proof, Failure> {
     })
 }
 
-/// Whether a text has many proofs, one a line.
-fn one_a_line(text: &str) -> bool {
-    let mut lines = text.lines().filter(|line| !line.trim().is_empty());
-    let first = lines.next().unwrap_or_default();
-    lines.next().is_some() && serde_json::from_str::<IgnoredAny>(first).is_ok()
+/// Splits a text into its JSON values, each with the number of its first line. Whatever is not JSON is the last item.
+fn split(text: &str) -> Vec<(usize, &str)> {
+    let (mut items, mut line, mut rest) = (Vec::new(), 1, text);
+    loop {
+        let value = rest.trim_start();
+        if value.is_empty() && !items.is_empty() {
+            return items;
+        }
+        line += rest[..rest.len() - value.len()].matches('\n').count();
+        let mut values = serde_json::Deserializer::from_str(value).into_iter::<IgnoredAny>();
+        let end = match values.next() {
+            Some(Ok(_)) => values.byte_offset(),
+            _ => value.len(),
+        };
+        items.push((line, &value[..end]));
+        line += value[..end].matches('\n').count();
+        rest = &value[end..];
+    }
 }
 
-/// What many proofs prove, in words.
+/// What many proofs prove, in words. Each comes with its place, such as "line 3".
 ///
 /// # Errors
-/// Those of [`check`], with the line of the first proof that fails.
-fn check_all(text: &str, trusted: &Trusted) -> Result<String, Failure> {
-    let (mut seals, mut assets, mut epochs) = (0, BTreeSet::new(), BTreeSet::new());
-    for (place, line) in text
-        .lines()
-        .enumerate()
-        .filter(|(_, line)| !line.trim().is_empty())
-    {
-        let at = |message| format!("line {}: {message}", place + 1);
-        let (proof, _) = hold(line, trusted).map_err(|failure| match failure {
-            Failure::Refused(message) => Failure::Refused(at(message)),
-            Failure::Usage(message) => Failure::Usage(at(message)),
+/// Those of [`check`], with the place of the first proof that fails; `Refused` if the proofs conflict.
+fn check_all(proofs: &[(String, &str)], trusted: &Trusted) -> Result<String, Failure> {
+    let (mut assets, mut epochs, mut history) = (BTreeSet::new(), BTreeSet::new(), History::default());
+    for (place, text) in proofs {
+        let (proof, verdict, lineage) = hold(text, trusted).map_err(|failure| match failure {
+            Failure::Refused(message) => Failure::Refused(format!("{place}: {message}")),
+            Failure::Usage(message) => Failure::Usage(format!("{place}: {message}")),
             other => other,
         })?;
-        seals += 1;
+        history.add(&proof, &verdict, &lineage);
         assets.insert(proof.seal.asset);
         epochs.insert(proof.seal.epoch);
     }
+    let conflicts = history.conflicts();
+    if !conflicts.is_empty() {
+        return Err(Failure::Refused(conflicts::describe(&conflicts, proofs)));
+    }
     Ok(format!(
-        "VALID: all {seals} seals are final, of {} assets in {} epochs.\n\
+        "VALID: all {} seals are final, of {} assets in {} epochs.\n\
          Proved: enough nodes with keys on your list computed these very seals from the same log. Not proved: that the meters told the truth.",
+        proofs.len(),
         assets.len(),
         epochs.len()
     ))
@@ -152,26 +180,47 @@ fn check_all(text: &str, trusted: &Trusted) -> Result<String, Failure> {
 /// # Errors
 /// `Refused`, saying which part fails.
 pub(super) fn check(proof: &str, trusted: &Trusted) -> Result<String, Failure> {
-    hold(proof, trusted).map(|(proof, verdict)| words(&proof, &verdict))
+    hold(proof, trusted).map(|(proof, verdict, lineage)| words(&proof, &verdict, &lineage))
 }
 
-/// Holds a proof against what is trusted.
-fn hold(proof: &str, trusted: &Trusted) -> Result<(Proof, Verdict), Failure> {
-    let proof = read_proof(proof)?;
+/// The member that the proofs of a recovered cluster have in addition.
+#[derive(Deserialize)]
+struct InGeneration {
+    generation: Option<GenerationProof>,
+}
+
+/// Verifies a proof against what is trusted, and returns it with its generation.
+fn hold(text: &str, trusted: &Trusted) -> Result<(Proof, Verdict, Lineage), Failure> {
+    let proof = read_proof(text)?;
     let of = proof.header.cluster;
     if let Some(cluster) = trusted.cluster.filter(|cluster| *cluster != of) {
         return Err(Failure::Refused(format!(
             "the proof is of cluster {of}, but the genesis is that of cluster {cluster}"
         )));
     }
-    match certificate::verify(&proof, &trusted.keys) {
-        Ok(verdict) => Ok((proof, verdict)),
-        Err(broken) => Err(Failure::Refused(format!("the proof does not hold: {broken}"))),
-    }
+    let broken = |why: &dyn std::fmt::Display| Failure::Refused(format!("the proof does not hold: {why}"));
+    let is_wrong_list =
+        |result: &Result<_, _>| matches!(result, Err(Broken::Untrusted { .. } | Broken::Listed { .. }));
+    let results = trusted.lists.iter().map(|keys| certificate::verify(&proof, keys));
+    let result = results.min_by_key(|result| (result.is_err(), is_wrong_list(result)));
+    let verdict = result
+        .ok_or_else(|| broken(&"no keys are trusted"))?
+        .map_err(|error| broken(&error))?;
+    let InGeneration { generation } = serde_json::from_str(text).map_err(|error| broken(&error))?;
+    let lineage = match generation {
+        Some(generation) if generation.opens(&proof.header) => generation.lineage,
+        Some(_) => {
+            return Err(broken(
+                &"its `generation` is not the one that the block's header commits to",
+            ));
+        }
+        None => Lineage::default(),
+    };
+    Ok((proof, verdict, lineage))
 }
 
 /// The verdict in words: what is proved, by whom, and what is not.
-fn words(proof: &Proof, verdict: &Verdict) -> String {
+fn words(proof: &Proof, verdict: &Verdict, lineage: &Lineage) -> String {
     let seal = &proof.seal;
     let contracts = &seal.contracts;
     let served = contracts.iter().filter(|contract| contract.energy.get() > 0);
@@ -179,10 +228,10 @@ fn words(proof: &Proof, verdict: &Verdict) -> String {
         0 => String::new(),
         all => format!("; {} of its own {all} contracts delivered", served.count()),
     };
-    let signers: Vec<String> = verdict.signers.iter().map(ToString::to_string).collect();
-    let signers = match &*signers {
-        [first @ .., last] if !first.is_empty() => format!("Nodes {} and {last}", first.join(", ")),
-        one => format!("Node {}", one.concat()),
+    let signers = conflicts::nodes(&verdict.signers);
+    let generation = match lineage.number() {
+        0 => String::new(),
+        number => format!(", generation {number}"),
     };
     let statements = match seal.watermark {
         1 => "1 statement".to_owned(),
@@ -207,7 +256,7 @@ fn words(proof: &Proof, verdict: &Verdict) -> String {
     format!(
         "VALID: version {} of the seal of {} for epoch {} is final.\n\
          It covers {statements}: {} Wh in, {} Wh out{served}.\n\
-         Its digest {} is leaf {} of {} in block {} of cluster {}.\n\
+         Its digest {} is leaf {} of {} in block {} of cluster {}{generation}.\n\
          {signers} signed {held} with keys on your list; {}.\n\
          Proved: these nodes computed this very seal from the same log. Not proved: that the meters told the truth.",
         seal.version,
@@ -222,4 +271,16 @@ fn words(proof: &Proof, verdict: &Verdict) -> String {
         proof.header.cluster,
         quorums.join("; "),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn proofs_are_split_whether_they_take_one_line_or_many() {
+        assert_eq!(split("{}\n\n{\n}{}\r\n"), [(1, "{}"), (3, "{\n}"), (4, "{}")]);
+        assert_eq!(split("{}\n{\"cut\n{}"), [(1, "{}"), (2, "{\"cut\n{}")]);
+        assert_eq!(split(" \n"), [(2, "")]);
+    }
 }

@@ -146,8 +146,11 @@ pub(crate) fn status_json(backend: &dyn super::backend::Backend) -> Value {
             "unreachable": health.unreachable.get(node),
         })
     });
+    let lineage = backend.lineage();
     json!({
         "cluster": ledger.cluster,
+        "generation": { "number": lineage.number(), "id": lineage.id() },
+        "notices": backend.notices(),
         "node": status.node,
         "leader": status.current_leader(),
         "majority": status.silent_for.is_none(),

@@ -25,13 +25,13 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
 use super::answer::{Answer, NOW};
-use super::backend::Backend;
+use super::backend::{Backend, Unanswered};
 use super::error::Fault;
 use super::json::Json;
 use super::params::{self, Params, Wrong};
 use super::route::{Access, Body, Methods, Route, optional, schema};
 use super::{Edge, body, query, wire};
-use crate::events::{Happened, Heard, Listener};
+use crate::events::{EventId, Happened, Heard, Listener};
 use crate::glance;
 
 /// Where they are served.
@@ -142,9 +142,9 @@ impl Wanted {
 }
 
 /// The index in `Last-Event-ID`. What no node wrote is a position that nobody knows any more.
-fn last(headers: &HeaderMap) -> Option<u64> {
+fn last(headers: &HeaderMap) -> Option<EventId> {
     let last = headers.get(LAST)?.to_str().unwrap_or_default().trim();
-    (!last.is_empty()).then(|| last.parse().unwrap_or(0))
+    (!last.is_empty()).then(|| EventId::parse(last).unwrap_or_default())
 }
 
 /// Answers `GET /api/events`.
@@ -159,8 +159,9 @@ pub(super) async fn serve(State(edge): State<Edge>, request: Request) -> Respons
     response
 }
 
-fn listen(edge: &Edge, wanted: Wanted, after: Option<u64>) -> Response {
-    let listener = edge.backend.events().listen(after);
+fn listen(edge: &Edge, wanted: Wanted, after: Option<EventId>) -> Response {
+    let events = edge.backend.events();
+    let listener = after.map_or_else(|| events.listen(None), |after| events.resume(after));
     let (out, pieces) = mpsc::channel(0);
     let telling = Teller {
         backend: Arc::clone(&edge.backend),
@@ -215,7 +216,8 @@ impl Teller {
         }
         // The books of such a node aren't to be believed.
         let mut is_wrong = !status.alarms.is_empty();
-        self.hand_on(listener.position()).await?;
+        self.hand_on(listener.id()).await?;
+        self.check_position(&mut listener).await?;
         loop {
             let due = self.changed.map(|_| self.told + PACE);
             let quiet = self.written + QUIET;
@@ -246,9 +248,25 @@ impl Teller {
                 self.told = Instant::now();
             }
             if !self.text.is_empty() || self.written.elapsed() >= QUIET {
-                self.hand_on(listener.position()).await?;
+                self.hand_on(listener.id()).await?;
             }
         }
+    }
+
+    /// A client may know more than this node does. If it knows more than the cluster has committed, its history was rolled back.
+    async fn check_position(&mut self, listener: &mut Listener) -> Result<(), Gone> {
+        let position = listener.position();
+        while position > self.backend.glance().applied {
+            match self.backend.barrier().await {
+                Err(Unanswered::NoLeader) => self.hand_on(listener.id()).await?,
+                Ok(()) if position > self.backend.glance().applied => {
+                    listener.skip();
+                    break;
+                }
+                _ => break,
+            }
+        }
+        Ok(())
     }
 
     fn event(&mut self, kind: Kind, data: &impl Serialize) {
@@ -266,11 +284,11 @@ impl Teller {
     }
 
     /// Sends all that is written, with `id` as the id of its last event.
-    async fn hand_on(&mut self, id: u64) -> Result<(), Gone> {
+    async fn hand_on(&mut self, id: EventId) -> Result<(), Gone> {
         let mut text = std::mem::take(&mut self.text);
         // Without its blank line the last event takes another field.
         if text.pop().is_none() && self.wanted.positions {
-            text = format!("event: position\ndata: {}\n", json!({ "applied": id }));
+            text = format!("event: position\ndata: {}\n", json!({ "applied": id.index }));
         }
         text.push_str(&format!("id: {id}\n\n"));
         self.send(text).await

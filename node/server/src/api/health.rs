@@ -50,7 +50,8 @@ fn no_majority(voters: &[NodeId], silent_for: Duration) -> String {
     let voters: Vec<String> = voters.iter().map(ToString::to_string).collect();
     format!(
         "no majority of the nodes {} has answered for {} s: nothing can be written, and reads are answered only with \
-         ?consistency=local; start the nodes that are down, or mend the network between them",
+         ?consistency=local; start the nodes that are down, or repair the network between them. If a majority has lost its data for \
+         good, see `gridseal help recover`",
         voters.join(", "),
         silent_for.as_secs()
     )

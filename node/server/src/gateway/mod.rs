@@ -35,6 +35,7 @@ use bytes::Bytes;
 use ed25519_dalek::{Signer, SigningKey};
 use ledger::canonical::Canonical;
 use ledger::envelope::LIFETIME_MS;
+use ledger::generation::Lineage;
 use ledger::{
     Action, AssetId, ClusterId, Envelope, EnvelopeRef, Epoch, Ledger, NodeId, Nonce, PublicKey, Refusal,
     Settlement, Signature,
@@ -63,6 +64,7 @@ use crate::breaking::Parent;
 use crate::events::Events;
 use crate::feed::Backlog;
 use crate::glance::{self, Board, Glance};
+use crate::notices::Notices;
 use crate::order::{Done, NotDone, Order};
 use crate::parts::Parts;
 use crate::seams::Entropy;
@@ -134,6 +136,8 @@ pub(crate) struct Inner {
     /// Asked only for what it counts.
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) alarms: Alarms,
+    pub(crate) notices: Notices,
+    pub(crate) lineage: Lineage,
     /// The blocks that this node computed and signed.
     pub(crate) signed: watch::Receiver<Option<Own>>,
     /// Entries applied but not yet worked off by the actors.
@@ -568,6 +572,14 @@ impl Backend for Gateway {
 
     fn parent(&self) -> Option<&Parent> {
         self.inner.parent.get()
+    }
+
+    fn lineage(&self) -> Lineage {
+        self.inner.lineage.clone()
+    }
+
+    fn notices(&self) -> Vec<String> {
+        self.inner.notices.list()
     }
 
     fn archive(&self) -> ArchiveStatus {

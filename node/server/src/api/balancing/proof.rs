@@ -63,7 +63,14 @@ async fn proof(call: Call) -> Result<Answer, Fault> {
     }
     let ledger = call.ledger_at(epoch).await?;
     match ledger.proof(&asset, epoch, version) {
-        Some(proof) => Ok(serde_json::to_value(proof).unwrap_or_default().into()),
+        Some(proof) => {
+            let opening = ledger.generation_proof(proof.header.index);
+            let mut proof = serde_json::to_value(proof).unwrap_or_default();
+            if let Some(opening) = opening {
+                proof["generation"] = json!(opening);
+            }
+            Ok(proof.into())
+        }
         None => Err(Fault::NotFound {
             code: "unknown_version",
             message: format!("`{asset}` epoch {epoch} has no such version"),

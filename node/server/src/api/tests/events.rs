@@ -73,7 +73,7 @@ fn who_comes_back_gets_what_he_missed_or_is_told_that_nobody_knows() {
     let (some, _) = heard(&client, "", last - 2);
     assert!(some.len() < all.len() && all.ends_with(&some[1..]), "{some:?}");
     assert_eq!(names(&heard(&client, "", last).0), ["leader"]);
-    client.solo.events.skip_to(last + 1);
+    client.solo.events.skip_to(last + 1, ledger::Digest::ZERO);
     assert_eq!(names(&heard(&client, "", last).0), ["leader", "gap"]);
     assert_eq!(
         names(&heard(&client, "kinds=alarm", last).0),

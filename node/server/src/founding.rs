@@ -1,0 +1,166 @@
+//! A cluster is founded once.
+//!
+//! Founders with empty disks form the Raft group. If a majority did that a second time after losing their disks, they would start a
+//! second ledger under the same cluster id. Two guards prevent it:
+//!
+//! 1. A node records the id of its disk next to its key ([`RunRecord`]), and refuses to start with another disk.
+//! 2. A founder with an empty log first greets the other founders, and stops if one has met it with another disk ([`Guard`]).
+//!
+//! Keys that were restored without the record, while no surviving founder is reachable, can't be told from a new cluster.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use ledger::NodeId;
+use raft::{Disk, PeerAddr, Rejection, Replica};
+
+use crate::notices::Notices;
+
+/// The directory of the record: an empty file named `<group id>-<disk id>`.
+const DIR: &str = "has-run";
+/// How long a founder tries to reach all the others before it goes ahead without them.
+const WAIT_FOR_ALL: Duration = Duration::from_secs(3);
+/// Between two attempts to reach a founder.
+const RETRY: Duration = Duration::from_millis(20);
+
+/// What to do about a node that has lost its disk.
+pub(crate) fn lost_disk_remedy(node: NodeId) -> String {
+    format!(
+        "If the disk is only not mounted or was moved, put it back. If a majority of the nodes still has its data, replace this node: \
+         `gridseal member remove --id {node}`, then `gridseal member add` with a new id. If a majority is lost, run `gridseal recover` \
+         on a survivor or a backup"
+    )
+}
+
+/// Which disk a node has run with in one generation. Stored outside that disk.
+#[derive(Clone)]
+pub(crate) struct RunRecord {
+    pub(crate) home: Arc<dyn Disk>,
+    pub(crate) group: [u8; 32],
+}
+
+impl RunRecord {
+    fn path(&self, disk: u128) -> String {
+        format!("{DIR}/{}-{disk:032x}", hex::encode(self.group))
+    }
+
+    /// The id of the disk; `None` if the node has never run in this generation.
+    pub(crate) async fn read(&self) -> io::Result<Option<u128>> {
+        let names = match self.home.list(DIR).await {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            names => names?,
+        };
+        let prefix = format!("{}-", hex::encode(self.group));
+        let disk = |name: &String| u128::from_str_radix(name.strip_prefix(&prefix)?, 16).ok();
+        Ok(names.iter().find_map(disk))
+    }
+
+    /// Records the disk. A failure is only logged: the directory of the keys may be read-only.
+    pub(crate) async fn write(&self, disk: u128) {
+        let writing = async {
+            match self.read().await? {
+                Some(known) if known == disk => return Ok(()),
+                Some(known) => self.home.rename(&self.path(known), &self.path(disk)).await?,
+                None => {
+                    self.home.create_dir(DIR).await?;
+                    self.home.open(&self.path(disk), true).await?;
+                }
+            }
+            self.home.sync_dir(DIR).await
+        };
+        if let Err(error) = writing.await {
+            tracing::warn!(%error, "can't record that this node has run; it won't notice by itself if it loses its disk");
+        }
+    }
+}
+
+/// Forms the group if this node is a founder, and watches for peers that reject the node.
+pub(crate) struct Guard {
+    pub(crate) replica: Replica,
+    /// All founders, if this node is one and the cluster has never been recovered.
+    pub(crate) founders: Option<BTreeMap<NodeId, PeerAddr>>,
+    /// Whether the node started with an empty log.
+    pub(crate) is_new: bool,
+    pub(crate) record: Option<RunRecord>,
+    pub(crate) notices: Notices,
+}
+
+impl Guard {
+    /// Returns the reason why the node must stop, or `None` once the replica has stopped.
+    pub(crate) async fn run(self) -> Option<String> {
+        let mut rejections = self.replica.rejections();
+        let mut status = self.replica.watch_status();
+        let mut founders = self.founders.as_ref().filter(|_| self.is_new);
+        if let Some(founders) = founders {
+            self.greet(founders).await;
+        }
+        loop {
+            let current = rejections.borrow_and_update().clone();
+            if let Some(reason) = self.judge(&current).await {
+                tracing::error!("{reason}");
+                return Some(reason);
+            }
+            if let Some(founders) = founders.take() {
+                match self.replica.initialize(founders.clone()).await {
+                    Ok(()) => {}
+                    Err(raft::ChangeError::Stopped) => return None,
+                    Err(error) => return Some(format!("can't form the group: {error}")),
+                }
+            }
+            tokio::select! {
+                changed = rejections.changed() => changed.ok()?,
+                _ = status.wait_for(|status| status.role == raft::Role::Stopped) => return None,
+            }
+        }
+    }
+
+    /// Waits until every other founder has accepted or refused a hello, or for [`WAIT_FOR_ALL`].
+    async fn greet(&self, founders: &BTreeMap<NodeId, PeerAddr>) {
+        let me = self.replica.status().id;
+        let greet = async |(peer, addr): (&NodeId, &PeerAddr)| {
+            let unanswered = |error: io::Error| error.kind() != io::ErrorKind::PermissionDenied;
+            while self.replica.greet(*peer, &addr.0).await.is_err_and(unanswered) {
+                tokio::time::sleep(RETRY).await;
+            }
+        };
+        let others = founders.iter().filter(|(peer, _)| **peer != me);
+        if tokio::time::timeout(WAIT_FOR_ALL, join_all(others.map(greet)))
+            .await
+            .is_err()
+        {
+            tracing::info!("not all founders answer; forming the cluster with those that do");
+        }
+    }
+
+    /// Returns the reason to stop, if these rejections are one.
+    async fn judge(&self, rejections: &BTreeMap<NodeId, Rejection>) -> Option<String> {
+        let me = self.replica.status().id;
+        let mut notice = None;
+        for (peer, rejection) in rejections {
+            let Rejection::LostDisk { known } = rejection else {
+                return Some(format!(
+                    "the cluster was recovered: node {peer} is in a later generation than this node's data. To rejoin as node {me}, \
+                     copy generation.json from the machine that ran `gridseal recover` into the data directory, and move \
+                     node-{me}/disk away"
+                ));
+            };
+            let reason = format!(
+                "node {peer} has met node {me} with another disk, so node {me} has lost its data. {}",
+                lost_disk_remedy(me)
+            );
+            // An established node is not stopped on the word of one peer.
+            if self.is_new {
+                if let Some(record) = &self.record {
+                    record.write(*known).await;
+                }
+                return Some(reason);
+            }
+            notice = Some(reason);
+        }
+        self.notices.set("lost disk", notice);
+        None
+    }
+}

@@ -1,0 +1,85 @@
+//! `generation.json`: the generation that the nodes of a data directory belong to. There is none until the cluster is recovered.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use ledger::Genesis;
+use ledger::generation::{Lineage, Recovery};
+use serde::{Deserialize, Serialize};
+
+use super::IdentityError;
+use super::keys::write_new;
+
+const FORMAT: &str = "gridseal-generation-v1";
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct GenerationJson {
+    format: String,
+    lineage: Lineage,
+    /// The last recovery of the lineage.
+    recovery: Recovery,
+}
+
+impl GenerationJson {
+    fn check(self, genesis: &Genesis) -> Result<Lineage, &'static str> {
+        let mut parent = self.lineage.clone();
+        if self.format != FORMAT {
+            Err("its format is unknown to this build")
+        } else if self.recovery.cluster != genesis.cluster() {
+            Err("it belongs to another cluster than genesis.json")
+        } else if !self.recovery.is_authorized(genesis)
+            || parent.0.pop() != Some(self.recovery.link())
+            || parent.id() != self.recovery.parent
+        {
+            Err("it was changed after the admin signed it")
+        } else {
+            Ok(self.lineage)
+        }
+    }
+}
+
+/// `DATA/generation.json`.
+#[must_use]
+pub fn generation_path(data: &Path) -> PathBuf {
+    data.join("generation.json")
+}
+
+/// Reads the data directory's generation; generation 0 if there is no such file.
+///
+/// # Errors
+/// The file can't be read, was changed, or belongs to another cluster.
+pub fn load_lineage(data: &Path, genesis: &Genesis) -> Result<Lineage, IdentityError> {
+    let path = generation_path(data);
+    let text = match fs::read_to_string(&path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Lineage::default()),
+        text => text.map_err(|error| IdentityError::file(&path, error))?,
+    };
+    let invalid = |why: &dyn std::fmt::Display| {
+        IdentityError::file(
+            &path,
+            format!("{why}; copy the one that `gridseal recover` wrote"),
+        )
+    };
+    let json: GenerationJson = serde_json::from_str(&text).map_err(|error| invalid(&error))?;
+    json.check(genesis).map_err(|why| invalid(&why))
+}
+
+/// Replaces the data directory's generation, atomically and durably.
+///
+/// # Errors
+/// The file can't be written.
+pub fn write_generation(data: &Path, lineage: Lineage, recovery: Recovery) -> Result<(), IdentityError> {
+    let path = generation_path(data);
+    let next = path.with_extension(format!("{}.next", recovery.digest()));
+    let json = GenerationJson {
+        format: FORMAT.to_owned(),
+        lineage,
+        recovery,
+    };
+    let text = serde_json::to_string_pretty(&json).map_err(|error| IdentityError::file(&path, error))?;
+    write_new(&next, format!("{text}\n").as_bytes(), 0o644)?;
+    let replaced = fs::rename(&next, &path).and_then(|()| File::open(data)?.sync_all());
+    replaced.map_err(|error| IdentityError::file(&path, error))
+}

@@ -1,0 +1,29 @@
+//! Conditions that an operator should know about, and that don't stop the node. They are logged, and listed in `cluster.status`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+/// The current notices, at most one for each topic. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Notices(Arc<Mutex<BTreeMap<&'static str, String>>>);
+
+impl Notices {
+    /// Sets or clears the notice of a topic, and logs it if it is new.
+    pub(crate) fn set(&self, topic: &'static str, notice: Option<String>) {
+        let mut notices = self.0.lock();
+        match notice {
+            Some(notice) if notices.get(topic) == Some(&notice) => {}
+            Some(notice) => {
+                tracing::warn!("{notice}");
+                notices.insert(topic, notice);
+            }
+            None => drop(notices.remove(topic)),
+        }
+    }
+
+    pub(crate) fn list(&self) -> Vec<String> {
+        self.0.lock().values().cloned().collect()
+    }
+}

@@ -1,0 +1,217 @@
+//! Recovery: from a backup or a survivor's disk to the first disk of a new generation.
+//!
+//! The *cut* is the last entry that the source knows to be committed. Entries after it may have been acknowledged by the lost majority, or
+//! replaced there by others. Their requests are kept, but applied after the recovery, so the old generation's history is never extended.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+
+use ed25519_dalek::{Signer as _, SigningKey};
+use ledger::generation::{Lineage, Member, Recovery};
+use ledger::{Action, Body, Digest, Entry, Genesis, Ledger, NodeId, Refusal, Signature, Timestamp};
+use raft::offline::Image;
+use raft::{Disk, Payload, PeerAddr};
+
+use crate::{archive, identity, machine};
+
+/// Why a recovery is not possible.
+#[derive(Debug, thiserror::Error)]
+pub enum RecoveryError {
+    /// The source is damaged or can't be read, or the new disk can't be written.
+    #[error(transparent)]
+    Disk(#[from] io::Error),
+    /// The source belongs to another cluster.
+    #[error("it belongs to another cluster than genesis.json")]
+    OtherCluster,
+    /// The source has not even the genesis.
+    #[error("it holds no ledger: the cluster had not started when this was written")]
+    Empty,
+    /// The ledger refuses the recovery.
+    #[error("the ledger refuses the recovery: {0}")]
+    Refused(Refusal),
+}
+
+/// The Raft group of a generation.
+pub fn group_id(genesis: &Genesis, lineage: &Lineage) -> [u8; 32] {
+    raft::group_id(genesis.cluster().0, lineage.number(), lineage.id().0)
+}
+
+/// A disk's ledger at its cut.
+pub struct Source {
+    image: Image,
+    ledger: Ledger,
+    cut: u64,
+    /// The entries after the cut that are applied in the new generation.
+    tail: Vec<Entry>,
+}
+
+impl Source {
+    /// Replays the disk up to its cut.
+    ///
+    /// # Errors
+    /// See [`RecoveryError`].
+    pub async fn load(image: Image, genesis: &Genesis) -> Result<Source, RecoveryError> {
+        raft::generation_of(&image.owner().group, &genesis.cluster().0).ok_or(RecoveryError::OtherCluster)?;
+        let marked = image.committed().ok_or(RecoveryError::Empty)?;
+        let mut tail = BTreeMap::new();
+        for index in image.indexes().filter(|index| *index > marked) {
+            if let Payload::App(bytes) = image.entry(index).await? {
+                tail.extend(decode(index, &bytes)?.map(|entry| (index, entry)));
+            }
+        }
+        // The commit mark lags. Nodes sign only committed blocks, so a signature under a block of this log moves the cut there.
+        let attestations = tail.iter().flat_map(|(at, entry)| match &entry.body {
+            Body::Attestations { attestations } => {
+                attestations.iter().filter(|signed| signed.index < *at).collect()
+            }
+            _ => Vec::new(),
+        });
+        let signed = attestations.map(|signed| (signed.index, signed.header)).max();
+        let mut replayed = None;
+        if let Some((index, header)) = signed.filter(|(index, _)| *index > marked) {
+            let ledger = replay(&image, index).await?;
+            replayed =
+                (ledger.block(index).map(|block| block.digest) == Some(header)).then_some((index, ledger));
+        }
+        let (cut, mut ledger) = match replayed {
+            Some(replayed) => replayed,
+            None => (marked, replay(&image, marked).await?),
+        };
+        if ledger.genesis().ok_or(RecoveryError::Empty)? != genesis {
+            return Err(RecoveryError::OtherCluster);
+        }
+
+        let mut requests = Vec::new();
+        for (index, mut entry) in tail.split_off(&(cut + 1)) {
+            match &mut entry.body {
+                // Signatures under kept blocks count, wherever they are in the log.
+                Body::Attestations { .. } => {
+                    entry.at = Timestamp::ZERO;
+                    ledger.apply(index, &entry);
+                }
+                Body::Envelopes { envelopes } => {
+                    envelopes.retain(|envelope| !changes_members(&envelope.action));
+                    requests.push(entry);
+                }
+                _ => requests.push(entry),
+            }
+        }
+        Ok(Source {
+            image,
+            ledger,
+            cut,
+            tail: requests,
+        })
+    }
+
+    /// The ledger at the cut.
+    pub fn ledger(&self) -> &Ledger {
+        &self.ledger
+    }
+
+    /// The last log index that is kept.
+    pub fn cut(&self) -> u64 {
+        self.cut
+    }
+
+    /// How many requests after the cut are applied in the new generation.
+    pub fn unconfirmed_requests(&self) -> usize {
+        let requests = |entry: &Entry| match &entry.body {
+            Body::Envelopes { envelopes } => envelopes.len(),
+            _ => 0,
+        };
+        self.tail.iter().map(requests).sum()
+    }
+
+    /// Starts a generation with these members, in ascending order, and writes the disk of the member `node` to the empty disk `to`.
+    /// The other members start with empty disks. `salt` must be random.
+    ///
+    /// # Errors
+    /// See [`RecoveryError`].
+    pub async fn recover(
+        mut self,
+        members: Vec<Member>,
+        (admin, salt): (&SigningKey, Digest),
+        (node, to): (NodeId, Arc<dyn Disk>),
+    ) -> Result<(Recovery, Lineage), RecoveryError> {
+        let ledger = &mut self.ledger;
+        let mut recovery = Recovery {
+            cluster: ledger.cluster(),
+            parent: ledger.lineage().id(),
+            salt,
+            cut: self.cut,
+            head: ledger.head().map_or(Digest::ZERO, |block| block.digest),
+            state: ledger.state(),
+            members,
+            admin: identity::public(admin),
+            signature: Signature([0; 64]),
+        };
+        recovery.signature = Signature(admin.sign(&recovery.digest().0).to_bytes());
+        ledger.recover(&recovery).map_err(RecoveryError::Refused)?;
+        let mut index = ledger.applied().unwrap_or(0);
+        for entry in &self.tail {
+            index += 1;
+            apply(&self.image, ledger, index, entry).await?;
+        }
+        let lineage = ledger.lineage();
+        let group = group_id(ledger.genesis().ok_or(RecoveryError::Empty)?, &lineage);
+        let voters = recovery.members.iter();
+        let voters = voters
+            .map(|member| (member.node, PeerAddr(member.peer.clone())))
+            .collect();
+        let state = (index, machine::capture(ledger));
+        self.image.seed(to, (group, node), voters, state).await?;
+        Ok((recovery, lineage))
+    }
+}
+
+/// The recovery names the members; an unconfirmed request must not change them again.
+fn changes_members(action: &Action) -> bool {
+    matches!(
+        action,
+        Action::RegisterNode { .. } | Action::PromoteNode { .. } | Action::RevokeNode { .. }
+    )
+}
+
+/// Decodes an entry; `None` for bytes that every build refuses.
+fn decode(index: u64, bytes: &[u8]) -> io::Result<Option<Entry>> {
+    match Entry::unknown_version(bytes) {
+        Some(version) => Err(io::Error::other(format!(
+            "log entry {index} has version {version}, which this build doesn't know: recover with the cluster's newer build"
+        ))),
+        None => Ok(Entry::decode(bytes).ok()),
+    }
+}
+
+/// Returns the ledger after the entry at `last`.
+async fn replay(image: &Image, last: u64) -> io::Result<Ledger> {
+    let mut ledger = match image.snapshot().await? {
+        Some(bytes) => Ledger::restore(&bytes).map_err(io::Error::other)?,
+        None => Ledger::new(),
+    };
+    for index in image.indexes().take_while(|index| *index <= last) {
+        match image.entry(index).await? {
+            Payload::Blank => ledger.apply_blank(index),
+            Payload::Membership(configs) => ledger.apply_membership(index, configs),
+            Payload::App(bytes) => match decode(index, &bytes)? {
+                Some(entry) => apply(image, &mut ledger, index, &entry).await?,
+                None => drop(ledger.apply_raw(index, &bytes)),
+            },
+        }
+    }
+    Ok(ledger)
+}
+
+/// Loads the archived epochs that an entry needs, and applies it.
+async fn apply(image: &Image, ledger: &mut Ledger, index: u64, entry: &Entry) -> io::Result<()> {
+    for epoch in ledger.needs(entry) {
+        let mut contents = Vec::new();
+        for file in ledger.absent(epoch).unwrap_or_default() {
+            contents.push(image.attachment(&archive::attachment(file)).await?);
+        }
+        ledger.thaw(&archive::decode(epoch, ledger.bounds(), &contents)?);
+    }
+    ledger.apply(index, entry);
+    Ok(())
+}

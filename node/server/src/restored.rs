@@ -1,0 +1,125 @@
+//! A node that was started from a copy of its disk.
+//!
+//! The process that starts the node detects the copy and calls [`mark`]. The node then starts in Raft's quarantine
+//! ([`Replica::start_quarantined`]), and shows a notice until an operator deletes the mark or recovers the cluster.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raft::offline::Image;
+use raft::{Disk, Replica};
+
+use crate::events::Events;
+use crate::notices::Notices;
+
+/// The directory of the mark, which is an empty file named after the [`State`].
+const DIR: &str = "copy";
+/// The start of the name of a second empty file, which ends with the index that [`shared_up_to`] returns.
+const SHARED: &str = "shared-up-to-";
+/// How often the mark is looked at while there is one.
+const EVERY: Duration = Duration::from_millis(500);
+
+/// How far a copy has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum State {
+    /// It must not vote yet.
+    Quarantined,
+    /// It takes part like any other node.
+    Joined,
+}
+
+impl State {
+    fn path(self) -> String {
+        match self {
+            State::Quarantined => format!("{DIR}/quarantined"),
+            State::Joined => format!("{DIR}/joined"),
+        }
+    }
+
+    fn notice(self, node: u64) -> String {
+        let mark = format!("node-{node}/disk/{DIR} in its data directory");
+        match self {
+            State::Quarantined => format!(
+                "node {node} was started from a copy of its data, and doesn't vote until the other nodes have a leader without it, or \
+                 half of them are copies too. If a majority is lost for good, stop all nodes and run `gridseal recover`. If the node \
+                 was only moved and has not run since the copy was made, delete {mark}"
+            ),
+            State::Joined => format!(
+                "node {node} was started from a copy of its data. If a majority was restored that way, what was sealed after the copy \
+                 can be certified again with other figures: stop all nodes and run `gridseal recover`, which starts a new generation. \
+                 If nothing was lost, delete {mark} to dismiss this notice"
+            ),
+        }
+    }
+}
+
+/// Marks a disk as a copy, before the node is started on it.
+///
+/// # Errors
+/// The disk's.
+pub async fn mark(disk: Arc<dyn Disk>, state: State) -> io::Result<()> {
+    // The node reports a damaged log itself.
+    let image = Image::open(Arc::clone(&disk)).await;
+    let committed = image.ok().and_then(|image| image.committed()).unwrap_or(0);
+    disk.create_dir(DIR).await?;
+    disk.open(&format!("{DIR}/{SHARED}{committed}"), true).await?;
+    disk.open(&state.path(), true).await?;
+    disk.sync_dir(DIR).await
+}
+
+async fn names(disk: &dyn Disk) -> io::Result<Vec<String>> {
+    match disk.list(DIR).await {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+        names => names,
+    }
+}
+
+/// Reads the mark; `None` if the disk has none.
+pub(crate) async fn state(disk: &dyn Disk) -> io::Result<Option<State>> {
+    let names = names(disk).await?;
+    let is_marked = |state: &State| names.iter().any(|name| format!("{DIR}/{name}") == state.path());
+    Ok([State::Quarantined, State::Joined].into_iter().find(is_marked))
+}
+
+/// The last log index that a copy certainly shares with the disk it was made from.
+pub(crate) async fn shared_up_to(disk: &dyn Disk) -> io::Result<u64> {
+    let index = |name: String| name.strip_prefix(SHARED)?.parse().ok();
+    Ok(names(disk)
+        .await?
+        .into_iter()
+        .filter_map(index)
+        .min()
+        .unwrap_or(0))
+}
+
+/// Keeps the mark and the notice up to date, until the mark is deleted.
+pub(crate) async fn run(disk: Arc<dyn Disk>, replica: Replica, notices: Notices, events: Events) {
+    let node = replica.status().id;
+    while replica.fault().borrow().is_none() && replica.status().role != raft::Role::Stopped {
+        match advance(&*disk, &replica).await {
+            Ok(Some(state)) => notices.set(DIR, Some(state.notice(node))),
+            Ok(None) => {
+                replica.end_quarantine();
+                events.set_rollback(None);
+                return notices.set(DIR, None);
+            }
+            // The operator has just deleted it.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return replica.disk_failed(&error),
+        }
+        tokio::time::sleep(EVERY).await;
+    }
+}
+
+async fn advance(disk: &dyn Disk, replica: &Replica) -> io::Result<Option<State>> {
+    match state(disk).await? {
+        Some(State::Quarantined) if !replica.is_quarantined() => {
+            disk.rename(&State::Quarantined.path(), &State::Joined.path())
+                .await?;
+            disk.sync_dir(DIR).await?;
+            Ok(Some(State::Joined))
+        }
+        state => Ok(state),
+    }
+}

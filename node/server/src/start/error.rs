@@ -1,0 +1,63 @@
+//! Why a node does not start.
+
+use std::io;
+
+use ledger::NodeId;
+
+use crate::founding::lost_disk_remedy;
+
+/// Why a node did not start.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    /// The cluster file has no such node.
+    #[error("{file} has no node {id}")]
+    UnknownNode {
+        /// The cluster file.
+        file: String,
+        /// The id asked for.
+        id: NodeId,
+    },
+    /// A founder's first start needs all founders in the cluster file.
+    #[error(
+        "{file} has no node {id}, which genesis.json names as a founder; at a founder's first start the file must list all founders"
+    )]
+    MissingFounder {
+        /// The cluster file.
+        file: String,
+        /// The founder that it lacks.
+        id: NodeId,
+    },
+    /// The log, its disk or the peers' port.
+    #[error(transparent)]
+    Raft(#[from] raft::StartError),
+    /// The group could not be formed.
+    #[error("can't form the group: {0}")]
+    Form(raft::ChangeError),
+    /// What was signed can't be read.
+    #[error("can't read what this node has signed: {0}")]
+    Record(io::Error),
+    /// The node has run before, with another disk.
+    #[error("node {0} has run before, and its disk is now empty or another one. {remedy}", remedy = lost_disk_remedy(*.0))]
+    LostDisk(NodeId),
+    /// The disk belongs to another generation of the cluster.
+    #[error(
+        "the disk belongs to generation {found} of the cluster, and not to the generation {expected} of generation.json"
+    )]
+    OtherGeneration {
+        /// The number of the disk's generation.
+        found: u32,
+        /// The number of the node's generation.
+        expected: u32,
+    },
+    /// The record of earlier runs, or the mark of a copy, can't be read.
+    #[error("can't read where this node's disk comes from: {0}")]
+    Provenance(io::Error),
+    /// The HTTP port.
+    #[error("can't listen on {addr} for HTTP: {source}")]
+    Listen {
+        /// The address.
+        addr: String,
+        /// What the network said.
+        source: io::Error,
+    },
+}

@@ -1,0 +1,161 @@
+//! The voters of the new generation, and their keys.
+
+use std::collections::BTreeSet;
+
+use ledger::generation::Member;
+use ledger::{Ledger, NodeId, PublicKey};
+
+use super::Recover;
+use crate::cli::Failure;
+use crate::config::Cluster;
+use crate::identity;
+
+/// Where a voter's key comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum KeyOrigin {
+    /// The data directory has the key file.
+    File,
+    /// The node runs on this machine and its key file is lost, so a key is made.
+    New,
+    /// `--key`.
+    Given,
+    /// The ledger; the node's machine is expected to have that key still.
+    Registered,
+}
+
+impl KeyOrigin {
+    /// Whether the node's secret key is, or will be, in this data directory.
+    pub(super) fn is_here(self) -> bool {
+        matches!(self, KeyOrigin::File | KeyOrigin::New)
+    }
+}
+
+/// A voter of the new generation.
+#[derive(Clone, Debug)]
+pub(super) struct Planned {
+    pub(super) node: NodeId,
+    pub(super) peer: String,
+    /// `None` until a new key has been made.
+    pub(super) key: Option<PublicKey>,
+    pub(super) origin: KeyOrigin,
+}
+
+impl Planned {
+    pub(super) fn member(&self) -> Option<Member> {
+        Some(Member {
+            node: self.node,
+            key: self.key?,
+            peer: self.peer.clone(),
+        })
+    }
+}
+
+/// Parses `ID=KEY`.
+pub(super) fn parse_key(text: &str) -> Result<(NodeId, PublicKey), String> {
+    let expected = "expected a node's id and its public key, as in 2=KEY";
+    let (node, key) = text.split_once('=').ok_or(expected)?;
+    Ok((node.parse().map_err(|_| expected)?, identity::parse_key_x(key)?))
+}
+
+/// Returns the voters in ascending order.
+pub(super) fn plan(command: &Recover, cluster: &Cluster, ledger: &Ledger) -> Result<Vec<Planned>, Failure> {
+    let data = &command.place.data;
+    let listed = |node: &NodeId| cluster.node(*node).is_some();
+    let nodes: BTreeSet<NodeId> = match command.nodes.is_empty() {
+        true => ledger.members().voters.iter().copied().filter(listed).collect(),
+        false => command.nodes.iter().copied().collect(),
+    };
+    if nodes.is_empty() {
+        let message = format!(
+            "{} lists none of the old voters; name the new ones with --nodes",
+            cluster.source
+        );
+        return Err(Failure::Usage(message));
+    }
+    if let Some((node, _)) = command.key.iter().find(|(node, _)| !nodes.contains(node)) {
+        return Err(Failure::Usage(format!(
+            "--key: node {node} is not among the voters {nodes:?}; add it with --nodes"
+        )));
+    }
+    let mut members = Vec::new();
+    for node in nodes {
+        let Some(listed) = cluster.node(node) else {
+            return Err(Failure::Usage(format!(
+                "--nodes: {} has no node {node}; add a [[node]] for it",
+                cluster.source
+            )));
+        };
+        let file = identity::node_key_path(data, node);
+        let given = command
+            .key
+            .iter()
+            .find(|(given, _)| *given == node)
+            .map(|(_, key)| *key);
+        let (key, origin) = match (given, ledger.node_keys().get(&node)) {
+            (Some(key), _) => (Some(key), KeyOrigin::Given),
+            _ if file.exists() => (
+                Some(identity::public(&identity::read_key(&file)?)),
+                KeyOrigin::File,
+            ),
+            _ if command.id == Some(node) || is_loopback(&listed.peer) => (None, KeyOrigin::New),
+            (None, Some(key)) => (Some(*key), KeyOrigin::Registered),
+            (None, None) => {
+                return Err(Failure::Usage(format!(
+                    "node {node} has no key yet: run `gridseal keys new --id {node}` on its machine, and pass the result as --key {node}=KEY"
+                )));
+            }
+        };
+        let is_anothers = |key| {
+            ledger
+                .node_keys()
+                .iter()
+                .any(|(other, theirs)| *other != node && *theirs == key)
+        };
+        if key.is_some_and(|key| ledger.revoked_keys().contains(&key) || is_anothers(key)) {
+            return Err(Failure::Usage(format!(
+                "the key of node {node} was revoked or is another node's; make a new one with `gridseal keys renew --id {node}`"
+            )));
+        }
+        let peer = listed.peer.clone();
+        members.push(Planned {
+            node,
+            peer,
+            key,
+            origin,
+        });
+    }
+    Ok(members)
+}
+
+/// The node that gets the ledger: the one that was asked for, else the source's own node, else the first whose key is here.
+pub(super) fn first(asked: Option<NodeId>, source: NodeId, members: &[Planned]) -> Result<NodeId, Failure> {
+    let is_member = |node: NodeId| members.iter().any(|member| member.node == node);
+    let here = || {
+        members
+            .iter()
+            .filter(|member| member.origin.is_here())
+            .map(|member| member.node)
+    };
+    match asked {
+        Some(node) if is_member(node) => Ok(node),
+        Some(node) => Err(Failure::Usage(format!(
+            "--id: node {node} is not among the voters; add it with --nodes"
+        ))),
+        None => here()
+            .find(|node| *node == source)
+            .or(here().next())
+            .ok_or_else(|| {
+                Failure::Usage(
+                    "the data directory has no voter's node.key; name the node of this machine with --id"
+                        .to_owned(),
+                )
+            }),
+    }
+}
+
+fn is_loopback(address: &str) -> bool {
+    let ip = address
+        .parse::<std::net::SocketAddr>()
+        .map(|address| address.ip());
+    address.starts_with("localhost:") || ip.is_ok_and(|ip| ip.is_loopback())
+}

@@ -1,0 +1,219 @@
+//! `gridseal recover`: starts a new generation of the cluster from a backup or a surviving node.
+//!
+//! Nothing is changed before the plan has been printed and confirmed, and no data is deleted: old disks are renamed.
+
+mod members;
+mod plan;
+mod source;
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, IsTerminal as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use clap::Args;
+use ledger::generation::Lineage;
+use ledger::{Digest, NodeId, PublicKey};
+use raft::{Disk as _, DiskLock, FileDisk};
+
+use self::members::{KeyOrigin, Planned};
+use super::program::as_called;
+use super::survey::{self, at};
+use super::{Failure, Place, cluster_file};
+use crate::identity::{self, os_entropy};
+use crate::recovery::Source;
+use crate::{note, say};
+
+/// Start a new generation of the cluster from a backup, or from a surviving node after a majority was lost.
+///
+/// Stop all nodes first, and run it where admin.key is. It prints what is kept and what may be lost, and asks before it changes
+/// anything. It then writes the ledger for one node, and generation.json, which the other machines need a copy of. Nodes with data
+/// of an earlier generation can't rejoin. Everything certified before the cut still verifies.
+///
+/// As long as a majority of the nodes has its data, you don't need this: replace the lost node with `gridseal member`.
+#[derive(Debug, Args)]
+pub(super) struct Recover {
+    /// A backup, a node's directory or a data directory; by default the most up-to-date node in the data directory.
+    #[arg(long, value_name = "DIR")]
+    from: Option<PathBuf>,
+    #[command(flatten)]
+    place: Place,
+    /// The voters of the new generation, as in 1,2,3; by default the old voters that the cluster file lists.
+    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    nodes: Vec<NodeId>,
+    /// The public key of a node on another machine that has a new one, as `gridseal keys new` printed it.
+    #[arg(long, value_name = "ID=KEY", value_parser = members::parse_key)]
+    key: Vec<(NodeId, PublicKey)>,
+    /// The node that gets the ledger and passes it on; by default one whose key is in the data directory.
+    #[arg(long, value_name = "ID")]
+    id: Option<NodeId>,
+    /// Don't ask.
+    #[arg(long)]
+    yes: bool,
+}
+
+impl Recover {
+    pub(super) async fn run(self) -> Result<(), Failure> {
+        let data = &self.place.data;
+        let from = self.from.as_deref().unwrap_or(data);
+        let (cluster, _) = cluster_file::find(self.place.cluster.as_deref())?;
+        let genesis_file = [data, from]
+            .map(identity::genesis_path)
+            .into_iter()
+            .find(|path| path.exists());
+        let genesis_file = genesis_file.ok_or_else(|| {
+            at(data)("has no genesis.json; name the data directory with --data, or a backup with --from")
+        })?;
+        let genesis = identity::read_genesis(&genesis_file)?;
+        let admin = self.admin_key(&genesis)?;
+
+        let running = survey::running(&cluster, &genesis).await?;
+        if let Some((node, _)) = running.iter().find(|(_, status)| survey::is_working(status)) {
+            return Err(Failure::Refused(format!(
+                "the cluster is working: node {node} has a leader. To replace a lost node, use `gridseal member`. To go back to \
+                 an earlier state, stop all nodes first"
+            )));
+        }
+        let disks = survey::disks(data);
+        let _locks = lock(&disks).await?;
+        let (path, image) = source::open(from, &genesis).await?;
+        let (survivor, last) = (image.owner().node, image.last());
+        let source = Source::load(image, &genesis).await.map_err(at(&path))?;
+        let mut members = members::plan(&self, &cluster, source.ledger())?;
+        let first = members::first(self.id, survivor, &members)?;
+
+        let mut warnings = source::newer_elsewhere(&disks, &running, &genesis, &source, last).await;
+        let current = identity::load_lineage(data, &genesis).unwrap_or_default();
+        warnings.extend(plan::sibling_warning(&current, &source.ledger().lineage()));
+        say!("{}", plan::describe(&path, &source, &members, &warnings));
+        self.confirm()?;
+
+        for member in members
+            .iter_mut()
+            .filter(|member| member.origin == KeyOrigin::New)
+        {
+            let key = identity::ensure_key(&identity::node_key_path(data, member.node), &mut os_entropy)?;
+            member.key = Some(identity::public(&key));
+        }
+        let mut salt = Digest::ZERO;
+        os_entropy(&mut salt.0).map_err(|error| Failure::Broken(error.to_string()))?;
+        let suffix = &salt.to_string()[..8];
+        let home = identity::node_dir(data, first);
+        let draft = home.join(format!("disk.partial-{suffix}"));
+        fs::create_dir_all(&draft).map_err(at(&draft))?;
+        let voters = members.iter().filter_map(Planned::member).collect();
+        let recovered = source
+            .recover(voters, (&admin, salt), (first, Arc::new(FileDisk::new(&draft))))
+            .await;
+        let (recovery, lineage) = recovered
+            .map_err(at(&path))
+            .inspect_err(|_| drop(fs::remove_dir_all(&draft)))?;
+
+        // Once generation.json is written, no old disk starts any more, however far the renaming gets.
+        if !identity::genesis_path(data).exists() {
+            fs::copy(&genesis_file, identity::genesis_path(data)).map_err(at(data))?;
+        }
+        identity::write_generation(data, lineage.clone(), recovery)?;
+        let old = format!("disk.before-{suffix}");
+        for disk in disks.values() {
+            rename(disk, &disk.with_file_name(&old)).map_err(at(disk))?;
+        }
+        rename(&draft, &home.join("disk")).map_err(at(&draft))?;
+        self.report(&lineage, first, &members, (!disks.is_empty()).then_some(&old));
+        Ok(())
+    }
+
+    fn admin_key(&self, genesis: &ledger::Genesis) -> Result<ed25519_dalek::SigningKey, Failure> {
+        let path = identity::admin_key_path(&self.place.data);
+        if !path.exists() {
+            return Err(at(&path)(
+                "no such file; the admin's key signs a recovery. Backups have no secret keys: put the cluster's key files back first",
+            ));
+        }
+        let key = identity::read_key(&path)?;
+        match genesis.admins.contains(&identity::public(&key)) {
+            true => Ok(key),
+            false => Err(at(&path)(format!(
+                "is not an admin's key of cluster {}",
+                genesis.cluster()
+            ))),
+        }
+    }
+
+    fn confirm(&self) -> Result<(), Failure> {
+        if self.yes {
+            return Ok(());
+        }
+        if !io::stdin().is_terminal() {
+            return Err(Failure::Usage(
+                "nothing was changed; to go ahead, run the same command with --yes".to_owned(),
+            ));
+        }
+        note!("\nStart the new generation? This can't be undone. Type yes:");
+        let mut answer = String::new();
+        match io::stdin().read_line(&mut answer).is_ok() && answer.trim().eq_ignore_ascii_case("yes") {
+            true => Ok(()),
+            false => Err(Failure::Refused("nothing was changed".to_owned())),
+        }
+    }
+
+    fn report(&self, lineage: &Lineage, first: NodeId, members: &[Planned], old: Option<&String>) {
+        let data = &self.place.data;
+        let mut lines = vec![format!(
+            "\nGeneration {} ({}) has begun. Node {first} has the ledger; the others get it from there.",
+            lineage.number(),
+            lineage.id()
+        )];
+        lines.extend(old.map(|old| {
+            format!(
+                "The old data is kept in {}/node-*/{old}; delete it when you no longer need it.",
+                data.display()
+            )
+        }));
+        if members.iter().any(|member| !member.origin.is_here()) {
+            lines.push(format!(
+                "Copy {} into the data directory of each other machine, and move that node's old `disk` directory away.",
+                identity::generation_path(data).display()
+            ));
+        }
+        for (path, use_) in [
+            (identity::peers_key_path(data), "no node starts without it"),
+            (
+                identity::gateway_key_path(data),
+                "unsigned calls and automatic seals need it",
+            ),
+        ] {
+            lines.extend(
+                (!path.exists()).then(|| format!("{} is missing: {use_}. Put it back.", path.display())),
+            );
+        }
+        lines.push(as_called("Start the nodes (`gridseal up`, or `gridseal node --id N` on each machine), then take a new backup."));
+        say!("{}", lines.join("\n"));
+    }
+}
+
+/// Keeps the nodes of this data directory from running until the locks are dropped.
+async fn lock(disks: &BTreeMap<NodeId, PathBuf>) -> Result<Vec<DiskLock>, Failure> {
+    let mut locks = Vec::new();
+    for (node, disk) in disks {
+        locks.push(
+            FileDisk::new(disk)
+                .lock()
+                .await
+                .map_err(|error| match error.kind() {
+                    io::ErrorKind::WouldBlock => {
+                        at(disk)(format!("node {node} is running; stop all nodes first"))
+                    }
+                    _ => Failure::Usage(error.to_string()),
+                })?,
+        );
+    }
+    Ok(locks)
+}
+
+/// Renames a directory within its parent, durably.
+fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    fs::rename(from, to)?;
+    File::open(to.parent().unwrap_or(Path::new(".")))?.sync_all()
+}

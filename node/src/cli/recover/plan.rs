@@ -1,0 +1,120 @@
+//! What a recovery keeps and what it may lose, in words.
+
+use std::path::Path;
+
+use ledger::generation::Lineage;
+use ledger::{Ledger, Timestamp};
+
+use super::members::{KeyOrigin, Planned};
+use crate::recovery::Source;
+
+/// The text that is shown before anything is changed.
+pub(super) fn describe(path: &Path, source: &Source, members: &[Planned], warnings: &[String]) -> String {
+    let (ledger, cut) = (source.ledger(), source.cut());
+    let mut lines = vec![
+        format!(
+            "Source: {}, generation {} of cluster {}.",
+            path.display(),
+            ledger.lineage().number(),
+            ledger.cluster()
+        ),
+        format!(
+            "\nKept: the log up to entry {cut}, at {} by the ledger's time.",
+            time(ledger.now())
+        ),
+    ];
+    lines.extend(kept(source).iter().map(|line| format!("  {line}")));
+    lines.push(format!(
+        "\nMay be lost: every value, contract and seal that the cluster accepted after entry {cut}.\n  \
+         Clients must send these again. Certificates of blocks after {cut} are abandoned."
+    ));
+    lines.extend(warnings.iter().map(|line| format!("  {line}")));
+    lines.push("\nVoters of the new generation:".to_owned());
+    lines.extend(voters(ledger, members).iter().map(|line| format!("  {line}")));
+    lines.join("\n")
+}
+
+fn kept(source: &Source) -> Vec<String> {
+    let ledger = source.ledger();
+    let mut lines = vec![match ledger.certified() {
+        Some(block) => {
+            format!("The newest certified block is {block}; all certificates up to it stay valid.")
+        }
+        None => "No block is certified yet.".to_owned(),
+    }];
+    if let Some(epoch) = ledger.epochs().next_back() {
+        let start = Timestamp::new(epoch.get().saturating_mul(ledger.epoch_ms().unwrap_or(0)));
+        let start = start
+            .map(|start| format!(" ({})", time(start)))
+            .unwrap_or_default();
+        lines.push(format!("The newest epoch with values is {epoch}{start}."));
+    }
+    let uncertified = ledger
+        .blocks(ledger.certified().map_or(0, |block| block + 1), usize::MAX)
+        .count();
+    if uncertified > 0 {
+        lines.push(format!(
+            "Blocks without a certificate, which they get with the next seal: {uncertified}."
+        ));
+    }
+    if source.unconfirmed_requests() > 0 {
+        lines.push(format!(
+            "Requests after that entry, not known to be committed, which are applied in the new generation: {}.",
+            source.unconfirmed_requests()
+        ));
+    }
+    lines
+}
+
+fn voters(ledger: &Ledger, members: &[Planned]) -> Vec<String> {
+    let is_changed = |member: &Planned| {
+        member.key.is_none() || member.key.as_ref() != ledger.node_keys().get(&member.node)
+    };
+    let line = |member: &Planned| {
+        let Planned { node, peer, .. } = member;
+        let key = match member.origin {
+            KeyOrigin::New => "a new key, made here".to_owned(),
+            _ if is_changed(member) => "a new key".to_owned(),
+            KeyOrigin::Registered => format!("its old key (if that is lost, pass --key {node}=KEY)"),
+            _ => "its old key".to_owned(),
+        };
+        format!("node {node} at {peer}, with {key}")
+    };
+    let mut lines: Vec<String> = members.iter().map(line).collect();
+    let stays = |node: &u64| members.iter().any(|member| member.node == *node);
+    let removed: Vec<String> = ledger
+        .node_keys()
+        .keys()
+        .filter(|node| !stays(node))
+        .map(u64::to_string)
+        .collect();
+    if !removed.is_empty() {
+        lines.push(format!(
+            "Removed, with their keys revoked: {}.",
+            removed.join(", ")
+        ));
+    }
+    if !removed.is_empty() || members.iter().any(is_changed) {
+        lines.push(
+            "Verifiers need a new list of keys for new certificates: `gridseal keys voters`.".to_owned(),
+        );
+    }
+    lines
+}
+
+/// A warning if the data directory's generation is not part of the source's history.
+pub(super) fn sibling_warning(current: &Lineage, source: &Lineage) -> Option<String> {
+    (!source.0.starts_with(&current.0)).then(|| {
+        format!(
+            "The source is from before generation {}, which this data directory is in. All of that generation is lost, and \
+             `gridseal verify` reports its certificates and those of the new one as a contradiction.",
+            current.number()
+        )
+    })
+}
+
+fn time(at: Timestamp) -> String {
+    let seconds = i64::try_from(at.get() / 1000).ok();
+    let at_utc = seconds.and_then(|seconds| jiff::Timestamp::from_second(seconds).ok());
+    at_utc.map_or_else(|| format!("{} ms", at.get()), |at| at.to_string())
+}

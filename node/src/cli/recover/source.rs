@@ -1,0 +1,104 @@
+//! Finds the data to recover from, and data that is newer.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use ledger::{Genesis, NodeId};
+use raft::FileDisk;
+use raft::offline::Image;
+use serde_json::Value;
+
+use crate::cli::Failure;
+use crate::cli::survey::{self, at};
+use crate::recovery::Source;
+use crate::{identity, note};
+
+/// Orders disks from old to new: generation, term and index of the last entry, and the commit index.
+type Progress = (u32, Option<(u64, u64)>, Option<u64>);
+
+async fn read(disk: &Path, genesis: &Genesis) -> Result<(Progress, Image), String> {
+    let image = Image::open(Arc::new(FileDisk::read_only(disk))).await;
+    let image = image.map_err(|error| error.to_string())?;
+    let generation = raft::generation_of(&image.owner().group, &genesis.cluster().0);
+    let generation = generation.ok_or("it belongs to another cluster than genesis.json")?;
+    Ok(((generation, image.last(), image.committed()), image))
+}
+
+/// Opens a backup or a node's disk, or the most up-to-date disk of a data directory.
+pub(super) async fn open(from: &Path, genesis: &Genesis) -> Result<(PathBuf, Image), Failure> {
+    std::fs::metadata(from).map_err(at(from))?;
+    let is_disk = |dir: &PathBuf| ["log", "snapshot"].iter().any(|name| dir.join(name).is_dir());
+    let candidates = match [from.to_owned(), from.join("disk")].into_iter().find(is_disk) {
+        Some(disk) => vec![disk],
+        None => survey::disks(from).into_values().collect(),
+    };
+    let (mut found, mut unusable) = (Vec::new(), Vec::new());
+    for disk in candidates {
+        match read(&disk, genesis).await {
+            Ok((progress, image)) => found.push((progress, disk, image)),
+            Err(why) => unusable.push(format!("{}: {why}", disk.display())),
+        }
+    }
+    let Some((_, disk, image)) = found.into_iter().rev().max_by_key(|(progress, ..)| *progress) else {
+        return Err(match unusable.is_empty() {
+            true => at(from)("has no node's data; name a backup or a surviving node's directory with --from"),
+            false => Failure::Usage(unusable.join("; ")),
+        });
+    };
+    for why in unusable {
+        note!("Skipped {why}");
+    }
+    check_complete(&disk, &image)?;
+    Ok((disk, image))
+}
+
+/// A log that has lost its end looks like one that was being written during a crash. A backup's manifest tells the difference.
+fn check_complete(backup: &Path, image: &Image) -> Result<(), Failure> {
+    let path = identity::backup_manifest_path(backup);
+    if !path.exists() {
+        return Ok(());
+    }
+    let text = std::fs::read(&path).map_err(at(&path))?;
+    let manifest: Value = serde_json::from_slice(&text).map_err(at(&path))?;
+    let found = (image.committed(), image.last().map(|(_, index)| index));
+    match (manifest["index"].as_u64(), manifest["last_index"].as_u64()) == found {
+        true => Ok(()),
+        false => Err(at(backup)(format!(
+            "the backup is incomplete: it was written up to log entry {}, and can be read up to {}",
+            manifest["index"],
+            found.0.unwrap_or(0)
+        ))),
+    }
+}
+
+/// Describes the disks here, and the running nodes elsewhere, that have more than the source, whose last entry is `last`.
+pub(super) async fn newer_elsewhere(
+    disks: &BTreeMap<NodeId, PathBuf>,
+    running: &BTreeMap<NodeId, Value>,
+    genesis: &Genesis,
+    source: &Source,
+    last: Option<(u64, u64)>,
+) -> Vec<String> {
+    let (generation, cut) = (source.ledger().lineage().number(), source.cut());
+    let mut newer = Vec::new();
+    for disk in disks.values() {
+        if let Ok(((theirs, their_last, committed), _)) = read(disk, genesis).await
+            && ((theirs, their_last) > (generation, last) || committed > Some(cut) && theirs == generation)
+        {
+            let end = their_last.map_or(0, |(_, index)| index);
+            newer.push(format!(
+                "{} is newer: its log goes up to entry {end} of generation {theirs}. To keep that, recover from there.",
+                disk.display()
+            ));
+        }
+    }
+    for (node, status) in running {
+        let committed = &status["committed"];
+        newer.push(match committed.as_u64() > Some(cut) {
+            true => format!("Node {node} is still running, and is newer: it has entry {committed}. To keep that, recover from its data."),
+            false => format!("Node {node} is still running; stop it."),
+        });
+    }
+    newer
+}

@@ -1,0 +1,50 @@
+//! What `backup` and `recover` find out first: which nodes have data in a directory, and which are running.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use ledger::{Genesis, NodeId};
+use serde_json::{Value, json};
+
+use super::Failure;
+use crate::client::{Ask, Client};
+use crate::config::Cluster;
+
+/// The existing directories `DATA/node-<id>/disk`.
+pub(super) fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {
+    let entries = std::fs::read_dir(data).into_iter().flatten().flatten();
+    let disk = |entry: std::fs::DirEntry| {
+        let id = entry.file_name().to_str()?.strip_prefix("node-")?.parse().ok()?;
+        Some((id, entry.path().join("disk"))).filter(|(_, disk)| disk.is_dir())
+    };
+    entries.filter_map(disk).collect()
+}
+
+/// The answers to `cluster.status` of those nodes of the cluster file that are running and belong to this genesis.
+pub(super) async fn running(
+    cluster: &Cluster,
+    genesis: &Genesis,
+) -> Result<BTreeMap<NodeId, Value>, Failure> {
+    let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
+    let client = Client::new(apis, Duration::from_secs(2));
+    let answers = client
+        .ask_all(&Ask::new("cluster.status", &json!({})).local())
+        .await?;
+    let statuses = answers.into_iter().flatten().map(|answer| answer.body);
+    let ours = statuses.filter(|status| status["cluster"] == json!(genesis.cluster()));
+    Ok(ours
+        .filter_map(|status| Some((status["node"].as_u64()?, status)))
+        .collect())
+}
+
+/// Whether a node that gave this status is part of a working majority.
+pub(super) fn is_working(status: &Value) -> bool {
+    // A node that has just started remembers its last leader, but is not ready.
+    status["missing"] == json!([])
+}
+
+/// A failure that names the file or directory.
+pub(super) fn at<E: std::fmt::Display>(path: &Path) -> impl Fn(E) -> Failure {
+    move |error| Failure::Usage(format!("{}: {error}", path.display()))
+}

@@ -1,0 +1,75 @@
+//! Conflicts between proofs, in words.
+
+use std::collections::BTreeSet;
+
+use ledger::NodeId;
+use ledger::certificate::Proof;
+use ledger::consistency::{Conflict, Subject};
+
+/// Conflicts that are described; the rest are counted.
+const SHOWN: usize = 10;
+
+/// Describes the conflicts between these proofs, each given as its place and its text.
+pub(super) fn describe(conflicts: &[Conflict], proofs: &[(String, &str)]) -> String {
+    let mut lines: Vec<String> = conflicts
+        .iter()
+        .take(SHOWN)
+        .map(|conflict| line(conflict, proofs))
+        .collect();
+    if conflicts.len() > SHOWN {
+        lines.push(format!("There are {} more conflicts.", conflicts.len() - SHOWN));
+    }
+    lines.join("\n")
+}
+
+fn line(conflict: &Conflict, proofs: &[(String, &str)]) -> String {
+    match conflict {
+        Conflict::Contradiction {
+            proofs: [first, second],
+            subject,
+            signers,
+        } => {
+            let what = match subject {
+                Subject::Seal(asset, epoch, version) => {
+                    format!("certify different seals as version {version} of {asset} for epoch {epoch}")
+                }
+                Subject::Block(index) => format!("certify different blocks as block {index}"),
+                Subject::Successor(_) => "certify different blocks as the successor of one block".to_owned(),
+                Subject::Recovery(number) => {
+                    format!("come from two different recoveries of generation {number}")
+                }
+            };
+            let who = match signers.is_empty() {
+                true => "No node".to_owned(),
+                false => nodes(signers),
+            };
+            format!(
+                "CONTRADICTION: {} and {} {what}. {who} signed both. The cluster's history has forked, so neither is final.",
+                proofs[*first].0, proofs[*second].0
+            )
+        }
+        Conflict::Abandoned { proof, later, cut } => {
+            let (place, text) = &proofs[*proof];
+            let seal = serde_json::from_str(text).map(|Proof { seal, header, .. }| {
+                format!(
+                    " (version {} of {} for epoch {}, block {})",
+                    seal.version, seal.asset, seal.epoch, header.index
+                )
+            });
+            format!(
+                "ABANDONED: the seal in {place}{} is not final. The cluster was recovered, and kept its log only up to entry {cut}, as {} shows.",
+                seal.unwrap_or_default(),
+                proofs[*later].0
+            )
+        }
+    }
+}
+
+/// "Node 1", or "Nodes 1, 2 and 3".
+pub(super) fn nodes(nodes: &BTreeSet<NodeId>) -> String {
+    let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
+    match &*nodes {
+        [first @ .., last] if !first.is_empty() => format!("Nodes {} and {last}", first.join(", ")),
+        one => format!("Node {}", one.concat()),
+    }
+}

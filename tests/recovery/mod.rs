@@ -1,0 +1,137 @@
+//! One history: lost disks, restored copies, backups and recovery, with real processes.
+
+mod copies;
+mod generations;
+mod lost_disks;
+
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpStream;
+use std::path::Path;
+
+use crate::common::cluster::SOON;
+use crate::common::{Cluster, eventually, gridseal};
+use serde_json::{Value, json};
+
+/// Books a value for the meter `roof`, seals its epoch, and returns the proof once it has its signatures.
+fn seal(cluster: &Cluster, nodes: &[u64], epoch: u64, wh: u64) -> Value {
+    let value = json!({"meterId": "roof", "epoch": epoch, "consumption": wh, "label": "solar"});
+    let key = |what| format!("{what}-{epoch}-{wh}");
+    cluster
+        .persist(nodes, "balancing.addSettlement", &value, &key("book"))
+        .ok();
+    cluster
+        .persist(
+            nodes,
+            "balancing.sealEpoch",
+            &json!({"epoch": epoch}),
+            &key("seal"),
+        )
+        .ok();
+    // A linearizable read: that node has the block from here on.
+    proof(cluster, nodes[0], epoch);
+    cluster.certified(nodes, 1);
+    proof(cluster, nodes[0], epoch)
+}
+
+fn proof(cluster: &Cluster, node: u64, epoch: u64) -> Value {
+    let of = json!({"assetId": "roof", "epoch": epoch});
+    cluster.persist(&[node], "balancing.proof", &of, "proof").ok()
+}
+
+/// Runs `gridseal verify` on a file with these proofs, against the genesis.
+fn verify(cluster: &Cluster, proofs: &[&Value], more: &[&str]) -> (i32, String) {
+    let file = cluster.path("proofs.ndjson");
+    let lines: Vec<String> = proofs.iter().map(ToString::to_string).collect();
+    std::fs::write(&file, lines.join("\n")).expect("the file");
+    let (file, genesis) = (
+        file.display().to_string(),
+        format!("{}/genesis.json", cluster.data()),
+    );
+    let (code, out, error) = gridseal(&[&["verify", &file, "--genesis", &genesis], more].concat());
+    (code, out + &error)
+}
+
+/// Runs a command on the cluster's data directory, and returns the exit code and all output.
+fn run(cluster: &Cluster, arguments: &[&str]) -> (i32, String) {
+    let (code, out, error) = cluster.cli(&[arguments, &["--data", &cluster.data()]].concat());
+    (code, out + &error)
+}
+
+#[track_caller]
+fn assert_says((code, output): (i32, String), expected_code: i32, words: &[&str]) {
+    assert!(
+        code == expected_code && words.iter().all(|words| output.contains(words)),
+        "expected exit code {expected_code} and {words:?}, got {code}:\n{output}"
+    );
+}
+
+fn kill_all(cluster: &mut Cluster) {
+    cluster.ids().into_iter().for_each(|id| cluster.kill9(id));
+}
+
+fn start(cluster: &mut Cluster, nodes: &[u64]) {
+    nodes.iter().for_each(|id| cluster.spawn(*id));
+    nodes.iter().for_each(|id| cluster.wait_ready(*id));
+}
+
+/// Waits until the node's process has ended with a failure, and has logged these words.
+#[track_caller]
+fn assert_stops(cluster: &mut Cluster, node: u64, words: &str) {
+    let status = cluster.wait_exit(node);
+    let log = cluster.log(node);
+    assert!(
+        !status.success() && log.contains(words),
+        "node {node}: {status}\n{log}"
+    );
+}
+
+fn copy(from: &Path, to: &Path) {
+    let status = std::process::Command::new("cp")
+        .arg("-a")
+        .args([from, to])
+        .status();
+    assert!(
+        status.expect("cp runs").success(),
+        "{} to {}",
+        from.display(),
+        to.display()
+    );
+}
+
+fn remove(cluster: &Cluster, path: &str) {
+    std::fs::remove_dir_all(cluster.path(path)).expect("a directory");
+}
+
+/// Replaces the directory `path` by a copy of `from`.
+fn restore(cluster: &Cluster, from: &str, path: &str) {
+    remove(cluster, path);
+    copy(&cluster.path(from), &cluster.path(path));
+}
+
+fn notices(cluster: &Cluster, node: u64) -> String {
+    eventually("the node answers", SOON, || cluster.status(node))["notices"].to_string()
+}
+
+/// The lines of a node's event stream, from the event with this id on.
+fn events(cluster: &Cluster, node: u64, after: Option<&str>) -> impl Iterator<Item = String> + use<> {
+    let mut stream = TcpStream::connect(cluster.api(node)).expect("the node listens");
+    stream.set_read_timeout(Some(SOON)).expect("a timeout");
+    let last = after
+        .map(|id| format!("last-event-id: {id}\r\n"))
+        .unwrap_or_default();
+    write!(stream, "GET /api/events HTTP/1.0\r\n{last}\r\n").expect("the request");
+    BufReader::new(stream)
+        .lines()
+        .map(|line| line.expect("an event in time"))
+}
+
+fn event_id(cluster: &Cluster, node: u64) -> String {
+    let id = events(cluster, node, None).find_map(|line| Some(line.strip_prefix("id: ")?.to_owned()));
+    id.expect("an id")
+}
+
+/// Whether a listener that resumes from this id hears of a gap before it hears of a statement.
+fn gets_gap(cluster: &Cluster, node: u64, id: &str) -> bool {
+    let is_news = |line: &String| line == "event: gap" || line == "event: statement";
+    events(cluster, node, Some(id)).find(is_news).expect("an event") == "event: gap"
+}
