@@ -277,6 +277,19 @@ impl Common {
         *self.renewed.lock().entry(node).or_default() += 1;
     }
 
+    /// What a node is started with.
+    pub(crate) fn config(&self, id: NodeId) -> NodeConfig {
+        NodeConfig {
+            id,
+            cluster: self.cluster.clone(),
+            genesis: self.genesis.clone(),
+            node_key: node_key(self.seed, id, self.renewed.lock().get(&id).copied().unwrap_or(0)),
+            gateway_key: Some(key(self.seed, "gateway", 0)),
+            peers_secret: raft::Secret([7; 32]),
+            falsify: self.corrupt.get(&id).copied(),
+        }
+    }
+
     /// What runs on a node's machine.
     pub fn program(&self) -> Program {
         let common = self.clone();
@@ -319,17 +332,9 @@ impl Drawn {
 }
 
 async fn node(common: Common, machine: Machine) -> Result<(), String> {
-    let Common {
-        seed,
-        cluster,
-        genesis,
-        corrupt,
-        renewed,
-        seen,
-    } = common;
     let (id, life) = (machine.id, machine.boot);
-    let falsify = corrupt.get(&id).copied();
-    let wrong = falsify.is_some_and(|how| how.is_of_ledger());
+    let (config, seen) = (common.config(id), common.seen);
+    let wrong = config.falsify.is_some_and(|how| how.is_of_ledger());
     {
         let mut seen = seen.lock();
         seen.applied.remove(&id);
@@ -339,15 +344,6 @@ async fn node(common: Common, machine: Machine) -> Result<(), String> {
         seen.leaders.remove(&id);
         seen.gateways.remove(&id);
     }
-    let config = NodeConfig {
-        id,
-        cluster,
-        genesis,
-        node_key: node_key(seed, id, renewed.lock().get(&id).copied().unwrap_or(0)),
-        gateway_key: Some(key(seed, "gateway", 0)),
-        peers_secret: raft::Secret([7; 32]),
-        falsify,
-    };
     let seams = Seams {
         disk: Arc::new(machine.disk),
         network: Arc::new(machine.network),

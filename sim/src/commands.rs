@@ -16,7 +16,7 @@ use crate::output::named;
 use crate::report::Report;
 use crate::run::Around;
 use crate::shrink::ShrinkArgs;
-use crate::{bare, html, mutants, scenario, story};
+use crate::{bare, disaster, html, mutants, scenario, story};
 use server::say;
 
 /// What a seed runs.
@@ -72,6 +72,23 @@ pub struct RunArgs {
     /// Writes a report with a picture of the run to this file.
     #[arg(long)]
     pub html: Option<PathBuf>,
+}
+
+/// Runs a seed's disasters.
+#[derive(Args, Clone, Debug)]
+pub struct DisasterArgs {
+    /// Decides everything that happens.
+    #[arg(long)]
+    pub seed: u64,
+    /// How many nodes; by default 3 to 5, as the seed draws.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(3..=9))]
+    pub nodes: Option<u64>,
+    /// Virtual seconds until partitions and crashes end.
+    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    pub virtual_s: u64,
+    /// The output.
+    #[command(flatten)]
+    pub around: Around,
 }
 
 /// Runs a case again.
@@ -157,6 +174,12 @@ pub fn raft(args: &SeedArgs) -> io::Result<bool> {
     Ok(print(&report, args.around.json))
 }
 
+/// `sim disaster`.
+pub fn disaster(args: &DisasterArgs) -> io::Result<bool> {
+    let run = || disaster::run(args.seed, args.nodes, args.virtual_s * 1_000);
+    Ok(print(&args.around.run(args.seed, run)?, args.around.json))
+}
+
 /// `sim mutants`: its verdicts are told as they come, which may take an hour.
 pub fn mutants(args: &mutants::Options) -> io::Result<bool> {
     let outcome = mutants::run(args, |verdict| match args.json {
@@ -176,7 +199,14 @@ fn load(file: &Path) -> io::Result<Case> {
 
 /// `sim explore`.
 pub fn explore(args: &ExploreArgs) -> io::Result<bool> {
-    let found = explore::run(args, coverage::STATES)?;
+    let found = explore::run(
+        args,
+        if args.disasters {
+            disaster::STATES
+        } else {
+            coverage::STATES
+        },
+    )?;
     match args.json {
         true => say!("{}", json!(found)),
         false => say!("{found}"),

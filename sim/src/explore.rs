@@ -35,6 +35,9 @@ pub struct ExploreArgs {
     /// Real seconds that one run may take.
     #[arg(long, default_value_t = 600)]
     pub limit_s: u64,
+    /// Runs the seeds as `sim disaster` does.
+    #[arg(long)]
+    pub disasters: bool,
     /// Prints one JSON object.
     #[arg(long)]
     pub json: bool,
@@ -98,6 +101,9 @@ pub struct Found {
     pub states: BTreeMap<String, u64>,
     /// Faults and states that no seed reached. Only a failure if there were seeds enough.
     pub unreached: Vec<String>,
+    /// Whether these were disaster runs, which draw few kinds of faults and can't be shrunk.
+    #[serde(skip)]
+    disasters: bool,
 }
 
 impl Found {
@@ -131,7 +137,7 @@ impl Found {
         )]
         let seeds = self.seeds as f64;
         self.seeds_per_s = seeds / wall_s.max(0.001);
-        let faults = words::names().filter(|name| !self.faults.contains_key(*name));
+        let faults = words::names().filter(|name| !self.disasters && !self.faults.contains_key(*name));
         let states = states.iter().filter(|state| !self.states.contains_key(**state));
         let states = states.map(|state| (*state).to_owned());
         self.unreached = faults.map(str::to_owned).chain(states).collect();
@@ -170,6 +176,11 @@ impl fmt::Display for Found {
             .iter()
             .find(|failed| failed.checker != watchdog::CHECKER)
         {
+            Some(broken) if self.disasters => writeln!(
+                f,
+                "{n} seeds FAILED: `sim disaster --seed {}` runs the first again",
+                broken.seed
+            ),
             Some(broken) => writeln!(
                 f,
                 "{n} seeds FAILED: `sim shrink --seed {}` (and --virtual-s, and --nodes if it was given, as here) makes the first as small as it gets",
@@ -191,14 +202,18 @@ pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Found> {
     let seeds = args.seeds.clone().count();
     let limit = Duration::from_secs(args.limit_s);
     let me = std::env::current_exe()?;
-    let found = Mutex::new(Found::default());
+    let found = Mutex::new(Found {
+        disasters: args.disasters,
+        ..Found::default()
+    });
+    let command = if args.disasters { "disaster" } else { "run" };
     let done = child::each(
         args.seeds.clone(),
         usize::try_from(args.jobs).unwrap_or(1),
         |seed| {
             let nodes = args.nodes.map(|nodes| format!(" --nodes {nodes}"));
             let run = format!(
-                "run --seed {seed} --virtual-s {}{}",
+                "{command} --seed {seed} --virtual-s {}{}",
                 args.virtual_s,
                 nodes.unwrap_or_default()
             );

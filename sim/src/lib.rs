@@ -30,6 +30,7 @@ pub mod child;
 pub mod clock;
 pub mod cluster;
 pub mod commands;
+pub mod disaster;
 pub mod disk;
 pub mod entropy;
 pub mod explore;

@@ -35,6 +35,8 @@ enum Command {
     Run(commands::RunArgs),
     /// Runs replicas alone, without the ledger.
     Raft(commands::SeedArgs),
+    /// Runs the product through lost disks, restored copies and recoveries, and checks that its history doesn't fork.
+    Disaster(commands::DisasterArgs),
     /// Runs many seeds, one child process each, and says which fail and what they reached together.
     Explore(explore::ExploreArgs),
     /// Makes a failing seed or case as small as it gets, writes it to a file, and tells its story.
@@ -55,6 +57,7 @@ fn main() -> ExitCode {
     let result = match Cli::parse().command {
         Command::Run(args) => commands::run(&args),
         Command::Raft(args) => commands::raft(&args),
+        Command::Disaster(args) => commands::disaster(&args),
         Command::Explore(args) => commands::explore(&args),
         Command::Shrink(args) => commands::shrink(&args),
         Command::Replay(args) => commands::replay(&args),

@@ -1,0 +1,185 @@
+//! Operator mistakes and disasters: lost disks, restored copies, the wrong node removed, and recovery.
+//!
+//! The other runs check one history. Here history may be cut and continued, so this run has its own client and its own checker
+//! ([`certificates`]): no two certificates of one generation contradict each other unless a majority was rolled back, and then the
+//! product's verifier reports it. The [`operator`] draws the disasters; partitions and crashes go on meanwhile in most seeds.
+
+mod certificates;
+mod operator;
+mod site;
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use checkers::Violation;
+use serde_json::json;
+use server::gateway::Backend as _;
+
+use self::operator::Operator;
+use self::site::{SharedSite, Site};
+use crate::case::Case;
+use crate::cluster::Common;
+use crate::faults::{Fault, Plan};
+use crate::host::Machine;
+use crate::http::Http;
+use crate::report::Report;
+use crate::rng::{PerMillion, Rng};
+use crate::world::{Setup, World};
+
+/// What 200 seeds must reach together.
+pub const STATES: &[&str] = &[
+    "a majority lost its disks",
+    "a majority lost its disks and its record of earlier runs",
+    "a minority was restored from copies",
+    "a majority was restored from copies",
+    "the wrong node was not removed",
+    "a recovery from a backup",
+    "a recovery from a survivor",
+    "a node of an earlier generation stopped",
+    "a contradiction was reported",
+    "an abandoned certificate was reported",
+];
+
+/// Virtual time after the last fault within which the operator must be done.
+const LIMIT_MS: u64 = 300_000;
+/// How long the client waits for an answer.
+const DEADLINE: Duration = Duration::from_secs(1);
+
+/// Runs the disasters that a seed draws. Partitions and crashes end after `duration_ms`.
+pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report> {
+    let mut rng = Rng::fork(seed, "disasters");
+    let nodes = nodes.unwrap_or(*rng.pick(&[3, 3, 4, 5]));
+    if nodes < 3 {
+        return Err(io::Error::other("disasters need at least 3 nodes"));
+    }
+    let rough = rng.chance(PerMillion::percent(70));
+    let mut plan = Plan::draw(seed, nodes, duration_ms);
+    plan.steps
+        .retain(|(_, fault)| rough && is_partition_or_crash(fault));
+    let case = Case {
+        seed,
+        nodes,
+        ..Case::default()
+    };
+    let common = Common::new(&case, &BTreeSet::new(), Arc::default()).map_err(io::Error::other)?;
+    let site = Rc::new(RefCell::new(Site::new(seed, nodes, common)));
+    let (for_nodes, for_clients, for_leader) = (Rc::clone(&site), Rc::clone(&site), Rc::clone(&site));
+    let mut world = World::new(Setup {
+        seed,
+        nodes,
+        node: Rc::new(move |machine| Box::pin(site::node(Rc::clone(&for_nodes), machine))),
+        clients: Some(Rc::new(move |machine| {
+            Box::pin(people(Rc::clone(&for_clients), rough, machine))
+        })),
+        leader: Rc::new(move || for_leader.borrow().leader()),
+        leader_of_change: Rc::new(|| None),
+        new_key: Rc::new(drop),
+        rough,
+        plan,
+    })?;
+    site.borrow_mut().disks = world
+        .nodes()
+        .iter()
+        .map(|host| (host.id(), host.disk().clone()))
+        .collect();
+    while !world.clients_done() && world.now_ms() < duration_ms + LIMIT_MS {
+        for fault in std::mem::take(&mut site.borrow_mut().requested) {
+            world.befall(world.now_ms(), fault);
+        }
+        world.step()?;
+    }
+
+    let mut report = Report::new(seed, &world);
+    let at_ms = world.now_ms();
+    let superseded = world
+        .stops()
+        .iter()
+        .filter(|stop| stop.why.contains("later generation"));
+    report.count(
+        "a node of an earlier generation stopped",
+        superseded.count() as u64,
+    );
+    let failed = match world.clients_done() {
+        true => world.clients_failed(),
+        false => Some("the operator did not finish".to_owned()),
+    };
+    drop(world);
+    let mut site = site.borrow_mut();
+    site.gateways.clear();
+    let mut broken = site.certificates.judge(&mut report);
+    broken.append(&mut site.broken);
+    broken.extend(failed.map(|why| ("liveness", why)));
+    let violations = broken
+        .into_iter()
+        .map(|(checker, what)| Violation { at_ms, checker, what });
+    report.violations.extend(violations);
+    for state in &site.reached {
+        report.count(state, 1);
+    }
+    Ok(report)
+}
+
+fn is_partition_or_crash(fault: &Fault) -> bool {
+    fault.cuts()
+        || matches!(
+            fault,
+            Fault::IsolateLeader
+                | Fault::Heal
+                | Fault::Ends(_)
+                | Fault::Reset(..)
+                | Fault::Crash { .. }
+                | Fault::Start(_)
+                | Fault::Pause(..)
+        )
+}
+
+/// The operator and a client, until the operator is done.
+async fn people(site: SharedSite, rough: bool, machine: Machine) -> Result<(), String> {
+    let network: Arc<dyn raft::Network> = Arc::new(machine.network);
+    let seed = site.borrow().seed;
+    let operator = Operator {
+        site: Rc::clone(&site),
+        rng: Rng::fork(seed, "operator"),
+        http: Http::new(Arc::clone(&network)),
+        rough,
+    };
+    tokio::select! {
+        biased;
+        done = operator.run() => done,
+        never = client(site, Http::new(network), Rng::fork(seed, "client")) => never,
+    }
+}
+
+/// Books a random value for the epoch after the newest that some node has, and seals it. So wherever history forks, both branches seal
+/// the same epochs with other figures.
+async fn client(site: SharedSite, mut http: Http, mut rng: Rng) -> Result<(), String> {
+    loop {
+        tokio::time::sleep(Duration::from_millis(rng.within(50..=400))).await;
+        let node = rng.within(1..=site.borrow().nodes);
+        let Some(gateway) = site.borrow().gateways.get(&node).cloned() else {
+            continue;
+        };
+        let newest = gateway.ledger().read().epochs().next_back();
+        let epoch = newest.map_or(1, |epoch| epoch.get() + 1);
+        let value = json!({"meterId": site::METER, "epoch": epoch, "consumption": rng.within(1..=1_000_000), "label": "solar"});
+        let booked = http
+            .call(node, "balancing.addSettlement", None, &value, DEADLINE)
+            .await;
+        if booked.is_ok_and(|answer| answer.status == 200) {
+            // The certificates are collected on the nodes.
+            let _ = http
+                .call(
+                    node,
+                    "balancing.sealEpoch",
+                    None,
+                    &json!({"epoch": epoch}),
+                    DEADLINE,
+                )
+                .await;
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! The checker of a disaster run: every certificate that any node ever had.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ledger::certificate::{Proof, Verdict};
+use ledger::consistency::{Conflict, History};
+use ledger::generation::Lineage;
+use ledger::{Digest, Epoch};
+
+use crate::report::Report;
+
+/// The name of this checker.
+const CHECKER: &str = "one history";
+
+/// A certified seal: version 0 for the one meter.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Certified {
+    pub(super) lineage: Lineage,
+    pub(super) epoch: Epoch,
+    pub(super) digest: Digest,
+    block: u64,
+}
+
+impl Certified {
+    pub(super) fn new(proof: &Proof, lineage: Lineage) -> Self {
+        Certified {
+            lineage,
+            epoch: proof.seal.epoch,
+            digest: proof.seal.digest(),
+            block: proof.header.index,
+        }
+    }
+
+    /// Whether a generation's history goes on without this seal.
+    fn is_abandoned_by(&self, later: &Lineage) -> bool {
+        let recovery = later
+            .0
+            .strip_prefix(&self.lineage.0[..])
+            .and_then(|after| after.first());
+        recovery.is_some_and(|recovery| self.block > recovery.cut)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Certificates {
+    /// Each with its number in `verifier`.
+    seen: BTreeMap<Certified, usize>,
+    /// What `gridseal verify` makes of them all.
+    verifier: History,
+    /// The generations in which a majority was rolled back.
+    pub(super) rolled_back: BTreeSet<Lineage>,
+}
+
+impl Certificates {
+    pub(super) fn add(&mut self, certified: Certified, proof: &Proof, verdict: &Verdict) {
+        if !self.seen.contains_key(&certified) {
+            self.verifier.add(proof, verdict, &certified.lineage);
+            self.seen.insert(certified, self.seen.len());
+        }
+    }
+
+    /// The seals that the ledger of this generation must have.
+    pub(super) fn kept_in(&self, lineage: &Lineage) -> Vec<Certified> {
+        let is_kept =
+            |seal: &&Certified| !seal.is_abandoned_by(lineage) && !self.rolled_back.contains(&seal.lineage);
+        self.seen.keys().filter(is_kept).cloned().collect()
+    }
+
+    /// Returns the broken promises, each with its checker.
+    pub(super) fn judge(&self, report: &mut Report) -> Vec<(&'static str, String)> {
+        let (mut contradicted, mut abandoned) = (BTreeSet::new(), BTreeSet::new());
+        for conflict in self.verifier.conflicts() {
+            match conflict {
+                Conflict::Contradiction { proofs, .. } => contradicted.extend(proofs),
+                Conflict::Abandoned { proof, .. } => drop(abandoned.insert(proof)),
+            }
+        }
+        report.count("certificates", self.seen.len() as u64);
+        report.count("a contradiction was reported", contradicted.len() as u64);
+        report.count("an abandoned certificate was reported", abandoned.len() as u64);
+
+        let mut broken = Vec::new();
+        for (seal, number) in &self.seen {
+            let same_epoch =
+                |other: &&Certified| (&other.lineage, other.epoch) == (&seal.lineage, seal.epoch);
+            let has_rival = self
+                .seen
+                .keys()
+                .filter(same_epoch)
+                .any(|other| other.digest != seal.digest);
+            let is_reported = contradicted.contains(number);
+            let is_abandoned = self.seen.keys().any(|other| seal.is_abandoned_by(&other.lineage));
+            let what = if (has_rival || is_reported) && !self.rolled_back.contains(&seal.lineage) {
+                "is contradicted, although no majority was rolled back"
+            } else if has_rival && !is_reported {
+                "is contradicted, and the verifier doesn't report it"
+            } else if is_abandoned != abandoned.contains(number) {
+                "is judged wrongly as to whether it was abandoned"
+            } else {
+                continue;
+            };
+            let (epoch, generation) = (seal.epoch, seal.lineage.number());
+            broken.push((
+                CHECKER,
+                format!("the certificate for epoch {epoch} of generation {generation} {what}"),
+            ));
+        }
+        broken
+    }
+}

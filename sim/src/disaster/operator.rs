@@ -1,0 +1,367 @@
+//! An operator who loses disks, makes mistakes, and then recovers the cluster as the manual says.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use ledger::canonical::Canonical as _;
+use ledger::generation::{Lineage, Member};
+use ledger::jws::base64url;
+use ledger::{Action, Digest, NodeId};
+use raft::offline::{self, Image};
+use serde_json::json;
+use server::gateway::{Backend as _, Gateway, sign_envelope};
+use server::recovery::Source;
+use server::restored;
+use tokio::time::{Instant, sleep};
+
+use super::site::{self, SharedSite};
+use crate::disk::SimDisk;
+use crate::faults::Fault;
+use crate::founding::{key, node_key, peer, public};
+use crate::http::Http;
+use crate::rng::{PerMillion, Rng};
+use crate::trace;
+
+/// How long the cluster may take to certify again. Partitions may last for part of it.
+const PATIENCE: Duration = Duration::from_secs(90);
+
+pub(super) struct Operator {
+    pub(super) site: SharedSite,
+    pub(super) rng: Rng,
+    pub(super) http: Http,
+    /// Whether partitions and crashes go on meanwhile.
+    pub(super) rough: bool,
+}
+
+impl Operator {
+    /// One or two disasters. After each, all nodes must certify again and have everything that was kept.
+    pub(super) async fn run(mut self) -> Result<(), String> {
+        self.wait_until_certifying().await?;
+        for _ in 0..self.rng.within(1..=2) {
+            self.pause(500..=3_000).await;
+            let mut nodes = self.all();
+            for place in (1..nodes.len()).rev() {
+                nodes.swap(
+                    place,
+                    usize::try_from(self.rng.within(0..=place as u64)).unwrap_or(0),
+                );
+            }
+            match self.rng.below(5) {
+                0 => self.lose_majority(&nodes).await?,
+                1 => self.restore_minority(&nodes).await?,
+                2 => self.restore_majority(&nodes).await?,
+                3 => self.remove_wrong_node(&nodes).await?,
+                _ => self.restore_backup(&nodes).await?,
+            }
+            self.wait_until_certifying().await?;
+            self.check_kept().await;
+        }
+        Ok(())
+    }
+
+    /// A majority starts again with empty disks.
+    async fn lose_majority(&mut self, nodes: &[NodeId]) -> Result<(), String> {
+        let (lost, survivors) = nodes.split_at(nodes.len() / 2 + 1);
+        let with_homes = self.rng.chance(PerMillion::percent(50));
+        self.reach(match with_homes {
+            true => "a majority lost its disks and its record of earlier runs",
+            false => "a majority lost its disks",
+        });
+        let stopped = if self.rng.chance(PerMillion::percent(50)) {
+            nodes
+        } else {
+            lost
+        };
+        self.stop(stopped).await;
+        for node in lost {
+            self.site.borrow().disks[node].wipe();
+            if with_homes {
+                self.site.borrow().homes[node].wipe();
+            }
+        }
+        // If no survivor can be reached, this is a rollback to the empty ledger that nothing can tell from a new cluster.
+        if with_homes && self.rough {
+            self.note_rollback();
+        }
+        self.start(nodes).await;
+        self.pause(4_000..=8_000).await;
+        self.reach("a recovery from a survivor");
+        self.recover_from(survivors[0], nodes).await
+    }
+
+    /// The worst case: a restored minority and the nodes that lag form a majority, while all nodes that have the newest entries are down.
+    async fn restore_minority(&mut self, nodes: &[NodeId]) -> Result<(), String> {
+        self.reach("a minority was restored from copies");
+        let (majority, many) = (
+            nodes.len() / 2 + 1,
+            self.rng.within(1..=(nodes.len() as u64 - 1) / 2),
+        );
+        let (restored, lagging) = nodes[..majority].split_at(usize::try_from(many).unwrap_or(1));
+        let copies = self.copies(restored);
+        let cut = Fault::Partition(lagging.iter().copied().collect());
+        self.site.borrow_mut().requested.push(cut.clone());
+        self.pause(2_000..=4_000).await;
+        let newest: Vec<NodeId> = nodes
+            .iter()
+            .copied()
+            .filter(|node| !lagging.contains(node))
+            .collect();
+        self.stop(&newest).await;
+        self.restore(copies).await?;
+        self.site.borrow_mut().requested.push(cut.ends());
+        self.start(restored).await;
+        self.pause(4_000..=9_000).await;
+        self.start(nodes).await;
+        Ok(())
+    }
+
+    /// A majority starts from plain copies, with or without the other nodes.
+    async fn restore_majority(&mut self, nodes: &[NodeId]) -> Result<(), String> {
+        self.reach("a majority was restored from copies");
+        let many = self.rng.within(nodes.len() as u64 / 2 + 1..=nodes.len() as u64);
+        let restored = &nodes[..usize::try_from(many).unwrap_or(0)];
+        let copies = self.copies(restored);
+        self.pause(1_000..=4_000).await;
+        self.stop(nodes).await;
+        self.restore(copies).await?;
+        self.note_rollback();
+        self.start(restored).await;
+        self.pause(0..=10_000).await;
+        self.start(nodes).await;
+        self.pause(3_000..=6_000).await;
+        self.recover_from(nodes[nodes.len() - 1], nodes).await
+    }
+
+    /// With as many nodes dead as the cluster can bear, the admin removes one that is alive.
+    async fn remove_wrong_node(&mut self, nodes: &[NodeId]) -> Result<(), String> {
+        let (dead, alive) = nodes.split_at((nodes.len() - 1) / 2);
+        self.stop(dead).await;
+        self.pause(1_000..=3_000).await;
+        let (asked, wrong) = (*self.rng.pick(alive), *self.rng.pick(alive));
+        // Of an even number of voters, one more may go.
+        if let Some(gateway) = self.gateway(asked).filter(|_| nodes.len() % 2 == 1) {
+            let (seed, cluster) = (self.site.borrow().seed, self.site.borrow().common.id());
+            let not_after = gateway.glance().now.plus(10_000);
+            let action = Action::RevokeNode { node: wrong };
+            let nonce = u128::from(self.rng.next()).to_be_bytes();
+            let envelope = sign_envelope(&key(seed, "admin", 0), cluster, nonce, not_after, action);
+            let body = json!({"envelope": base64url(&envelope.to_bytes())});
+            match self
+                .http
+                .call(asked, "envelope.submit", None, &body, Duration::from_secs(12))
+                .await
+            {
+                Ok(answer) if answer.status == 200 => {
+                    return Err(format!("n{wrong} was removed while {dead:?} were dead"));
+                }
+                Ok(answer) if answer.status < 500 => self.reach("the wrong node was not removed"),
+                // It may still arrive, and would be a valid order once the dead are back.
+                _ => return self.recover_from(asked, nodes).await,
+            }
+        }
+        self.start(nodes).await;
+        Ok(())
+    }
+
+    /// The cluster goes back to a backup.
+    async fn restore_backup(&mut self, nodes: &[NodeId]) -> Result<(), String> {
+        self.reach("a recovery from a backup");
+        let (running, backup) = (self.copies(&nodes[..1]).remove(0).1, self.new_disk());
+        let image = offline::copy(Arc::new(running.mount()), Arc::new(backup.mount())).await;
+        let image = image.map_err(|error| format!("no backup of n{}: {error}", nodes[0]))?;
+        self.pause(0..=4_000).await;
+        self.recover(image, nodes).await
+    }
+
+    async fn recover_from(&mut self, survivor: NodeId, nodes: &[NodeId]) -> Result<(), String> {
+        self.stop(&[survivor]).await;
+        let disk = self.copies(&[survivor]).remove(0).1;
+        let image = Image::open(Arc::new(disk.mount())).await;
+        self.recover(image.map_err(|error| format!("n{survivor}: {error}"))?, nodes)
+            .await
+    }
+
+    /// Starts a new generation on `nodes[0]`. The operator forgets some of the other machines for a while.
+    async fn recover(&mut self, image: Image, nodes: &[NodeId]) -> Result<(), String> {
+        let (seed, genesis) = (
+            self.site.borrow().seed,
+            self.site.borrow().common.config(1).genesis,
+        );
+        let member = |node| Member {
+            node,
+            key: public(&node_key(seed, node, 0)),
+            peer: peer(node),
+        };
+        let (members, first, disk) = (
+            self.all().into_iter().map(member).collect(),
+            nodes[0],
+            self.new_disk(),
+        );
+        let mut salt = Digest::ZERO;
+        self.rng.fill(&mut salt.0);
+        let failed = |error| format!("the recovery fails: {error}");
+        let source = Source::load(image, &genesis).await.map_err(failed)?;
+        trace::record(format_args!(
+            "the operator recovers, with the cut at {}",
+            source.cut()
+        ));
+        let recovered = source
+            .recover(
+                members,
+                (&key(seed, "admin", 0), salt),
+                (first, Arc::new(disk.mount())),
+            )
+            .await;
+        let (_, lineage) = recovered.map_err(failed)?;
+
+        let prompt = usize::try_from(self.rng.within(1..=nodes.len() as u64)).unwrap_or(1);
+        for batch in [&nodes[..prompt], &nodes[prompt..]] {
+            self.stop(batch).await;
+            for node in batch {
+                let mut site = self.site.borrow_mut();
+                site.lineages.insert(*node, lineage.clone());
+                match *node == first {
+                    true => site.disks[node].copy_of(&disk),
+                    false => site.disks[node].wipe(),
+                }
+            }
+            self.start(nodes).await;
+            self.pause(1_000..=4_000).await;
+        }
+        Ok(())
+    }
+
+    /// Waits until every node has a certificate for an epoch that no node has yet.
+    async fn wait_until_certifying(&self) -> Result<(), String> {
+        let newest = |gateway: &Gateway| gateway.ledger().read().epochs().next_back();
+        let before = self.site.borrow().gateways.values().filter_map(newest).max();
+        let deadline = Instant::now() + PATIENCE;
+        for node in self.all() {
+            while !self.gateway(node).is_some_and(|gateway| {
+                let epochs: Vec<_> = gateway
+                    .ledger()
+                    .read()
+                    .epochs()
+                    .filter(|epoch| Some(*epoch) > before)
+                    .collect();
+                let is_certified = |epoch| site::certified(&self.site, &gateway, epoch).is_some();
+                // A copy that is still in quarantine would count towards a majority of copies.
+                let is_quarantined = gateway
+                    .notices()
+                    .iter()
+                    .any(|notice| notice.contains("doesn't vote"));
+                !is_quarantined && epochs.into_iter().any(is_certified)
+            }) {
+                if Instant::now() > deadline {
+                    return Err(format!("n{node} has no new certificate after {PATIENCE:?}"));
+                }
+                sleep(Duration::from_millis(20)).await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Every seal that was certified before a cut is in the ledger that the nodes have now.
+    async fn check_kept(&mut self) {
+        let kept = self.site.borrow().certificates.kept_in(&self.lineage());
+        for seal in kept {
+            let deadline = Instant::now() + PATIENCE;
+            let body = json!({"assetId": site::METER, "epoch": seal.epoch, "version": 0});
+            let shown = loop {
+                let node = self.rng.within(1..=self.site.borrow().nodes);
+                match self
+                    .http
+                    .call(node, "balancing.proof", None, &body, Duration::from_secs(2))
+                    .await
+                {
+                    Ok(answer) if answer.status < 500 => {
+                        break serde_json::from_value::<ledger::certificate::Proof>(answer.body).ok();
+                    }
+                    _ if Instant::now() > deadline => break None,
+                    _ => sleep(Duration::from_millis(100)).await,
+                }
+            };
+            if shown.is_none_or(|proof| proof.seal.digest() != seal.digest) {
+                let what = format!(
+                    "the certified seal of epoch {} is gone, or another one",
+                    seal.epoch
+                );
+                return self.site.borrow_mut().broken.push(("durability", what));
+            }
+        }
+    }
+
+    /// Kills these nodes, and keeps them down.
+    async fn stop(&self, nodes: &[NodeId]) {
+        for node in nodes {
+            let mut site = self.site.borrow_mut();
+            site.held.insert(*node);
+            site.gateways.remove(node);
+            site.requested.push(Fault::crash(*node, None));
+        }
+        sleep(Duration::from_millis(5)).await;
+    }
+
+    /// Starts those of these nodes that were stopped.
+    async fn start(&self, nodes: &[NodeId]) {
+        for node in nodes {
+            let mut site = self.site.borrow_mut();
+            if site.held.remove(node) {
+                site.requested
+                    .extend([Fault::crash(*node, None), Fault::Start(*node)]);
+            }
+        }
+        sleep(Duration::from_millis(5)).await;
+    }
+
+    fn copies(&mut self, nodes: &[NodeId]) -> Vec<(NodeId, SimDisk)> {
+        let copy = |node: &NodeId| {
+            let copy = self.new_disk();
+            copy.copy_of(&self.site.borrow().disks[node]);
+            (*node, copy)
+        };
+        nodes.iter().map(copy).collect()
+    }
+
+    /// Puts copies in the place of stopped nodes' disks. `gridseal node` marks a disk that it finds to be a copy.
+    async fn restore(&mut self, copies: Vec<(NodeId, SimDisk)>) -> Result<(), String> {
+        // Longer than any vote that is still on its way.
+        self.pause(2_000..=3_000).await;
+        for (node, copy) in copies {
+            let marked = restored::mark(Arc::new(copy.mount()), restored::State::Quarantined).await;
+            marked.map_err(|error| format!("n{node}: {error}"))?;
+            self.site.borrow().disks[&node].copy_of(&copy);
+        }
+        Ok(())
+    }
+
+    fn note_rollback(&self) {
+        let lineage = self.lineage();
+        self.site.borrow_mut().certificates.rolled_back.insert(lineage);
+    }
+
+    fn reach(&self, state: &'static str) {
+        trace::record(format_args!("operator: {state}"));
+        self.site.borrow_mut().reached.push(state);
+    }
+
+    fn new_disk(&mut self) -> SimDisk {
+        SimDisk::new(Rng::fork(self.rng.next(), "spare disk"))
+    }
+
+    async fn pause(&mut self, ms: std::ops::RangeInclusive<u64>) {
+        sleep(Duration::from_millis(self.rng.within(ms))).await;
+    }
+
+    fn all(&self) -> Vec<NodeId> {
+        (1..=self.site.borrow().nodes).collect()
+    }
+
+    fn gateway(&self, node: NodeId) -> Option<Gateway> {
+        self.site.borrow().gateways.get(&node).cloned()
+    }
+
+    fn lineage(&self) -> Lineage {
+        self.site.borrow().lineages[&1].clone()
+    }
+}

@@ -1,0 +1,152 @@
+//! The machines of a disaster run, as the operator and the nodes share them.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ledger::generation::Lineage;
+use ledger::{AssetId, Epoch, NodeId, certificate};
+use server::gateway::{Backend as _, Gateway};
+use server::seams::Seams;
+use server::start::{Home, start_at};
+
+use super::certificates::{Certificates, Certified};
+use crate::cluster::Common;
+use crate::disk::SimDisk;
+use crate::faults::Fault;
+use crate::host::Machine;
+use crate::rng::Rng;
+
+/// The one meter that has values.
+pub(super) const METER: &str = "roof";
+/// How often a node's certificates are collected.
+const EVERY: Duration = Duration::from_millis(50);
+
+pub(super) type SharedSite = Rc<RefCell<Site>>;
+
+pub(super) struct Site {
+    pub(super) seed: u64,
+    pub(super) nodes: u64,
+    pub(super) common: Common,
+    pub(super) disks: BTreeMap<NodeId, SimDisk>,
+    /// The directories of the nodes' keys.
+    pub(super) homes: BTreeMap<NodeId, SimDisk>,
+    /// Each machine's `generation.json`.
+    pub(super) lineages: BTreeMap<NodeId, Lineage>,
+    /// Nodes that the operator keeps from starting.
+    pub(super) held: BTreeSet<NodeId>,
+    /// The last process of each node.
+    pub(super) gateways: BTreeMap<NodeId, Gateway>,
+    /// What the operator asks the world to do.
+    pub(super) requested: Vec<Fault>,
+    pub(super) certificates: Certificates,
+    pub(super) reached: Vec<&'static str>,
+    /// Broken promises, each with its checker.
+    pub(super) broken: Vec<(&'static str, String)>,
+}
+
+impl Site {
+    pub(super) fn new(seed: u64, nodes: u64, common: Common) -> Site {
+        let home = |node| (node, SimDisk::new(Rng::fork(seed, &format!("home of {node}"))));
+        Site {
+            seed,
+            nodes,
+            common,
+            disks: BTreeMap::new(),
+            homes: (1..=nodes).map(home).collect(),
+            lineages: (1..=nodes).map(|node| (node, Lineage::default())).collect(),
+            held: BTreeSet::new(),
+            gateways: BTreeMap::new(),
+            requested: Vec::new(),
+            certificates: Certificates::default(),
+            reached: Vec::new(),
+            broken: Vec::new(),
+        }
+    }
+
+    /// The leader of the newest term that any node knows.
+    pub(super) fn leader(&self) -> Option<NodeId> {
+        let statuses = self.gateways.values().map(|gateway| gateway.status());
+        statuses.max_by_key(|status| status.term)?.leader
+    }
+}
+
+/// A node's process.
+pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), String> {
+    let id = machine.id;
+    site.borrow_mut().gateways.remove(&id);
+    if site.borrow().held.contains(&id) {
+        return std::future::pending().await;
+    }
+    let (home, config) = {
+        let site = site.borrow();
+        let home = Home {
+            lineage: site.lineages[&id].clone(),
+            directory: Some(Arc::new(site.homes[&id].mount())),
+        };
+        (home, site.common.config(id))
+    };
+    let seams = Seams {
+        disk: Arc::new(machine.disk),
+        network: Arc::new(machine.network),
+        clock: Arc::new(machine.clock),
+        entropy: machine.entropy,
+    };
+    let node = start_at(home, config, seams)
+        .await
+        .map_err(|error| error.to_string())?;
+    site.borrow_mut().gateways.insert(id, node.gateway().clone());
+    tokio::select! {
+        biased;
+        why = node.stopped() => Err(why),
+        never = collect(&site, node.gateway()) => never,
+    }
+}
+
+/// Hands every certificate of a node to the checker.
+async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
+    let mut collected = BTreeSet::new();
+    loop {
+        tokio::time::sleep(EVERY).await;
+        let epochs: Vec<Epoch> = gateway.ledger().read().epochs().collect();
+        for epoch in epochs {
+            if !collected.contains(&epoch)
+                && gateway.readable(epoch).await.is_ok()
+                && certified(site, gateway, epoch).is_some()
+            {
+                collected.insert(epoch);
+            }
+        }
+        let (status, mut site) = (gateway.status(), site.borrow_mut());
+        let expected = site.certificates.rolled_back.contains(&gateway.lineage());
+        if !status.alarms.is_empty() && !expected && site.broken.is_empty() {
+            site.broken
+                .push(("alarm", format!("n{} raises {:?}", status.node, status.alarms)));
+        }
+    }
+}
+
+/// The first seal of a readable epoch, if it has a certificate that verifies. The checker gets it too.
+pub(super) fn certified(site: &SharedSite, gateway: &Gateway, epoch: Epoch) -> Option<Certified> {
+    let ledger = gateway.ledger().read();
+    let meter = AssetId::try_from(METER).ok()?;
+    let block = ledger.seal_record(&meter, epoch, Some(0))?.index;
+    if Some(block) > ledger.certified() {
+        return None;
+    }
+    let proof = ledger.proof(&meter, epoch, Some(0))?;
+    let verdict = certificate::verify(&proof, &ledger.genesis()?.nodes).ok()?;
+    let generation = ledger
+        .generation_proof(block)
+        .filter(|generation| generation.opens(&proof.header));
+    let seal = Certified::new(
+        &proof,
+        generation
+            .map(|generation| generation.lineage)
+            .unwrap_or_default(),
+    );
+    site.borrow_mut().certificates.add(seal.clone(), &proof, &verdict);
+    Some(seal)
+}
