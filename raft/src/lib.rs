@@ -65,5 +65,5 @@ pub use replica::Replica;
 pub use service::{NoService, Service};
 pub use status::{Role, Status};
 pub use threads::{Pace, aside, aside_if, elsewhere};
-pub use transport::Rejection;
+pub use transport::{Quarantine, Rejection};
 pub use types::PeerAddr;

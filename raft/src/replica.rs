@@ -54,7 +54,9 @@ use crate::runtime::Seeds;
 use crate::service::Service;
 use crate::snapshot::Shelf;
 use crate::status::{Role, Status};
-use crate::transport::{self, Caller, Context, Peers, Registered, Rejections, Served, Stage, Told, Troubles};
+use crate::transport::{
+    self, Caller, Context, Peers, Quarantine, Registered, Rejections, Served, Stage, Told, Troubles,
+};
 use crate::types::{AppData, PeerAddr, TypeConfig};
 
 /// One member of a group. Cheap to clone; all clones are the same replica.
@@ -97,26 +99,16 @@ impl Replica {
         machine: Box<dyn StateMachine>,
         service: Arc<dyn Service>,
     ) -> BoxFuture<'static, Result<Replica, StartError>> {
-        Self::start_in(Stage::Trusted, config, disk, network, machine, service)
+        Self::start_in(None, config, disk, network, machine, service)
     }
 
-    /// [`Replica::start`] for a disk that is a copy, and may have forgotten votes and entries. The replica takes no part in Raft until
-    /// a leader confirms its leadership without it, or at least half of the voters turn out to be copies.
+    /// [`Replica::start`], with a quarantine if the disk is a copy that may have forgotten votes and entries. The replica then takes no
+    /// part in Raft until a leader confirms its leadership without it, or at least half of the voters turn out to be copies.
     ///
     /// # Errors
     /// See [`StartError`].
-    pub fn start_quarantined(
-        config: Config,
-        disk: Arc<dyn Disk>,
-        network: Arc<dyn Network>,
-        machine: Box<dyn StateMachine>,
-        service: Arc<dyn Service>,
-    ) -> BoxFuture<'static, Result<Replica, StartError>> {
-        Self::start_in(Stage::Isolated, config, disk, network, machine, service)
-    }
-
-    fn start_in(
-        stage: Stage,
+    pub fn start_in(
+        quarantine: Option<Quarantine>,
         config: Config,
         disk: Arc<dyn Disk>,
         network: Arc<dyn Network>,
@@ -180,7 +172,10 @@ impl Replica {
                 troubles: Troubles::default(),
                 registered: Registered::default(),
                 rejections: Rejections::default(),
-                stage: stage.into(),
+                stage: quarantine
+                    .as_ref()
+                    .map_or(Stage::Trusted, |_| Stage::Isolated)
+                    .into(),
                 withheld: watch::Sender::new(false),
                 sending: watch::Sender::new(Vec::new()),
                 floor: AtomicU64::new(0),
@@ -244,11 +239,12 @@ impl Replica {
                 &config.snapshots,
             );
             seeds.spawn(transport::meet(Arc::clone(&context), status_rx.clone()));
-            if stage != Stage::Trusted {
+            if let Some(quarantine) = quarantine {
                 seeds.spawn(transport::quarantine(
                     Arc::clone(&context),
                     raft.clone(),
                     status_rx.clone(),
+                    quarantine,
                 ));
             }
             supervisor::forget_removed(&seeds, Arc::clone(&context), status_rx.clone(), faults.clone());

@@ -77,6 +77,7 @@ pub(crate) use client::Peers;
 pub(crate) use heartbeat::Told;
 pub(crate) use meet::{greet, run as meet};
 pub(crate) use mend::run as mend;
+pub use quarantine::Quarantine;
 pub(crate) use quarantine::run as quarantine;
 pub(crate) use reach::Troubles;
 pub use rejection::Rejection;

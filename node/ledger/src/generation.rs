@@ -12,28 +12,15 @@ use crate::block::Header;
 use crate::canonical::{Canonical, canonical_struct};
 use crate::digest::{ClusterId, Digest, digest, digest_of};
 use crate::genesis::Genesis;
-use crate::id::NodeId;
 use crate::key::{PublicKey, Signature};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+pub use crate::voters::Member;
+
 /// How far a new generation's log indexes start after its cut. The abandoned history used the indexes right after the cut; skipping
 /// them keeps block numbers, statement ids and event ids unambiguous.
 pub const INDEX_GAP: u64 = 1_000_000_000;
-
-/// A voter of a new generation.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Member {
-    /// Its id.
-    pub node: NodeId,
-    /// The key it signs blocks with.
-    pub key: PublicKey,
-    /// The address at which its peers reach it.
-    pub peer: String,
-}
-
-canonical_struct!(Member { node, key, peer });
 
 /// An admin's decision to start a new generation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,7 +5,6 @@
 
 use crate::canonical::{Canonical, canonical_struct};
 use crate::digest::{Digest, digest};
-use crate::generation::Member;
 use crate::key::PublicKey;
 use crate::refusal::Refusal;
 use serde::{Deserialize, Serialize};
@@ -97,6 +96,20 @@ canonical_struct!(Members {
     voters,
     removed
 });
+
+/// A voter of a new generation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Member {
+    /// Its id.
+    pub node: NodeId,
+    /// The key it signs blocks with.
+    pub key: PublicKey,
+    /// The address at which its peers reach it.
+    pub peer: String,
+}
+
+canonical_struct!(Member { node, key, peer });
 
 /// Who votes now, and which keys nodes have.
 #[derive(Debug, Default)]

@@ -1,14 +1,14 @@
 //! A node that was started from a copy of its disk.
 //!
 //! The process that starts the node detects the copy and calls [`mark`]. The node then starts in Raft's quarantine
-//! ([`Replica::start_quarantined`]), and shows a notice until an operator deletes the mark or recovers the cluster.
+//! ([`Replica::start_in`]), and shows a notice until an operator deletes the mark or recovers the cluster.
 
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raft::offline::Image;
-use raft::{Disk, Replica};
+use raft::{Disk, Quarantine, Replica};
 
 use crate::events::Events;
 use crate::notices::Notices;
@@ -25,6 +25,8 @@ const EVERY: Duration = Duration::from_millis(500);
 pub enum State {
     /// It must not vote yet.
     Quarantined,
+    /// At least half of the voters are copies, and are about to elect a leader.
+    Restoring,
     /// It takes part like any other node.
     Joined,
 }
@@ -33,7 +35,19 @@ impl State {
     fn path(self) -> String {
         match self {
             State::Quarantined => format!("{DIR}/quarantined"),
+            State::Restoring => format!("{DIR}/restoring"),
             State::Joined => format!("{DIR}/joined"),
+        }
+    }
+
+    /// The quarantine that a node in this state starts in.
+    pub(crate) fn quarantine(self, disk: &Arc<dyn Disk>) -> Option<Quarantine> {
+        let disk = Arc::clone(disk);
+        let record = async move { change(&*disk, State::Quarantined, State::Restoring).await };
+        match self {
+            State::Quarantined => Some(Quarantine::Undecided(Box::pin(record))),
+            State::Restoring => Some(Quarantine::Restoring),
+            State::Joined => None,
         }
     }
 
@@ -45,7 +59,7 @@ impl State {
                  half of them are copies too. If a majority is lost for good, stop all nodes and run `gridseal recover`. If the node \
                  was only moved and has not run since the copy was made, delete {mark}"
             ),
-            State::Joined => format!(
+            State::Restoring | State::Joined => format!(
                 "node {node} was started from a copy of its data. If a majority was restored that way, what was sealed after the copy \
                  can be certified again with other figures: stop all nodes and run `gridseal recover`, which starts a new generation. \
                  If nothing was lost, delete {mark} to dismiss this notice"
@@ -79,7 +93,9 @@ async fn names(disk: &dyn Disk) -> io::Result<Vec<String>> {
 pub(crate) async fn state(disk: &dyn Disk) -> io::Result<Option<State>> {
     let names = names(disk).await?;
     let is_marked = |state: &State| names.iter().any(|name| format!("{DIR}/{name}") == state.path());
-    Ok([State::Quarantined, State::Joined].into_iter().find(is_marked))
+    Ok([State::Quarantined, State::Restoring, State::Joined]
+        .into_iter()
+        .find(is_marked))
 }
 
 /// The last log index that a copy certainly shares with the disk it was made from.
@@ -104,8 +120,6 @@ pub(crate) async fn run(disk: Arc<dyn Disk>, replica: Replica, notices: Notices,
                 events.set_rollback(None);
                 return notices.set(DIR, None);
             }
-            // The operator has just deleted it.
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => return replica.disk_failed(&error),
         }
         tokio::time::sleep(EVERY).await;
@@ -114,12 +128,22 @@ pub(crate) async fn run(disk: Arc<dyn Disk>, replica: Replica, notices: Notices,
 
 async fn advance(disk: &dyn Disk, replica: &Replica) -> io::Result<Option<State>> {
     match state(disk).await? {
-        Some(State::Quarantined) if !replica.is_quarantined() => {
-            disk.rename(&State::Quarantined.path(), &State::Joined.path())
-                .await?;
-            disk.sync_dir(DIR).await?;
+        Some(state) if state != State::Joined && !replica.is_quarantined() => {
+            change(disk, state, State::Joined).await?;
             Ok(Some(State::Joined))
         }
         state => Ok(state),
+    }
+}
+
+async fn change(disk: &dyn Disk, from: State, to: State) -> io::Result<()> {
+    let changing = async {
+        disk.rename(&from.path(), &to.path()).await?;
+        disk.sync_dir(DIR).await
+    };
+    match changing.await {
+        // The operator has just deleted the mark.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        changed => changed,
     }
 }

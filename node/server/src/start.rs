@@ -211,11 +211,8 @@ pub fn start_at(
             .iter()
             .map(|node| (node.id, node.peer.clone()))
             .collect();
-        let start_replica = match copy {
-            Some(restored::State::Quarantined) => Replica::start_quarantined,
-            _ => Replica::start,
-        };
-        let replica = start_replica(
+        let replica = Replica::start_in(
+            copy.and_then(|state| state.quarantine(&seams.disk)),
             raft_config,
             Arc::clone(&seams.disk),
             Arc::clone(&seams.network),

@@ -33,7 +33,7 @@ impl Replica {
         self.0.context.rejections.watch()
     }
 
-    /// Whether the node is still in the quarantine of [`Replica::start_quarantined`].
+    /// Whether the node is still in the quarantine of [`Replica::start_in`].
     pub fn is_quarantined(&self) -> bool {
         self.0.context.stage() != Stage::Trusted
     }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::join_all;
+use futures::future::{BoxFuture, join_all};
 use openraft::Raft;
 use openraft::raft::ReadPolicy;
 use serde::{Deserialize, Serialize};
@@ -31,6 +31,15 @@ pub(super) const PROBE: u8 = 4;
 const PAUSE: Duration = Duration::from_millis(100);
 /// How long the copies leave the election to nodes with their original disks.
 const HEAD_START: Duration = Duration::from_secs(5);
+
+/// Where a quarantine starts.
+pub enum Quarantine {
+    /// Nothing is known about the other nodes. If the cluster turns out to be restored, the future is awaited before the node votes, and
+    /// must record that durably: its peers may then leave their quarantine, and would no longer count as copies after a restart.
+    Undecided(BoxFuture<'static, io::Result<()>>),
+    /// An earlier run has recorded that the cluster is being restored.
+    Restoring,
+}
 
 /// The answer to a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -78,9 +87,14 @@ pub(crate) async fn run(
     context: Arc<Context>,
     raft: Raft<TypeConfig, Applier>,
     status: watch::Receiver<Status>,
+    quarantine: Quarantine,
 ) {
     let me = context.identity.node;
-    let (mut target, mut restoring_since) = (None, None);
+    let (mut record, mut restoring_since) = match quarantine {
+        Quarantine::Undecided(record) => (Some(record), None),
+        Quarantine::Restoring => (None, Some(Instant::now())),
+    };
+    let mut target = None;
     while context.stage() != Stage::Trusted {
         let Status {
             voters,
@@ -115,8 +129,14 @@ pub(crate) async fn run(
                 .iter()
                 .map(|set| (set.iter().filter(is_copy).count(), set.len()))
         };
-        if !voters.is_empty() && copies().all(|(copies, all)| 2 * copies >= all) {
-            restoring_since.get_or_insert_with(Instant::now);
+        if !voters.is_empty()
+            && copies().all(|(copies, all)| 2 * copies >= all)
+            && let Some(record) = record.take()
+        {
+            if let Err(error) = record.await {
+                return context.faults.disk(&error);
+            }
+            restoring_since = Some(Instant::now());
         }
         if let Some(since) = restoring_since {
             let campaign = since.elapsed() >= HEAD_START || copies().all(|(copies, all)| copies == all);
