@@ -8,6 +8,8 @@ const percent = (value) => (value === null ? "–" : number(100 * value, 1) + " 
 const money = (value) => number(value, 2) + " " + data.currency;
 // Plotly reads tags in its texts: names and the currency are not markup.
 const plain = (text) => text.replaceAll("&", "&amp;").replaceAll("<", "&lt;");
+// It also keeps categories in an object, and drops one named "constructor" unless an invisible character follows.
+const category = (name) => plain(name) + (name in {} ? "\u200b" : "");
 
 // The saving by trading has a column of its own only where it differs from the saving.
 const savingHeads = [`saving, ${data.currency}`, ...(data.tariffs_differ ? [`by trading, ${data.currency}`] : [])];
@@ -52,7 +54,7 @@ function savings(members) {
   find("savings-note").textContent =
     shown.length < sorted.length ? `The ${half} of ${sorted.length} members who save most, and the ${half} who save least.` : "";
   draw("savings", [{
-    type: "bar", orientation: "h", x: shown.map((member) => member.saving), y: shown.map((member) => plain(member.name)),
+    type: "bar", orientation: "h", x: shown.map((member) => member.saving), y: shown.map((member) => category(member.name)),
     marker: { color: shown.map((member) => (member.saving < 0 ? colors.to_grid : colors.traded)) },
   }], { height: 70 + 20 * shown.length, xaxis: { title: { text: plain(data.currency) } }, yaxis: { type: "category", dtick: 1 } });
 }
@@ -85,7 +87,7 @@ function show(place) {
   savings(members);
   const before = data.charts[0].members;
   const bar = (name, list, color) => ({
-    type: "bar", name: plain(name), x: list.map((member) => plain(member.name)), y: list.map((member) => member.bill), marker: { color },
+    type: "bar", name: plain(name), x: list.map((member) => category(member.name)), y: list.map((member) => member.bill), marker: { color },
   });
   draw("bills", [bar(data.variants[0].name, before, "#7d8ca3"), bar(data.variants[place].name, members, "#2a9d8f")], {
     barmode: "group", xaxis: { type: "category" }, yaxis: { title: { text: plain(data.currency) } },
