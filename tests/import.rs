@@ -225,7 +225,7 @@ fn another_heading_or_format_is_known_or_a_correction() {
     let (counts, notes) = node.import(&ha, &[&better]);
     assert_eq!((counts, node.metered("ha", 0)), ([1, 1, 1], [401, 50]));
     assert!(
-        notes.contains("(400 Wh) in the ledger under the label \"Gemessener Verbrauch\" are replaced"),
+        notes.contains("\"Gemessener Verbrauch\" in the ledger, 1 value (400 Wh): replaced"),
         "{notes}"
     );
     assert_eq!(node.import(&ha, &[&better]).0, [0, 0, 3]);
@@ -318,7 +318,7 @@ fn values_of_other_clients_are_replaced_only_on_request() {
         assert_eq!(node.metered(meter, 0), [sum, 0]);
         let (counts, notes) = node.import(&["--meter", meter], &[&file]);
         assert_eq!((counts, node.metered(meter, 0)), ([0, 0, 2], [sum, 0]));
-        assert_eq!(notes.contains("are kept"), meter == "kept", "{notes}");
+        assert_eq!(notes.contains("kept, although"), meter == "kept", "{notes}");
     }
 }
 

@@ -79,7 +79,7 @@ enum Command {
     Break(breaking::Break),
     Bench(bench::Bench),
     Study(study::Command),
-    Import(import::Import),
+    Import(Box<import::Import>),
 }
 
 /// Where the cluster and its files are.

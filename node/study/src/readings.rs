@@ -8,6 +8,8 @@ use meters::overlap::{Amount, Channel, Channels, Fate, Verdict, compare};
 
 /// No value of that quarter-hour.
 const MISSING: i32 = i32::MIN;
+/// Watt-hours of a meter in a quarter-hour: 2 GWh.
+const LARGEST: i64 = 2_000_000_000;
 /// Quarter-hours in a page of a series.
 const PAGE: usize = 64;
 
@@ -53,6 +55,8 @@ impl Series {
 pub(crate) struct File {
     channels: Channels,
     series: Vec<Option<Series>>,
+    /// The first value above [`LARGEST`].
+    pub(crate) too_large: Option<meters::Value>,
 }
 
 impl File {
@@ -62,8 +66,13 @@ impl File {
             self.series.push(is_wanted(&value.meter).then(Series::default));
         }
         if let Some(series) = &mut self.series[channel] {
-            let drawn = value.drawn.clamp(i64::from(-i32::MAX), i64::from(i32::MAX));
-            series.add(value.epoch, i32::try_from(drawn).expect("within its bounds"));
+            match i32::try_from(value.drawn)
+                .ok()
+                .filter(|_| value.drawn.abs() <= LARGEST)
+            {
+                Some(drawn) => series.add(value.epoch, drawn),
+                None => drop(self.too_large.get_or_insert_with(|| value.clone())),
+            }
         }
     }
 }

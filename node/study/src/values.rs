@@ -179,6 +179,21 @@ impl Values {
                 first: problem.clone(),
             });
         }
+        if let Some(value) = &file.too_large {
+            let reason = format!(
+                "{} Wh in a quarter-hour; a study takes at most 2 GWh. Is the unit right?",
+                value.drawn.abs()
+            );
+            let first = meters::Problem {
+                line: value.line,
+                reason,
+            };
+            return Err(Error::Rows {
+                path: path.to_owned(),
+                rows: 1,
+                first,
+            });
+        }
         covered.join(&summary.covered);
         let mut lines = vec![format!("{name}: {summary}")];
         lines.extend(layout_syntax::notes(&summary));

@@ -70,3 +70,9 @@ fn members_and_variants_are_limited_together_with_the_span() {
         "{error}"
     );
 }
+
+#[test]
+fn a_value_that_does_not_fit_is_refused() {
+    let values = meters(&[("A", &[(3_000_000_000, 0), (5, 0)]), ("B", &[(250, 0); 2])]);
+    refused(&two(""), &[("m.csv", &values)], &["line 2", "at most 2 GWh"]);
+}

@@ -1,8 +1,9 @@
 //! Sweeps and variants change what they name, or are refused.
 
-use study::Study;
+use study::{Study, Values};
 
 use crate::folder::{self, column, community, meters};
+use crate::random::Dice;
 
 const SHARING: &str = "[sharing]\nkey = 'dynamic'\nprice = '12 ct'\n";
 const PPAS: &str = "[[ppa]]\nname = 'roof.east'\nseller = 'A'\nbuyer = 'B'\nprice = '10 ct'\n\
@@ -187,4 +188,38 @@ fn the_saving_by_trading_leaves_out_changed_tariffs() {
     assert_eq!(column(&shared, "members", "saving_by_trading")[6], "0.040000");
     assert!(shared.assess().expect("figures").tariffs_differ());
     assert!(!study(SHARING).assess().expect("figures").tariffs_differ());
+}
+
+#[test]
+fn any_path_changes_the_community_or_is_refused() {
+    let starts = ["sharing", "tariff", "ppa", "member", "random_ppa", "name", ""];
+    let words = [
+        "*",
+        "standard",
+        "roof.east",
+        "roof",
+        "A",
+        "at",
+        "shares",
+        "price",
+        "buy",
+        "name",
+        "ä",
+        "",
+    ];
+    let mut accepted = 0;
+    for seed in 0..1_000 {
+        let mut dice = Dice(seed);
+        let mut path = starts[dice.below(7) as usize].to_owned();
+        for _ in 0..dice.below(4) {
+            path = format!("{path}.{}", words[dice.below(12) as usize]);
+        }
+        let (text, _) = files(&format!("{SHARING}{PPAS}[sweep]\n'{path}' = ['1 ct', '2 ct']"));
+        if let Ok(study) = Study::compare(&text, |_| Ok(Values::new(0, vec![vec![(1, 0)]; 3]))) {
+            let [one, other] = [1, 2].map(|place| format!("{:?}", study.variants[place].0.community));
+            assert_ne!(one, other, "{path}");
+            accepted += 1;
+        }
+    }
+    assert!(accepted > 0);
 }

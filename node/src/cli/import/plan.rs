@@ -139,16 +139,19 @@ impl<'a> Planner<'a> {
     pub(super) fn take_lines(&mut self) -> Vec<String> {
         let fates = std::mem::take(&mut self.fates);
         let line = |((fate, label), (count, energy)): (&(Fate, Arc<str>), &(u64, u64))| {
+            let plural = if *count == 1 { "" } else { "s" };
             let [count, energy] = [count, energy].map(|number| thousands((*number).into()));
-            let what = format!("{count} values ({energy} Wh) in the ledger under the label {label:?}");
+            let what = format!("label {label:?} in the ledger, {count} value{plural} ({energy} Wh):");
             match fate {
                 Fate::Replaced => format!(
-                    "{what} are replaced by the files' values. If they are other energy, book them again with --keep-label {label:?}"
+                    "{what} replaced by the files' values. If it is other energy, import it again with --keep-label {label:?}"
                 ),
                 Fate::Kept => format!(
-                    "{what} differ from the files' values and are kept. If they are the same energy, say --replace-label {label:?}"
+                    "{what} kept, although the files have other values. If it is the same energy, say --replace-label {label:?}"
                 ),
-                Fate::Confirmed => format!("{what} agree with the files' values, which are not booked again"),
+                Fate::Confirmed => {
+                    format!("{what} the same energy as in the files, which is not booked again")
+                }
             }
         };
         let mut lines: Vec<String> = fates.iter().take(NAMED).map(line).collect();
