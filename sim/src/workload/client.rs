@@ -267,9 +267,7 @@ impl Client {
         answer: &Result<Answer, Silence>,
     ) {
         let waited_ms = waited.end - waited.start;
-        let gives_up = answer
-            .as_ref()
-            .is_ok_and(|answer| answer.body["error"]["code"] == "no_leader");
+        let gives_up = answer.as_ref().is_ok_and(lacks_leader);
         if gives_up && waited_ms < self.load.request_ms {
             let what = format!(
                 "n{node} gives up {key} after {waited_ms} ms for want of a leader, and has {} ms",
@@ -387,6 +385,12 @@ pub(super) fn draw_attempt(
         asked_ms,
         heard,
     }));
+}
+
+/// Whether a node gave up waiting for a leader. A removed node answers with the same code, and at once.
+pub(super) fn lacks_leader(answer: &Answer) -> bool {
+    let error = &answer.body["error"];
+    error["code"] == "no_leader" && error["message"] != server::backend::Unanswered::Removed.to_string()
 }
 
 /// What an answer says that means: this attempt had no effect, and never will have.

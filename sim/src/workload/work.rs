@@ -329,7 +329,7 @@ pub(super) async fn journal(
     let answered = history.lock().moment(now_ms());
     note_odd(history, answered.ms, action, node, &answer);
     if answer.status != 200 {
-        if !local && answer.body["error"]["code"] == "no_leader" {
+        if !local && super::client::lacks_leader(&answer) {
             let refused = RefusedRead {
                 node,
                 asked,
