@@ -414,3 +414,23 @@ fn the_period_of_the_download_may_be_in_every_row() {
         ((3_000, 0), JUNE..JUNE + 8)
     );
 }
+
+#[test]
+fn a_known_layout_does_not_hide_a_direction_that_it_lacks() {
+    let row = |at: usize| {
+        format!(
+            "{};{};{}\n",
+            clock(at + 1).replace(' ', ";"),
+            kwh(load(at) * 4),
+            kwh(surplus(at) * 4)
+        )
+    };
+    let text = format!(
+        "Data;Hora;Consumo medido na IC (kW);Injeção registada (kW)\n{}",
+        (0..8).map(row).collect::<String>()
+    );
+    assert_eq!(
+        read_as_suggested("a.csv", text.as_bytes(), "").totals(),
+        (3_000, 960)
+    );
+}

@@ -221,3 +221,16 @@ fn either_end_of_the_skipped_hour_may_be_the_filler() {
         }
     }
 }
+
+#[test]
+fn registers_that_are_added_up_are_named() {
+    let rows = ["Verbrauch Haus", "Verbrauch Wärmepumpe"]
+        .map(|register| quarters(8, |at| format!("{register};{}", kwh(load(at)))));
+    let read = read(
+        "a.csv",
+        format!("Zeit;Register;Wert (kWh)\n{}", rows.concat()).as_bytes(),
+        "",
+    );
+    assert_eq!(read.totals(), (6_000, 0));
+    read.assert_notes("Verbrauch Haus and Verbrauch Wärmepumpe add up");
+}

@@ -8,6 +8,8 @@ const SEEDS: &[&str] = &[
     "time,Import T1 kWh\n2026-03-10 10:00,8350.274\n2026-03-10 10:15,8350.9\n2026-03-10 10:30,0.1\n",
     "POD;Giorno;00:00-00:15;00:15-00:30\nIT001E00000000;01/06/2026;0,1;0,2\n",
     "CUPS;Fecha;Hora;Consumo_kWh\nES0000000000000005XX0F;2026/10/25;25:00;0,150\nES0000000000000005XX0F;2026/10/26;1:00;0,1\n",
+    ";Anna;;Ben;\nZeitraum;Bezug;Bezug HT;Bezug;1.8.0\n;kWh;kW;kWh;kWh\nMo 01.06.2026 00:00 - 01.06.2026 01:00;0,4 kWh;1;2;3\nSumme;1;2;3;4\n",
+    "Datum;Zeit;EAN;Type;OBIS;Wert;Einheit\n1 Jun 2026;00:00;A;Strom;1.8.1;9,5;kWh\n;00:15;;Strom;1.8.0;0;kWh\n;00:30;B;Gas;;9,9;m³\n",
     "100,NEM12,202610050930,M,R\n200,N,E1,E1,E1,N1,M,KWH,30,\n300,20261004,0.1,0.2\n400,1,44,A,,\n900\n",
     "UNA:+,? 'UNH+1'LOC+172+DE1'PIA+5+1-1?:1.29.0:SRW'QTY+220:0,1'DTM+163:202610250000?+00:303'DTM+164:202610250015?+00:303'",
     "<feed><entry><link rel=\"self\" href=\"/M/1/IntervalBlock/1\"/><IntervalReading><timePeriod><duration>900</duration>\

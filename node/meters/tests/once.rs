@@ -271,6 +271,13 @@ fn what_a_community_left_over_is_the_whole_only_while_nothing_is_shared() {
         read_as_suggested("a.csv", rest.as_bytes(), "time_zone = 'UTC'").meters(),
         [("a", 3_000)]
     );
+    let in_rows = [("Restnetzbezug", 3), ("Eigendeckung", 1)]
+        .map(|(register, fourths)| quarters(8, |at| format!("{register};{}", kwh(load(at) / 4 * fourths))));
+    let in_rows = format!("Beginn;Register;Wert (kWh)\n{}", in_rows.concat());
+    assert_eq!(
+        read_as_suggested("a.csv", in_rows.as_bytes(), "time_zone = 'UTC'").meters(),
+        [("a", 3_000)]
+    );
     let rows = |at: usize| match at {
         ..4 => format!("1-1:1.9.0 P.01;{}", kwh(load(at))),
         _ => format!(

@@ -8,6 +8,7 @@ use super::series::Series;
 use super::{Notes, When, clean, suggest};
 use crate::error::Error;
 use crate::heading::Heading;
+use crate::options::Column;
 use crate::profile::Trend;
 use crate::rank::Form;
 use crate::registers::{Counts, Registers, RowType};
@@ -24,7 +25,7 @@ pub(crate) struct Counters {
     decided: BTreeMap<(usize, String), bool>,
     /// For registers that the sample does not have.
     others: bool,
-    /// The user or a known layout has said it, so the numbers are not checked.
+    /// The user has said it, so the numbers are not checked.
     pub(crate) is_stated: bool,
 }
 
@@ -91,7 +92,7 @@ impl Evidence<'_, '_> {
                 .or(table.options.counter)
         };
         let mut counters = Counters {
-            is_stated: series.iter().any(|one| stated(one).is_some()),
+            is_stated: table.user.counter.is_some() || series.iter().any(|one| matches!(table.user.column(&table.names[one.column]), Some(Column::Values(said)) if said.counter.is_some())),
             ..Counters::default()
         };
         if matches!(self.when, When::Day { .. }) {

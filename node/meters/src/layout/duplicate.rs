@@ -10,7 +10,7 @@ use crate::error::Error;
 use crate::obis::Measure;
 use crate::rank::{Form, Rank};
 
-/// A meter with more columns than this has them from a list of houses, and they are not compared with each other.
+/// A meter with more columns than this has them from a list of houses, and only those that name a quantity are compared.
 const MOST_COMPARED: usize = 48;
 
 /// The columns of a table without those that repeat others.
@@ -44,7 +44,12 @@ pub(super) fn remove(
         meters.entry(one.meter.clone()).or_default().push(one);
     }
     let mut result = Distinct::default();
-    for series in meters.into_values() {
+    for mut series in meters.into_values() {
+        if series.len() > MOST_COMPARED {
+            result
+                .series
+                .extend(series.extract_if(.., |one| one.quantity.is_none()));
+        }
         let mut meter = Comparison {
             table,
             step,
@@ -148,10 +153,8 @@ impl Comparison<'_, '_> {
             let is_amount = |other: &&Series| {
                 let trend = table.trend(other.column, |_| true);
                 let is_like_it = trend.falls == 0 && trend.starts_above(3.0) && trend.first * 50.0 > first;
-                !is_counter(other)
-                    && !is_like_it
-                    && !other.is_power()
-                    && !(table.is_zero(other.column) && table.headings[other.column].is_part())
+                let is_unused_tariff = table.is_zero(other.column) && table.headings[other.column].is_part();
+                !(is_counter(other) || is_like_it || other.is_power() || is_unused_tariff)
             };
             if let Some(of) = self
                 .peers(&one)

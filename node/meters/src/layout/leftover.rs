@@ -77,7 +77,7 @@ fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<&'sta
     let has_both_ways = has(Flow::Drawn) && has(Flow::FedIn);
     if heading.unit().is_some() || heading.flow().is_some() {
         let is_explained = has_both_ways
-            && !one.is_power() == taken.iter().any(|other| !other.is_power())
+            && one.is_power() == taken.iter().all(Series::is_power)
             && !exceeds(table, one, taken);
         return match () {
             () if table.known.is_some() && heading.flow().is_some() => None,

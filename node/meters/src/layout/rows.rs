@@ -7,10 +7,11 @@ use super::beside::Beside;
 use super::candidate::Candidate;
 use super::series::Series;
 use super::suggest::{flow_name, quoted};
-use crate::energy::Flow;
+use crate::energy::{Flow, Unit};
 use crate::error::Error;
 use crate::foreign::is_volume;
 use crate::heading::Heading;
+use crate::obis::Measure;
 use crate::registers::{Counts, Registers, RowType};
 
 /// Whether a column of row types names directions.
@@ -61,6 +62,8 @@ pub(super) fn registers(
             &option,
         );
     }
+    ask_about_remainders(table, beside, series, &types)?;
+    note_sums(&registers, &types, notes);
     let has_directions = has_directions(table, beside);
     let needs_flow = series.iter().any(|one| one.flow.is_none());
     let doubt = |row: &RowType| match registers.counts(row) {
@@ -108,6 +111,82 @@ pub(super) fn registers(
             layout
         },
     ))
+}
+
+/// Asks if a community's member has rows for the community's share and for the rest, but none for the whole.
+fn ask_about_remainders(
+    table: &Candidate<'_>,
+    beside: &Beside,
+    series: &[Series],
+    types: &BTreeSet<RowType>,
+) -> Result<(), Error> {
+    let is_open =
+        |row: &&RowType| !row.register.is_empty() && !table.options.registers.contains_key(&row.register);
+    let open: Vec<(&RowType, Heading)> = types
+        .iter()
+        .filter(is_open)
+        .map(|row| (row, Heading::read(&row.register)))
+        .collect();
+    for (share, _) in open.iter().filter(|(_, heading)| heading.is_community_share()) {
+        let is_drawn = |(row, heading): &&(&RowType, Heading)| {
+            row.meter == share.meter && !heading.is_derived() && heading.flow() == Some(Flow::Drawn)
+        };
+        let best = open
+            .iter()
+            .filter(is_drawn)
+            .min_by_key(|(_, heading)| heading.measure());
+        let Some((rest, _)) = best.filter(|(_, heading)| heading.measure() == Measure::Rest) else {
+            continue;
+        };
+        let mut numbers = table.sample.rows.iter().zip(table.numbers(series[0].column));
+        if numbers.any(|(row, number)| number > Some(0.0) && RowType::of(beside, row) == **share) {
+            return Err(Error::ask(
+                format!(
+                    "line {}: {:?} is only the part that the community did not cover",
+                    table.line, rest.register
+                ),
+                format!(
+                    "--layout FILE with registers = {{ {} = \"drawn\", {} = \"drawn\" }}",
+                    quoted(&rest.register),
+                    quoted(&share.register)
+                ),
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// States that two registers of a meter add up, where they have the same direction and are no tariffs.
+fn note_sums(registers: &Registers, types: &BTreeSet<RowType>, notes: &mut Notes) {
+    let mut first = BTreeMap::new();
+    for row in types.iter().filter(|row| !row.register.is_empty()) {
+        let Ok(Counts::Energy {
+            flow: Some(flow),
+            is_stated: false,
+            rank,
+            unit,
+            ..
+        }) = registers.counts(row)
+        else {
+            continue;
+        };
+        if !Heading::read(&row.register).is_part() {
+            let key = (
+                &row.meter,
+                flow == Flow::Drawn,
+                rank,
+                unit.is_some_and(Unit::is_power),
+            );
+            let other = *first.entry(key).or_insert(&row.register);
+            if *other != row.register {
+                let option = format!(
+                    "--layout FILE with registers = {{ {} = \"ignore\" }}",
+                    quoted(&row.register)
+                );
+                notes.assume(format!("{other} and {} add up", row.register), &option);
+            }
+        }
+    }
 }
 
 /// The meters that count gas and give each value twice: as a volume, and as about ten times as many kilowatt-hours.

@@ -84,9 +84,20 @@ pub(super) fn series(
     notes: &mut Notes,
 ) -> (Vec<Series>, Vec<Series>) {
     let mut columns = Vec::new();
+    // A known layout ignores a column because it takes another one of the same direction.
+    let is_replaced = |column: usize| {
+        let flow = table.headings[column].flow();
+        let has_it = |other: &usize| {
+            table
+                .listed(*other)
+                .is_some_and(|said| said.flow.or(table.headings[*other].flow()) == flow)
+        };
+        flow.is_none() || table.user.lists_values() || numbers.iter().any(has_it)
+    };
     for column in numbers.iter().copied() {
         match (table.role(column), other(table, column, numbers, beside, title)) {
             (Some(Column::Role(_)), _) if table.user.column(&table.names[column]).is_some() => {}
+            (Some(Column::Role(_)), None) if !is_replaced(column) => columns.push(column),
             (Some(Column::Role(_)), reason) => notes.skip(
                 table.name(column),
                 reason.unwrap_or("not metered energy in this portal's layout"),
