@@ -195,6 +195,7 @@ const PHRASES: &[(&str, &str, &str)] = &[
     ("kilowatt", "hour", "kwh"),
     ("watt", "hours", "wh"),
     ("k", "wh", "kwh"),
+    ("k", "w", "kw"),
     ("kw", "h", "kwh"),
     ("mw", "h", "mwh"),
     ("w", "h", "wh"),

@@ -82,6 +82,8 @@ pub(crate) struct Registers {
     is_delivery_drawn: bool,
     /// Whether some rows are of gas, water or heat.
     has_other_media: bool,
+    /// Whether the columns name a direction for rows that do not.
+    has_default_flow: bool,
     /// Rows that the numbers show to be of gas.
     pub(crate) gas: BTreeSet<RowType>,
 }
@@ -105,6 +107,7 @@ impl Registers {
         };
         let mut registers = Self {
             said: said.clone(),
+            has_default_flow: heading.is_some(),
             is_delivery_drawn: !has(Flow::Drawn) && (has(Flow::FedIn) || heading == Some(Flow::Drawn)),
             has_other_media: sample
                 .iter()
@@ -179,7 +182,8 @@ impl Registers {
         self.has(row, whole) && self.pairs(row) == (false, false)
     }
 
-    /// What a type of row counts. The error is a kind that names neither electricity nor anything else, beside kinds of other media.
+    /// What a type of row counts. The error is a kind that names neither electricity nor anything else, beside kinds of other media;
+    /// or a register without a direction that the sample did not have.
     pub(crate) fn counts(&self, row: &RowType) -> Result<Counts, String> {
         let nothing = |what: &String, reason| {
             Ok(Counts::Nothing {
@@ -236,6 +240,10 @@ impl Registers {
             .iter()
             .filter(|(text, heading)| **text == row.register || heading.has_direction_word())
             .find_map(|(text, heading)| Some((*text, heading, self.quantity_of(heading)?)));
+        let is_new = !row.register.is_empty() && !self.texts.contains_key(&row.register);
+        if is_new && directed.is_none() && stated.is_none() && !self.has_default_flow {
+            return Err(row.register.clone());
+        }
         // A kind is part of the label only where it tells rows apart that would collide without it.
         let kind = directed
             .map(|(text, ..)| text)

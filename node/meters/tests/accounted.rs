@@ -197,7 +197,7 @@ fn ids_and_dates_may_be_written_only_where_they_change() {
         let (date, time) = stamp.split_once(' ').expect("two parts");
         format!(
             "{id};{};{time};{}\n",
-            if at % 100 == 0 { date } else { "" },
+            if at.is_multiple_of(100) { date } else { "" },
             kwh(load(at % 100))
         )
     };

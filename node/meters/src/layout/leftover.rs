@@ -9,6 +9,8 @@ use crate::foreign::NOT_ENERGY;
 use crate::number::is_number;
 use crate::quantity::Quantity;
 
+const MOST_COMPARED: usize = 32;
+
 /// Lists the `others` as skipped, or asks about those that may be energy that the `taken` columns do not have.
 pub(super) fn account(
     table: &Candidate<'_>,
@@ -24,7 +26,16 @@ pub(super) fn account(
                 "the rows have more cells than the heading: if commas are decimal marks, put the numbers in quotes or separate the columns with `;`",
             ));
         }
-        match reason(table, one, taken) {
+        // Of a wide table, the same meter's columns are compared, or else the first.
+        let is_near =
+            |other: &&Series| taken.len() <= MOST_COMPARED || one.meter.is_none() || other.meter == one.meter;
+        let near: Vec<Series> = taken
+            .iter()
+            .filter(is_near)
+            .take(MOST_COMPARED)
+            .cloned()
+            .collect();
+        match reason(table, one, &near) {
             Some(reason) => notes.skip(table.name(one.column), reason),
             None => doubtful.push(one),
         }

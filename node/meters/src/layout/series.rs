@@ -208,8 +208,8 @@ fn describe(
             || numbers
                 .iter()
                 .filter(|other| table.headings[**other].may_be_energy())
-                .count()
-                == 1
+                .nth(1)
+                .is_none()
     });
     let of_column = || {
         let texts = table.texts(unit_column.filter(|_| beside.units.len() > 1)?);

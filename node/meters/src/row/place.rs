@@ -51,7 +51,7 @@ impl Kind {
             Ok(Counts::Energy { unit, .. }) => Ok(Some(*unit)),
             Ok(Counts::Nothing { .. }) => Ok(None),
             Err(kind) => Err(format!(
-                "{kind:?} could be electricity or something else: say which in a layout's `registers`"
+                "{kind:?} could be drawn, fed in or something else: say which in a layout's `registers`"
             )),
         }
     }

@@ -237,9 +237,15 @@ impl Header<'_> {
 
 /// For each column, the nearest text at or left of it, other than that in column `except`.
 fn spread<'a>(row: &'a Row, except: usize) -> impl Fn(usize) -> &'a str {
-    move |column| {
-        let mut left = (0..=column).rev().take_while(|column| *column != except);
-        left.find_map(|column| Some(cell(row, column)).filter(|cell| !cell.is_empty()))
-            .unwrap_or_default()
-    }
+    let mut last = "";
+    let fill = |column: usize| {
+        last = match cell(row, column) {
+            _ if column == except => "",
+            "" => last,
+            text => text,
+        };
+        last
+    };
+    let texts: Vec<&str> = (0..row.cells.len()).map(fill).collect();
+    move |column| texts.get(column).or(texts.last()).copied().unwrap_or_default()
 }

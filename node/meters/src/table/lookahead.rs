@@ -6,7 +6,7 @@ use crate::error::Error;
 use crate::rows::{Row, Rows};
 
 /// Bytes of rows that are kept ahead at most. What a longer table shows later is checked as it is read.
-const WINDOW: usize = 32 << 20;
+const WINDOW: usize = if cfg!(test) { 16 << 10 } else { 32 << 20 };
 
 /// A row in two allocations.
 struct Packed {
@@ -95,5 +95,48 @@ impl<'a> Lookahead<'a> {
             }
         }
         Ok(false)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Error, Options, Summary};
+
+    /// Reads 500 rows, more than the window of these tests holds. Returns the watt-hours fed in too.
+    fn read(heading: &str, early: &str, last: &str) -> (Result<Summary, Error>, i64) {
+        let row = |at: u64| {
+            format!(
+                "{};{}\n",
+                1_780_264_800 + at * 900,
+                if at < 499 { early } else { last }
+            )
+        };
+        let text = format!("start;{heading}\n{}", (0..500).map(row).collect::<String>());
+        let mut fed_in = 0;
+        let summary = crate::read("a.csv", text.as_bytes(), &Options::default(), &mut |value| {
+            fed_in -= value.drawn.min(0)
+        });
+        (summary, fed_in)
+    }
+
+    #[test]
+    fn what_first_appears_beyond_the_window_is_taken_or_stops_the_import() {
+        let (summary, fed_in) = read("Bezug (kWh);Einspeisung (kWh)", "0,1;", "0,1;0,3");
+        assert_eq!((summary.expect("readable").values, fed_in), (501, 300));
+        let unknown = read("Bezug (kWh);Cleo", "0,1;", "0,1;0,3")
+            .0
+            .expect_err("a question");
+        assert!(
+            unknown.to_string().starts_with("line 501: column 3 Cleo"),
+            "{unknown}"
+        );
+        for last in ["GG;1", "Bezug;1,234"] {
+            let summary = read("Register;Wert (kWh)", "Bezug;1", last).0.expect("readable");
+            assert_eq!(
+                summary.problems.first().map(|problem| problem.line),
+                Some(501),
+                "{last}"
+            );
+        }
     }
 }

@@ -30,11 +30,12 @@ fn kinds(cell: &str) -> u8 {
     let mut date = cell
         .split(['/', '-', ' '])
         .map(|part| part.len() == 2 && part > "12");
+    let mark = Mark::proved_by(cell);
     let properties = [
         true,
         cell.contains([',', '.']),
-        Mark::proved_by(cell) == Some(Mark::Comma),
-        Mark::proved_by(cell) == Some(Mark::Point),
+        mark == Some(Mark::Comma),
+        mark == Some(Mark::Point),
         cell.starts_with('-'),
         cell.ends_with(char::is_alphabetic),
         date.next() == Some(true),
