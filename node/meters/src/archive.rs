@@ -3,7 +3,7 @@
 mod merge;
 
 use std::cell::RefCell;
-use std::io::{Cursor, Read};
+use std::io::Read;
 use std::path::Path;
 
 use crate::channels::Channels;
@@ -12,39 +12,15 @@ use crate::error::Error;
 use crate::format::{self, File};
 use crate::heading::flow_of_title;
 use crate::options::Options;
+use crate::zipped::{Archive, damaged};
 use crate::{Summary, Value, limits};
 use merge::Merge;
-
-pub(crate) type Archive = zip::ZipArchive<Cursor<Vec<u8>>>;
 
 /// Extensions of files that accompany meter files.
 const DOCUMENTS: &[&str] = &[
     "pdf", "doc", "docx", "odt", "rtf", "md", "png", "jpg", "jpeg", "gif", "svg", "css", "js", "xsl", "xslt",
     "xsd",
 ];
-
-pub(crate) fn damaged(error: zip::result::ZipError) -> Error {
-    Error::Unreadable(format!(
-        "the zip archive or workbook is damaged, truncated or encrypted: {error}"
-    ))
-}
-
-/// Checks the declared sizes. The zip library refuses to unpack more than a file declares.
-pub(crate) fn open(bytes: Vec<u8>) -> Result<Archive, Error> {
-    let archive = Archive::new(Cursor::new(bytes)).map_err(damaged)?;
-    limits::MEMBERS.check(archive.len())?;
-    let mut size = 0_u64;
-    for index in 0..archive.len() {
-        size = size.saturating_add(archive.by_index_data(index).map_err(damaged)?.size());
-    }
-    limits::UNPACKED.check(size)?;
-    if archive.has_duplicate_names() {
-        return Err(Error::Unreadable(
-            "the zip archive has two files of the same name".to_owned(),
-        ));
-    }
-    Ok(archive)
-}
 
 struct Reader<'a, 'b> {
     channels: Channels<'a>,

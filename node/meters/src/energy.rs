@@ -1,6 +1,7 @@
 //! Energy, exactly, and how it falls into quarter-hours.
 
 use crate::number::{Decimal, divide_rounded};
+pub use crate::unit::Unit;
 
 /// Length of an epoch in seconds: the market's quarter-hour.
 pub const EPOCH_SECONDS: i64 = 900;
@@ -43,25 +44,6 @@ impl Energy {
     }
 }
 
-/// What a number counts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
-pub enum Unit {
-    /// Watt-hours
-    Wh,
-    /// Kilowatt-hours
-    #[serde(rename = "kWh")]
-    KWh,
-    /// Megawatt-hours
-    MWh,
-    /// Mean power, in watts
-    W,
-    /// Mean power, in kilowatts
-    #[serde(rename = "kW")]
-    KW,
-    /// Mean power, in megawatts
-    MW,
-}
-
 impl Unit {
     /// Whether it is a power, whose energy depends on time.
     pub fn is_power(self) -> bool {
@@ -82,19 +64,6 @@ impl Unit {
         (-MAX_AMOUNT..=MAX_AMOUNT)
             .contains(&amount)
             .then_some(Energy(amount))
-    }
-}
-
-impl std::fmt::Display for Unit {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            Self::Wh => "Wh",
-            Self::KWh => "kWh",
-            Self::MWh => "MWh",
-            Self::W => "W",
-            Self::KW => "kW",
-            Self::MW => "MW",
-        })
     }
 }
 

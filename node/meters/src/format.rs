@@ -1,16 +1,16 @@
-//! Recognises a file's format by its first bytes and passes it to the right reader.
+//! Recognises a file's format by its first bytes.
 
 use std::io::{BufReader, Cursor, Read};
 
 use encoding_rs::{UTF_16BE, UTF_16LE};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
-use crate::archive::{self, Archive};
 use crate::channels::Channels;
 use crate::collect::Collector;
 use crate::error::Error;
 use crate::options::Options;
 use crate::rows::{self, Rows};
+use crate::zipped::{self, Archive};
 use crate::{Summary, Value, consumption_record, green_button, limits, mscons, nem12, sdat, sheet, table};
 
 /// A file whose format is known.
@@ -49,31 +49,6 @@ impl Standard {
     }
 }
 
-/// Not generic: every crate that reads would compile all formats again.
-pub(crate) fn read(
-    name: &str,
-    input: &mut dyn Read,
-    options: &Options,
-    sink: &mut dyn FnMut(Value),
-) -> Result<Summary, Error> {
-    let mut summary = Summary::default();
-    match open(input, options)? {
-        File::Archive(archive) => archive::read(archive, name, options, sink, &mut summary)?,
-        File::Table(rows) => read_table(rows, name, options, sink, &mut summary)?,
-        File::Standard(format, mut input) => {
-            let mut channels = Channels::new(options, Collector::new(sink), &mut summary);
-            if !format.read(&mut input, name, &mut channels)? {
-                return Err(Error::NoFeed);
-            }
-            channels.finish()?;
-        }
-    }
-    if let Some((first, last)) = summary.first.zip(summary.last) {
-        limits::check_span((last - first) * crate::EPOCH_SECONDS)?;
-    }
-    Ok(summary)
-}
-
 pub(crate) fn read_table(
     rows: Rows<'_>,
     name: &str,
@@ -95,7 +70,7 @@ pub(crate) fn open<'a>(input: &'a mut dyn Read, options: &Options) -> Result<Fil
         return Ok(File::Table(sheet::xls(bytes, options)?));
     }
     if start.starts_with(b"PK\x03\x04") || start.starts_with(b"PK\x05\x06") {
-        let archive = archive::open(read_whole(input, limits::PACKED)?)?;
+        let archive = zipped::open(read_whole(input, limits::PACKED)?)?;
         return Ok(match sheet::Packed::of(&archive) {
             Some(kind) => File::Table(kind.rows(archive, options)?),
             None => File::Archive(archive),

@@ -5,9 +5,10 @@ use unicode_normalization::UnicodeNormalization as _;
 pub use crate::energy::Flow;
 use crate::energy::Unit;
 use crate::foreign;
-use crate::obis::{self, Measure, Obis};
+use crate::obis::{self, Obis};
 use crate::quantity::{self, Quantity};
-use crate::rank::Form;
+use crate::rank::{Form, Measure};
+pub(crate) use crate::unit::unit;
 use crate::zone;
 
 mod vocabulary;
@@ -417,19 +418,6 @@ impl Heading {
 /// `t1`, `l3`, `f2`: a tariff or a phase.
 fn is_numbered_part(word: &str) -> bool {
     matches!(word.as_bytes(), [b't' | b'l' | b'f', b'1'..=b'4'])
-}
-
-/// A unit by its plain word.
-pub(crate) fn unit(word: &str) -> Option<Unit> {
-    Some(match word {
-        "wh" => Unit::Wh,
-        "kwh" => Unit::KWh,
-        "mwh" => Unit::MWh,
-        "w" => Unit::W,
-        "kw" => Unit::KW,
-        "mw" => Unit::MW,
-        _ => return None,
-    })
 }
 
 /// Whether a note beside a value says that it was not measured.

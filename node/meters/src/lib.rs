@@ -20,6 +20,7 @@ mod covered;
 mod edifact;
 mod energy;
 mod error;
+mod file;
 mod foreign;
 mod format;
 mod green_button;
@@ -47,7 +48,9 @@ mod sheet;
 mod stamp;
 mod summary;
 mod table;
+mod unit;
 mod xml;
+mod zipped;
 mod zone;
 
 use std::io::Read;
@@ -90,7 +93,7 @@ pub fn read(
     options: &Options,
     sink: &mut dyn FnMut(Value),
 ) -> Result<Summary, Error> {
-    format::read(name, &mut input, options, sink)
+    file::read(name, &mut input, options, sink)
 }
 
 fn stem(name: &str) -> String {

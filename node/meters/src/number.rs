@@ -1,7 +1,6 @@
 //! Numbers as people write them: `0,172`, `1.234,5`, `1 234.50`, `1,2E-05`.
 
-use crate::energy::Unit;
-use crate::rows::is_said;
+use crate::unit::{Unit, unit};
 
 /// What separates whole numbers from fractions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Deserialize)]
@@ -52,6 +51,14 @@ impl Mark {
     }
 }
 
+/// Whether a cell says anything: `-` and `NULL` don't.
+pub(crate) fn is_said(cell: &str) -> bool {
+    !matches!(
+        cell.trim(),
+        "" | "-" | "--" | "NULL" | "null" | "NaN" | "nan" | "n/a" | "N/A" | "#N/A"
+    )
+}
+
 /// Whether a cell of a column of values has something in it. Portals have many ways to write that a value is missing.
 pub(crate) fn is_present(cell: &str) -> bool {
     const MISSING: &[&str] = &[
@@ -84,7 +91,7 @@ pub(crate) fn split_unit(cell: &str) -> (&str, Option<Unit>) {
     let cell = cell.trim().trim_start_matches('=').trim_matches(['"', '\'']);
     let number = cell.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let suffix = Some(&cell[number.len()..]).filter(|suffix| (1..=3).contains(&suffix.len()));
-    match suffix.and_then(|suffix| crate::heading::unit(&suffix.to_ascii_lowercase())) {
+    match suffix.and_then(|suffix| unit(&suffix.to_ascii_lowercase())) {
         Some(unit) => (number.trim_end(), Some(unit)),
         None => (cell, None),
     }

@@ -1,7 +1,7 @@
 //! OBIS numbers, which say what a register of a meter counts: `1-1:1.29.0` is energy drawn.
 
 use crate::quantity::Quantity;
-use crate::rank::Form;
+use crate::rank::{Form, Measure};
 
 /// What an OBIS number stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -10,18 +10,6 @@ pub(crate) enum Obis {
     Energy(Quantity, Measure),
     /// Reactive energy, gas, a share of a community's energy: nothing that a meter drew or fed in.
     Other,
-}
-
-/// Austrian operators give members of a community several measures of the same energy. The least one is the whole.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Measure {
-    /// `G.01`, or no such code: what the meter counted
-    #[default]
-    Whole,
-    /// `G.01T`: the part of it that takes part in the community
-    Taking,
-    /// `P.01`, `P.01T`: what the community didn't cover; all of it where nobody shares
-    Rest,
 }
 
 impl Obis {

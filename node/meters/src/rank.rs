@@ -1,6 +1,16 @@
 //! Which of several measures of the same energy is booked.
 
-use crate::obis::Measure;
+/// Austrian operators give members of a community several measures of the same energy. The least one is the whole.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Measure {
+    /// `G.01`, or no such code: what the meter counted
+    #[default]
+    Whole,
+    /// `G.01T`: the part of it that takes part in the community
+    Taking,
+    /// `P.01`, `P.01T`: what the community didn't cover; all of it where nobody shares
+    Rest,
+}
 
 /// How energy is expressed, from the most direct form to the least.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

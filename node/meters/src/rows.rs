@@ -8,6 +8,7 @@ use encoding_rs::{Encoding, WINDOWS_1250, WINDOWS_1252};
 use crate::error::Error;
 use crate::heading::words;
 use crate::limits;
+pub(crate) use crate::number::is_said;
 use crate::quantity::Quantity;
 
 /// One line of a table.
@@ -24,14 +25,6 @@ impl Row {
     pub(crate) fn is_empty(&self) -> bool {
         !self.cells.iter().any(|cell| is_said(cell))
     }
-}
-
-/// Whether a cell says anything: `-` and `NULL` don't.
-pub(crate) fn is_said(cell: &str) -> bool {
-    !matches!(
-        cell.trim(),
-        "" | "-" | "--" | "NULL" | "null" | "NaN" | "nan" | "n/a" | "N/A" | "#N/A"
-    )
 }
 
 type Source<'a> = Box<dyn Iterator<Item = Result<Row, Error>> + 'a>;

@@ -7,8 +7,7 @@ use super::series::{Series, is_name};
 use super::{Notes, suggest};
 use crate::energy::Flow;
 use crate::error::Error;
-use crate::obis::Measure;
-use crate::rank::{Form, Rank};
+use crate::rank::{Form, Measure, Rank};
 
 /// A meter with more columns than this has them from a list of houses, and only those that name a quantity are compared.
 const MOST_COMPARED: usize = 48;

@@ -5,12 +5,12 @@ use std::io::{Cursor, Read};
 use calamine::{Cell, Data, DataRef, Reader as _, Sheets, Xls, Xlsb, Xlsx};
 
 use super::{Sheet, cell};
-use crate::archive::Archive;
 use crate::error::Error;
 use crate::limits;
 use crate::number::Mark;
 use crate::options::Options;
 use crate::rows::Rows;
+use crate::zipped::Archive;
 
 type Workbook = Sheets<Cursor<Vec<u8>>>;
 

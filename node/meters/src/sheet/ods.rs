@@ -1,13 +1,13 @@
 //! OpenDocument spreadsheets. calamine would expand every repeated row and cell, which takes gigabytes for a tiny file.
 
 use super::{Book, cell};
-use crate::archive::{self, Archive};
 use crate::error::Error;
 use crate::limits;
 use crate::number::Mark;
 use crate::options::Options;
 use crate::rows::Rows;
 use crate::xml::{self, Element, Tag, Visitor};
+use crate::zipped::{self, Archive};
 
 #[derive(Default)]
 struct Content {
@@ -25,7 +25,7 @@ pub(super) fn read(mut archive: Archive, options: &Options) -> Result<Rows<'stat
         mark: options.decimal,
         ..Content::default()
     };
-    let mut input = archive.by_name("content.xml").map_err(archive::damaged)?;
+    let mut input = archive.by_name("content.xml").map_err(zipped::damaged)?;
     xml::read(&mut input, &mut content)?;
     Ok(content.book.into_rows())
 }
