@@ -11,7 +11,7 @@ use crate::energy::{Flow, Unit};
 use crate::error::Error;
 use crate::foreign::is_volume;
 use crate::heading::Heading;
-use crate::obis::Measure;
+use crate::rank::Measure;
 use crate::registers::{Counts, Registers, RowType};
 
 /// Whether a column of row types names directions.
