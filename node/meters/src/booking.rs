@@ -73,6 +73,10 @@ pub(crate) struct Booking<'a, 'b> {
     /// The sources of each meter and direction.
     groups: Vec<Vec<usize>>,
     group_of: BTreeMap<(String, bool), usize>,
+    /// The best rank in each group.
+    best: BTreeMap<usize, Rank>,
+    /// The sources by group, label, name and rank.
+    numbers: BTreeMap<(usize, String, String, Rank), usize>,
     held: Vec<(usize, Amount)>,
     has_intervals: bool,
     /// Quarter-hours from readings longer than an hour.
@@ -88,6 +92,8 @@ impl<'a, 'b> Booking<'a, 'b> {
             entries: Vec::new(),
             groups: Vec::new(),
             group_of: BTreeMap::new(),
+            best: BTreeMap::new(),
+            numbers: BTreeMap::new(),
             held: Vec::new(),
             has_intervals: false,
             spread: 0,
@@ -103,13 +109,13 @@ impl<'a, 'b> Booking<'a, 'b> {
             self.groups.len() - 1
         });
         // A report repeats its table on every page.
-        let is_same = |known: &&usize| {
-            let known = &self.entries[**known].source;
-            (&known.label, &known.name, known.rank) == (&source.label, &source.name, source.rank)
-        };
-        if let Some(known) = self.groups[group].iter().find(is_same) {
-            return *known;
+        let key = (group, source.label.clone(), source.name.clone(), source.rank);
+        let number = *self.numbers.entry(key).or_insert(self.entries.len());
+        if number < self.entries.len() {
+            return number;
         }
+        let best = self.best.entry(group).or_insert(source.rank);
+        *best = source.rank.min(*best);
         self.groups[group].push(self.entries.len());
         self.has_intervals |= !source.rank.is_daily;
         self.entries.push(Entry {
@@ -206,6 +212,9 @@ impl<'a, 'b> Booking<'a, 'b> {
     /// A source of a better rank that has the same energy.
     fn better(&self, source: usize, amount: &Amount) -> Option<usize> {
         let own = &self.entries[source];
+        if own.source.rank == self.best[&own.group] {
+            return None;
+        }
         self.groups[own.group].iter().copied().find(|other| {
             let other = &self.entries[*other];
             let Rank {
@@ -238,6 +247,15 @@ impl<'a, 'b> Booking<'a, 'b> {
         self.check_limits()?;
         self.settle(0, summary);
         summary.problems.sort_by_key(|problem| problem.line);
+        // Sources of the same table and rank add up.
+        let kind = |entry: &usize| {
+            (
+                self.entries[*entry].source.table,
+                self.entries[*entry].source.rank,
+            )
+        };
+        let is_uniform = |group: &Vec<usize>| group.iter().all(|entry| kind(entry) == kind(&group[0]));
+        let are_uniform: Vec<bool> = self.groups.iter().map(is_uniform).collect();
         for entry in &self.entries {
             let name = &entry.source.name;
             if let Some(better) = entry.yielded_to {
@@ -247,6 +265,9 @@ impl<'a, 'b> Booking<'a, 'b> {
                     Some(_) => format!("taken only where {better} has no value"),
                 };
                 summary.skip(name.clone(), reason);
+            }
+            if are_uniform[entry.group] {
+                continue;
             }
             let others = self.groups[entry.group].iter().map(|other| &self.entries[*other]);
             let mut rivals = others.filter(|other| {

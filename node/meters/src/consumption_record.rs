@@ -4,9 +4,9 @@ use std::io::Read;
 
 use crate::channels::{Channels, Raw};
 use crate::error::Error;
-use crate::heading::unit;
 use crate::limits;
 use crate::number::Decimal;
+use crate::unit::unit;
 use crate::xml::{self, Element, Tag, Visitor};
 
 const GAS: &str = "02";

@@ -115,6 +115,7 @@ const WATER_AND_HEAT: &[&str] = &[
     "water", "wasser", "eau", "agua", "acqua", "vand", "vatten", "vesi", "woda", "voda", "warme", "warmte",
     "heat", "chaleur", "varme", "teplo", "cieplo", "steam",
 ];
+const HEAT: &[&str] = &["warme", "warmte", "heat", "chaleur", "varme", "teplo", "cieplo"];
 /// Words that may go with water or heat when it is what a meter counts, unlike `Heat pump` or `Haus am Wasser`.
 const OF_A_MEDIUM: &[&str] = &[
     "meter", "zahler", "sensor", "total", "hot", "cold", "warm", "kalt", "district", "volume", "energy",
@@ -125,7 +126,8 @@ const ELECTRICITY: &[&str] = &[
     "electri", "elektri", "elettri", "eletri", "elektra", "strom", "stroom", "sahko", "elektro",
 ];
 const CURRENCIES: &[&str] = &[
-    "ct", "c", "p", "rp", "cent", "ore", "snt", "g", "kg", "\u{20ac}", "$", "\u{a3}",
+    "ct", "c", "p", "rp", "cent", "ore", "\u{f6}re", "\u{f8}re", "kr", "gr", "snt", "g", "kg", "\u{20ac}",
+    "$", "\u{a3}",
 ];
 
 fn has(words: &[String], list: &[&str]) -> bool {
@@ -158,6 +160,20 @@ fn is_fuel(words: &[String]) -> bool {
     has(words, FUELS) || has_stem(words, FUEL_STEMS)
 }
 
+/// Heat that is consumed may be an electric heater's load. Heat that is produced is never electricity.
+fn is_heat_output(words: &[String]) -> bool {
+    let is_made = |word: &String| Quantity::of_word(word) == Some(Quantity::Made);
+    let is_compound = |word: &String| {
+        is_made(word)
+            && ["warme", "warmte", "varme"]
+                .iter()
+                .any(|stem| word.starts_with(stem))
+    };
+    has(words, HEAT) && words.iter().any(is_made) && !has(words, &["pv"])
+        || words.iter().any(is_compound)
+        || has(words, &["thermal", "thermische"]) && has(words, &["energy", "energie", "output"])
+}
+
 /// Whether a text has a unit of volume.
 pub(crate) fn is_volume(text: &str) -> bool {
     let text = text.to_lowercase();
@@ -175,9 +191,18 @@ pub(crate) fn reason(text: &str, words: &[String], has_energy_unit: bool) -> Opt
             unit.is_some_and(|unit| CURRENCIES.contains(&unit))
         });
     let is_charge = |word: &String| {
-        ["preis", "kosten", "gebuhr", "vergutung"]
-            .iter()
-            .any(|end| word.ends_with(end))
+        [
+            "preis",
+            "kosten",
+            "gebuhr",
+            "vergutung",
+            "pris",
+            "prijs",
+            "hinta",
+            "kostnad",
+        ]
+        .iter()
+        .any(|end| word.ends_with(end))
     };
     let is_ratio = ["w/m", "h/m2", "h/m\u{b2}", "/kwp"]
         .iter()
@@ -187,6 +212,7 @@ pub(crate) fn reason(text: &str, words: &[String], has_energy_unit: bool) -> Opt
         () if has(words, DERIVED) => "derived from metered values",
         () if has(words, REACTIVE) => "reactive or apparent energy",
         () if is_fuel(words) && !is_electricity(words) => OTHER_MEDIUM,
+        () if is_heat_output(words) && !is_electricity(words) => OTHER_MEDIUM,
         () if is_battery => "battery",
         () if is_per_energy || has(words, MONEY) || words.iter().any(is_charge) => PRICE,
         () if is_ratio || has(words, &["temperature", "co2"]) => NOT_ENERGY,

@@ -8,13 +8,13 @@ use crate::foreign;
 use crate::obis::{self, Obis};
 use crate::quantity::{self, Quantity};
 use crate::rank::{Form, Measure};
-pub(crate) use crate::unit::unit;
+use crate::unit::unit;
 use crate::zone;
 
 mod vocabulary;
 use vocabulary::{
-    AMOUNT, CALENDAR, COUNTER, END, ENERGY, HOUR, IDENTIFIER, KIND, METER, PEAK, POWER, QUALITY, REGISTER,
-    RESOLUTION, START, UNIT, WHOSE,
+    AMOUNT, CALENDAR, COUNTER, END, ENERGY, HOUR, IDENTIFIER, KIND, METER, PEAK, PLANNED, POWER, PRICE,
+    QUALITY, REGISTER, RESOLUTION, START, UNIT, WHOSE,
 };
 
 /// Which end of its time a stamp names.
@@ -194,7 +194,13 @@ impl Heading {
     }
 
     pub(crate) fn unit(&self) -> Option<Unit> {
-        self.words.iter().rev().find_map(|word| unit(word))
+        // `15 kW` in `Bezug (kWh), Anschluss 15 kW` is a rating.
+        let is_rating = |at: usize| at > 0 && self.words[at - 1].bytes().all(|byte| byte.is_ascii_digit());
+        let units = self.words.iter().enumerate();
+        let units = units.filter_map(|(at, word)| Some((unit(word)?, at)));
+        units
+            .max_by_key(|(unit, at)| (!(unit.is_power() && is_rating(*at)), *at))
+            .map(|(unit, _)| unit)
     }
 
     pub(crate) fn is_derived(&self) -> bool {
@@ -259,6 +265,38 @@ impl Heading {
 
     pub(crate) fn is_peak(&self) -> bool {
         self.has(PEAK)
+    }
+
+    /// Whether it names a forecast, a limit or a target.
+    pub(crate) fn is_planned(&self) -> bool {
+        self.has(PLANNED) || self.words.iter().any(|word| word.ends_with("prognose"))
+    }
+
+    /// Whether it has no other word than those for a price: `Unit Rate`, but not `Rate 1`.
+    pub(crate) fn is_only_price(&self) -> bool {
+        self.has(PRICE)
+            && self
+                .words
+                .iter()
+                .all(|word| PRICE.contains(&word.as_str()) || word == "unit")
+    }
+
+    /// Whether it names an inverter's input: `DC Power`, `PV2`, `MPPT1`.
+    pub(crate) fn is_direct_current(&self) -> bool {
+        self.words.iter().any(|word| {
+            let stem = word.trim_end_matches(|c: char| c.is_ascii_digit());
+            matches!(stem, "dc" | "pdc" | "mppt") || stem == "pv" && word != stem
+        })
+    }
+
+    /// A word like `2025`, `24h` or `15min`.
+    pub(crate) fn period(&self) -> Option<&str> {
+        self.words.iter().map(String::as_str).find(|word| {
+            match word.trim_start_matches(|c: char| c.is_ascii_digit()) {
+                "" => word.len() == 4 && word.starts_with("20"),
+                suffix => suffix != *word && matches!(suffix, "min" | "h" | "d"),
+            }
+        })
     }
 
     pub(crate) fn is_kind(&self) -> bool {

@@ -39,7 +39,6 @@ mod quantity;
 mod rank;
 mod recent;
 mod register;
-mod registers;
 mod rounding;
 mod row;
 mod rows;

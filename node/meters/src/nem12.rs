@@ -5,10 +5,10 @@ use std::io::Read;
 use crate::channels::{Channel, Channels, Direction, Raw};
 use crate::energy::Unit;
 use crate::error::Error;
-use crate::heading::unit;
 use crate::number::Decimal;
 use crate::rows::{Row, Rows};
 use crate::stamp::{Moment, Written};
+use crate::unit::unit;
 
 const OFFSET: i64 = 10 * 3_600;
 const DAY: i64 = 86_400;

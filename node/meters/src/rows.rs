@@ -8,7 +8,7 @@ use encoding_rs::{Encoding, WINDOWS_1250, WINDOWS_1252};
 use crate::error::Error;
 use crate::heading::words;
 use crate::limits;
-pub(crate) use crate::number::is_said;
+use crate::number::is_said;
 use crate::quantity::Quantity;
 
 /// One line of a table.
@@ -99,6 +99,7 @@ fn delimited<'a>(mut text: impl Read + 'a, separator: fn(&[u8]) -> u8) -> Result
         .delimiter(separator)
         .from_reader(std::io::Cursor::new(start).chain(text).take(0));
     let mut record = ByteRecord::new();
+    let mut empty_cells = 0_usize;
     let mut next = move || {
         reader.get_mut().set_limit(limits::LINE.max + 1);
         let is_read = reader
@@ -108,9 +109,20 @@ fn delimited<'a>(mut text: impl Read + 'a, separator: fn(&[u8]) -> u8) -> Result
         if reader.get_ref().limit() == 0 {
             return Err(limits::LINE.exceeded());
         }
+        let is_blank = record.as_slice().trim_ascii().is_empty();
+        if is_blank {
+            empty_cells += record.len();
+            limits::EMPTY_CELLS.check(empty_cells)?;
+        }
+        // One cell represents an empty row, however wide it is.
+        let width = if is_blank { 1 } else { record.len() };
         Ok(is_read.then(|| Row {
             line: line(&record, reader.position().line(), returns),
-            cells: record.iter().map(|cell| decoded(cell, letters)).collect(),
+            cells: record
+                .iter()
+                .take(width)
+                .map(|cell| decoded(cell, letters))
+                .collect(),
             sheet: None,
         }))
     };

@@ -15,10 +15,11 @@ use crate::collect::Collector;
 use crate::error::Error;
 use crate::heading::Heading;
 use crate::layout::{Found, Layout, Sample, Title, is_stamp};
-use crate::number::is_number;
+use crate::limits;
+use crate::number::{is_number, is_said};
 use crate::options::Options;
 use crate::row::Values;
-use crate::rows::{Row, Rows, is_said};
+use crate::rows::{Row, Rows};
 use header::Header;
 use lookahead::Lookahead;
 
@@ -26,6 +27,10 @@ use lookahead::Lookahead;
 const MOST_ABOVE: usize = 24;
 /// Surveys that may find no table before the file counts as something else.
 const MOST_MISSES: usize = 200;
+/// Bytes that such surveys may scan together.
+const MOST_MISSED_BYTES: usize = 128 << 20;
+/// Consecutive rows that may be a title. Of a longer run, only the last `MOST_ABOVE` are read too.
+const MOST_TITLE_ROWS: usize = 1_000;
 /// This many rows with a time of day and a number are metered values, even if no heading says so.
 const MANY_ROWS: u64 = 24;
 
@@ -56,6 +61,10 @@ struct Reader<'a, 'b, 'c> {
     listed_before: usize,
     has_intervals: bool,
     misses: usize,
+    missed_bytes: usize,
+    /// Rows that belong to no table: since the last table's row, and in the whole file with their cells.
+    run: usize,
+    outside: (usize, usize),
     /// Why a table was skipped. It is the answer if no other table is found.
     deferred: Option<Error>,
     /// A question about a table of days. It matters only if no table has shorter intervals.
@@ -93,6 +102,9 @@ pub(crate) fn read(
         found: 0,
         has_intervals: false,
         misses: 0,
+        missed_bytes: 0,
+        run: 0,
+        outside: (0, 0),
         deferred: None,
         daily_question: None,
         strays: None,
@@ -121,6 +133,7 @@ impl Reader<'_, '_, '_> {
         self.title
             .begin_sheet(name, self.has_houses.then(|| houses::house(name)));
         self.above.clear();
+        self.run = 0;
         (self.sheet, self.last) = (Some(name.to_owned()), None);
         Ok(())
     }
@@ -136,6 +149,7 @@ impl Reader<'_, '_, '_> {
                 .take(row.line, cells, &mut self.booking, self.summary)?;
         }
         if is_taken {
+            self.run = 0;
             self.above.clear();
         }
         Ok(is_taken)
@@ -143,6 +157,9 @@ impl Reader<'_, '_, '_> {
 
     /// Handles a row without values: a heading, a title, a sum or a remark.
     fn other(&mut self, row: &Row, rows: &mut Lookahead<'_>) -> Result<(), Error> {
+        self.outside = (self.outside.0 + 1, self.outside.1 + row.cells.len());
+        limits::STRAY_ROWS.check(self.outside.0)?;
+        limits::STRAY_CELLS.check(self.outside.1)?;
         let mut stamp = None;
         rows.scan(|next| {
             stamp = header::stamp_below(row, next).filter(|_| next.sheet.is_none());
@@ -154,9 +171,11 @@ impl Reader<'_, '_, '_> {
                 || self.stamp != Some(*stamp)
                 || is_heading(row)
                 || self.above.iter().any(is_heading);
-            is_new && self.misses < MOST_MISSES
+            is_new && self.misses < MOST_MISSES && self.missed_bytes < MOST_MISSED_BYTES
         };
         if let Some(stamp) = stamp.filter(begins_table) {
+            self.catch_up_on_title();
+            let scanned = rows.scanned();
             let sample = survey::survey(rows, row, stamp)?;
             if self.begin_tables(row, stamp, &sample)? {
                 self.above.clear();
@@ -164,6 +183,7 @@ impl Reader<'_, '_, '_> {
                 return Ok(());
             }
             self.misses += usize::from(sample.rows.len() as u64 > MANY_ROWS);
+            self.missed_bytes += rows.scanned() - scanned;
         }
         self.summary.skipped_lines += u64::from(!self.tables.is_empty());
         for table in &mut self.tables {
@@ -175,13 +195,25 @@ impl Reader<'_, '_, '_> {
             let is_clock = |cell: &String| is_stamp(cell) && cell.contains(':');
             self.strays.get_or_insert((row.line, 0)).1 += u64::from(row.cells.iter().any(is_clock));
         }
-        self.title.read(row, self.above.last());
+        self.run += 1;
+        if self.run <= MOST_TITLE_ROWS {
+            self.title.read(row, self.above.last());
+        }
         if self.above.len() == MOST_ABOVE {
             self.above.remove(0);
         }
         self.above.push(row.clone());
         self.last = None;
         Ok(())
+    }
+
+    /// Reads the rows at the end of a run that was too long for a title.
+    fn catch_up_on_title(&mut self) {
+        let unread = self.run.saturating_sub(MOST_TITLE_ROWS);
+        for at in self.above.len().saturating_sub(unread)..self.above.len() {
+            self.title.read(&self.above[at], self.above[..at].last());
+        }
+        self.run -= unread;
     }
 
     /// Starts reading or skipping the rows below `last`; `false` if they are no table.

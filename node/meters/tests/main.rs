@@ -3,6 +3,7 @@
 mod accounted;
 mod assumed;
 mod cases;
+mod companions;
 mod formats;
 mod fuzz;
 mod houses;

@@ -265,3 +265,25 @@ pub(super) const RESOLUTION: &[&str] = &[
     "60min",
     "min",
 ];
+/// Words for figures that no meter counted.
+pub(super) const PLANNED: &[&str] = &[
+    "forecast",
+    "forecasted",
+    "predicted",
+    "prediction",
+    "expected",
+    "vorhersage",
+    "prevision",
+    "previsao",
+    "previsione",
+    "voorspelling",
+    "limit",
+    "limite",
+    "grenzwert",
+    "setpoint",
+    "sollwert",
+    "target",
+    "budget",
+];
+/// Words for a price that may also describe energy.
+pub(super) const PRICE: &[&str] = &["rate", "charge", "charges", "tariff", "tarif", "tarief", "tarifa"];

@@ -58,31 +58,27 @@ impl Beside {
         beside
     }
 
+    /// The lists of columns are sorted.
     pub(super) fn has(&self, column: usize) -> bool {
         [self.meter, self.register].contains(&Some(column))
             || [&self.kinds, &self.units, &self.qualities]
                 .iter()
-                .any(|columns| columns.contains(&column))
+                .any(|columns| columns.binary_search(&column).is_ok())
     }
 }
 
-/// Which of these describing columns belongs to a column of values. A single one describes all.
+/// Which of these describing columns belongs to a column of values. A single one describes all. Both lists are sorted.
 pub(super) fn describing(columns: &[usize], value: usize, values: &[usize]) -> Option<usize> {
     let is_before = match columns {
         [] => return None,
         [only] => return Some(*only),
-        [first, ..] => {
-            values.iter().all(|value| first < value)
-                && values
-                    .iter()
-                    .any(|value| columns.iter().all(|column| column < value))
-        }
+        [first, .., last] => values.first().is_some_and(|value| first < value) && values.last() > Some(last),
     };
-    let nearest = match is_before {
-        true => columns.iter().rfind(|column| **column < value),
-        false => columns.iter().find(|column| **column > value),
-    };
-    nearest.copied()
+    match is_before {
+        true => columns[..columns.partition_point(|column| *column < value)].last(),
+        false => columns.get(columns.partition_point(|column| *column <= value)),
+    }
+    .copied()
 }
 
 /// Whether a column tells rows of the same time apart.

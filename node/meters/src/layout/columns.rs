@@ -1,7 +1,7 @@
 //! From a table's columns of numbers to the series that are read.
 
 use super::candidate::Candidate;
-use super::{Beside, Notes, Series, Title, duplicate, house, leftover, rows, series};
+use super::{Beside, Notes, Series, Title, companion, duplicate, house, leftover, rows, series};
 use crate::error::Error;
 use crate::heading::Heading;
 use crate::number::split_unit;
@@ -28,6 +28,7 @@ pub(super) fn choose(
         return Ok(Default::default());
     }
     let mut distinct = duplicate::remove(table, found, step, notes)?;
+    companion::remove(table, &mut distinct.series, notes);
     let mut pair = "";
     if beside.register.is_some() {
         remove_idle_twins(table, &mut distinct.series, notes);

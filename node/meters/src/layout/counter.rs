@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::beside::Beside;
 use super::candidate::Candidate;
+use super::registers::{Counts, Registers, RowType};
 use super::series::Series;
 use super::{Notes, When, clean, suggest};
 use crate::error::Error;
@@ -11,7 +12,6 @@ use crate::heading::Heading;
 use crate::options::Column;
 use crate::profile::Trend;
 use crate::rank::Form;
-use crate::registers::{Counts, Registers, RowType};
 
 /// The answer to the question whether something is a counter.
 pub(crate) const ANSWER: &str = "--counter, or --layout FILE with counter = false";

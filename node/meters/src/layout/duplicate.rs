@@ -88,7 +88,7 @@ fn remove_grand_totals(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &
 }
 
 /// Whether most pairs of numbers agree, allowing for rounding, and not only in zeros.
-fn agree(pairs: impl Iterator<Item = (f64, f64)>) -> bool {
+pub(super) fn agree(pairs: impl Iterator<Item = (f64, f64)>) -> bool {
     let pairs: Vec<_> = pairs.filter(|(a, b)| *a != 0.0 || *b != 0.0).collect();
     let largest = pairs.iter().map(|(a, _)| a.abs()).fold(0.0, f64::max);
     let is_close = |(a, b): &&(f64, f64)| (a - b).abs() <= a.abs() / 50.0 + largest / 200.0;

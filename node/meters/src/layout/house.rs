@@ -10,6 +10,7 @@ use crate::error::Error;
 use crate::heading::Heading;
 use crate::number::is_number;
 use crate::quantity::Quantity;
+use crate::stamp::Written;
 
 /// What was taken where a table has more than one such pair.
 const HOUSE: &str = "the house's consumption and production";
@@ -164,7 +165,9 @@ fn once(
     };
     let has_plain_and_parts =
         same.iter().filter(|one| heading(one).is_part()).count() + 1 == same.len() && same.len() > 2;
+    let of_period = of_one_period(table, &same);
     if !has_plain_and_parts
+        && of_period.is_none()
         && same
             .iter()
             .all(|one| heading(one).subject() == heading(first).subject())
@@ -175,6 +178,9 @@ fn once(
         first.column,
         "is one of several columns that may count the same energy",
     ));
+    if let Some(one) = of_period {
+        return vec![one.clone()];
+    }
     // A column of the whole house is never less than its circuits together; neighbours are meters of their own.
     let numbers: Vec<_> = same.iter().map(|one| table.numbers(one.column)).collect();
     let holds_the_others = |at: &usize| {
@@ -215,10 +221,43 @@ fn once(
                 .iter()
                 .all(|word| ["pv", "ac", "dc", "solar"].contains(word))
         });
+    // Measured and estimated values of one meter fill each other's gaps.
+    let is_single = |row: usize| numbers.iter().filter_map(|column| column[row]).count() <= 1;
+    if (0..table.sample.rows.len()).all(is_single) {
+        return same;
+    }
     match whole.or(is_one_plant.then_some(usize::from(sums[1] < sums[0]))) {
         Some(at) => vec![same[at].clone()],
         None => same.iter().map(|one| suggest::own_meter(table, one)).collect(),
     }
+}
+
+/// The likeliest of columns for different periods: this year beside last year, or `15min` beside `24h`.
+fn of_one_period<'a>(table: &Candidate<'_>, same: &'a [Series]) -> Option<&'a Series> {
+    let period = |one: &Series| table.headings[one.column].period();
+    if same.iter().all(|one| period(one) == period(&same[0])) {
+        return None;
+    }
+    if same
+        .iter()
+        .filter_map(period)
+        .any(|period| period.ends_with(char::is_alphabetic))
+    {
+        let sum = |one: &Series| table.numbers(one.column).into_iter().flatten().sum::<f64>();
+        return same.iter().min_by(|a, b| sum(a).total_cmp(&sum(b)));
+    }
+    // Flats may be numbered like years, so one of the numbers must be near the table's year.
+    let mut cells = table.sample.rows.first()?.iter().filter(|cell| !is_number(cell));
+    let year = cells.find_map(|cell| Written::parse(cell, None)?.date)?.year();
+    let distance = |one: &Series| {
+        period(one)
+            .and_then(|own| own.parse::<i16>().ok())
+            .map(|own| own.abs_diff(year))
+    };
+    let is_recent = same.iter().filter_map(distance).all(|years| years <= 5);
+    same.iter()
+        .min_by_key(|one| distance(one).unwrap_or(0))
+        .filter(|_| is_recent)
 }
 
 /// Whether a meter's only column may be either way: `Energy (Wh)` may be a roof's. A plain `Value` beside a meter's number is what it

@@ -5,7 +5,7 @@ use super::series::Series;
 use super::{Notes, Title, suggest};
 use crate::energy::{Flow, Unit};
 use crate::error::Error;
-use crate::foreign::NOT_ENERGY;
+use crate::foreign::{NOT_ENERGY, PRICE};
 use crate::number::is_number;
 use crate::quantity::Quantity;
 
@@ -77,6 +77,8 @@ fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<&'sta
         return Some("only zeros");
     } else if heading.has_other_unit || heading.is_peak() {
         return Some(NOT_ENERGY);
+    } else if heading.is_only_price() {
+        return Some(PRICE);
     } else if heading.is_netted() && heading.unit().is_none() {
         return Some("a balance");
     }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Notes;
 use super::beside::Beside;
 use super::candidate::Candidate;
+use super::registers::{Counts, Registers, RowType};
 use super::series::Series;
 use super::suggest::{flow_name, quoted};
 use crate::energy::{Flow, Unit};
@@ -12,7 +13,17 @@ use crate::error::Error;
 use crate::foreign::is_volume;
 use crate::heading::Heading;
 use crate::rank::Measure;
-use crate::registers::{Counts, Registers, RowType};
+
+/// With more types of row than this, their daily profiles are not looked at.
+const MOST_PROFILED: usize = 32;
+
+/// Australian retailers name registers by their NEM12 suffix: `B1` and `10309#B1` are fed in.
+fn is_export_suffix(register: &str) -> bool {
+    matches!(
+        register.rsplit('#').next().map(str::as_bytes),
+        Some([b'B', b'1'..=b'9'])
+    )
+}
 
 /// Whether a column of row types names directions.
 pub(super) fn has_directions(table: &Candidate<'_>, beside: &Beside) -> bool {
@@ -81,12 +92,20 @@ pub(super) fn registers(
         return Ok(registers);
     };
     let mut each = BTreeMap::new();
+    let guess = |row: &RowType| {
+        let is_own = |cells: &[String]| RowType::of(beside, cells) == *row;
+        let is_diurnal = || matches!(series, [one] if types.len() <= MOST_PROFILED && table.is_diurnal_in(one.column, is_own));
+        match is_export_suffix(&row.register) || !is_day && is_diurnal() {
+            true => Flow::FedIn,
+            false => Flow::Drawn,
+        }
+    };
     for row in &types {
         let (name, meaning) = match registers.counts(row) {
             Err(text) => (text, "drawn"),
             Ok(Counts::Energy { flow, .. }) if !registers.overlapping(row) => (
                 row.name(),
-                flow_name(flow.or(heading_flow).unwrap_or(Flow::Drawn)),
+                flow_name(flow.or(heading_flow).unwrap_or_else(|| guess(row))),
             ),
             Ok(_) => (row.name(), "ignore"),
         };

@@ -1,6 +1,6 @@
 //! Layouts that a question suggests as its answer. Followed as they are, they never count energy twice.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::candidate::Candidate;
 use super::series::Series;
@@ -29,9 +29,13 @@ pub(super) fn with(
     more: impl Fn(&Series) -> &'static str,
 ) -> String {
     let mut names = BTreeSet::new();
+    let mut counts = BTreeMap::<&String, usize>::new();
+    for name in &table.names {
+        *counts.entry(name).or_default() += 1;
+    }
     let column = |one: &Series| {
         let name = &table.names[one.column];
-        let is_repeated = table.names.iter().filter(|other| *other == name).count() > 1;
+        let is_repeated = counts[name] > 1;
         let meter = one
             .meter
             .as_deref()

@@ -6,10 +6,11 @@ use std::ops::Range;
 use super::{Layout, clean};
 use crate::energy::{Flow, Unit};
 use crate::foreign::OTHER_MEDIUM;
-use crate::heading::{Heading, flow_of_title, unit, words};
-use crate::number::Mark;
-use crate::rows::{Row, is_said};
+use crate::heading::{Heading, flow_of_title, words};
+use crate::number::{Mark, is_said};
+use crate::rows::Row;
 use crate::stamp::DateOrder;
+use crate::unit::unit;
 use crate::zone;
 
 /// What the rows above a table said.
@@ -109,7 +110,10 @@ impl Title {
         Self {
             meter: first.or_else(|| self.meter.clone()),
             columns,
-            ..self.clone()
+            label: self.label.clone(),
+            doubt: self.doubt.clone(),
+            zone: self.zone.clone(),
+            ..*self
         }
     }
 

@@ -7,10 +7,9 @@ use crate::booking::{Booking, Source};
 use crate::energy::{Flow, Unit};
 use crate::error::Error;
 use crate::heading::{Heading, flow_of_title};
-use crate::layout::{Layout, Series, When, counter};
+use crate::layout::{Counts, Layout, RowType, Series, When, counter};
 use crate::rank::{Form, Rank};
 use crate::register::{Meaning, Output, Register};
-use crate::registers::{Counts, RowType};
 
 /// Where a register's direction comes from.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -205,6 +204,7 @@ impl Places {
             ..rank
         };
         let has_both_ways = !label.is_empty()
+            && of_row.is_none()
             && out
                 .layout
                 .series
@@ -216,7 +216,7 @@ impl Places {
                 ("", "") => "energy".to_owned(),
                 ("", own) | (own, "") => own.to_owned(),
                 // A register that is a tariff, beside a column for each direction.
-                (register, own) if of_row.is_none() && has_both_ways => format!("{own} {register}"),
+                (register, own) if has_both_ways => format!("{own} {register}"),
                 (register, _) => register.to_owned(),
             },
             heading: heading.to_owned(),

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::heading::{Heading, unit, words};
+use crate::heading::{Heading, words};
 use crate::known;
 use crate::layout::{Sample, Title, clean, has_day_columns, is_stamp};
-use crate::number::is_number;
+use crate::number::{is_number, is_said};
 use crate::options::Options;
-use crate::rows::{Row, is_said};
+use crate::rows::Row;
 use crate::stamp::Written;
+use crate::unit::unit;
 use crate::zone;
 
 fn cell(row: &Row, column: usize) -> &str {

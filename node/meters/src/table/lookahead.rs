@@ -52,6 +52,7 @@ pub(super) struct Lookahead<'a> {
     rows: Rows<'a>,
     ahead: VecDeque<Packed>,
     bytes: usize,
+    scanned: usize,
 }
 
 impl<'a> Lookahead<'a> {
@@ -60,6 +61,7 @@ impl<'a> Lookahead<'a> {
             rows,
             ahead: VecDeque::new(),
             bytes: 0,
+            scanned: 0,
         }
     }
 
@@ -73,10 +75,16 @@ impl<'a> Lookahead<'a> {
         Ok(self.rows.next()?.map(|next| *row = next).is_some())
     }
 
+    /// Bytes that all scans have visited so far.
+    pub(super) fn scanned(&self) -> usize {
+        self.scanned
+    }
+
     /// Shows `visit` the coming rows until it returns `false`. Returns `false` if the window was full before that.
     pub(super) fn scan(&mut self, mut visit: impl FnMut(&Row) -> bool) -> Result<bool, Error> {
         let mut row = Row::default();
         for packed in &self.ahead {
+            self.scanned += packed.size();
             packed.unpack(&mut row);
             if !visit(&row) {
                 return Ok(true);
@@ -89,6 +97,7 @@ impl<'a> Lookahead<'a> {
             let goes_on = visit(&row);
             let packed = Packed::new(row);
             self.bytes += packed.size();
+            self.scanned += packed.size();
             self.ahead.push_back(packed);
             if !goes_on {
                 return Ok(true);

@@ -6,8 +6,8 @@ use super::header::is_heading;
 use super::lookahead::Lookahead;
 use crate::error::Error;
 use crate::layout::{Sample, is_stamp};
-use crate::number::Mark;
-use crate::rows::{Row, is_said};
+use crate::number::{Mark, is_said};
+use crate::rows::Row;
 
 /// Consecutive rows at the start, which show the step and the trend. A wide table has fewer.
 const HEAD_ROWS: usize = 1_000;

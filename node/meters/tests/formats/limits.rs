@@ -80,3 +80,16 @@ fn an_absurd_amount_is_a_bad_row() {
         "Zeitstempel von;Verbrauch (kWh)\n01.06.2026 00:00;0,25\n01.06.2026 00:15;99999999999999999999\n";
     assert_refused(table, "more energy than any meter counts");
 }
+
+#[test]
+fn rows_outside_tables_are_limited() {
+    assert_refused("1,x\n".repeat(200_001), "rows outside tables");
+}
+
+#[test]
+fn a_title_is_read_after_a_long_run_of_other_rows() {
+    let file = "1;x\n".repeat(1_100)
+        + "Meter number;12345678\nZeit;Bezug (kWh)\n01.06.2026 00:00;0,5\n01.06.2026 00:15;0,25\n";
+    let read = crate::support::read("a.csv", file.as_bytes(), "");
+    assert_eq!(read.meters(), [("12345678", 750)]);
+}

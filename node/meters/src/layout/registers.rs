@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::{Beside, clean};
 use crate::energy::{Flow, Unit};
 use crate::foreign::OTHER_MEDIUM;
 use crate::heading::Heading;
-use crate::layout::{Beside, clean};
 use crate::options::Says;
 use crate::quantity::Quantity;
 use crate::rank::Rank;

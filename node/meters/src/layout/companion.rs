@@ -1,0 +1,112 @@
+//! Columns that accompany a metered column and must not be added to it: forecasts, extremes, running totals, an inverter's inputs.
+
+use super::Notes;
+use super::candidate::Candidate;
+use super::duplicate::agree;
+use super::series::Series;
+
+/// With more columns than this, a table lists houses, and its numbers are not compared.
+const MOST_COMPARED: usize = 48;
+/// Fewer rows with energy than this prove nothing.
+const FEWEST_ROWS: usize = 4;
+
+/// Removes such columns, and lists them as skipped. Columns that a layout lists are kept.
+pub(super) fn remove(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mut Notes) {
+    let is_planned = |one: &Series| !one.is_listed && table.headings[one.column].is_planned();
+    // A file with nothing but forecasts is a study's input.
+    if series
+        .iter()
+        .any(|one| !is_planned(one) && one.quantity.is_some())
+    {
+        for one in series.extract_if(.., |one| is_planned(one)) {
+            notes.skip(table.name(one.column), "forecast, limit or target");
+        }
+    }
+    if !(2..=MOST_COMPARED).contains(&series.len()) {
+        return;
+    }
+    remove_inverter_inputs(table, series, notes);
+    for one in series.clone().iter().filter(|one| !one.is_listed) {
+        let is_peer = |other: &&Series| {
+            other.column != one.column
+                && (&other.meter, other.quantity, other.unit) == (&one.meter, one.quantity, one.unit)
+                && one.quantity.is_some()
+        };
+        let reason = series
+            .iter()
+            .filter(is_peer)
+            .find_map(|other| reason(table, one, other));
+        if let Some(reason) = reason {
+            series.retain(|other| other.column != one.column);
+            notes.skip(table.name(one.column), reason);
+        }
+    }
+}
+
+/// Why `one` adds nothing to `of`, which has the same meter, quantity and unit.
+fn reason(table: &Candidate<'_>, one: &Series, of: &Series) -> Option<String> {
+    let (heading, other) = (&table.headings[one.column], &table.headings[of.column]);
+    let (own, theirs) = (table.numbers(one.column), table.numbers(of.column));
+    let both = own
+        .iter()
+        .zip(&theirs)
+        .filter_map(|(own, theirs)| own.zip(*theirs));
+    let filled: Vec<(f64, f64)> = both.clone().filter(|(own, _)| *own != 0.0).collect();
+    if filled.len() < FEWEST_ROWS {
+        return None;
+    }
+    let is_extreme = both.clone().all(|(own, theirs)| own >= theirs)
+        && filled.iter().any(|(_, theirs)| *theirs != 0.0)
+        || both.clone().all(|(own, theirs)| own <= theirs);
+    if one.is_power() && heading.is_peak() && !other.is_part() && !other.is_peak() && is_extreme {
+        return Some("peak power".to_owned());
+    }
+    // With further tariffs, their sum is compared instead.
+    let tariffs = table
+        .headings
+        .iter()
+        .filter(|any| any.is_part() && any.quantity() == one.quantity);
+    let is_lone_tariff = heading.is_part() && !other.is_part() && tariffs.count() == 1;
+    let is_repeated = is_lone_tariff && heading.subject() == other.subject() && agree(filled.into_iter());
+    let head = table.sample.head;
+    let is_running =
+        !one.is_power() && table.options.counter.is_none() && accumulates(&own[..head], &theirs[..head]);
+    (is_repeated || is_running).then(|| format!("counted in {}", table.name(of.column)))
+}
+
+/// Whether `totals` grows by `amounts`, before or after each row. It may restart, as a day's total does.
+fn accumulates(totals: &[Option<f64>], amounts: &[Option<f64>]) -> bool {
+    [0, 1].into_iter().any(|offset| {
+        let steps = totals.windows(2).zip(amounts.iter().skip(offset));
+        let steps = steps.filter_map(|(pair, amount)| Some((pair[1]? - pair[0]?, (*amount)?)));
+        steps.clone().filter(|(step, _)| *step > 0.0).count() >= FEWEST_ROWS && agree(steps)
+    })
+}
+
+/// An inverter's inputs add up to its output and a few per cent of losses.
+fn remove_inverter_inputs(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mut Notes) {
+    let is_input = |one: &Series| {
+        let heading = &table.headings[one.column];
+        one.is_power()
+            && one.quantity.is_none()
+            && one.meter.is_none()
+            && !one.is_listed
+            && heading.is_direct_current()
+    };
+    let sum = |one: &Series| table.numbers(one.column).into_iter().flatten().sum::<f64>();
+    let inputs: f64 = series.iter().filter(|one| is_input(one)).map(sum).sum();
+    let is_output = |one: &&Series| {
+        let is_named = ["ac", "pac", "pv", "ppv"]
+            .iter()
+            .any(|word| table.headings[one.column].is(word));
+        is_named && one.is_power() && !is_input(one) && (0.98..1.15).contains(&(inputs / sum(one)))
+    };
+    if let Some(output) = series.iter().find(is_output).map(|one| one.column) {
+        for input in series.extract_if(.., |one| is_input(one)) {
+            notes.skip(
+                table.name(input.column),
+                format!("counted in {}", table.name(output)),
+            );
+        }
+    }
+}
