@@ -101,7 +101,7 @@ fn a_backup_under_load_has_all_that_was_acknowledged_and_what_follows_is_abandon
         &["ABANDONED: the seal in line 1"],
     );
     let mut forged = new.clone();
-    forged["generation"]["lineage"][0]["cut"] = json!(1);
+    forged["generation"]["lineage"][0]["block"] = json!(1);
     assert_says(verify(&cluster, &[&forged], &[]), 1, &["`generation`"]);
 
     // The same backup once more is a second history.

@@ -44,8 +44,8 @@ pub enum Conflict {
         proof: usize,
         /// A proof of the later generation.
         later: usize,
-        /// The last log index that the recovery kept.
-        cut: u64,
+        /// The last block that the recovery kept.
+        last_kept: u64,
     },
 }
 
@@ -66,8 +66,8 @@ pub struct History {
     proofs: Vec<Added>,
     /// The first claim about each subject, and the proof that made it.
     claims: BTreeMap<(Generation, Subject), (Digest, usize)>,
-    /// The earliest cut that ends each generation, and the proof that shows it.
-    cuts: BTreeMap<Generation, (u64, usize)>,
+    /// The last block that was kept of each generation, and the proof that shows it.
+    last_kept: BTreeMap<Generation, (u64, usize)>,
     contradictions: Vec<Conflict>,
 }
 
@@ -96,8 +96,9 @@ impl History {
         for link in &lineage.0 {
             let ended = (cluster, parent.id());
             claims.push(((ended, Subject::Recovery(parent.number())), link.recovery));
-            let earliest = self.cuts.entry(ended).or_insert((link.cut, this));
-            *earliest = (link.cut, this).min(*earliest);
+            claims.push(((ended, Subject::Block(link.block)), link.head));
+            let earliest = self.last_kept.entry(ended).or_insert((link.block, this));
+            *earliest = (link.block, this).min(*earliest);
             parent.0.push(*link);
         }
         // One contradiction for each proof is enough; the first is the most specific.
@@ -123,8 +124,12 @@ impl History {
     /// All conflicts, contradictions first. Empty if the proofs fit one history.
     pub fn conflicts(&self) -> Vec<Conflict> {
         let abandoned = self.proofs.iter().enumerate().filter_map(|(proof, added)| {
-            let (cut, later) = *self.cuts.get(&added.generation)?;
-            (added.block > cut).then_some(Conflict::Abandoned { proof, later, cut })
+            let (last_kept, later) = *self.last_kept.get(&added.generation)?;
+            (added.block > last_kept).then_some(Conflict::Abandoned {
+                proof,
+                later,
+                last_kept,
+            })
         });
         self.contradictions.iter().cloned().chain(abandoned).collect()
     }

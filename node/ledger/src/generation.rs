@@ -34,7 +34,9 @@ pub struct Recovery {
     pub salt: Digest,
     /// The last log index that is kept.
     pub cut: u64,
-    /// The digest of the last block header that is kept; zeros if there is none.
+    /// The index of the last block that is kept; 0 if there is none.
+    pub block: u64,
+    /// The digest of that block's header; zeros if there is none.
     pub head: Digest,
     /// The running digest at the cut.
     pub state: Digest,
@@ -51,6 +53,7 @@ canonical_struct!(Recovery {
     parent,
     salt,
     cut,
+    block,
     head,
     state,
     members,
@@ -78,7 +81,8 @@ impl Recovery {
     /// Its entry in a [`Lineage`].
     pub fn link(&self) -> Link {
         Link {
-            cut: self.cut,
+            block: self.block,
+            head: self.head,
             recovery: self.digest(),
         }
     }
@@ -88,8 +92,10 @@ impl Recovery {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Link {
-    /// The last log index that was kept.
-    pub cut: u64,
+    /// The index of the last block that was kept; 0 if there is none.
+    pub block: u64,
+    /// The digest of that block's header.
+    pub head: Digest,
     /// [`Recovery::digest`].
     pub recovery: Digest,
 }
@@ -105,12 +111,13 @@ impl Lineage {
         u32::try_from(self.0.len()).unwrap_or(u32::MAX)
     }
 
-    /// The generation's id: zeros for generation 0, then the digest of the parent's id, the cut and the recovery.
+    /// The generation's id: zeros for generation 0, then the digest of the parent's id and the fields of the [`Link`].
     pub fn id(&self) -> Digest {
         self.0.iter().fold(Digest::ZERO, |parent, link| {
             digest_of("generation", |out| {
                 parent.encode(out);
-                link.cut.encode(out);
+                link.block.encode(out);
+                link.head.encode(out);
                 link.recovery.encode(out);
             })
         })

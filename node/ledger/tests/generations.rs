@@ -49,6 +49,7 @@ fn recovery(cluster: &Cluster, salt: u8, nodes: &[NodeId], by: u8) -> Recovery {
         parent: ledger.lineage().id(),
         salt: Digest([salt; 32]),
         cut: cluster.index,
+        block: ledger.head().map_or(0, |block| block.header.index),
         head: ledger.head().map_or(Digest::ZERO, |block| block.digest),
         state: ledger.state(),
         members: nodes.iter().map(member).collect(),
@@ -103,7 +104,7 @@ fn a_rollback_is_a_contradiction_that_names_who_signed_both() {
 fn a_recovery_keeps_what_is_before_its_cut_and_abandons_the_rest() {
     let mut cluster = Cluster::new();
     let kept = seal(&mut cluster, 1, 7, &[1, 2]);
-    let (cut, mut next) = (cluster.index, recovered(&cluster, 1, &[1, 2, 3]));
+    let (last_kept, mut next) = (kept.0.header.index, recovered(&cluster, 1, &[1, 2, 3]));
     let lost = seal(&mut cluster, 2, 2000, &[1, 2]);
     let new = seal(&mut next, 2, 500, &[1, 2]);
     assert_eq!((new.1.number(), lost.1.number()), (1, 0));
@@ -112,7 +113,13 @@ fn a_recovery_keeps_what_is_before_its_cut_and_abandons_the_rest() {
         Some(&kept.0)
     );
     assert_eq!(conflicts(&[&kept, &new]), []);
-    let abandoned = |proof, later| [Conflict::Abandoned { proof, later, cut }];
+    let abandoned = |proof, later| {
+        [Conflict::Abandoned {
+            proof,
+            later,
+            last_kept,
+        }]
+    };
     assert_eq!(conflicts(&[&lost, &kept, &new]), abandoned(0, 2));
 
     let mut third = recovered(&next, 2, &[1, 2, 3]);
@@ -139,6 +146,26 @@ fn two_recoveries_of_one_backup_contradict_each_other() {
 }
 
 #[test]
+fn a_recovery_from_one_branch_of_a_fork_contradicts_the_last_block_of_the_other() {
+    let (mut one, mut other) = (Cluster::new(), Cluster::new());
+    let kept = seal(&mut one, 1, 2000, &[1, 2]);
+    let dropped = seal(&mut other, 1, 500, &[1, 2]);
+    let new = seal(&mut recovered(&one, 1, &[1, 2, 3]), 2, 7, &[1, 2]);
+    assert_eq!(conflicts(&[&kept, &new]), []);
+    let found = conflicts(&[&dropped, &new]);
+    assert!(
+        matches!(
+            found[..],
+            [Conflict::Contradiction {
+                subject: Subject::Block(_),
+                ..
+            }]
+        ),
+        "{found:?}"
+    );
+}
+
+#[test]
 fn a_proof_cannot_claim_another_generation() {
     let mut cluster = recovered(&Cluster::new(), 1, &[1, 2, 3]);
     let (proof, _) = seal(&mut cluster, 1, 7, &[1, 2]);
@@ -146,7 +173,7 @@ fn a_proof_cannot_claim_another_generation() {
         .ledger
         .generation_proof(proof.header.index)
         .expect("generation 1");
-    opening.lineage.0[0].cut += 1;
+    opening.lineage.0[0].block += 1;
     assert!(!opening.opens(&proof.header));
 }
 

@@ -29,9 +29,8 @@ const RETRY: Duration = Duration::from_millis(20);
 /// What to do about a node that has lost its disk.
 pub(crate) fn lost_disk_remedy(node: NodeId) -> String {
     format!(
-        "If the disk is only not mounted or was moved, put it back. If a majority of the nodes still has its data, replace this node: \
-         `gridseal member remove --id {node}`, then `gridseal member add` with a new id. If a majority is lost, run `gridseal recover` \
-         on a survivor or a backup"
+        "If the disk was only moved or unmounted, put it back. If a majority has lost its data, run `gridseal recover`. Otherwise \
+         replace this node: `gridseal member remove --id {node}`, then `gridseal member add` with a new id"
     )
 }
 

@@ -141,6 +141,7 @@ impl Source {
             parent: ledger.lineage().id(),
             salt,
             cut: self.cut,
+            block: ledger.head().map_or(0, |block| block.header.index),
             head: ledger.head().map_or(Digest::ZERO, |block| block.digest),
             state: ledger.state(),
             members,

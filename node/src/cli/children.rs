@@ -295,6 +295,9 @@ fn how(ended: ExitStatus) -> String {
 
 /// What the node said last, for the message about its end.
 fn last_line(log: &Path) -> String {
+    if log.parent().is_some_and(|directory| !directory.exists()) {
+        return "its directory was deleted or moved".to_owned();
+    }
     let text = fs::read(log)
         .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
         .unwrap_or_default();
@@ -303,7 +306,7 @@ fn last_line(log: &Path) -> String {
         .rev()
         .find(|line| !line.trim().is_empty())
         .unwrap_or("its log is empty, as on a full disk");
-    line.chars().take(300).collect()
+    line.chars().take(500).collect()
 }
 
 #[cfg(test)]
@@ -330,6 +333,10 @@ mod tests {
         assert_eq!(
             last_line(&dir.path().join("none")),
             "its log is empty, as on a full disk"
+        );
+        assert_eq!(
+            last_line(&dir.path().join("gone/log")),
+            "its directory was deleted or moved"
         );
         assert_eq!(fs::read_dir(dir.path()).expect("list").count(), 2);
     }

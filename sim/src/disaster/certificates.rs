@@ -37,7 +37,7 @@ impl Certified {
             .0
             .strip_prefix(&self.lineage.0[..])
             .and_then(|after| after.first());
-        recovery.is_some_and(|recovery| self.block > recovery.cut)
+        recovery.is_some_and(|recovery| self.block > recovery.block)
     }
 }
 
@@ -90,7 +90,14 @@ impl Certificates {
                 .any(|other| other.digest != seal.digest);
             let is_reported = contradicted.contains(number);
             let is_abandoned = self.seen.keys().any(|other| seal.is_abandoned_by(&other.lineage));
-            let what = if (has_rival || is_reported) && !self.rolled_back.contains(&seal.lineage) {
+            // A later generation's proofs name the last block of the branch that it continues.
+            let follows_rollback = self
+                .rolled_back
+                .iter()
+                .any(|earlier| seal.lineage.0.starts_with(&earlier.0));
+            let what = if has_rival && !self.rolled_back.contains(&seal.lineage)
+                || is_reported && !follows_rollback
+            {
                 "is contradicted, although no majority was rolled back"
             } else if has_rival && !is_reported {
                 "is contradicted, and the verifier doesn't report it"

@@ -23,7 +23,8 @@ impl Ledger {
             && self
                 .applied
                 .is_some_and(|applied| (recovery.cut..index).contains(&applied))
-            && self.chain.blocks.range(recovery.cut + 1..).next().is_none()
+            && recovery.block == self.chain.blocks.keys().next_back().copied().unwrap_or(0)
+            && recovery.block <= recovery.cut
             && !recovery.members.is_empty()
             && recovery.members.is_sorted_by(|a, b| a.node < b.node);
         if !fits {

@@ -48,7 +48,11 @@ fn line(conflict: &Conflict, proofs: &[(String, &str)]) -> String {
                 proofs[*first].0, proofs[*second].0
             )
         }
-        Conflict::Abandoned { proof, later, cut } => {
+        Conflict::Abandoned {
+            proof,
+            later,
+            last_kept,
+        } => {
             let (place, text) = &proofs[*proof];
             let seal = serde_json::from_str(text).map(|Proof { seal, header, .. }| {
                 format!(
@@ -57,7 +61,7 @@ fn line(conflict: &Conflict, proofs: &[(String, &str)]) -> String {
                 )
             });
             format!(
-                "ABANDONED: the seal in {place}{} is not final. The cluster was recovered, and kept its log only up to entry {cut}, as {} shows.",
+                "ABANDONED: the seal in {place}{} is not final. The cluster was recovered, and kept no block after {last_kept}, as {} shows.",
                 seal.unwrap_or_default(),
                 proofs[*later].0
             )
