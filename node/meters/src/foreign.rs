@@ -3,6 +3,7 @@
 use crate::quantity::Quantity;
 
 pub(crate) const PRICE: &str = "price or cost";
+pub(crate) const NOT_METERED: &str = "forecast, limit or target";
 pub(crate) const NOT_ENERGY: &str = "not energy";
 pub(crate) const OTHER_MEDIUM: &str = "gas, water or heat";
 
@@ -72,6 +73,8 @@ const MEASUREMENTS: &[&str] = &[
     "hz",
     "humidity",
     "irradiance",
+    "radiation",
+    "einstrahlung",
     "soc",
     "factor",
     "faktor",
@@ -180,6 +183,28 @@ pub(crate) fn is_volume(text: &str) -> bool {
     text.trim() == "m3" || ["m\u{b3}", "(m3", "[m3"].iter().any(|unit| text.contains(unit))
 }
 
+/// `Import` of `Import incl. battery`.
+fn without_remark(words: &[String]) -> &[String] {
+    const REMARKS: &[&str] = &[
+        "incl",
+        "inkl",
+        "including",
+        "inklusive",
+        "excl",
+        "exkl",
+        "excluding",
+        "ohne",
+        "without",
+    ];
+    let end = words.iter().position(|word| REMARKS.contains(&word.as_str()));
+    let subject = &words[..end.unwrap_or(words.len())];
+    if Quantity::of(subject).is_some() {
+        subject
+    } else {
+        words
+    }
+}
+
 /// Why a heading or a register is no metered electricity, if it says so.
 pub(crate) fn reason(text: &str, words: &[String], has_energy_unit: bool) -> Option<&'static str> {
     let lower = text.to_lowercase();
@@ -207,9 +232,11 @@ pub(crate) fn reason(text: &str, words: &[String], has_energy_unit: bool) -> Opt
     let is_ratio = ["w/m", "h/m2", "h/m\u{b2}", "/kwp"]
         .iter()
         .any(|unit| lower.contains(unit));
-    let is_battery = has_stem(words, BATTERY) && !has_stem(words, &["speicherheiz"]) || has(words, &["accu"]);
+    let subject = without_remark(words);
+    let is_storage_heater = has_stem(subject, &["speicherheiz", "speicherofen"]);
+    let is_battery = has_stem(subject, BATTERY) && !is_storage_heater || has(subject, &["accu"]);
     Some(match () {
-        () if has(words, DERIVED) => "derived from metered values",
+        () if has(subject, DERIVED) => "derived from metered values",
         () if has(words, REACTIVE) => "reactive or apparent energy",
         () if is_fuel(words) && !is_electricity(words) => OTHER_MEDIUM,
         () if is_heat_output(words) && !is_electricity(words) => OTHER_MEDIUM,

@@ -272,13 +272,12 @@ impl Heading {
         self.has(PLANNED) || self.words.iter().any(|word| word.ends_with("prognose"))
     }
 
-    /// Whether it has no other word than those for a price: `Unit Rate`, but not `Rate 1`.
+    /// Whether it has only words for a price and a direction: `Unit Rate` and `Export earnings`, but not `Rate 1`.
     pub(crate) fn is_only_price(&self) -> bool {
-        self.has(PRICE)
-            && self
-                .words
-                .iter()
-                .all(|word| PRICE.contains(&word.as_str()) || word == "unit")
+        let fits = |word: &String| {
+            PRICE.contains(&word.as_str()) || word == "unit" || Quantity::of_word(word).is_some()
+        };
+        self.has(PRICE) && self.words.iter().all(fits)
     }
 
     /// Whether it names an inverter's input: `DC Power`, `PV2`, `MPPT1`.

@@ -44,6 +44,7 @@ const USED: &[&str] = &[
 const MADE: &[&str] = &[
     "erzeugung",
     "erzeugt",
+    "erzeugte",
     "ertrag",
     "produziert",
     "production",

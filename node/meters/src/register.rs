@@ -55,6 +55,8 @@ pub(crate) struct Output<'a, 'b, 'c> {
 pub(crate) struct Register {
     pub(crate) meaning: Meaning,
     waiting: Option<Reading>,
+    /// The stamp of the reading before the waiting one.
+    previous: Option<Stamp>,
     /// Times that its clock shows twice, and that have come an odd number of times.
     once: BTreeSet<DateTime>,
     /// The end of the last value, and how long it took.
@@ -84,6 +86,7 @@ impl Register {
         Self {
             meaning,
             waiting: None,
+            previous: None,
             once: BTreeSet::new(),
             last: None,
             counter: None,
@@ -108,6 +111,7 @@ impl Register {
                 true => self.count(&reading, next.as_ref(), out),
                 false => self.book(&reading, next.as_ref(), out),
             };
+            self.previous = Some(reading.stamp);
             if let Err(reason) = booked {
                 out.summary.problem(Problem {
                     line: reading.line,
@@ -167,7 +171,10 @@ impl Register {
                 } else {
                     start
                 };
-                (start, start + layout.step)
+                (
+                    start,
+                    start + self.jittered(reading, next, layout).unwrap_or(layout.step),
+                )
             }
             Stamp::One(moment, Names::End) => {
                 let end = self.end(moment, next, layout).ok_or(NEVER)?;
@@ -245,13 +252,43 @@ impl Register {
         self.seconds(moment, &layout.clock, layout.descending)
     }
 
+    /// Seconds to the stamp of the row at the value's other end.
+    fn to_neighbour(&self, reading: &Reading, next: Option<&Reading>, layout: &Layout) -> Option<i64> {
+        let Stamp::One(own, names) = reading.stamp else {
+            return None;
+        };
+        let neighbour = match (names == Names::Start) != layout.descending {
+            true => next?.stamp,
+            false => self.previous?,
+        };
+        let seconds = match (own, neighbour) {
+            (Moment::Exact(own), Stamp::One(Moment::Exact(other), _)) => other - own,
+            (Moment::Local(own), Stamp::One(Moment::Local(other), _)) => own.duration_until(other).as_secs(),
+            _ => return None,
+        };
+        Some(seconds.abs())
+    }
+
+    /// That time, if it is within a tenth of the step: loggers write a few seconds early or late.
+    fn jittered(&self, reading: &Reading, next: Option<&Reading>, layout: &Layout) -> Option<i64> {
+        let seconds = self.to_neighbour(reading, next, layout)?;
+        // An amount stays the same if it ends early; power would lose energy.
+        let matters = seconds < layout.step || reading.unit.is_power();
+        let is_near = layout.step < LONGEST_STEP && (seconds - layout.step).abs() <= layout.step / 10;
+        (matters && is_near).then_some(seconds)
+    }
+
     /// How long a value that names its end took. Power may come in steps that change from row to row.
     fn step(&self, end: i64, reading: &Reading, next: Option<&Reading>, layout: &Layout) -> i64 {
         if !layout.step_changes || !reading.unit.is_power() {
-            return layout.step;
+            return self.jittered(reading, next, layout).unwrap_or(layout.step);
         }
         let is_step = |step: &i64| (1..=LONGEST_STEP).contains(step);
-        let since = self.last.map(|(last, _)| end - last).filter(is_step);
+        let since = match layout.descending {
+            true => self.to_neighbour(reading, next, layout),
+            false => self.last.map(|(last, _)| end - last),
+        };
+        let since = since.filter(is_step);
         let until = || match next.map(|next| next.stamp) {
             Some(Stamp::One(Moment::Exact(next), _)) => Some(next - end).filter(is_step),
             _ => None,

@@ -147,7 +147,11 @@ impl Values {
             let heading = Heading::read(cell);
             heading.is_total() || heading.is_peak()
         };
-        if cells.iter().any(is_statistic) {
+        if cells
+            .iter()
+            .filter(|cell| cell.contains(char::is_alphabetic))
+            .any(is_statistic)
+        {
             return summary.skip("rows of totals", "no time");
         }
         if text.contains(|c: char| c.is_ascii_digit()) {

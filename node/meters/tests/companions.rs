@@ -15,10 +15,14 @@ fn heat_forecasts_limits_and_prices_are_listed_and_not_booked() {
     for (heading, reason) in [
         ("Heat produced (kWh)", "heat"),
         ("W\u{e4}rmeerzeugung (kWh)", "heat"),
+        ("Erzeugte W\u{e4}rme (kWh)", "heat"),
         ("Thermal energy (kWh)", "heat"),
         ("PV forecast (kWh)", "forecast"),
         ("Prognose Erzeugung (kWh)", "forecast"),
         ("Export limit (kW)", "limit"),
+        ("Export earnings", "price"),
+        ("Feed-in tariff", "price"),
+        ("Solar radiation", "not energy"),
         ("Spotpris (\u{f6}re/kWh)", "price"),
     ] {
         let read = read(
@@ -130,4 +134,29 @@ fn an_export_register_is_suggested_as_fed_in() {
         read_as_suggested("a.csv", file.as_bytes(), VIENNA).totals(),
         (6_000, 1_920)
     );
+}
+
+#[test]
+fn rows_of_forecasts_are_not_added_to_metered_rows() {
+    let rows = |register: &str| quarters(16, |at| format!("{register};{}", kwh(load(at))));
+    let file = format!(
+        "Zeit;Register;Value (kWh)\n{}{}",
+        rows("Import"),
+        rows("Import forecast")
+    );
+    let read = read("a.csv", file.as_bytes(), VIENNA);
+    assert_eq!(read.totals(), (6_000, 0));
+    read.assert_notes("Import forecast (forecast");
+}
+
+#[test]
+fn a_remark_about_a_battery_does_not_hide_a_column() {
+    for drawn in [
+        "Import incl. battery",
+        "Bezug ohne Eigenverbrauch",
+        "Bezug Speicherofen",
+    ] {
+        let file = beside_load(&format!("{drawn} (kWh);Export (kWh)"), surplus);
+        assert_eq!(read("a.csv", &file, VIENNA).totals(), (6_000, 1_920), "{drawn}");
+    }
 }

@@ -360,3 +360,34 @@ fn no_table_is_no_table() {
         );
     }
 }
+
+#[test]
+fn a_logger_may_write_a_few_seconds_early_or_late() {
+    let late = [0, 0, 0, 2, 0, 0, 0, 3, 1, 0, 0, 0];
+    let row = |(at, late): (usize, &u8)| format!("01.06.2026 00:{:02}:{late:02};1200\n", at * 5);
+    let rows: Vec<String> = late.iter().enumerate().map(row).collect();
+    for rows in [rows.concat(), rows.iter().rev().cloned().collect()] {
+        for stamp in ["start", "end"] {
+            for (unit, total) in [("W", 1_200), ("Wh", 14_400)] {
+                let text = format!("Zeit;Bezug ({unit})\n{rows}");
+                let (values, summary) = read(text.as_bytes(), &format!("stamp = '{stamp}'"));
+                assert_eq!(summary.expect("it can be read").problems, [], "{stamp} {text}");
+                assert_eq!(
+                    values.iter().map(|(_, drawn)| drawn).sum::<i64>(),
+                    total,
+                    "{stamp} {text}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn power_in_changing_steps_may_have_the_newest_row_first() {
+    let ends = ["02:00", "01:50", "01:40", "01:30", "01:00", "00:30"];
+    let rows = ends
+        .map(|end| format!("2026-06-01T{end}:00+02:00;1200\n"))
+        .concat();
+    let expected: Vec<_> = (JUNE..JUNE + 8).map(|epoch| (epoch, 300)).collect();
+    reads(&format!("Zeit;Bezug (W)\n{rows}"), "stamp = 'end'", &expected);
+}

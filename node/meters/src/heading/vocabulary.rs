@@ -286,4 +286,18 @@ pub(super) const PLANNED: &[&str] = &[
     "budget",
 ];
 /// Words for a price that may also describe energy.
-pub(super) const PRICE: &[&str] = &["rate", "charge", "charges", "tariff", "tarif", "tarief", "tarifa"];
+pub(super) const PRICE: &[&str] = &[
+    "rate",
+    "charge",
+    "charges",
+    "tariff",
+    "tarif",
+    "tarief",
+    "tarifa",
+    "earnings",
+    "revenue",
+    "income",
+    "credit",
+    "erlos",
+    "einnahmen",
+];

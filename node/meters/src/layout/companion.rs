@@ -4,6 +4,7 @@ use super::Notes;
 use super::candidate::Candidate;
 use super::duplicate::agree;
 use super::series::Series;
+use crate::foreign::NOT_METERED;
 
 /// With more columns than this, a table lists houses, and its numbers are not compared.
 const MOST_COMPARED: usize = 48;
@@ -19,7 +20,7 @@ pub(super) fn remove(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mu
         .any(|one| !is_planned(one) && one.quantity.is_some())
     {
         for one in series.extract_if(.., |one| is_planned(one)) {
-            notes.skip(table.name(one.column), "forecast, limit or target");
+            notes.skip(table.name(one.column), NOT_METERED);
         }
     }
     if !(2..=MOST_COMPARED).contains(&series.len()) {

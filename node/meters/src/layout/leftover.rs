@@ -77,7 +77,7 @@ fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<&'sta
         return Some("only zeros");
     } else if heading.has_other_unit || heading.is_peak() {
         return Some(NOT_ENERGY);
-    } else if heading.is_only_price() {
+    } else if heading.is_only_price() && heading.flow().is_none() {
         return Some(PRICE);
     } else if heading.is_netted() && heading.unit().is_none() {
         return Some("a balance");

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Beside, clean};
 use crate::energy::{Flow, Unit};
-use crate::foreign::OTHER_MEDIUM;
+use crate::foreign::{NOT_METERED, OTHER_MEDIUM};
 use crate::heading::Heading;
 use crate::options::Says;
 use crate::quantity::Quantity;
@@ -82,6 +82,8 @@ pub(crate) struct Registers {
     is_delivery_drawn: bool,
     /// Whether some rows are of gas, water or heat.
     has_other_media: bool,
+    /// Whether some rows have a direction and are no forecast.
+    has_metered: bool,
     /// Whether the columns name a direction for rows that do not.
     has_default_flow: bool,
     /// Rows that the numbers show to be of gas.
@@ -108,6 +110,9 @@ impl Registers {
         let mut registers = Self {
             said: said.clone(),
             has_default_flow: heading.is_some(),
+            has_metered: texts
+                .values()
+                .any(|text| text.flow().is_some() && !text.is_planned()),
             is_delivery_drawn: !has(Flow::Drawn) && (has(Flow::FedIn) || heading == Some(Flow::Drawn)),
             has_other_media: sample
                 .iter()
@@ -212,6 +217,9 @@ impl Registers {
             let of_register = heading.foreign.filter(|_| **text == row.register);
             if let Some(reason) = of_register.or(heading.other_kind()) {
                 return nothing(text, reason);
+            }
+            if self.has_metered && heading.is_planned() && heading.flow().is_some() {
+                return nothing(text, NOT_METERED);
             }
         }
         if stated.is_none() && (self.gas.contains(row) || Heading::read(&row.meter).is_other_medium()) {

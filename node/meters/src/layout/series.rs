@@ -5,6 +5,7 @@ use super::beside::{Beside, describing};
 use super::candidate::Candidate;
 use super::title::Title;
 use crate::energy::{Flow, Unit};
+use crate::foreign::PRICE;
 use crate::heading::Heading;
 use crate::number::{Mark, is_number, split_unit};
 use crate::options::{Column, Options, Values};
@@ -173,6 +174,13 @@ fn other(
     let is_plain = heading.unit().is_none() && heading.flow().is_none() && !heading.is_amount();
     heading.foreign.or_else(|| match () {
         () if title.is_total(column) => Some("sum of other columns"),
+        () if heading.is_only_price()
+            && numbers
+                .iter()
+                .any(|other| table.headings[*other].unit().is_some()) =>
+        {
+            Some(PRICE)
+        }
         () if has_foreign_unit => Some("its unit is not one of active energy"),
         () if is_plain && numbers.len() > 1 && is_row_number() => Some("row number"),
         () if is_plain
