@@ -1,5 +1,7 @@
 //! Which columns of a table are metered values.
 
+use std::collections::BTreeMap;
+
 use super::Notes;
 use super::beside::{Beside, describing};
 use super::candidate::Candidate;
@@ -274,25 +276,33 @@ fn infer_drawn(table: &Candidate<'_>, all: &mut [Series], notes: &mut Notes) {
     let heading = |one: &Series| &table.headings[one.column];
     let is_exported =
         |one: &&Series| one.quantity == Some(Quantity::Exported) && !heading(one).is_ambiguous();
-    let exported: Vec<Series> = all.iter().filter(is_exported).cloned().collect();
+    let (mut by_meter, mut by_topic) = (BTreeMap::new(), BTreeMap::new());
+    for one in all.iter().filter(is_exported) {
+        by_meter.entry(one.meter.clone()).or_insert(one.column);
+        by_topic
+            .entry((one.meter.clone(), heading(one).topic()))
+            .or_insert(one.column);
+    }
     let has_drawn = all
         .iter()
         .any(|one| one.quantity.map(Quantity::flow) == Some(Flow::Drawn));
     for one in all.iter_mut().filter(|one| !one.is_listed && !has_drawn) {
         let own = heading(one);
-        let is_counterpart = |other: &Series| {
-            let is_plain =
-                own.flow().is_none() && (own.is_electricity() || own.is_energy()) && !own.has_other_unit;
-            other.meter == one.meter
-                && (own.is_ambiguous() || is_plain && own.subject() == heading(other).topic())
+        let is_plain =
+            own.flow().is_none() && (own.is_electricity() || own.is_energy()) && !own.has_other_unit;
+        let counterpart = match own.is_ambiguous() {
+            true => by_meter.get(&one.meter),
+            false => by_topic
+                .get(&(one.meter.clone(), own.subject()))
+                .filter(|_| is_plain),
         };
-        if let Some(other) = exported.iter().find(|other| is_counterpart(other)) {
+        if let Some(other) = counterpart {
             (one.flow, one.quantity) = (Some(Flow::Drawn), Some(Quantity::Imported));
             notes.assume(
                 format!(
                     "{} is drawn, since {} is fed in",
                     table.name(one.column),
-                    table.name(other.column)
+                    table.name(*other)
                 ),
                 "--layout FILE with `columns`",
             );
