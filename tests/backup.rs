@@ -1,9 +1,7 @@
 //! Plain copies as backups: nodes are stopped one after the other, copied, and started again. From the copies the
 //! cluster comes back with all that was acknowledged before the last of them.
 
-use std::path::Path;
-
-use crate::common::{Cluster, Plan};
+use crate::common::{Cluster, Plan, copy};
 use serde_json::json;
 
 /// Settles and seals an epoch at some node.
@@ -25,19 +23,6 @@ fn seal(cluster: &Cluster, epoch: u64) {
             &format!("seal-{epoch}"),
         )
         .ok();
-}
-
-fn copy(from: &Path, to: &Path) {
-    let status = std::process::Command::new("cp")
-        .arg("-a")
-        .args([from, to])
-        .status();
-    assert!(
-        status.expect("cp runs").success(),
-        "{} to {}",
-        from.display(),
-        to.display()
-    );
 }
 
 #[test]

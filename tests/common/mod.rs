@@ -34,3 +34,17 @@ pub fn gridseal(arguments: &[&str]) -> (i32, String, String) {
         text(&output.stderr),
     )
 }
+
+/// `cp -a`.
+pub fn copy(from: &std::path::Path, to: &std::path::Path) {
+    let status = std::process::Command::new("cp")
+        .arg("-a")
+        .args([from, to])
+        .status();
+    assert!(
+        status.expect("cp runs").success(),
+        "{} to {}",
+        from.display(),
+        to.display()
+    );
+}

@@ -9,7 +9,7 @@ use std::net::TcpStream;
 use std::path::Path;
 
 use crate::common::cluster::SOON;
-use crate::common::{Cluster, eventually, gridseal};
+use crate::common::{Cluster, copy, eventually, gridseal};
 use serde_json::{Value, json};
 
 /// Books a value for the meter `roof`, seals its epoch, and returns the proof once it has its signatures.
@@ -82,19 +82,6 @@ fn assert_stops(cluster: &mut Cluster, node: u64, words: &str) {
     assert!(
         !status.success() && log.contains(words),
         "node {node}: {status}\n{log}"
-    );
-}
-
-fn copy(from: &Path, to: &Path) {
-    let status = std::process::Command::new("cp")
-        .arg("-a")
-        .args([from, to])
-        .status();
-    assert!(
-        status.expect("cp runs").success(),
-        "{} to {}",
-        from.display(),
-        to.display()
     );
 }
 

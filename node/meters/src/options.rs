@@ -110,7 +110,7 @@ impl Options {
         toml::from_str(text)
     }
 
-    /// What is said of the column with this heading: under the heading itself, or else under the longest pattern that matches.
+    /// The layout's entry for the column with this heading: under the heading itself, or else under the longest pattern that matches.
     pub(crate) fn column(&self, heading: &str) -> Option<&Column> {
         let heading = heading.trim();
         let patterns = self.columns.iter().filter(|(key, _)| matches(key, heading));

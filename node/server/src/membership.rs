@@ -2,7 +2,7 @@
 //!
 //! Admins say in the log who the members and the voters are; whoever leads takes Raft there, one step at a time,
 //! and a new leader goes on where the old one stopped. So a change needs no second door, survives any crash,
-//! and stands in the log with the key that asked for it. The leader has checked the change before it entered the log, and checks again
+//! and is recorded in the log with the key that asked for it. The leader has checked the change before it entered the log, and checks again
 //! before it changes the voters: a node may have died since.
 
 use std::collections::BTreeSet;

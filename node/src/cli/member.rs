@@ -27,7 +27,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// What is said when it takes longer.
 const ORDERED: &str = "it is ordered, but not done yet: a node gets its vote when it runs and has caught up, and the voters \
                        change when a majority of the new ones responds";
-/// What is said when a member's address is registered.
+/// The message printed when a member's address is registered.
 const MOVED: &str = "is registered at that address; put it into the cluster files as well";
 /// Between two looks whether it is done.
 const PAUSE: Duration = Duration::from_millis(100);
