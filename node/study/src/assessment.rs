@@ -1,12 +1,13 @@
 //! The figures by which variants are compared, for each member and for all together.
 
-use std::path::Path;
-
 use crate::community::{Community, Delivery, SharingPrice};
 use crate::figures::ratio;
 use crate::price::Rule;
 use crate::trade::{self, Covered};
-use crate::{Error, Outcome, Study, report, results};
+use crate::{Error, Outcome, Study};
+
+/// Variants with charts of their own; a sweep may have hundreds, which the table lists.
+const CHARTED: usize = 12;
 
 /// The figures of one member, or of all, under one variant. Energy in watt-hours, money in millionths of the currency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -99,7 +100,7 @@ impl Study {
                     saving_by_trading: untraded[tariffs].1[member] - account.bill,
                 });
             assessment.members.push(members.collect());
-            if assessment.covered.len() < report::CHARTED {
+            if assessment.covered.len() < CHARTED {
                 assessment.covered.push(covered.quarters);
             }
         }
@@ -164,12 +165,5 @@ impl Assessment<'_> {
             notes.push(note.to_owned());
         }
         notes
-    }
-
-    /// Writes the tables and the report into a folder, which is created if necessary.
-    pub fn write(&self, folder: &Path) -> Result<(), Error> {
-        std::fs::create_dir_all(folder).map_err(|error| Error::File(folder.to_owned(), error.into()))?;
-        results::write(self, folder)?;
-        report::write(self, folder)
     }
 }

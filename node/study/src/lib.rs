@@ -95,6 +95,15 @@ pub struct Study {
     pub values: Values,
 }
 
+impl Assessment<'_> {
+    /// Writes the tables and the report into a folder, which is created if necessary.
+    pub fn write(&self, folder: &Path) -> Result<(), Error> {
+        std::fs::create_dir_all(folder).map_err(|error| Error::File(folder.to_owned(), error.into()))?;
+        results::write(self, folder)?;
+        report::write(self, folder)
+    }
+}
+
 impl Study {
     /// Reads a community's file and the meter files it names, and trades.
     pub fn run(file: &Path) -> Result<Self, Error> {

@@ -17,8 +17,6 @@ const PAGE: &str = include_str!("../report/page.html");
 const STYLE: &str = include_str!("../report/style.css");
 const SCRIPT: &str = include_str!("../report/script.js");
 
-/// Variants with charts of their own; a sweep may have hundreds, which the table lists.
-pub(crate) const CHARTED: usize = 12;
 /// Members in a diagram of flows; the others are one.
 const DRAWN: usize = 20;
 
