@@ -177,7 +177,9 @@ impl Clock {
     fn span(&self, epochs: &Range<u64>) -> String {
         let (start, end) = (self.at(epochs.start), self.at(epochs.end));
         let from = start.strftime("%-d %B %H:%M");
-        if start.date() == end.date() {
+        if start.year() != end.year() {
+            format!("{} – {}", self.moment(epochs.start), self.moment(epochs.end))
+        } else if start.date() == end.date() {
             format!("{from}–{}", end.strftime("%H:%M"))
         } else {
             format!("{from} – {}", end.strftime("%-d %B %H:%M"))
@@ -227,6 +229,15 @@ mod tests {
         assert_eq!(
             words,
             "Anna: 28 quarter-hours missing, 2 January 01:45–02:00, 2 January 02:45–09:30"
+        );
+    }
+
+    #[test]
+    fn a_gap_over_the_turn_of_a_year_names_both_years() {
+        let gap = 1_928_540..1_928_548;
+        assert_eq!(
+            Clock::of(None).missing("a", std::slice::from_ref(&gap)),
+            "a: 8 quarter-hours missing, 31 December 2024 23:00 – 1 January 2025 01:00"
         );
     }
 }
