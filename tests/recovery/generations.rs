@@ -204,6 +204,22 @@ fn the_last_survivor_keeps_every_acknowledged_write_and_gets_new_peers() {
 }
 
 #[test]
+fn a_disk_on_another_volume_stays_there() {
+    let mut cluster = Plan::nodes(1).prepare();
+    let volume = cluster.path("volume");
+    std::fs::create_dir(&volume).expect("a directory");
+    std::os::unix::fs::symlink(&volume, cluster.path("data/node-1/disk")).expect("a link");
+    cluster.restart(1);
+    let before = seal(&cluster, &[1], 1, 7);
+    cluster.kill9(1);
+    assert_says(run(&cluster, &["recover", "--yes"]), 0, &["disk/before-"]);
+    assert_eq!(files(&volume.join("snapshot")).len(), 1);
+    cluster.restart(1);
+    assert_eq!(proof(&cluster, 1, 1), before);
+    assert_eq!(notices(&cluster, 1), "[]");
+}
+
+#[test]
 fn mistakes_with_backups_are_refused_and_change_nothing() {
     let mut cluster = Plan::nodes(1).prepare();
     let unused = cluster.path("unused").display().to_string();

@@ -15,7 +15,7 @@ use super::children::{Children, Recipe};
 use super::program::{as_called, quoted};
 use super::waiting::Waiting;
 use super::ward::Ward;
-use super::{Failure, Place, cluster_file, demo, rules};
+use super::{Failure, Place, cluster_file, demo, rules, survey};
 use crate::client::{Ask, Client};
 use crate::config::{Cluster, SHIPPED};
 use crate::identity;
@@ -79,8 +79,8 @@ impl Up {
 
         let mut stop = Stop::new()?;
         let mut recipes = recipes(&cluster, file.as_deref(), data)?;
-        // A node that was ever started has left a log.
-        let is_new = recipes.iter().all(|recipe| !recipe.log.exists());
+        // A node that was ever started has left a log; a recovered one has only its disk.
+        let is_new = recipes.iter().all(|recipe| !recipe.log.exists()) && survey::disks(data).is_empty();
         if is_new && let Some(first) = genesis.rules() {
             self.rules.check(data, first)?;
         }

@@ -1,12 +1,13 @@
 //! `gridseal recover`: starts a new generation of the cluster from a backup or a surviving node.
 //!
-//! Nothing is changed before the plan has been printed and confirmed, and no data is deleted: old disks are renamed.
+//! Nothing is changed before the plan has been printed and confirmed, and no data is deleted: the old files move into a subdirectory of each
+//! disk, which may be a mount point.
 
 mod members;
 mod plan;
 mod source;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
@@ -24,6 +25,10 @@ use super::{Failure, Place, cluster_file};
 use crate::identity::{self, os_entropy};
 use crate::recovery::Source;
 use crate::{note, say};
+
+/// The prefixes of a disk's subdirectories for the data of an earlier generation, and for the new data until it is complete.
+const OLD: &str = "before-";
+const DRAFT: &str = "partial-";
 
 /// Start a new generation of the cluster from a backup, or from a surviving node after a majority was lost.
 ///
@@ -99,8 +104,8 @@ impl Recover {
         let mut salt = Digest::ZERO;
         os_entropy(&mut salt.0).map_err(|error| Failure::Broken(error.to_string()))?;
         let suffix = &salt.to_string()[..8];
-        let home = identity::node_dir(data, first);
-        let draft = home.join(format!("disk.partial-{suffix}"));
+        let target = identity::node_dir(data, first).join("disk");
+        let draft = target.join(format!("{DRAFT}{suffix}"));
         fs::create_dir_all(&draft).map_err(at(&draft))?;
         let voters = members.iter().filter_map(Planned::member).collect();
         let recovered = source
@@ -110,16 +115,18 @@ impl Recover {
             .map_err(at(&path))
             .inspect_err(|_| drop(fs::remove_dir_all(&draft)))?;
 
-        // Once generation.json is written, no old disk starts any more, however far the renaming gets.
+        // Once generation.json is written, no old disk starts any more, however far the moving gets.
         if !identity::genesis_path(data).exists() {
             fs::copy(&genesis_file, identity::genesis_path(data)).map_err(at(data))?;
         }
         identity::write_generation(data, lineage.clone(), recovery)?;
-        let old = format!("disk.before-{suffix}");
+        let old = format!("{OLD}{suffix}");
         for disk in disks.values() {
-            rename(disk, &disk.with_file_name(&old)).map_err(at(disk))?;
+            move_contents(disk, &disk.join(&old)).map_err(at(disk))?;
         }
-        rename(&draft, &home.join("disk")).map_err(at(&draft))?;
+        move_contents(&draft, &target)
+            .and_then(|()| fs::remove_dir(&draft))
+            .map_err(at(&draft))?;
         self.report(&lineage, first, &members, (!disks.is_empty()).then_some(&old));
         Ok(())
     }
@@ -167,7 +174,7 @@ impl Recover {
         )];
         lines.extend(old.map(|old| {
             format!(
-                "The old data is kept in {}/node-*/{old}; delete it when you no longer need it.",
+                "The old data is kept in {}/node-*/disk/{old}; delete it when you no longer need it.",
                 data.display()
             )
         }));
@@ -212,8 +219,16 @@ async fn lock(disks: &BTreeMap<NodeId, PathBuf>) -> Result<Vec<DiskLock>, Failur
     Ok(locks)
 }
 
-/// Renames a directory within its parent, durably.
-fn rename(from: &Path, to: &Path) -> io::Result<()> {
-    fs::rename(from, to)?;
-    File::open(to.parent().unwrap_or(Path::new(".")))?.sync_all()
+/// Moves a node's files durably, in the order of their names, so the archive arrives before the snapshot that refers to it.
+fn move_contents(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    let names = fs::read_dir(from)?.map(|entry| Ok(entry?.file_name()));
+    for name in names.collect::<io::Result<BTreeSet<_>>>()? {
+        let stays = |prefix: &&str| name.to_string_lossy().starts_with(prefix);
+        if ![OLD, DRAFT, "lost+found"].iter().any(stays) {
+            fs::rename(from.join(&name), to.join(&name))?;
+            File::open(to)?.sync_all()?;
+        }
+    }
+    File::open(from)?.sync_all()
 }
