@@ -111,7 +111,7 @@ fn a_month_without_sun_is_no_gap() {
     let (study, _) = study(&community, &[("12.csv", &winter), ("1.csv", &spring)]).expect("it runs");
     assert_eq!(
         study.values.missing,
-        ["Anna: 94 quarter-hours missing, 31 December 12:30 – 1 January 12:00, counted as 0"]
+        ["Anna: 94 quarter-hours missing, 31 December 2026 12:30 – 1 January 2027 12:00, counted as 0"]
     );
 }
 
