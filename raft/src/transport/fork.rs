@@ -3,6 +3,7 @@
 //! Raft rules that out as long as disks keep what they synced. It happens when a majority was started from older copies. openraft would
 //! then truncate committed entries under a state machine that has applied them, so the node stops instead, with its history intact.
 
+use std::cmp::Ordering;
 use std::io;
 
 use openraft::raft::AppendEntriesRequest;
@@ -17,13 +18,19 @@ pub(super) fn check(log: &LogStore, faults: &Faults, request: &AppendEntriesRequ
         return true;
     };
     // A deposed leader may have anything; openraft rejects it.
-    if vote.is_some_and(|vote| vote.leader_id > request.vote.leader_id) {
+    let newest = vote.map_or(committed.leader_id, |vote| {
+        vote.leader_id.max(committed.leader_id)
+    });
+    if newest > request.vote.leader_id {
         return true;
     }
-    // Leaders never get older along a log, so no committed entry has a later leader than the last one.
-    let contradicts = |id: &LogId| id.index() <= committed.index() && id.leader_id > committed.leader_id;
     let ids = request.entries.iter().map(|entry| entry.log_id);
-    let Some(id) = request.prev_log_id.into_iter().chain(ids).find(contradicts) else {
+    let Some(id) = request
+        .prev_log_id
+        .into_iter()
+        .chain(ids)
+        .find(|id| contradicts(id, &committed))
+    else {
         return true;
     };
     let message = format!(
@@ -35,4 +42,28 @@ pub(super) fn check(log: &LogStore, faults: &Faults, request: &AppendEntriesRequ
     );
     faults.disk(&io::Error::new(io::ErrorKind::InvalidData, message));
     false
+}
+
+/// Whether no log can have both entries. Leaders never get older along a log.
+fn contradicts(id: &LogId, committed: &LogId) -> bool {
+    match id.index().cmp(&committed.index()) {
+        Ordering::Less => id.leader_id > committed.leader_id,
+        Ordering::Equal => id.leader_id != committed.leader_id,
+        Ordering::Greater => id.leader_id < committed.leader_id,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::LeaderId;
+
+    #[test]
+    fn an_entry_contradicts_if_its_leader_is_out_of_order() {
+        let id = |node_id, index| LogId::new(LeaderId { term: 2, node_id }, index);
+        let at = |index| [1, 2, 3].map(|leader| contradicts(&id(leader, index), &id(2, 10)));
+        assert_eq!(at(9), [false, false, true]);
+        assert_eq!(at(10), [true, false, true]);
+        assert_eq!(at(11), [true, false, false]);
+    }
 }
