@@ -202,7 +202,7 @@ impl Cells {
                 .any(|share| cell(cells, *share).contains(|c| matches!(c, '1'..='9')))
         };
         for (number, series) in layout.series.iter().enumerate() {
-            // While the community covers a part, the rest can't stand in for the whole.
+            // While the community covers a part, the rest can't replace the whole.
             if series.rank.measure == Measure::Rest && series.spare_for.is_some() && is_shared() {
                 if !std::mem::replace(&mut self.has_shared, true) {
                     let whole = cell(&self.headings, series.spare_for.unwrap_or_default());

@@ -52,7 +52,7 @@ fn totals_beside_tariffs_in_columns() {
         }),
         "time_zone = 'UTC'",
     );
-    // The tariffs stand in where the total is missing.
+    // The tariffs are used where the total is missing.
     let gaps = |at: usize| {
         if at < 3 {
             format!("{};;0", kwh(load(at)))

@@ -55,7 +55,7 @@ pub(super) fn choose(
     Ok((distinct, pair))
 }
 
-/// Ranks the columns, and adds those that stand in for one that is taken.
+/// Ranks the columns, and adds those that are fallbacks for one that is taken.
 pub(super) fn add_spares(
     table: &Candidate<'_>,
     series: &mut Vec<Series>,

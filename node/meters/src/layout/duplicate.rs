@@ -16,7 +16,7 @@ const MOST_COMPARED: usize = 48;
 #[derive(Default)]
 pub(super) struct Distinct {
     pub(super) series: Vec<Series>,
-    /// Columns that stand in where the one that they repeat has no value.
+    /// Columns that are used where the one that they repeat has no value.
     pub(super) spares: Vec<Series>,
     /// A counter was dropped for the amounts beside it.
     pub(super) had_counter: bool,
@@ -114,7 +114,7 @@ impl Comparison<'_, '_> {
             .collect()
     }
 
-    /// Removes a column that repeats column `of`. With a rank it stands in where that one has no value.
+    /// Removes a column that repeats column `of`. With a rank it is the fallback where that one has no value.
     fn remove(&mut self, column: usize, of: usize, spare: Option<Rank>) {
         let Some(at) = self.series.iter().position(|one| one.column == column) else {
             return;
