@@ -125,7 +125,7 @@ fn a_proof_holds_and_every_alteration_of_it_is_found() {
         (
             "another typ",
             |proof| {
-                let header = ledger::jws::base64url(br#"{"alg":"EdDSA","kid":"k","typ":"JWT"}"#);
+                let header = ledger::crypto::jws::base64url(br#"{"alg":"EdDSA","kid":"k","typ":"JWT"}"#);
                 proof["certificate"]["signatures"][0]["protected"] = json!(header);
             },
             "signature 0",
@@ -241,7 +241,7 @@ fn a_foreign_jose_library_accepts_each_signature_and_no_altered_one() {
         // The foreign library reads the JWK, and agrees on its thumbprint.
         let jwk: jwt_compact::jwk::JsonWebKey<'_> = serde_json::from_value(jwk.clone()).expect("a JWK");
         let thumbprint = jwk.thumbprint::<sha2_010::Sha256>();
-        assert_eq!(ledger::jws::base64url(&thumbprint), kid);
+        assert_eq!(ledger::crypto::jws::base64url(&thumbprint), kid);
         let key = <Ed25519 as jwt_compact::Algorithm>::VerifyingKey::try_from(&jwk).expect("an Ed25519 key");
         let valid = Ed25519
             .validator::<Value>(&key)
@@ -257,11 +257,11 @@ fn a_foreign_jose_library_accepts_each_signature_and_no_altered_one() {
             .iter()
             .find(|jwk| jwk["kid"] != kid.as_str())
             .expect("another");
-        let other = ledger::jws::base64url_decode(other["x"].as_str().expect("x")).expect("base64url");
+        let other = ledger::crypto::jws::base64url_decode(other["x"].as_str().expect("x")).expect("base64url");
         let other = <Ed25519 as jwt_compact::Algorithm>::VerifyingKey::from_slice(&other).expect("a key");
         assert!(Ed25519.validator::<Value>(&other).validate(&token).is_err());
         let mut altered = proof["certificate"].clone();
-        altered["payload"] = json!(ledger::jws::base64url(b"{}"));
+        altered["payload"] = json!(ledger::crypto::jws::base64url(b"{}"));
         let altered = compact(&altered, signature);
         let altered = UntrustedToken::new(&altered).expect("still a token");
         assert!(Ed25519.validator::<Value>(&key).validate(&altered).is_err());
@@ -281,7 +281,7 @@ fn a_foreign_jose_library_accepts_each_signature_and_no_altered_one() {
         .iter()
         .find(|jwk| jwk["kid"] == kid.as_str())
         .expect("its key");
-    let key = ledger::jws::base64url_decode(jwk["x"].as_str().expect("x")).expect("base64url");
+    let key = ledger::crypto::jws::base64url_decode(jwk["x"].as_str().expect("x")).expect("base64url");
     let key = <Ed25519 as jwt_compact::Algorithm>::VerifyingKey::from_slice(&key).expect("a key");
     let valid = Ed25519
         .validator::<Value>(&key)
@@ -301,9 +301,9 @@ fn a_foreign_jose_library_accepts_each_signature_and_no_altered_one() {
 fn the_vector_of_rfc_8037_holds_in_both_libraries() {
     let token = "eyJhbGciOiJFZERTQSJ9.RXhhbXBsZSBvZiBFZDI1NTE5IHNpZ25pbmc.\
                  hgyY0il_MGCjP0JzlnLWG1PPOt7-09PGcvMg3AIbQR6dWbhijcNR4ki4iylGjg5BhVsPt9g7sVvpAr_MuM0KAg";
-    let x = ledger::jws::base64url_decode("11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo").expect("base64url");
+    let x = ledger::crypto::jws::base64url_decode("11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo").expect("base64url");
     let (input, signature) = token.rsplit_once('.').expect("three parts");
-    let signature = ledger::jws::base64url_decode(signature).expect("base64url");
+    let signature = ledger::crypto::jws::base64url_decode(signature).expect("base64url");
 
     let ours = ledger::PublicKey(x.clone().try_into().expect("32 bytes"));
     let bytes: [u8; 64] = signature.try_into().expect("64 bytes");

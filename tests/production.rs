@@ -6,8 +6,8 @@ use crate::common::http::Request;
 use crate::common::{Answer, Cluster, Plan};
 use ed25519_dalek::{Signer as _, SigningKey};
 use gridseal::identity;
-use ledger::canonical::Canonical as _;
-use ledger::envelope::signing_bytes;
+use ledger::base::canonical::Canonical as _;
+use ledger::log::envelope::signing_bytes;
 use ledger::{Action, Envelope, Epoch, GramsCo2, Settlement, Signature, Timestamp, Wh};
 use serde_json::{Value, json};
 

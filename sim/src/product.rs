@@ -7,7 +7,7 @@ use checkers::oracle::digest::Hash;
 use checkers::oracle::entry::{Key, Nonce};
 use checkers::oracle::model;
 use checkers::subject::{Applied, Subject, Told};
-use ledger::certificate::{self, Proof};
+use ledger::query::certificate::{self, Proof};
 use ledger::{EnvelopeRef, Event, Ledger, Outcome, PublicKey, Refusal, Statement};
 use parquet::file::reader::{FileReader as _, SerializedFileReader};
 use parquet::record::Field;
@@ -184,7 +184,7 @@ fn told(ledger: &Ledger, applied: &ledger::Applied) -> Applied {
                 duplicate: answer.duplicate,
             })
             .collect(),
-        block: applied.block.as_ref().map(ledger::block::Header::to_json),
+        block: applied.block.as_ref().map(ledger::log::block::Header::to_json),
         attested: applied
             .attestations
             .iter()

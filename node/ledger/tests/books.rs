@@ -4,7 +4,7 @@
 use crate::common::{Cluster, script};
 use drawn::dice::Dice;
 use ledger::invariant::Witness;
-use ledger::statement::{Kind, MeterSide};
+use ledger::model::statement::{Kind, MeterSide};
 use ledger::{Body, Ledger, Outcome, Statement};
 use std::collections::{BTreeMap, VecDeque};
 

@@ -1,10 +1,10 @@
 //! Certificates: the proof of a seal as JSON, every way to break it, and the RFCs' own examples.
 
 use crate::common::{Cluster, attestation, key, node_key, public, script};
-use ledger::certificate::{Broken, Proof, verify};
-use ledger::jws::{base64url, base64url_decode, protected, signing_input, thumbprint};
-use ledger::units::Wh;
-use ledger::voters::Voter;
+use ledger::query::certificate::{Broken, Proof, verify};
+use ledger::crypto::jws::{base64url, base64url_decode, protected, signing_input, thumbprint};
+use ledger::base::units::Wh;
+use ledger::log::voters::Voter;
 use ledger::{AssetId, Body, Digest, Epoch, NodeId, PublicKey, Signature};
 
 fn trusted() -> Vec<(NodeId, PublicKey)> {
@@ -244,7 +244,7 @@ fn a_forged_quorum_of_other_keys_does_not_pass() {
     forged.certificate.payload = base64url(payload.as_bytes());
     forged.certificate.signatures = keys
         .iter()
-        .map(|key| ledger::certificate::JwsSignature {
+        .map(|key| ledger::query::certificate::JwsSignature {
             protected: base64url(protected(&public(key), "gridseal-block+jws").as_bytes()),
             signature: base64url(
                 &key.sign(signing_input(&public(key), payload.as_bytes()).as_bytes())
@@ -265,7 +265,7 @@ fn headers_are_canonical_json() {
     // serde_json sorts members and writes no white space: for strings without escapes and small integers that is RFC 8785.
     assert_eq!(serde_json::to_string(&value).expect("JSON"), text);
     assert_eq!(
-        serde_json::from_str::<ledger::block::Header>(&text).expect("a header"),
+        serde_json::from_str::<ledger::log::block::Header>(&text).expect("a header"),
         proof.header
     );
 }

@@ -2,7 +2,7 @@
 
 use crate::common::{Cluster, attestation, node_key, script};
 use drawn::Archiving;
-use ledger::reading::Reading;
+use ledger::model::reading::Reading;
 use ledger::{Body, Entry, Ledger, Outcome, Statement};
 
 const QUARTER: u64 = 900_000;

@@ -2,13 +2,13 @@
 //! included; exported events recreate what the live ones made; and no bytes whatever make `apply` panic.
 
 use crate::common::{Cluster, GATEWAY, attestation, key, node_key, script, sign};
-use ledger::balance::Balance;
-use ledger::canonical::Canonical;
-use ledger::contract::Contract;
+use ledger::model::balance::Balance;
+use ledger::base::canonical::Canonical;
+use ledger::model::contract::Contract;
 use ledger::invariant::Witness;
-use ledger::merkle::Frontier;
-use ledger::rule::Rule;
-use ledger::snapshot::SnapshotError;
+use ledger::crypto::merkle::Frontier;
+use ledger::model::balancing_rule::Rule;
+use ledger::state::snapshot::SnapshotError;
 use ledger::{Action, Applied, AssetId, Body, ContractId, Entry, Envelope, Epoch, Event, Ledger, Refusal};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -278,7 +278,7 @@ proptest! {
         let mut content = cluster.ledger.snapshot();
         content.truncate(content.len() - 32);
         let mut content = damaged(content, &damage);
-        let checksum = ledger::digest::digest("snapshot", &content);
+        let checksum = ledger::crypto::digest::digest("snapshot", &content);
         content.extend_from_slice(&checksum.0);
         if let Ok(mut ledger) = Ledger::restore(&content) {
             ledger.export().events().for_each(drop);

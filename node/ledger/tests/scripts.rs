@@ -9,9 +9,9 @@
 
 use crate::common::script::{self, Words};
 use crate::common::{Cluster, attestation, genesis, key, node_key, public};
-use ledger::certificate::verify;
+use ledger::query::certificate::verify;
 use ledger::invariant::Witness;
-use ledger::read::JournalView;
+use ledger::query::read::JournalView;
 use ledger::{Action, Applied, Body, Envelope, Epoch, Ledger, Outcome};
 use std::fmt::Write as _;
 
@@ -304,7 +304,7 @@ impl Stage {
         lines
     }
 
-    fn attest(&mut self, attestations: Vec<ledger::block::Attestation>) -> Vec<String> {
+    fn attest(&mut self, attestations: Vec<ledger::log::block::Attestation>) -> Vec<String> {
         let applied = self.cluster.apply(Body::Attestations { attestations });
         self.check(&applied);
         let mut lines: Vec<String> = applied

@@ -4,9 +4,9 @@
 use crate::common::Cluster;
 use checkers::oracle::book::Book;
 use checkers::oracle::model;
-use ledger::contract::{Change, Delivery, Direction, Status, Terms};
-use ledger::rule::Rule;
-use ledger::units::{Epoch, GramsCo2, MicroCurrency, Wh, round_decimal};
+use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
+use ledger::model::balancing_rule::Rule;
+use ledger::base::units::{Epoch, GramsCo2, MicroCurrency, Wh, round_decimal};
 use ledger::{Action, AssetId, ContractId, Outcome, Settlement, Statement};
 use serde_json::{Map, Value, json};
 
@@ -282,7 +282,7 @@ fn action(call: &str, p: &Map<String, Value>) -> Action {
 }
 
 fn answer(cluster: &Cluster, outcome: &Outcome) -> Value {
-    let sealed = |id: &ledger::seal::SealRef| {
+    let sealed = |id: &ledger::model::seal::SealRef| {
         let record = cluster
             .ledger
             .seal_record(&id.asset, id.epoch, Some(id.version))
@@ -341,7 +341,7 @@ fn millionths(share: &str) -> u32 {
     millionths.try_into().expect("in range")
 }
 
-fn seal(s: &ledger::seal::Seal) -> Value {
+fn seal(s: &ledger::model::seal::Seal) -> Value {
     let contracts: Vec<Value> = s
         .contracts
         .iter()

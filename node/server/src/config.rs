@@ -15,7 +15,7 @@ pub use self::file::check_address;
 use std::fmt;
 use std::path::Path;
 
-use ledger::frozen::{FreezePolicy, Held};
+use ledger::state::archive::{FreezePolicy, Held};
 use serde::Deserialize;
 
 /// The text of the cluster file that ships with the product.

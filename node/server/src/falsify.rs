@@ -4,11 +4,12 @@
 use std::sync::Arc;
 
 use ed25519_dalek::SigningKey;
-use ledger::block::Header;
-use ledger::roster::Row;
-use ledger::settlement;
-use ledger::units::MicroCurrency;
-use ledger::{Action, Applied, Body, ClusterId, Entry, Event, Ledger, Wh, merkle};
+use ledger::log::block::Header;
+use ledger::model::roster::Row;
+use ledger::model::settlement;
+use ledger::base::units::MicroCurrency;
+use ledger::{Action, Applied, Body, ClusterId, Entry, Event, Ledger, Wh};
+use ledger::crypto::merkle;
 
 use crate::identity::sign_envelope;
 
@@ -144,7 +145,7 @@ pub(crate) fn signed(falsify: Option<Falsify>, header: Header) -> Vec<Header> {
 
 #[cfg(test)]
 mod tests {
-    use ledger::units::MAX_SETTLEMENT;
+    use ledger::base::units::MAX_SETTLEMENT;
     use ledger::{Epoch, GramsCo2, Settlement, Timestamp};
 
     use super::*;

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use ledger::export::Export;
+use ledger::query::export::Export;
 use ledger::{Applied, Digest, Entry, Epoch, Ledger};
 use raft::BoxFuture;
 use tokio::sync::Notify;

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ledger::block::{Block, Header};
+use ledger::log::block::{Block, Header};
 use ledger::{ClusterId, Digest, Ledger, NodeId, Timestamp};
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 
@@ -58,7 +58,7 @@ impl Glance {
             state: ledger.state(),
             newest: ledger.head().map(Summary::of),
             rules: ledger.rules(),
-            unaware: ledger.unaware_of(ledger::rules::NEWEST),
+            unaware: ledger.unaware_of(ledger::state::rules_version::NEWEST),
         }
     }
 }

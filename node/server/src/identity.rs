@@ -26,7 +26,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use ed25519_dalek::SigningKey;
-use ledger::jws::thumbprint;
+use ledger::crypto::jws::thumbprint;
 use ledger::{Genesis, PublicKey, Timestamp};
 
 pub use self::generation::{generation_path, load_lineage, write_generation};

@@ -1,7 +1,7 @@
 //! Lists of the nodes' public keys as JWK sets (RFC 7517, RFC 8037): what whoever verifies seals holds them against.
 
 use ledger::PublicKey;
-use ledger::jws::thumbprint;
+use ledger::crypto::jws::thumbprint;
 use serde_json::{Value, json};
 
 use crate::identity::{self, key_x};

@@ -11,7 +11,7 @@
 //! asks for signatures. Absent on purpose: other algorithms, and tokens without `typ` (RFC 8725 §3.11), so that no
 //! signature made for something else passes for a seal.
 
-use ledger::jws::{base64url, base64url_decode, protected, thumbprint};
+use ledger::crypto::jws::{base64url, base64url_decode, protected, thumbprint};
 use ledger::{PublicKey, Signature};
 use serde::Serialize;
 use serde_json::Value;
@@ -191,7 +191,7 @@ mod tests {
         let (secret, public) = key();
         for header in [
             r#"{"alg":"none"}"#.to_owned(),
-            protected(&public, ledger::jws::TYP_BLOCK),
+            protected(&public, ledger::crypto::jws::TYP_BLOCK),
             r#"{"alg":"EdDSA","typ":"JWT"}"#.to_owned(),
         ] {
             let message = format!("{}.{}", base64url(header.as_bytes()), base64url(b"{}"));

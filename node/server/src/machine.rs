@@ -53,7 +53,7 @@ pub(crate) struct Machine {
 
 impl Machine {
     /// The entry in these bytes; most have been decoded already.
-    fn decode(&mut self, index: u64, bytes: &Bytes) -> Result<Entry, ledger::canonical::DecodeError> {
+    fn decode(&mut self, index: u64, bytes: &Bytes) -> Result<Entry, ledger::base::canonical::DecodeError> {
         match self.decoded.pop_front() {
             Some((known, entry)) if known == index => Ok(entry),
             _ => Entry::decode(bytes),
@@ -187,7 +187,7 @@ impl StateMachine for Machine {
             _ => None,
         });
         if let Some((index, version)) = unknown {
-            let newest = ledger::entry::NEWEST;
+            let newest = ledger::log::entry::NEWEST;
             let message = format!(
                 "entry {index} of the log has version {version}, and this build knows up to {newest}: start this node with the cluster's newer build"
             );
@@ -311,8 +311,8 @@ fn seals_epoch(entry: &Entry) -> bool {
 #[cfg(test)]
 mod tests {
     use ed25519_dalek::Signer as _;
-    use ledger::block::{Attestation, Header};
-    use ledger::canonical::Canonical as _;
+    use ledger::log::block::{Attestation, Header};
+    use ledger::base::canonical::Canonical as _;
     use ledger::{Genesis, PublicKey, Timestamp};
     use raft::FileDisk;
 

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ledger::NodeId;
-use ledger::voters::Members;
+use ledger::log::voters::Members;
 use raft::{PeerAddr, Replica, Role, Status};
 
 use crate::gateway::{Backend as _, Gateway, has_majority, roll_call};

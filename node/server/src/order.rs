@@ -11,7 +11,7 @@
 //! What always holds: it counts for one node of one cluster, until its time has passed, once in the life of that node's
 //! process. Who may give it: the genesis' admins, and in a development cluster whoever may everything.
 
-use ledger::jws::{base64url, base64url_decode, protected};
+use ledger::crypto::jws::{base64url, base64url_decode, protected};
 use ledger::{ClusterId, Digest, Genesis, NodeId, PublicKey, Refusal, Signature, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -55,7 +55,7 @@ impl Order {
     /// Tells it from all others.
     pub fn digest(&self) -> Digest {
         // Plain data always has a JSON form.
-        ledger::digest::digest("order", &serde_json::to_vec(self).unwrap_or_default())
+        ledger::crypto::digest::digest("order", &serde_json::to_vec(self).unwrap_or_default())
     }
 }
 

@@ -8,7 +8,7 @@ use std::io;
 use std::sync::Arc;
 
 use ed25519_dalek::{Signer as _, SigningKey};
-use ledger::generation::{Lineage, Member, Recovery};
+use ledger::log::generation::{Lineage, Member, Recovery};
 use ledger::{Action, Body, Digest, Entry, Genesis, Ledger, NodeId, Refusal, Signature, Timestamp};
 use raft::offline::Image;
 use raft::{Disk, Payload, PeerAddr};

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use ledger::rules::NEWEST;
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, PublicKey};
 
 use crate::gateway::{Backend as _, Gateway};

@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ledger::Digest;
-use ledger::block::Header;
+use ledger::log::block::Header;
 use raft::{Disk, DiskFile};
 
 const DIR: &str = "signed";

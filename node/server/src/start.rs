@@ -15,8 +15,8 @@ use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
 use futures::future::LocalBoxFuture;
-use ledger::block::Header;
-use ledger::generation::Lineage;
+use ledger::log::block::Header;
+use ledger::log::generation::Lineage;
 use ledger::{Genesis, Ledger, NodeId, PublicKey};
 use parking_lot::RwLock;
 use raft::{Attachments, Disk, PeerAddr, Replica, Role};

@@ -4,7 +4,7 @@ mod members;
 mod three;
 mod time;
 
-use ledger::envelope::LIFETIME_MS;
+use ledger::log::envelope::LIFETIME_MS;
 use ledger::{Action, Outcome, Refusal, Timestamp};
 
 use self::three::{

@@ -12,7 +12,7 @@
 //! client → node
 //!   1 settle     key · action         key: 0, or 1 · nonce [16]
 //!                                     action: canonical: 4 · count u32 · count × settlement,
-//!                                             or 14 · a packed batch (see `ledger::roster`),
+//!                                             or 14 · a packed batch (see `ledger::model::roster`),
 //!                                             or, for totals, 18 instead of 4 and 21 instead of 14
 //!                                     settlement: meter text · epoch i64 · consumption i64 · label text ·
 //!                                                 co2eq i64 · autoseal: 0, or 1 · epochs u64
@@ -44,7 +44,7 @@
 use std::io;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use ledger::canonical::Canonical;
+use ledger::base::canonical::Canonical;
 use ledger::{Action, Nonce, Timestamp};
 
 /// What stands in the `Upgrade` header.

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
-use ledger::canonical::Canonical as _;
+use ledger::base::canonical::Canonical as _;
 use ledger::{Digest, Envelope, EnvelopeRef, Signature};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;

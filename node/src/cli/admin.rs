@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use clap::Args;
 use ledger::Timestamp;
-use ledger::canonical::Canonical as _;
-use ledger::jws::base64url;
+use ledger::base::canonical::Canonical as _;
+use ledger::crypto::jws::base64url;
 use serde_json::{Value, json};
 
 use super::{Failure, call};

@@ -9,7 +9,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use ed25519_dalek::Signer as _;
 use ledger::Timestamp;
-use ledger::jws::base64url;
+use ledger::crypto::jws::base64url;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 

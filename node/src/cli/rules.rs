@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use ledger::Genesis;
-use ledger::rules::NEWEST;
+use ledger::state::rules_version::NEWEST;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use ledger::statement::{Kind, Statement};
+use ledger::model::statement::{Kind, Statement};
 
 use crate::random::{Dice, EPOCH, traded};
 

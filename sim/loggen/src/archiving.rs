@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ledger::frozen::{ArchiveFile, FreezePolicy, FrozenEpoch, Row, SealRow};
+use ledger::state::archive::{ArchiveFile, FreezePolicy, FrozenEpoch, Row, SealRow};
 use ledger::{Applied, Digest, Entry, Epoch, Label, Ledger};
 
 /// Freezes whatever can be.

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ledger::canonical::Canonical as _;
-use ledger::generation::{Lineage, Member};
-use ledger::jws::base64url;
+use ledger::base::canonical::Canonical as _;
+use ledger::log::generation::{Lineage, Member};
+use ledger::crypto::jws::base64url;
 use ledger::{Action, Digest, NodeId};
 use raft::offline::{self, Image};
 use serde_json::json;
@@ -275,7 +275,7 @@ impl Operator {
                     .await
                 {
                     Ok(answer) if answer.status < 500 => {
-                        break serde_json::from_value::<ledger::certificate::Proof>(answer.body).ok();
+                        break serde_json::from_value::<ledger::query::certificate::Proof>(answer.body).ok();
                     }
                     _ if Instant::now() > deadline => break None,
                     _ => sleep(Duration::from_millis(100)).await,

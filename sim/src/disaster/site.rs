@@ -6,8 +6,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ledger::generation::Lineage;
-use ledger::{AssetId, Epoch, NodeId, certificate};
+use ledger::log::generation::Lineage;
+use ledger::{AssetId, Epoch, NodeId};
+use ledger::query::certificate;
 use server::gateway::{Backend as _, Gateway};
 use server::seams::Seams;
 use server::start::{Home, start_at};

@@ -9,8 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ed25519_dalek::{Signer as _, SigningKey};
-use ledger::canonical::Canonical as _;
-use ledger::{Action, Digest, Signature, Timestamp, jws};
+use ledger::base::canonical::Canonical as _;
+use ledger::{Action, Digest, Signature, Timestamp};
+use ledger::crypto::jws;
 use serde_json::{Value, json};
 use server::gateway::sign_envelope;
 use server::order::{self, Order, Task};

@@ -1,7 +1,7 @@
 //! A seeded community: meters below streets below a district, and contracts between them.
 
 use ledger::AssetId;
-use ledger::roster::{RosterId, roster_id};
+use ledger::model::roster::{RosterId, roster_id};
 use serde_json::{Value, json};
 
 use super::FIRST_EPOCH;

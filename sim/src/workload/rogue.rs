@@ -10,8 +10,9 @@ use std::time::Duration;
 
 use checkers::history::History;
 use ed25519_dalek::SigningKey;
-use ledger::canonical::Canonical as _;
-use ledger::{Action, AssetId, Digest, Envelope, Epoch, GramsCo2, Label, Settlement, Timestamp, Wh, jws};
+use ledger::base::canonical::Canonical as _;
+use ledger::{Action, AssetId, Digest, Envelope, Epoch, GramsCo2, Label, Settlement, Timestamp, Wh};
+use ledger::crypto::jws;
 use parking_lot::Mutex;
 use serde_json::json;
 use server::gateway::sign_envelope;

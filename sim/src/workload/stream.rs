@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use checkers::history::{Repeat, Reported};
-use ledger::digest::digest;
+use ledger::crypto::digest::digest;
 use ledger::{Epoch, GramsCo2, Nonce, Settlement, Timestamp, Wh};
 use serde_json::{Value, json};
 use server::client::stream::StreamClient;

@@ -373,7 +373,7 @@ mod tests {
             for amount in [0, 1, -1, 2, -7, 1 << 40, -(1 << 40)] {
                 let text = written(amount, &format!("c1-{n}")).to_string();
                 halves += usize::from(text.ends_with(".5"));
-                assert_eq!(ledger::units::round_decimal(&text), Ok(amount), "{text}");
+                assert_eq!(ledger::base::units::round_decimal(&text), Ok(amount), "{text}");
             }
         }
         assert!(halves > 20, "{halves}");

@@ -1,12 +1,12 @@
 //! Assets are made and changed, with their rules.
 
-use crate::asset::{AssetId, Handle, MAX_METADATA, ROOT};
-use crate::event::Event;
-use crate::ledger::{Ledger, Work};
-use crate::outcome::Outcome;
-use crate::refusal::Refusal;
-use crate::rule::Rule;
-use crate::units::{EPOCHS, Epoch};
+use crate::model::asset::{AssetId, Handle, MAX_METADATA, ROOT};
+use crate::log::event::Event;
+use crate::state::ledger::{Ledger, Work};
+use crate::log::outcome::Outcome;
+use crate::log::refusal::Refusal;
+use crate::model::balancing_rule::Rule;
+use crate::base::units::{EPOCHS, Epoch};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Ledger {

@@ -1,13 +1,13 @@
 //! Auditors are named, and approve.
 
-use crate::asset::{AssetId, ROOT};
-use crate::audit::AuditRule;
-use crate::event::Event;
-use crate::key::PublicKey;
-use crate::ledger::{Ledger, Work};
-use crate::outcome::Outcome;
-use crate::refusal::Refusal;
-use crate::units::Epoch;
+use crate::model::asset::{AssetId, ROOT};
+use crate::model::audit::AuditRule;
+use crate::log::event::Event;
+use crate::crypto::key::PublicKey;
+use crate::state::ledger::{Ledger, Work};
+use crate::log::outcome::Outcome;
+use crate::log::refusal::Refusal;
+use crate::base::units::Epoch;
 
 impl Ledger {
     /// Replaces an asset's audit rule. It binds seals to come, whatever was approved or sealed before.

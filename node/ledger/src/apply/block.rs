@@ -1,10 +1,10 @@
 //! Seals become blocks, and nodes sign those.
 
-use crate::block::{Attestation, Block, Header};
-use crate::digest::Digest;
-use crate::ledger::{AttestationAnswer, Ledger};
-use crate::merkle;
-use crate::refusal::Refusal;
+use crate::log::block::{Attestation, Block, Header};
+use crate::crypto::digest::Digest;
+use crate::state::ledger::{AttestationAnswer, Ledger};
+use crate::crypto::merkle;
+use crate::log::refusal::Refusal;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -1,12 +1,12 @@
 //! Contracts are made and changed, and put in order.
 
-use crate::asset::{AssetId, ROOT};
-use crate::contract::{Change, Contract, ContractId, Delivery, Record, Status, Terms, WHOLE_SHARE};
-use crate::event::Event;
-use crate::ledger::{Ledger, Work};
-use crate::outcome::Outcome;
-use crate::refusal::Refusal;
-use crate::units::Epoch;
+use crate::model::asset::{AssetId, ROOT};
+use crate::model::contract::{Change, Contract, ContractId, Delivery, Record, Status, Terms, WHOLE_SHARE};
+use crate::log::event::Event;
+use crate::state::ledger::{Ledger, Work};
+use crate::log::outcome::Outcome;
+use crate::log::refusal::Refusal;
+use crate::base::units::Epoch;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Ledger {
@@ -38,7 +38,7 @@ impl Ledger {
                 figure: figure.to_owned(),
             });
         }
-        if priority.unsigned_abs() > crate::units::MAX_FIGURE.unsigned_abs() {
+        if priority.unsigned_abs() > crate::base::units::MAX_FIGURE.unsigned_abs() {
             return Err(Refusal::OutOfRange {
                 figure: "priority".to_owned(),
             });

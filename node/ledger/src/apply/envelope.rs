@@ -1,10 +1,10 @@
 //! Envelopes are let in, once each.
 
-use crate::digest::Digest;
-use crate::envelope::{Envelope, EnvelopeRef, LIFETIME_MS};
-use crate::ledger::Ledger;
-use crate::outcome::Outcome;
-use crate::refusal::Refusal;
+use crate::crypto::digest::Digest;
+use crate::log::envelope::{Envelope, EnvelopeRef, LIFETIME_MS};
+use crate::state::ledger::Ledger;
+use crate::log::outcome::Outcome;
+use crate::log::refusal::Refusal;
 
 impl Ledger {
     /// What was asked under an envelope's name, by its digest, and what it was answered; while that is remembered.

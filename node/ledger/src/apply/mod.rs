@@ -3,6 +3,8 @@
 //! [`Ledger::apply`] takes entries in log order. It is total and deterministic, and never panics: a refusal is an
 //! outcome like any other, and bytes that are no entry are a refused entry ([`Ledger::apply_raw`]).
 
+pub(crate) mod authorization;
+pub(crate) mod restore;
 mod asset;
 mod audit;
 mod block;
@@ -11,23 +13,23 @@ mod envelope;
 mod reading;
 mod recovery;
 mod roster;
-mod rules;
+mod rules_version;
 mod settlement;
 mod terms;
 
-use crate::action::Action;
-use crate::audit::AuditRule;
-use crate::canonical::Canonical;
-use crate::digest::{finish, hasher};
-use crate::entry::{Body, Entry};
-use crate::envelope::Envelope;
-use crate::genesis::Genesis;
-use crate::ledger::{Answer, Applied, Ledger, Work};
-use crate::nonce::Remembered;
-use crate::outcome::Outcome;
-use crate::refusal::Refusal;
-use crate::units::Timestamp;
-use crate::voters::NodeId;
+use crate::log::action::Action;
+use crate::model::audit::AuditRule;
+use crate::base::canonical::Canonical;
+use crate::crypto::digest::{finish, hasher};
+use crate::log::entry::{Body, Entry};
+use crate::log::envelope::Envelope;
+use crate::log::genesis::Genesis;
+use crate::state::ledger::{Answer, Applied, Ledger, Work};
+use crate::state::nonce::Remembered;
+use crate::log::outcome::Outcome;
+use crate::log::refusal::Refusal;
+use crate::base::units::Timestamp;
+use crate::log::voters::NodeId;
 use sha2::Digest as _;
 use std::collections::BTreeSet;
 

@@ -1,13 +1,13 @@
 //! Counters are read.
 
-use crate::asset::{AssetId, ROOT};
-use crate::event::Event;
-use crate::ledger::{Ledger, Work};
-use crate::outcome::Outcome;
-use crate::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
-use crate::refusal::Refusal;
-use crate::settlement::beyond;
-use crate::units::{GramsCo2, Timestamp, Wh};
+use crate::model::asset::{AssetId, ROOT};
+use crate::log::event::Event;
+use crate::state::ledger::{Ledger, Work};
+use crate::log::outcome::Outcome;
+use crate::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
+use crate::log::refusal::Refusal;
+use crate::model::settlement::beyond;
+use crate::base::units::{GramsCo2, Timestamp, Wh};
 
 impl Ledger {
     /// Takes down a reading, and books what has flowed since the one before. One that isn't newer, or is lower, changes nothing.

@@ -1,9 +1,9 @@
 //! Starting a new generation.
 
-use crate::generation::{GenerationProof, INDEX_GAP, Lineage, Recovery};
-use crate::ledger::Ledger;
-use crate::refusal::Refusal;
-use crate::units::Timestamp;
+use crate::log::generation::{GenerationProof, INDEX_GAP, Lineage, Recovery};
+use crate::state::ledger::Ledger;
+use crate::log::refusal::Refusal;
+use crate::base::units::Timestamp;
 
 impl Ledger {
     /// Starts a new generation at the log index `cut + INDEX_GAP`: the recovery's members become the only members and voters.

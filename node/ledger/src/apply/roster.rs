@@ -1,14 +1,14 @@
 //! Rosters are taken down, and their batches booked.
 
-use crate::asset::{AssetId, ROOT};
-use crate::canonical::Canonical;
-use crate::event::Event;
-use crate::ledger::{Ledger, Work};
-use crate::outcome::Outcome;
-use crate::refusal::Refusal;
-use crate::roster::{Roster, RosterBatch, UNNAMED, roster_id};
-use crate::settlement::beyond;
-use crate::stored::{Stored, Tag};
+use crate::model::asset::{AssetId, ROOT};
+use crate::base::canonical::Canonical;
+use crate::log::event::Event;
+use crate::state::ledger::{Ledger, Work};
+use crate::log::outcome::Outcome;
+use crate::log::refusal::Refusal;
+use crate::model::roster::{Roster, RosterBatch, UNNAMED, roster_id};
+use crate::model::settlement::beyond;
+use crate::state::stored::{Stored, Tag};
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
 

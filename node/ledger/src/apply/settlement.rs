@@ -1,12 +1,12 @@
 //! Settlements are booked.
 
-use crate::asset::ROOT;
-use crate::event::Event;
-use crate::ledger::{Ledger, Work};
-use crate::outcome::{Autoseal, Outcome};
-use crate::refusal::Refusal;
-use crate::settlement::Settlement;
-use crate::stored::{Stored, Tag};
+use crate::model::asset::ROOT;
+use crate::log::event::Event;
+use crate::state::ledger::{Ledger, Work};
+use crate::log::outcome::{Autoseal, Outcome};
+use crate::log::refusal::Refusal;
+use crate::model::settlement::Settlement;
+use crate::state::stored::{Stored, Tag};
 
 impl Ledger {
     /// Books a batch in order, all or none; then makes the seals that it asks for.

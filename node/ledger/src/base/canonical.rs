@@ -12,16 +12,16 @@
 //! | one of several | 1 byte, the number of the variant where its type is declared, then its fields |
 //! | words of the domain (kind, reason, direction, delivery, status) | as a string, as JSON spells them |
 //! | record | its fields in the order in which its `canonical_struct!` line names them |
-//! | row of a roster's batch | 20 bytes, see [`crate::roster`] |
+//! | row of a roster's batch | 20 bytes, see [`crate::model::roster`] |
 //! | long text (an asset's `type`, names and JSON values of its metadata, a node's address) | as a string, but with a length of 4 bytes |
 //!
 //! A value has exactly one encoding and a decoder accepts no other: presence bytes other than 0 and 1, numbers
 //! out of their unit's range, unsorted maps, invalid UTF-8 and trailing bytes are errors. No allocation is sized by a count that
 //! was merely read: memory grows with the bytes that are really there.
 //!
-//! Every digest is [`crate::digest::digest`]: SHA-256 over `gridseal/<kind>/v1\0` and these bytes.
+//! Every digest is [`crate::crypto::digest::digest`]: SHA-256 over `gridseal/<kind>/v1\0` and these bytes.
 
-use crate::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};
+use crate::base::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -522,13 +522,13 @@ impl<T: Canonical> Canonical for Arc<[T]> {
 /// A record: its fields, in this order.
 macro_rules! canonical_struct {
     ($t:ty { $($field:ident),* $(,)? }) => {
-        impl $crate::canonical::Canonical for $t {
-            fn encode(&self, out: &mut $crate::canonical::Encoder) {
-                $($crate::canonical::Canonical::encode(&self.$field, out);)*
+        impl $crate::base::canonical::Canonical for $t {
+            fn encode(&self, out: &mut $crate::base::canonical::Encoder) {
+                $($crate::base::canonical::Canonical::encode(&self.$field, out);)*
             }
 
-            fn decode(from: &mut $crate::canonical::Decoder<'_>) -> Result<Self, $crate::canonical::DecodeError> {
-                Ok(Self { $($field: $crate::canonical::Canonical::decode(from)?),* })
+            fn decode(from: &mut $crate::base::canonical::Decoder<'_>) -> Result<Self, $crate::base::canonical::DecodeError> {
+                Ok(Self { $($field: $crate::base::canonical::Canonical::decode(from)?),* })
             }
         }
     };
@@ -538,20 +538,20 @@ pub(crate) use canonical_struct;
 /// One of several: a byte, then the fields in this order.
 macro_rules! canonical_enum {
     ($t:ident { $($number:literal => $variant:ident { $($field:ident),* $(,)? }),* $(,)? }) => {
-        impl $crate::canonical::Canonical for $t {
-            fn encode(&self, out: &mut $crate::canonical::Encoder) {
+        impl $crate::base::canonical::Canonical for $t {
+            fn encode(&self, out: &mut $crate::base::canonical::Encoder) {
                 match self {
                     $($t::$variant { $($field),* } => {
                         out.byte($number);
-                        $($crate::canonical::Canonical::encode($field, out);)*
+                        $($crate::base::canonical::Canonical::encode($field, out);)*
                     })*
                 }
             }
 
-            fn decode(from: &mut $crate::canonical::Decoder<'_>) -> Result<Self, $crate::canonical::DecodeError> {
+            fn decode(from: &mut $crate::base::canonical::Decoder<'_>) -> Result<Self, $crate::base::canonical::DecodeError> {
                 match from.byte()? {
-                    $($number => Ok($t::$variant { $($field: $crate::canonical::Canonical::decode(from)?),* }),)*
-                    _ => Err($crate::canonical::DecodeError::Invalid { what: stringify!($t) }),
+                    $($number => Ok($t::$variant { $($field: $crate::base::canonical::Canonical::decode(from)?),* }),)*
+                    _ => Err($crate::base::canonical::DecodeError::Invalid { what: stringify!($t) }),
                 }
             }
         }
@@ -589,13 +589,13 @@ macro_rules! words {
             }
         }
 
-        impl $crate::canonical::Canonical for $t {
-            fn encode(&self, out: &mut $crate::canonical::Encoder) {
+        impl $crate::base::canonical::Canonical for $t {
+            fn encode(&self, out: &mut $crate::base::canonical::Encoder) {
                 out.text(self.as_str());
             }
 
-            fn decode(from: &mut $crate::canonical::Decoder<'_>) -> Result<Self, $crate::canonical::DecodeError> {
-                $t::parse(from.text()?).ok_or($crate::canonical::DecodeError::Invalid { what: $what })
+            fn decode(from: &mut $crate::base::canonical::Decoder<'_>) -> Result<Self, $crate::base::canonical::DecodeError> {
+                $t::parse(from.text()?).ok_or($crate::base::canonical::DecodeError::Invalid { what: $what })
             }
         }
     };

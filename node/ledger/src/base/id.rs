@@ -75,15 +75,15 @@ macro_rules! name {
         }
 
         impl TryFrom<&str> for $name {
-            type Error = $crate::id::IdError;
+            type Error = $crate::base::id::IdError;
             fn try_from(text: &str) -> Result<Self, Self::Error> {
-                $crate::id::check(text, $what, $reserved)?;
+                $crate::base::id::check(text, $what, $reserved)?;
                 Ok($name(text.into()))
             }
         }
 
         impl TryFrom<String> for $name {
-            type Error = $crate::id::IdError;
+            type Error = $crate::base::id::IdError;
             fn try_from(text: String) -> Result<Self, Self::Error> {
                 $name::try_from(text.as_str())
             }
@@ -96,7 +96,7 @@ macro_rules! name {
         }
 
         impl std::str::FromStr for $name {
-            type Err = $crate::id::IdError;
+            type Err = $crate::base::id::IdError;
             fn from_str(text: &str) -> Result<Self, Self::Err> {
                 $name::try_from(text)
             }
@@ -126,16 +126,16 @@ macro_rules! name {
             }
         }
 
-        impl $crate::canonical::Canonical for $name {
-            fn encode(&self, out: &mut $crate::canonical::Encoder) {
+        impl $crate::base::canonical::Canonical for $name {
+            fn encode(&self, out: &mut $crate::base::canonical::Encoder) {
                 out.text(&self.0);
             }
 
-            fn decode(from: &mut $crate::canonical::Decoder<'_>) -> Result<Self, $crate::canonical::DecodeError> {
+            fn decode(from: &mut $crate::base::canonical::Decoder<'_>) -> Result<Self, $crate::base::canonical::DecodeError> {
                 let text = from.shared_text()?;
-                match $crate::id::check(&text, $what, $reserved) {
+                match $crate::base::id::check(&text, $what, $reserved) {
                     Ok(()) => Ok($name(text)),
-                    Err(_) => Err($crate::canonical::DecodeError::Invalid { what: $what }),
+                    Err(_) => Err($crate::base::canonical::DecodeError::Invalid { what: $what }),
                 }
             }
         }

@@ -1,7 +1,7 @@
 //! Lists of numbers by handle. Most hold one number and are many: those take four bytes; what belongs to a longer one, or to
 //! one about which there is more to say, lies elsewhere.
 
-use crate::paged::Paged;
+use crate::base::radix_map::Paged;
 
 /// A list that is one number takes the number; another takes its place among the [`Lists::full`] ones, with this bit.
 const FULL: u32 = 1 << 31;

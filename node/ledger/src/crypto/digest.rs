@@ -1,6 +1,6 @@
 //! Digests: SHA-256 with a domain prefix, so that the bytes of one thing never pass for another's.
 
-use crate::canonical::{Canonical, DecodeError, Decoder, Encoder};
+use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use sha2::block_api::compress256;
 use sha2::{Digest as _, Sha256};
 use std::fmt;

@@ -2,7 +2,7 @@
 //!
 //! RFC 7515 (signing input), RFC 8037 (EdDSA, OKP keys), RFC 7638 (thumbprints). Verifying only.
 
-use crate::key::PublicKey;
+use crate::crypto::key::PublicKey;
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use sha2::{Digest as _, Sha256};

@@ -3,8 +3,8 @@
 //! A [`Frontier`] is the tree of an append-only list in logarithmic space: a journal's root at its next watermark
 //! costs only what came since the last.
 
-use crate::canonical::{Canonical, DecodeError, Decoder, Encoder};
-use crate::digest::{Digest, hash_padded};
+use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
+use crate::crypto::digest::{Digest, hash_padded};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 

@@ -3,10 +3,10 @@
 //! or had a reason not to.
 
 use super::Witness;
-use crate::contract::{Contract, ContractId, Delivery, Direction};
-use crate::event::{Event, Sealed};
-use crate::merit_order::{PartnerView, Reason};
-use crate::units::Epoch;
+use crate::model::contract::{Contract, ContractId, Delivery, Direction};
+use crate::log::event::{Event, Sealed};
+use crate::model::merit_order::{PartnerView, Reason};
+use crate::base::units::Epoch;
 
 impl Witness {
     pub(super) fn caps(&mut self, events: &[Event]) -> Result<(), String> {

@@ -11,14 +11,14 @@ mod prefix;
 mod unique;
 mod upstream;
 
-use crate::asset::AssetId;
-use crate::contract::{Contract, ContractId};
-use crate::digest::Digest;
-use crate::event::Event;
-use crate::ledger::{Applied, Ledger};
-use crate::seal::SealRef;
-use crate::statement::{Statement, StatementId};
-use crate::units::Epoch;
+use crate::model::asset::AssetId;
+use crate::model::contract::{Contract, ContractId};
+use crate::crypto::digest::Digest;
+use crate::log::event::Event;
+use crate::state::ledger::{Applied, Ledger};
+use crate::model::seal::SealRef;
+use crate::model::statement::{Statement, StatementId};
+use crate::base::units::Epoch;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An invariant that doesn't hold.

@@ -1,10 +1,10 @@
 //! Seal blocks: what nodes sign. One log entry that makes seals makes one block, and blocks form a hash chain.
 
-use crate::canonical::canonical_struct;
-use crate::digest::{ClusterId, Digest, digest};
-use crate::jws;
-use crate::key::{PublicKey, Signature};
-use crate::voters::{NodeId, Voters};
+use crate::base::canonical::canonical_struct;
+use crate::crypto::digest::{ClusterId, Digest, digest};
+use crate::crypto::jws;
+use crate::crypto::key::{PublicKey, Signature};
+use crate::log::voters::{NodeId, Voters};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,7 +23,7 @@ pub struct Header {
     pub root: Digest,
     /// The digest of the header of the block before; zeros for the first.
     pub previous: Digest,
-    /// The ledger's running digest after this entry; after a recovery, a commitment to that and to the [`crate::generation`].
+    /// The ledger's running digest after this entry; after a recovery, a commitment to that and to the [`crate::log::generation`].
     pub state: Digest,
     /// The digest of the voters in force at this index.
     pub voters: Digest,

@@ -1,20 +1,20 @@
 //! Events: what an entry changed, in exact execution order, complete enough for the balancing actors to keep their
 //! own journals and never read the ledger's.
 
-use crate::asset::AssetId;
-use crate::audit::AuditRule;
-use crate::balance::Balance;
-use crate::contract::{Contract, ContractId, Status};
-use crate::dated::ByEpoch;
-use crate::digest::Digest;
-use crate::key::PublicKey;
-use crate::merkle::Frontier;
-use crate::reading::Reading;
-use crate::roster::RosterId;
-use crate::rule::Rule;
-use crate::seal::{Seal, Turn};
-use crate::statement::{Statement, StatementId};
-use crate::units::Epoch;
+use crate::model::asset::AssetId;
+use crate::model::audit::AuditRule;
+use crate::model::balance::Balance;
+use crate::model::contract::{Contract, ContractId, Status};
+use crate::model::by_epoch::ByEpoch;
+use crate::crypto::digest::Digest;
+use crate::crypto::key::PublicKey;
+use crate::crypto::merkle::Frontier;
+use crate::model::reading::Reading;
+use crate::model::roster::RosterId;
+use crate::model::balancing_rule::Rule;
+use crate::model::seal::{Seal, Turn};
+use crate::model::statement::{Statement, StatementId};
+use crate::base::units::Epoch;
 use std::sync::Arc;
 
 /// One change.
@@ -155,7 +155,7 @@ impl Event {
     }
 }
 
-/// A sealing as the ledger claims it to have happened. [`crate::seal::close`] recomputes it.
+/// A sealing as the ledger claims it to have happened. [`crate::model::seal::close`] recomputes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sealed {
     /// The content.

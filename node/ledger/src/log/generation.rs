@@ -8,15 +8,15 @@
 //! ([`Lineage::commit`]), and a proof opens that commitment with a [`GenerationProof`]. Headers keep their fields, so a verifier that knows
 //! nothing of generations still accepts the proofs of a recovered cluster.
 
-use crate::block::Header;
-use crate::canonical::{Canonical, canonical_struct};
-use crate::digest::{ClusterId, Digest, digest, digest_of};
-use crate::genesis::Genesis;
-use crate::key::{PublicKey, Signature};
+use crate::log::block::Header;
+use crate::base::canonical::{Canonical, canonical_struct};
+use crate::crypto::digest::{ClusterId, Digest, digest, digest_of};
+use crate::log::genesis::Genesis;
+use crate::crypto::key::{PublicKey, Signature};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-pub use crate::voters::Member;
+pub use crate::log::voters::Member;
 
 /// How far a new generation's log indexes start after its cut. The abandoned history used the indexes right after the cut; skipping
 /// them keeps block numbers, statement ids and event ids unambiguous.

@@ -1,13 +1,13 @@
 //! Refusals: answers that say no, one variant each. A refusal changes nothing.
 
-use crate::asset::{AssetId, Assets, Handle};
-use crate::canonical::canonical_enum;
-use crate::contract::{ContractId, Contracts, Status};
-use crate::digest::Digest;
-use crate::id::NodeId;
-use crate::roster::RosterId;
-use crate::seal::SealRef;
-use crate::units::{Epoch, Timestamp};
+use crate::model::asset::{AssetId, Assets, Handle};
+use crate::base::canonical::canonical_enum;
+use crate::model::contract::{ContractId, Contracts, Status};
+use crate::crypto::digest::Digest;
+use crate::base::id::NodeId;
+use crate::model::roster::RosterId;
+use crate::model::seal::SealRef;
+use crate::base::units::{Epoch, Timestamp};
 
 /// Why an action was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

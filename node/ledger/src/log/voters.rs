@@ -3,15 +3,15 @@
 //! Raft says who votes ([`crate::Ledger::apply_membership`]); the ledger knows their keys. While the membership
 //! changes there are two configurations, and each must have its own quorum.
 
-use crate::canonical::{Canonical, canonical_struct};
-use crate::digest::{Digest, digest};
-use crate::key::PublicKey;
-use crate::refusal::Refusal;
+use crate::base::canonical::{Canonical, canonical_struct};
+use crate::crypto::digest::{Digest, digest};
+use crate::crypto::key::PublicKey;
+use crate::log::refusal::Refusal;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-pub use crate::id::NodeId;
+pub use crate::base::id::NodeId;
 
 /// A node that votes, with the key it signs with, if it has one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -63,11 +63,11 @@ impl Voters {
 }
 
 impl Canonical for Voters {
-    fn encode(&self, out: &mut crate::canonical::Encoder) {
+    fn encode(&self, out: &mut crate::base::canonical::Encoder) {
         self.0.encode(out);
     }
 
-    fn decode(from: &mut crate::canonical::Decoder<'_>) -> Result<Self, crate::canonical::DecodeError> {
+    fn decode(from: &mut crate::base::canonical::Decoder<'_>) -> Result<Self, crate::base::canonical::DecodeError> {
         Vec::decode(from).map(Voters)
     }
 }
@@ -255,14 +255,14 @@ impl Membership {
 }
 
 impl Canonical for Membership {
-    fn encode(&self, out: &mut crate::canonical::Encoder) {
+    fn encode(&self, out: &mut crate::base::canonical::Encoder) {
         self.configs.encode(out);
         self.keys.encode(out);
         self.revoked.encode(out);
         self.members.encode(out);
     }
 
-    fn decode(from: &mut crate::canonical::Decoder<'_>) -> Result<Self, crate::canonical::DecodeError> {
+    fn decode(from: &mut crate::base::canonical::Decoder<'_>) -> Result<Self, crate::base::canonical::DecodeError> {
         let mut membership = Membership {
             configs: Canonical::decode(from)?,
             keys: Canonical::decode(from)?,

@@ -2,15 +2,15 @@
 //!
 //! Inside the ledger an asset is a number (a handle), given in the order in which assets were first named; the root is 0.
 
-use crate::audit::AuditRule;
-use crate::canonical::canonical_struct;
-use crate::chunks::Chunks;
-use crate::dated::ByEpoch;
-use crate::rule::Rule;
-use crate::units::Epoch;
+use crate::model::audit::AuditRule;
+use crate::base::canonical::canonical_struct;
+use crate::base::chunks::Chunks;
+use crate::model::by_epoch::ByEpoch;
+use crate::model::balancing_rule::Rule;
+use crate::base::units::Epoch;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use crate::id::{AssetId, ROOT};
+pub use crate::base::id::{AssetId, ROOT};
 
 /// An asset's metadata may take this many bytes, names and values together.
 pub const MAX_METADATA: usize = 4096;
@@ -91,7 +91,7 @@ pub(crate) struct Links {
 /// No handle: an asset's name takes more than a byte, so there are never so many.
 const NOBODY: Handle = Handle::MAX;
 
-crate::canonical::canonical_struct!(Links { from, to, booked });
+crate::base::canonical::canonical_struct!(Links { from, to, booked });
 
 /// They are equal if the rule names the same, whenever anything was booked.
 impl PartialEq for Links {

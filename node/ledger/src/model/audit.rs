@@ -3,8 +3,8 @@
 //! An approval is for the *next* seal of `(asset, epoch)` and is spent by it: a correction needs new ones. Only
 //! approvals by auditors whom the rule names at the moment of sealing count.
 
-use crate::canonical::canonical_struct;
-use crate::key::PublicKey;
+use crate::base::canonical::canonical_struct;
+use crate::crypto::key::PublicKey;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

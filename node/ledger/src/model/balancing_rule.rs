@@ -3,13 +3,13 @@
 //! The relation `a → rule.from`, `a → rule.to` is a directed acyclic graph that ends at the root. What holds
 //! always: no chain of rules leads back to where it started.
 
-use crate::canonical::canonical_struct;
-use crate::id::{AssetId, ROOT};
+use crate::base::canonical::canonical_struct;
+use crate::base::id::{AssetId, ROOT};
 use serde::{Deserialize, Serialize};
 
 /// An asset's two upstreams; a missing one is the root.
 ///
-/// Naming the root is not the same as naming nothing when a settlement is booked ([`crate::settlement`]): a meter
+/// Naming the root is not the same as naming nothing when a settlement is booked ([`crate::model::settlement`]): a meter
 /// with `to: root` produces, a meter without a rule consumes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {

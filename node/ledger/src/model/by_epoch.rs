@@ -1,7 +1,7 @@
 //! Terms by epoch: an asset's rule, a contract's status and its priority each have a value for every epoch.
 
-use crate::canonical::{Canonical, DecodeError, Decoder, Encoder};
-use crate::units::{EPOCHS, Epoch};
+use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
+use crate::base::units::{EPOCHS, Epoch};
 
 /// A value for every epoch.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,10 +3,10 @@
 //! Pure functions on plain numbers, used by the ledger when it seals and by the balancing actors when they
 //! recompute the seal on their own memory.
 
-use crate::balance::Flow;
-use crate::canonical::{canonical_enum, words};
-use crate::contract::{Contract, ContractId, Delivery, Direction, Terms};
-use crate::units::round_div;
+use crate::model::balance::Flow;
+use crate::base::canonical::{canonical_enum, words};
+use crate::model::contract::{Contract, ContractId, Delivery, Direction, Terms};
+use crate::base::units::round_div;
 
 words!(
     /// Why a contract that was walked booked nothing.

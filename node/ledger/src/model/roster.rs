@@ -9,13 +9,13 @@
 //!
 //! `roster` (32 bytes), `epoch` (8), `label` (string), then the rows: their number (4 bytes) and 20 bytes for each:
 //! the meter's place in the roster from 0 (4), `consumption` in Wh (8) and `co2eq` in g (8), big-endian, two's complement.
-//! A batch means exactly what the same settlements mean one by one ([`crate::settlement`]), all or none.
+//! A batch means exactly what the same settlements mean one by one ([`crate::model::settlement`]), all or none.
 
-use crate::asset::{AssetId, Handle, ROOT_HANDLE};
-use crate::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct};
-use crate::digest::{Digest, digest};
-use crate::statement::Label;
-use crate::units::Epoch;
+use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
+use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct};
+use crate::crypto::digest::{Digest, digest};
+use crate::model::statement::Label;
+use crate::base::units::Epoch;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -3,7 +3,7 @@
 //! EAF asks a tariff signal on the internet. Here it is a fixed one. Energy is spread evenly over the time between two moments; its CO2 is
 //! 380 g/kWh, about the average of the European grid.
 
-use crate::units::round_div;
+use crate::base::units::round_div;
 
 /// An hour, in milliseconds.
 const HOUR: u64 = 3_600_000;

@@ -6,30 +6,30 @@
 //!
 //! # Recomputing the seal's digest from its JSON
 //!
-//! The members of `seal` are encoded as in [`crate::canonical`], in the order `cluster, asset, epoch, version, watermark, previous, root,
+//! The members of `seal` are encoded as in [`crate::base::canonical`], in the order `cluster, asset, epoch, version, watermark, previous, root,
 //! upstream_from, upstream_to, residual, position, energy_in, energy_out, co2_in, co2_out, contracts, approvals`:
 //! digests and keys as their bytes, ids as strings, numbers as integers, `contracts` as a list of `contract, energy,
 //! reason?`, `approvals` as a list of keys. SHA-256 over `gridseal/seal/v1\0` and these bytes is the leaf.
 //!
 //! # What counts
 //!
-//! Only signatures with exactly the protected header of [`crate::jws::protected`], by a key that the verifier lists, of a node
+//! Only signatures with exactly the protected header of [`crate::crypto::jws::protected`], by a key that the verifier lists, of a node
 //! that votes at the certified header's index with that very key. In each configuration those count that have the signer's key
 //! there: a made-up one may give the same nodes others. The voters must hash to the header's `voters`, and the verifier's list
 //! must be theirs, no more and no less (in a joint configuration, those of one of the two): who may sign is said by the
 //! header itself, so a list that may hold more than the voters would let any one of its nodes make up a header in which it
 //! votes alone. Whoever verifies what was sealed under another membership needs the list of then.
 
-use crate::asset::AssetId;
-use crate::block::Header;
-use crate::digest::Digest;
-use crate::jws;
-use crate::key::{PublicKey, Signature};
-use crate::ledger::Ledger;
-use crate::merkle::{self, Path};
-use crate::seal::Seal;
-use crate::units::Epoch;
-use crate::voters::{NodeId, Voter, Voters, quorum};
+use crate::model::asset::AssetId;
+use crate::log::block::Header;
+use crate::crypto::digest::Digest;
+use crate::crypto::jws;
+use crate::crypto::key::{PublicKey, Signature};
+use crate::state::ledger::Ledger;
+use crate::crypto::merkle::{self, Path};
+use crate::model::seal::Seal;
+use crate::base::units::Epoch;
+use crate::log::voters::{NodeId, Voter, Voters, quorum};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -296,7 +296,7 @@ impl Ledger {
         let block = self.chain.blocks.get(&record.index)?;
         let leaves = self.leaves(record.index, epoch)?;
         let path = merkle::path(leaves, usize::try_from(record.leaf).ok()?)?;
-        let own_quorum = |block: &crate::block::Block| {
+        let own_quorum = |block: &crate::log::block::Block| {
             block
                 .voters
                 .certified_by(&block.signatures.keys().copied().collect())
@@ -332,7 +332,7 @@ impl Ledger {
 }
 
 /// A block's header and signatures as a JWS.
-pub fn certificate(block: &crate::block::Block) -> Certificate {
+pub fn certificate(block: &crate::log::block::Block) -> Certificate {
     let signature = |(node, signature): (&NodeId, &Signature)| {
         let key = block.voters.key(*node)?;
         Some(JwsSignature {

@@ -1,15 +1,15 @@
 //! Checks that several proofs belong to one history.
 //!
-//! [`crate::certificate::verify`] shows that a quorum signed one seal. It can't show that the same nodes signed nothing else, for
+//! [`crate::query::certificate::verify`] shows that a quorum signed one seal. It can't show that the same nodes signed nothing else, for
 //! example after their disks were rolled back. [`History`] compares proofs that each verify, and reports those that can't all be final.
 
-use crate::asset::AssetId;
-use crate::block::Header;
-use crate::certificate::{Proof, Verdict};
-use crate::digest::{ClusterId, Digest};
-use crate::generation::Lineage;
-use crate::id::NodeId;
-use crate::units::Epoch;
+use crate::model::asset::AssetId;
+use crate::log::block::Header;
+use crate::query::certificate::{Proof, Verdict};
+use crate::crypto::digest::{ClusterId, Digest};
+use crate::log::generation::Lineage;
+use crate::base::id::NodeId;
+use crate::base::units::Epoch;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 

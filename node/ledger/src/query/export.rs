@@ -4,18 +4,18 @@
 //! An export is the state of one moment, shared with the ledger and not copied, so that its events may be made a few at a time
 //! while the ledger goes on: all at once, those of ten million open statements would take gigabytes.
 
-use crate::asset::{self, AssetId, Handle, Links, ROOT_HANDLE};
-use crate::chunks::Chunks;
-use crate::contract;
-use crate::dated::ByEpoch;
-use crate::event::{Event, JournalImage};
-use crate::journal::Book;
-use crate::ledger::Ledger;
-use crate::roster::RosterId;
-use crate::rule::Rule;
-use crate::rules::Rules;
-use crate::units::Epoch;
-use crate::words::Words;
+use crate::model::asset::{self, AssetId, Handle, Links, ROOT_HANDLE};
+use crate::base::chunks::Chunks;
+use crate::model::contract;
+use crate::model::by_epoch::ByEpoch;
+use crate::log::event::{Event, JournalImage};
+use crate::state::journal::Book;
+use crate::state::ledger::Ledger;
+use crate::model::roster::RosterId;
+use crate::model::balancing_rule::Rule;
+use crate::state::rules_version::Rules;
+use crate::base::units::Epoch;
+use crate::state::symbols::Words;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

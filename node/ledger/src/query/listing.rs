@@ -2,11 +2,11 @@
 //!
 //! A listing shares what it lists with the ledger. What changes while it is held, the ledger changes in a copy.
 
-use crate::asset::{self, AssetId};
-use crate::chunks::Chunks;
-use crate::contract;
-use crate::ledger::Ledger;
-use crate::rules::Order;
+use crate::model::asset::{self, AssetId};
+use crate::base::chunks::Chunks;
+use crate::model::contract;
+use crate::state::ledger::Ledger;
+use crate::state::rules_version::Order;
 use std::cmp::Ordering;
 
 /// Some assets, or some contracts, in an order.

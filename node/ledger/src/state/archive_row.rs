@@ -1,12 +1,12 @@
 //! What files hold of an epoch, row by row.
 
-use crate::contract::Terms;
-use crate::journal::SealRecord;
-use crate::merit_order;
-use crate::merkle::Frontier;
-use crate::statement::{KindName, MeterSide, StatementId};
-use crate::stored::{Stored, Tag};
-use crate::units::MAX_FIGURE;
+use crate::model::contract::Terms;
+use crate::state::journal::SealRecord;
+use crate::model::merit_order;
+use crate::crypto::merkle::Frontier;
+use crate::model::statement::{KindName, MeterSide, StatementId};
+use crate::state::stored::{Stored, Tag};
+use crate::base::units::MAX_FIGURE;
 
 /// A statement as files hold it: names as the ledger's numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

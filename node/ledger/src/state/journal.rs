@@ -1,25 +1,25 @@
 //! Journals: the statements of `(asset, epoch)` in booking order.
 //!
-//! A statement is stored once, in the book of its epoch ([`crate::stored`]); the journals of its two sides hold its number there. What always holds:
+//! A statement is stored once, in the book of its epoch ([`crate::state::stored`]); the journals of its two sides hold its number there. What always holds:
 //! statements are only appended, each stands in exactly the two journals of its sides, and a journal's sealed
 //! prefix (its watermark) only grows.
 
-use crate::asset::{Handle, ROOT_HANDLE};
-use crate::balance::Balance;
-use crate::chunks::Chunks;
-use crate::digest::Digest;
-use crate::key::PublicKey;
-use crate::leaves::Leaves;
-use crate::lists::{List, Lists};
-use crate::merkle::Frontier;
-use crate::numbers::Numbers;
-use crate::paged::Paged;
-use crate::rules::Rules;
-use crate::seal::Seal;
-use crate::stored::{Statements, Stored};
-use crate::units::Epoch;
-use crate::words::{Labels, Words};
-use crate::{asset, contract};
+use crate::model::asset::{Handle, ROOT_HANDLE};
+use crate::model::balance::Balance;
+use crate::base::chunks::Chunks;
+use crate::crypto::digest::Digest;
+use crate::crypto::key::PublicKey;
+use crate::crypto::leaf_cache::Leaves;
+use crate::base::multimap::{List, Lists};
+use crate::crypto::merkle::Frontier;
+use crate::base::small_list::Numbers;
+use crate::base::radix_map::Paged;
+use crate::state::rules_version::Rules;
+use crate::model::seal::Seal;
+use crate::state::stored::{Statements, Stored};
+use crate::base::units::Epoch;
+use crate::state::symbols::{Labels, Words};
+use crate::model::{asset, contract};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -38,7 +38,7 @@ pub struct SealRecord {
     pub booked: u32,
 }
 
-crate::canonical::canonical_struct!(SealRecord {
+crate::base::canonical::canonical_struct!(SealRecord {
     seal,
     digest,
     index,

@@ -5,12 +5,12 @@
 //! signed anew with a later `not_after` extends the memory to that, so it can't outlive it. Time that a [`crate::Body::Jump`]
 //! skips doesn't count: nobody could retry while the cluster was down.
 
-use crate::canonical::canonical_struct;
-use crate::digest::Digest;
-use crate::envelope::{Envelope, EnvelopeRef};
-use crate::outcome::Outcome;
-use crate::refusal::Refusal;
-use crate::units::Timestamp;
+use crate::base::canonical::canonical_struct;
+use crate::crypto::digest::Digest;
+use crate::log::envelope::{Envelope, EnvelopeRef};
+use crate::log::outcome::Outcome;
+use crate::log::refusal::Refusal;
+use crate::base::units::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What is remembered of an envelope.

@@ -5,13 +5,13 @@
 //!
 //! # Layout
 //!
-//! A version byte, [`crate::canonical`] fields, and SHA-256 (domain `snapshot`) of all that. Statements are written as they are stored: index
+//! A version byte, [`crate::base::canonical`] fields, and SHA-256 (domain `snapshot`) of all that. Statements are written as they are stored: index
 //! (8 bytes), position, from, to (4 each, assets by number), energy, co2 (8 each), a byte for the kind (0 metered, meter delivers; 1 metered,
 //! meter draws; 2 residual; 3 contract; 4 counter) and 4 bytes for the label's or contract's number. Everything that
 //! follows from other fields (journals' entries and balances, indexes) is derived again and not written, except Merkle
 //! frontiers, which would cost hashing every sealed statement.
 //!
-//! Frozen epochs ([`crate::frozen`]) are not written but referred to: which files they lie in.
+//! Frozen epochs ([`crate::state::archive`]) are not written but referred to: which files they lie in.
 //!
 //! Version 4 has at its end what came with rules 2: the rules in force and those that nodes know, upstreams by epoch, and the status and
 //! priority of contracts by epoch; version 5 adds the last reading of each counter, version 6 the generations. A ledger is written
@@ -19,22 +19,22 @@
 //!
 //! Absent on purpose: compression and encryption, which are the storage's business.
 
-use crate::asset;
-use crate::asset::{AssetId, Handle, Links};
-use crate::canonical::{Canonical, DecodeError, Decoder, Encoder};
-use crate::chunks::Chunks;
-use crate::contract::Record;
-use crate::digest::{finish, hasher};
-use crate::journal::{Book, SealRecord};
-use crate::merkle::Frontier;
-use crate::row::Row;
-use crate::stored::Stored;
-use crate::units::Epoch;
+use crate::model::asset;
+use crate::model::asset::{AssetId, Handle, Links};
+use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
+use crate::base::chunks::Chunks;
+use crate::model::contract::Record;
+use crate::crypto::digest::{finish, hasher};
+use crate::state::journal::{Book, SealRecord};
+use crate::crypto::merkle::Frontier;
+use crate::state::archive_row::Row;
+use crate::state::stored::Stored;
+use crate::base::units::Epoch;
 use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub use crate::row::Bounds;
+pub use crate::state::archive_row::Bounds;
 
 /// The version of the layout.
 pub const VERSION: u8 = 6;
@@ -260,7 +260,7 @@ pub(crate) fn decode_stored(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::digest::{Digest, digest};
+    use crate::crypto::digest::{Digest, digest};
 
     #[test]
     fn pieces_are_the_bytes_in_order_and_none_outgrows_its_room() {

@@ -2,10 +2,10 @@
 //!
 //! A statement takes 32 bytes. The index of its entry is kept once for all that the entry booked in a row.
 
-use crate::asset::Handle;
-use crate::balance::Balance;
-use crate::chunks::Chunks;
-use crate::statement::{MeterSide, StatementId};
+use crate::model::asset::Handle;
+use crate::model::balance::Balance;
+use crate::base::chunks::Chunks;
+use crate::model::statement::{MeterSide, StatementId};
 
 /// A statement as it is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

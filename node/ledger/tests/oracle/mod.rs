@@ -7,7 +7,7 @@ use checkers::oracle::book::{self, Book};
 use checkers::oracle::model::{self, Oracle, Seal, Served, Statement};
 use drawn::{Dice, Style};
 use ledger::invariant::Witness;
-use ledger::roster::{Row, roster_id};
+use ledger::model::roster::{Row, roster_id};
 use ledger::{Action, Applied, AssetId, Body, Event, Ledger, Outcome, Refusal, RosterBatch};
 use std::collections::BTreeMap;
 
@@ -188,7 +188,7 @@ fn code(refusal: &Refusal) -> String {
 
 /// What the ledger answers, in the oracle's words.
 fn found(ledger: &Ledger, applied: &Applied) -> Answer {
-    let sealed = |id: &ledger::seal::SealRef| {
+    let sealed = |id: &ledger::model::seal::SealRef| {
         let record = ledger
             .seal_record(&id.asset, id.epoch, Some(id.version))
             .expect("a seal that was made");
@@ -307,7 +307,7 @@ fn plain(s: &ledger::Statement) -> Statement {
     }
 }
 
-fn plain_seal(s: &ledger::seal::Seal) -> Seal {
+fn plain_seal(s: &ledger::model::seal::Seal) -> Seal {
     Seal {
         asset: s.asset.to_string(),
         epoch: s.epoch.get(),

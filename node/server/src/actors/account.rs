@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use deal::Flow;
 use deal::figures::{Figures, Mix};
-use ledger::paged::Paged;
+use ledger::base::radix_map::Paged;
 
 use super::names::{Num, ROOT_NUM};
 

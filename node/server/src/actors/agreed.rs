@@ -5,7 +5,7 @@
 //! Events come in the order of the actions, one each; a merit order makes one for each contract it lists, and a roster that is known
 //! already none.
 
-use ledger::contract::{Change, Contract, Terms};
+use ledger::model::contract::{Change, Contract, Terms};
 use ledger::{Action, Applied, AssetId, Body, ContractId, Entry, Event, Outcome, PublicKey};
 
 /// The first thing in which a ledger's events differ from what an entry's accepted actions agree on.
@@ -209,9 +209,9 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::Arc;
 
-    use ledger::contract::{Delivery, Direction, Status};
-    use ledger::rule::Rule;
-    use ledger::units::MicroCurrency;
+    use ledger::model::contract::{Delivery, Direction, Status};
+    use ledger::model::balancing_rule::Rule;
+    use ledger::base::units::MicroCurrency;
     use ledger::{Epoch, Ledger, Timestamp, Wh};
 
     use super::*;

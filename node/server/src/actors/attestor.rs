@@ -1,7 +1,7 @@
 //! The attestor: the shell round [`Attestation`]. Verified headers go to the signer, contradictions to the alarm.
 
 use actix::{Actor, Context, Handler, Message};
-use ledger::block::Header;
+use ledger::log::block::Header;
 use ledger::{ClusterId, Digest};
 use tokio::sync::mpsc;
 

@@ -5,13 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::balance::Balance;
-use ledger::chunks::Chunks;
-use ledger::leaves::Leaves;
-use ledger::lists::{List, Lists};
-use ledger::merkle::Frontier;
-use ledger::numbers::Numbers;
-use ledger::statement::{Label, MeterSide, Metered};
+use ledger::model::balance::Balance;
+use ledger::base::chunks::Chunks;
+use ledger::crypto::leaf_cache::Leaves;
+use ledger::base::multimap::{List, Lists};
+use ledger::crypto::merkle::Frontier;
+use ledger::base::small_list::Numbers;
+use ledger::model::statement::{Label, MeterSide, Metered};
 use ledger::{Digest, Epoch, PublicKey, Statement, StatementId};
 
 use super::account::Accounts;
@@ -464,7 +464,7 @@ impl Statements {
 
 #[cfg(test)]
 mod tests {
-    use ledger::statement::Kind;
+    use ledger::model::statement::Kind;
     use ledger::{AssetId, GramsCo2, Wh};
 
     use super::*;

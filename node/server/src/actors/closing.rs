@@ -5,13 +5,13 @@ use std::sync::LazyLock;
 
 use deal::figures::Mix;
 use deal::{Delivered, Reason as Why};
-use ledger::contract::Direction;
-use ledger::event::Sealed;
-use ledger::leaves::Leaves;
-use ledger::merit_order::{Reason, value};
-use ledger::paged::Paged;
-use ledger::seal::{Seal, Served};
-use ledger::statement::{Kind, MeterSide};
+use ledger::model::contract::Direction;
+use ledger::log::event::Sealed;
+use ledger::crypto::leaf_cache::Leaves;
+use ledger::model::merit_order::{Reason, value};
+use ledger::base::radix_map::Paged;
+use ledger::model::seal::{Seal, Served};
+use ledger::model::statement::{Kind, MeterSide};
 use ledger::{AssetId, Digest, Epoch, GramsCo2, MicroCurrency, Settlement, Statement, StatementId, Wh};
 
 use super::account::{Account, Change, Line, Lines, Subject};
@@ -254,7 +254,7 @@ impl Memory {
     fn served(&self, deal: &Deal, asset: Num, epoch: Epoch, valid: &[u32]) -> Result<Vec<Served>, String> {
         let mut booked = self.account(asset, epoch).open.traded.clone();
         let served = |age: u32, energy: i128, total: i64, reason| {
-            let out_of_range = |error: ledger::units::OutOfRange| error.to_string();
+            let out_of_range = |error: ledger::base::units::OutOfRange| error.to_string();
             Ok(Served {
                 contract: self.terms.contract(age).contract.terms.id.clone(),
                 energy: Wh::new(energy).map_err(out_of_range)?,

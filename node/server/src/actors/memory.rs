@@ -17,11 +17,11 @@ use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::sync::Arc;
 
-use ledger::event::{JournalImage, Sealed};
-use ledger::leaves::Leaves;
-use ledger::reading::Reading;
-use ledger::rule::Rule;
-use ledger::statement::{Kind, MeterSide, Metered};
+use ledger::log::event::{JournalImage, Sealed};
+use ledger::crypto::leaf_cache::Leaves;
+use ledger::model::reading::Reading;
+use ledger::model::balancing_rule::Rule;
+use ledger::model::statement::{Kind, MeterSide, Metered};
 use ledger::{
     Action, Applied, AssetId, ClusterId, Digest, Entry, Epoch, Event, PublicKey, Refusal, RosterBatch,
     RosterId, Settlement, Statement, StatementId,

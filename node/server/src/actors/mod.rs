@@ -36,7 +36,7 @@ mod terms;
 use std::sync::Arc;
 
 use ed25519_dalek::SigningKey;
-use ledger::block::Header;
+use ledger::log::block::Header;
 use ledger::{ClusterId, Ledger, NodeId};
 use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};

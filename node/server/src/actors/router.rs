@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use actix::{Actor as _, Addr};
-use ledger::export::Export;
+use ledger::query::export::Export;
 use ledger::{Applied, ClusterId, Entry, Epoch, Event, Ledger};
 use parking_lot::RwLock;
 use tokio::sync::mpsc;

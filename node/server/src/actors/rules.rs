@@ -1,7 +1,7 @@
 //! What differs between the versions of the rules when energy is booked to an asset's upstreams. How an asset is closed stands in
 //! [`super::sealing`] for rules 1 and in [`super::closing`] for rules 2.
 
-use ledger::statement::MeterSide;
+use ledger::model::statement::MeterSide;
 
 use super::names::{Num, ROOT_NUM};
 

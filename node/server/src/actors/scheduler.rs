@@ -218,7 +218,7 @@ mod tests {
         assert!(!due(epoch, 1000, 2, at(11_999)));
         assert!(due(epoch, 1000, 2, at(12_000)));
         assert!(!due(
-            Epoch::new(ledger::units::EPOCHS - 1).expect("the last"),
+            Epoch::new(ledger::base::units::EPOCHS - 1).expect("the last"),
             u64::MAX,
             1,
             at(5)

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use ledger::balance::Flow;
-use ledger::contract::Contract;
-use ledger::event::Sealed;
-use ledger::leaves::Leaves;
-use ledger::merit_order::PartnerView;
-use ledger::seal::{Opening, Partners, close};
+use ledger::model::balance::Flow;
+use ledger::model::contract::Contract;
+use ledger::log::event::Sealed;
+use ledger::crypto::leaf_cache::Leaves;
+use ledger::model::merit_order::PartnerView;
+use ledger::model::seal::{Opening, Partners, close};
 use ledger::{AssetId, Digest, Statement};
 
 use super::book::{Book, Past};

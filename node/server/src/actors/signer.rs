@@ -12,9 +12,9 @@
 use std::time::Duration;
 
 use ed25519_dalek::{Signer as _, SigningKey};
-use ledger::block::{Attestation, Header};
-use ledger::canonical::Canonical;
-use ledger::jws::thumbprint;
+use ledger::log::block::{Attestation, Header};
+use ledger::base::canonical::Canonical;
+use ledger::crypto::jws::thumbprint;
 use ledger::{NodeId, PublicKey, Signature};
 use tokio::sync::{mpsc, watch};
 

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::audit::AuditRule;
-use ledger::contract::{Contract, Status};
-use ledger::dated::ByEpoch;
+use ledger::model::audit::AuditRule;
+use ledger::model::contract::{Contract, Status};
+use ledger::model::by_epoch::ByEpoch;
 use ledger::{ContractId, Epoch, PublicKey};
 
 use super::names::{Names, Num, ROOT_NUM};

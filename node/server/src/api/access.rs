@@ -1,6 +1,6 @@
 //! `access.settings` and `access.publicKey`: what an EAF client needs to know of this node.
 
-use ledger::jws::{base64url, thumbprint};
+use ledger::crypto::jws::{base64url, thumbprint};
 use serde_json::json;
 
 use super::answer::Answer;

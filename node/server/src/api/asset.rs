@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use ledger::asset::{Asset, AssetId};
-use ledger::rule::Rule;
+use ledger::model::asset::{Asset, AssetId};
+use ledger::model::balancing_rule::Rule;
 use ledger::{Action, Ledger};
 use regex::{Regex, RegexBuilder};
 use serde_json::Value;

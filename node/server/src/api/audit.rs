@@ -79,7 +79,7 @@ async fn request(call: Call) -> Result<Answer, Fault> {
                 expected,
             });
         }
-        let id = ledger::jws::base64url(&call.backend.nonce()[..12]);
+        let id = ledger::crypto::jws::base64url(&call.backend.nonce()[..12]);
         return Ok(json!({
             "service": "audit", "success": true, "type": "approval", "payload": {}, "auditId": id,
         })

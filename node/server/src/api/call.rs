@@ -8,7 +8,7 @@ use std::sync::Arc;
 use axum::extract::Request;
 use axum::http::HeaderMap;
 use bytes::Bytes;
-use ledger::digest::digest;
+use ledger::crypto::digest::digest;
 use ledger::{Action, AssetId, Epoch, Ledger, Nonce, Outcome, Refusal};
 use parking_lot::RwLockReadGuard;
 

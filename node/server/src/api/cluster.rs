@@ -1,8 +1,8 @@
 //! The cluster itself: `cluster.status`, `.blocks`, `.genesis`, `.order`, `.adoptRules`.
 
-use ledger::jws::{base64url, thumbprint};
-use ledger::rules::NEWEST;
-use ledger::units::MAX_FIGURE;
+use ledger::crypto::jws::{base64url, thumbprint};
+use ledger::state::rules_version::NEWEST;
+use ledger::base::units::MAX_FIGURE;
 use ledger::{Action, Genesis, PublicKey, Refusal};
 use serde_json::{Value, json};
 

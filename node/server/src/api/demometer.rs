@@ -7,9 +7,9 @@
 
 use std::collections::BTreeMap;
 
-use ledger::canonical::Canonical as _;
-use ledger::digest::digest;
-use ledger::units::MAX_SETTLEMENT;
+use ledger::base::canonical::Canonical as _;
+use ledger::crypto::digest::digest;
+use ledger::base::units::MAX_SETTLEMENT;
 use ledger::{Action, AssetId, Epoch, GramsCo2, Label, Ledger, Settlement, Wh};
 use serde_json::{Value, json};
 
@@ -96,7 +96,7 @@ fn energy(meter: &AssetId, kwha: i64, begins: u64) -> i64 {
     // A day's Wh × thousandths of the hour ÷ 4 × (0.75 + noise / 2), in one division.
     let share = i128::from(kwha) * 1000 * i128::from(PROFILE[hour]) * (i128::from(noise) + 98_304);
     let divisor = 365 * 1000 * 4 * 131_072;
-    ledger::units::round_div(share, divisor)
+    ledger::base::units::round_div(share, divisor)
         .and_then(|energy| i64::try_from(energy).ok())
         .unwrap_or(0)
 }

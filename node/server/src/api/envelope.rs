@@ -4,8 +4,8 @@
 //! action that was signed.
 
 use ledger::Envelope;
-use ledger::canonical::Canonical;
-use ledger::jws::base64url_decode;
+use ledger::base::canonical::Canonical;
+use ledger::crypto::jws::base64url_decode;
 
 use super::answer::Answer;
 use super::call::{Call, accepted, admit};

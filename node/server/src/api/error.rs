@@ -376,7 +376,7 @@ impl Fault {
                 None => json!({ "field": field, "known": known }),
             },
             Fault::NotFound { field, .. } => json!({ "field": field }),
-            Fault::NotAdopted => json!({ "needed": ledger::rules::NEWEST, "command": ADOPT }),
+            Fault::NotAdopted => json!({ "needed": ledger::state::rules_version::NEWEST, "command": ADOPT }),
             Fault::Refused { refusal, .. } => refusal_data(refusal),
             Fault::RefusedRow {
                 field,

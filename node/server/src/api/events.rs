@@ -18,7 +18,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use futures::channel::mpsc;
 use futures::{FutureExt as _, SinkExt as _, StreamExt as _, stream};
-use ledger::seal::Seal;
+use ledger::model::seal::Seal;
 use ledger::{Applied, AssetId, Epoch, Event, Statement};
 use serde::Serialize;
 use serde_json::{Value, json};

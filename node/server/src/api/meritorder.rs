@@ -1,7 +1,7 @@
 //! The merit order: an asset's contracts in the order they are served.
 
 use ledger::Action;
-use ledger::contract::ContractId;
+use ledger::model::contract::ContractId;
 
 use super::answer::Answer;
 use super::call::{Call, known};

@@ -4,7 +4,7 @@
 //! entry may fill, or more archived ones than may come back into memory at once, is taken in stages, as if the counter had been read
 //! on the way. Who breaks off leaves the last stage; the next reading goes on from there.
 
-use ledger::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
+use ledger::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
 use ledger::{Action, AssetId, Ledger, Timestamp, Wh};
 use serde_json::{Value, json};
 

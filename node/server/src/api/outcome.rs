@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ledger::outcome::{Autoseal, Held};
-use ledger::seal::SealRef;
+use ledger::log::outcome::{Autoseal, Held};
+use ledger::model::seal::SealRef;
 use ledger::{Action, Epoch, Ledger, Outcome, Settlement, Statement, StatementId};
 use parking_lot::RwLockReadGuard;
 use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 //! Which row of a batch the ledger means. It refuses a batch as a whole and says why, not where; whoever sent thousands of
 //! settlements must learn that too.
 
-use ledger::units::MAX_SETTLEMENT;
+use ledger::base::units::MAX_SETTLEMENT;
 use ledger::{Action, Epoch, Ledger, ROOT, Refusal};
 
 use super::backend::Backend;
@@ -52,7 +52,7 @@ fn wrong(ledger: &Ledger, action: &Action, refusal: &Refusal) -> Option<Wrong> {
     let is_refused = |name: &str| matches!(refusal, Refusal::OutOfRange { figure } if figure == name);
     let figure = |row, field, figure: i64| {
         let expected = format!("a number from -{MAX_SETTLEMENT} to {MAX_SETTLEMENT}");
-        (is_refused(field) && ledger::settlement::beyond(figure))
+        (is_refused(field) && ledger::model::settlement::beyond(figure))
             .then(|| (row, field, figure.to_string(), expected))
     };
     // What only newer rules know was refused before, so it is the epoch that keeps the older ones.

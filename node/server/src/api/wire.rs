@@ -2,14 +2,14 @@
 
 use std::ops::Not;
 
-use ledger::asset::{Asset, AssetId};
-use ledger::contract::{Contract, Delivery, Record, WHOLE_SHARE};
-use ledger::journal::SealRecord;
-use ledger::listing::Listing;
-use ledger::reading::Reading;
-use ledger::rule::Rule;
-use ledger::seal::Served;
-use ledger::statement::KindName;
+use ledger::model::asset::{Asset, AssetId};
+use ledger::model::contract::{Contract, Delivery, Record, WHOLE_SHARE};
+use ledger::state::journal::SealRecord;
+use ledger::query::listing::Listing;
+use ledger::model::reading::Reading;
+use ledger::model::balancing_rule::Rule;
+use ledger::model::seal::Served;
+use ledger::model::statement::KindName;
 use ledger::{ContractId, Epoch, GramsCo2, MicroCurrency, Refusal, Statement, StatementId, Wh};
 use serde::{Serialize, Serializer};
 use serde_json::{Map, Value, json};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ledger::Epoch;
-use ledger::frozen::{ArchiveFile, FrozenEpoch};
+use ledger::state::archive::{ArchiveFile, FrozenEpoch};
 use raft::{Hold, Pace, Replica, Role};
 use tokio::sync::{oneshot, watch};
 

@@ -1,6 +1,6 @@
 //! The archive: sealed, aged epochs lie in files instead of memory.
 //!
-//! Which epochs do is this node's own matter ([`ledger::frozen`]); what it answers, seals and signs is the same. Epochs
+//! Which epochs do is this node's own matter ([`ledger::state::archive`]); what it answers, seals and signs is the same. Epochs
 //! leave one by one ([`archivist`]): the book is lent, encoded beside the ledger into two Parquet tables ([`files`]), and
 //! let go of once those are durable. They come back whole when an entry needs them, before it is applied ([`Archive::thaw`]),
 //! and as a copy when someone reads ([`Archive::show`]).
@@ -20,7 +20,7 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use ledger::frozen::{ArchiveFile, FrozenEpoch};
+use ledger::state::archive::{ArchiveFile, FrozenEpoch};
 use ledger::{AssetId, ClusterId, Digest, Epoch, Ledger};
 use parking_lot::{Mutex, RwLock};
 use raft::{Attachment, Attachments, BoxFuture, Reader, Unreadable};
@@ -390,7 +390,7 @@ fn file(attachment: &Attachment) -> ArchiveFile {
 /// They are no such files.
 pub fn decode(
     epoch: Epoch,
-    bounds: ledger::snapshot::Bounds,
+    bounds: ledger::state::snapshot::Bounds,
     contents: &[bytes::Bytes],
 ) -> io::Result<FrozenEpoch> {
     files::decode(epoch, bounds, contents)

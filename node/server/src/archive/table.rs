@@ -120,7 +120,7 @@ impl Group<'_> {
 }
 
 fn split<T>(values: impl Iterator<Item = Option<T>>) -> (Vec<T>, Vec<i16>) {
-    // With room for all from the beginning: what grows is moved, see `ledger::snapshot`.
+    // With room for all from the beginning: what grows is moved, see `ledger::state::snapshot`.
     let rows = values.size_hint().0;
     let (mut some, mut present) = (Vec::with_capacity(rows), Vec::with_capacity(rows));
     for value in values {

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use ed25519_dalek::{Signer as _, SigningKey};
 use futures::FutureExt as _;
-use ledger::block::Attestation;
-use ledger::contract::{Delivery, Direction, Status, Terms};
-use ledger::frozen::{FreezePolicy, FrozenEpoch, Held};
-use ledger::rule::Rule;
-use ledger::statement::{Kind, MeterSide};
+use ledger::log::block::Attestation;
+use ledger::model::contract::{Delivery, Direction, Status, Terms};
+use ledger::state::archive::{FreezePolicy, FrozenEpoch, Held};
+use ledger::model::balancing_rule::Rule;
+use ledger::model::statement::{Kind, MeterSide};
 use ledger::{
     Action, AssetId, Body, Entry, Epoch, Genesis, GramsCo2, Ledger, MicroCurrency, PublicKey, Settlement,
     Signature, Timestamp, Wh,
@@ -187,7 +187,7 @@ fn story() -> Solo {
     solo
 }
 
-fn lent(ledger: &Ledger, at: u64) -> ledger::frozen::FrozenEpoch {
+fn lent(ledger: &Ledger, at: u64) -> ledger::state::archive::FrozenEpoch {
     let mut lent = ledger.share(epoch(at)).expect("it can be frozen").survey();
     ledger.add_leaves(&mut lent);
     lent
@@ -344,7 +344,7 @@ fn the_files_say_in_words_what_the_ledger_says() {
 #[test]
 fn what_was_taken_back_does_not_count_as_delivered() {
     let mut solo = Solo::new();
-    let rules = ledger::rules::NEWEST;
+    let rules = ledger::state::rules_version::NEWEST;
     solo.act_as(&key(1), vec![Action::KnowRules { node: 1, rules }]);
     solo.act_as(&key(2), vec![Action::AdoptRules { rules }]);
     for drawn in [500, 450] {

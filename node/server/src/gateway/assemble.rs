@@ -1,7 +1,7 @@
 //! Entries put together from parts that are encoded already: a batch is copied once, not encoded again.
 
 use bytes::{BufMut, Bytes, BytesMut};
-use ledger::entry::VERSION;
+use ledger::log::entry::VERSION;
 use ledger::{Envelope, Timestamp};
 
 /// What an entry carries, as the ledger's `Body` numbers it.
@@ -38,8 +38,8 @@ pub(crate) fn entry(at: Timestamp, kind: Parts, parts: &[Bytes]) -> Bytes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ledger::block::Attestation;
-    use ledger::canonical::Canonical;
+    use ledger::log::block::Attestation;
+    use ledger::base::canonical::Canonical;
     use ledger::{Action, Body, Digest, Entry, Envelope, Epoch, PublicKey, Signature};
 
     #[test]

@@ -45,7 +45,7 @@ const FORWARD: Duration = Duration::from_secs(5);
 pub(crate) struct Offer {
     /// Of `ledger::Envelope`s.
     pub(crate) envelopes: Vec<Bytes>,
-    /// Of `ledger::block::Attestation`s.
+    /// Of `ledger::log::block::Attestation`s.
     pub(crate) attestations: Vec<Bytes>,
     /// It came from another node: propose or refuse it, never pass it on, or two nodes that take each other
     /// for the leader would play ball with it.

@@ -33,9 +33,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use ed25519_dalek::{Signer, SigningKey};
-use ledger::canonical::Canonical;
-use ledger::envelope::LIFETIME_MS;
-use ledger::generation::Lineage;
+use ledger::base::canonical::Canonical;
+use ledger::log::envelope::LIFETIME_MS;
+use ledger::log::generation::Lineage;
 use ledger::{
     Action, AssetId, ClusterId, Envelope, EnvelopeRef, Epoch, Ledger, NodeId, Nonce, PublicKey, Refusal,
     Settlement, Signature,

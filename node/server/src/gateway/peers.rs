@@ -6,8 +6,8 @@
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use ledger::block::Attestation;
-use ledger::canonical::Canonical;
+use ledger::log::block::Attestation;
+use ledger::base::canonical::Canonical;
 use ledger::{Envelope, Ledger, Refusal};
 use parking_lot::RwLock;
 use raft::{BoxFuture, ReadError, Replica, Service};
@@ -198,7 +198,7 @@ impl Service for Peers {
 mod tests {
     use ed25519_dalek::{Signer as _, SigningKey};
     use futures::FutureExt as _;
-    use ledger::frozen::ArchiveFile;
+    use ledger::state::archive::ArchiveFile;
     use ledger::{Action, Body, Digest, Entry, Epoch, GramsCo2, Settlement, Signature, Timestamp, Wh};
 
     use super::*;

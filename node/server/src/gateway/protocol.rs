@@ -15,7 +15,7 @@ pub(crate) enum Request {
     Propose {
         /// `ledger::Envelope`s.
         envelopes: Vec<Bytes>,
-        /// `ledger::block::Attestation`s.
+        /// `ledger::log::block::Attestation`s.
         attestations: Vec<Bytes>,
     },
     /// An index such that state which has applied it shows all that was acknowledged before this request.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use ledger::entry::{JUMP_VERSION, NEWEST};
+use ledger::log::entry::{JUMP_VERSION, NEWEST};
 use ledger::{Ledger, NodeId, Timestamp};
 use parking_lot::{Mutex, RwLock};
 use raft::{CallError, Disk, Replica, Status};

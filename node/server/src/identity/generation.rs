@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use ledger::Genesis;
-use ledger::generation::{Lineage, Recovery};
+use ledger::log::generation::{Lineage, Recovery};
 use serde::{Deserialize, Serialize};
 
 use super::IdentityError;

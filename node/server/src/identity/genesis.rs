@@ -1,7 +1,7 @@
 //! `genesis.json`: the genesis for people to read. What can be computed from the rest is checked against it.
 
-use ledger::jws::thumbprint;
-use ledger::rules::NEWEST;
+use ledger::crypto::jws::thumbprint;
+use ledger::state::rules_version::NEWEST;
 use ledger::{Genesis, PublicKey, Timestamp};
 use serde::{Deserialize, Serialize};
 

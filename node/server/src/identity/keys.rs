@@ -6,7 +6,7 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
 use ed25519_dalek::{Signer as _, SigningKey};
-use ledger::jws::{base64url, base64url_decode};
+use ledger::crypto::jws::{base64url, base64url_decode};
 use ledger::{Action, ClusterId, Envelope, Nonce, PublicKey, Signature, Timestamp};
 
 use super::IdentityError;
@@ -110,7 +110,7 @@ pub fn sign_envelope(
     action: Action,
 ) -> Envelope {
     let signer = public(key);
-    let bytes = ledger::envelope::signing_bytes(cluster, signer, nonce, not_after, &action);
+    let bytes = ledger::log::envelope::signing_bytes(cluster, signer, nonce, not_after, &action);
     let signature = Signature(key.sign(&bytes).to_bytes());
     signer.has_signed(&bytes, &signature);
     Envelope {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ledger::NodeId;
-use ledger::generation::Lineage;
+use ledger::log::generation::Lineage;
 use raft::Disk;
 use raft::offline::Owner;
 

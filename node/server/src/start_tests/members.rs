@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use ledger::canonical::Canonical as _;
+use ledger::base::canonical::Canonical as _;
 use ledger::{Action, Body, Entry, Envelope, Timestamp};
 
 use super::three::{Three, act, key, on_local_set, reached, settle, stop, within};

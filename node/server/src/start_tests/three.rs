@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
-use ledger::contract::{Delivery, Direction, Status, Terms};
-use ledger::rule::Rule;
+use ledger::model::contract::{Delivery, Direction, Status, Terms};
+use ledger::model::balancing_rule::Rule;
 use ledger::{
     Action, AssetId, Epoch, Genesis, GramsCo2, Ledger, MicroCurrency, PublicKey, Settlement, Timestamp, Wh,
 };

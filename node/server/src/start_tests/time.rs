@@ -1,6 +1,6 @@
 //! The ledger's time under outages and wrong clocks.
 
-use ledger::envelope::LIFETIME_MS;
+use ledger::log::envelope::LIFETIME_MS;
 use ledger::{Action, Refusal, Timestamp, Wh};
 use serde_json::Value;
 

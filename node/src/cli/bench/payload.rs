@@ -1,8 +1,8 @@
 //! How settlements travel: one trait, a form each.
 
 use hyper::body::Bytes;
-use ledger::canonical::Canonical as _;
-use ledger::roster::{RosterId, Row};
+use ledger::base::canonical::Canonical as _;
+use ledger::model::roster::{RosterId, Row};
 use ledger::{Epoch, GramsCo2, RosterBatch, Settlement, Wh};
 use serde_json::json;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ledger::generation::Member;
+use ledger::log::generation::Member;
 use ledger::{Ledger, NodeId, PublicKey};
 
 use super::Recover;

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use ledger::generation::Lineage;
+use ledger::log::generation::Lineage;
 use ledger::{Digest, NodeId, PublicKey};
 use raft::{Disk as _, DiskLock, FileDisk};
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use ledger::generation::Lineage;
+use ledger::log::generation::Lineage;
 use ledger::{Ledger, Timestamp};
 
 use super::members::{KeyOrigin, Planned};

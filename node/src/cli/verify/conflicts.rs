@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use ledger::NodeId;
-use ledger::certificate::Proof;
-use ledger::consistency::{Conflict, Subject};
+use ledger::query::certificate::Proof;
+use ledger::query::consistency::{Conflict, Subject};
 
 /// Conflicts that are described; the rest are counted.
 const SHOWN: usize = 10;

@@ -8,7 +8,7 @@ use checkers::oracle::proof;
 use checkers::subject::Subject as _;
 use drawn::{Dice, Log};
 use ledger::PublicKey;
-use ledger::voters::Voter;
+use ledger::log::voters::Voter;
 use serde_json::{Value, json};
 
 use super::common::{made_up, node_key, public};

@@ -2,8 +2,8 @@
 
 mod verified;
 
-use crate::canonical::{Canonical, DecodeError, Decoder, Encoder};
-use crate::digest::write_hex;
+use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
+use crate::crypto::digest::write_hex;
 use std::fmt;
 
 /// An Ed25519 public key as its 32 bytes. It need not be a valid point; such a key verifies nothing.

@@ -7,7 +7,7 @@
 //! Absent on purpose: what was found bad. Whoever sends rubbish pays for it each time, and pushes nothing out.
 
 use super::{PublicKey, Signature};
-use crate::digest::{Digest, finish, hasher};
+use crate::crypto::digest::{Digest, finish, hasher};
 use std::sync::{Mutex, PoisonError};
 
 /// How many are remembered, in 512 KiB, which all nodes of a simulation share; each new one takes the place of one with the

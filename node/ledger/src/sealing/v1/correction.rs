@@ -1,10 +1,10 @@
 //! Corrections: the next version of a seal, over what came late. Nothing already booked is undone.
 
-use crate::asset::Handle;
-use crate::ledger::{Ledger, Work};
-use crate::refusal::Refusal;
-use crate::seal::SealRef;
-use crate::units::Epoch;
+use crate::model::asset::Handle;
+use crate::state::ledger::{Ledger, Work};
+use crate::log::refusal::Refusal;
+use crate::model::seal::SealRef;
+use crate::base::units::Epoch;
 
 impl Ledger {
     /// Makes version n + 1 of `(asset, epoch)` over its late statements, under rules 1.

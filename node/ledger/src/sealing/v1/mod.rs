@@ -1,20 +1,23 @@
-//! How the ledger seals: it checks, opens [`crate::seal::close`] on its own journals, and books what that returns.
+//! How the ledger seals: it checks, opens [`crate::model::seal::close`] on its own journals, and books what that returns.
 //!
-//! A refused sealing changes nothing: [`crate::seal::close`] only drafts.
+//! A refused sealing changes nothing: [`crate::model::seal::close`] only drafts.
 
-use crate::asset::{AssetId, Handle};
-use crate::balance::Flow;
-use crate::contract::Contract;
-use crate::digest::Digest;
-use crate::event::{Event, Sealed};
-use crate::journal::{Journal, SealRecord};
-use crate::ledger::{Ledger, Work};
-use crate::merit_order::PartnerView;
-use crate::refusal::Refusal;
-use crate::rules::Rules;
-use crate::seal::{Closed, Opening, Partners, SealRef, close};
-use crate::statement::{Kind, Statement, StatementId};
-use crate::units::Epoch;
+pub mod correction;
+pub mod epoch;
+
+use crate::model::asset::{AssetId, Handle};
+use crate::model::balance::Flow;
+use crate::model::contract::Contract;
+use crate::crypto::digest::Digest;
+use crate::log::event::{Event, Sealed};
+use crate::state::journal::{Journal, SealRecord};
+use crate::state::ledger::{Ledger, Work};
+use crate::model::merit_order::PartnerView;
+use crate::log::refusal::Refusal;
+use crate::state::rules_version::Rules;
+use crate::model::seal::{Closed, Opening, Partners, SealRef, close};
+use crate::model::statement::{Kind, Statement, StatementId};
+use crate::base::units::Epoch;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -1,17 +1,17 @@
 //! Closing a whole epoch: all trades are booked first, then everything that is due is closed from the bottom to the top, each asset once.
 
 use super::Part;
-use crate::asset::{Handle, ROOT_HANDLE};
-use crate::dealt::Deal;
-use crate::epoch::Queue;
-use crate::event::Event;
-use crate::leaves::Leaves;
-use crate::ledger::{Ledger, Work};
-use crate::outcome::Held;
-use crate::paged::Paged;
-use crate::refusal::Refusal;
-use crate::seal::SealRef;
-use crate::units::Epoch;
+use crate::model::asset::{Handle, ROOT_HANDLE};
+use crate::state::allocation_cache::Deal;
+use crate::sealing::v1::epoch::Queue;
+use crate::log::event::Event;
+use crate::crypto::leaf_cache::Leaves;
+use crate::state::ledger::{Ledger, Work};
+use crate::log::outcome::Held;
+use crate::base::radix_map::Paged;
+use crate::log::refusal::Refusal;
+use crate::model::seal::SealRef;
+use crate::base::units::Epoch;
 use std::collections::BTreeSet;
 
 type Scope<'a> = Option<&'a BTreeSet<Handle>>;

@@ -1,23 +1,25 @@
 //! Closing under rules 2: everything that an asset's lines should have is worked out first, then what they lack is booked and sealed.
 
-mod whole;
+pub(crate) mod totals;
+pub(crate) mod postings;
+mod epoch;
 
-use crate::asset::{Handle, ROOT_HANDLE};
-use crate::balance::Balance;
-use crate::contract::Direction;
-use crate::dealt::{Deal, reason};
-use crate::digest::Digest;
-use crate::event::{Event, Sealed};
-use crate::journal::{Book, Journal, SealRecord};
-use crate::ledger::{Ledger, Work};
-use crate::lines::{Account, Draft, Line, Lines, Subject};
-use crate::merit_order::Reason;
-use crate::refusal::Refusal;
-use crate::rules::Rules;
-use crate::seal::{Seal, SealRef, Served};
-use crate::statement::{MeterSide, Statement, StatementId};
-use crate::stored::{Stored, Tag};
-use crate::units::{Epoch, GramsCo2, OutOfRange, Wh};
+use crate::model::asset::{Handle, ROOT_HANDLE};
+use crate::model::balance::Balance;
+use crate::model::contract::Direction;
+use crate::state::allocation_cache::{Deal, reason};
+use crate::crypto::digest::Digest;
+use crate::log::event::{Event, Sealed};
+use crate::state::journal::{Book, Journal, SealRecord};
+use crate::state::ledger::{Ledger, Work};
+use crate::sealing::v2::postings::{Account, Draft, Line, Lines, Subject};
+use crate::model::merit_order::Reason;
+use crate::log::refusal::Refusal;
+use crate::state::rules_version::Rules;
+use crate::model::seal::{Seal, SealRef, Served};
+use crate::model::statement::{MeterSide, Statement, StatementId};
+use crate::state::stored::{Stored, Tag};
+use crate::base::units::{Epoch, GramsCo2, OutOfRange, Wh};
 use gridseal_deal::Delivered;
 use gridseal_deal::figures::Mix;
 use smallvec::SmallVec;

@@ -1,18 +1,18 @@
 //! Totals: what a meter drew under a label in an epoch. The ledger books what that is more or less than what is there, so a file that is sent
 //! twice counts once, and a better value corrects the old one.
 
-use crate::asset::{AssetId, Handle, ROOT};
-use crate::event::Event;
-use crate::ledger::{Ledger, Work};
-use crate::lines::{Draft, Line, Subject};
-use crate::outcome::Outcome;
-use crate::refusal::Refusal;
-use crate::roster::RosterBatch;
-use crate::rules::Rules;
-use crate::settlement::Settlement;
-use crate::statement::{MeterSide, StatementId};
-use crate::stored::{Stored, Tag};
-use crate::units::{Epoch, GramsCo2, MAX_FIGURE, MAX_SETTLEMENT, OutOfRange, Wh};
+use crate::model::asset::{AssetId, Handle, ROOT};
+use crate::log::event::Event;
+use crate::state::ledger::{Ledger, Work};
+use crate::sealing::v2::postings::{Draft, Line, Subject};
+use crate::log::outcome::Outcome;
+use crate::log::refusal::Refusal;
+use crate::model::roster::RosterBatch;
+use crate::state::rules_version::Rules;
+use crate::model::settlement::Settlement;
+use crate::model::statement::{MeterSide, StatementId};
+use crate::state::stored::{Stored, Tag};
+use crate::base::units::{Epoch, GramsCo2, MAX_FIGURE, MAX_SETTLEMENT, OutOfRange, Wh};
 use gridseal_deal::figures::Mix;
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Which assets have a journal in a frozen epoch.
 
-use crate::asset::Handle;
-use crate::canonical::{Decoder, Encoder};
-use crate::snapshot::{SnapshotError, inconsistent};
+use crate::model::asset::Handle;
+use crate::base::canonical::{Decoder, Encoder};
+use crate::state::snapshot::{SnapshotError, inconsistent};
 use std::sync::Arc;
 
 /// A bit for each asset, in pages that epochs share where they are alike.

@@ -1,16 +1,16 @@
 //! An epoch outside of the ledger: lent, on its way into files, or read from there.
 
-use super::present::Present;
-use crate::asset::Handle;
-use crate::canonical::{Canonical, Decoder, Encoder};
-use crate::digest::Digest;
-use crate::journal::Book;
-use crate::key::PublicKey;
-use crate::row::{Bounds, Row, SealRow};
-use crate::snapshot::{SnapshotError, inconsistent, restore_seals};
-use crate::statement::Label;
-use crate::stored::Tag;
-use crate::units::Epoch;
+use super::asset_bitmap::Present;
+use crate::model::asset::Handle;
+use crate::base::canonical::{Canonical, Decoder, Encoder};
+use crate::crypto::digest::Digest;
+use crate::state::journal::Book;
+use crate::crypto::key::PublicKey;
+use crate::state::archive_row::{Bounds, Row, SealRow};
+use crate::state::snapshot::{SnapshotError, inconsistent, restore_seals};
+use crate::model::statement::Label;
+use crate::state::stored::Tag;
+use crate::base::units::Epoch;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -15,17 +15,17 @@
 //! Absent on purpose: files, and any notion of their format.
 
 mod epoch;
-mod present;
+mod asset_bitmap;
 
-pub use crate::row::{Row, SealRow};
+pub use crate::state::archive_row::{Row, SealRow};
 pub use epoch::FrozenEpoch;
 
-use self::present::Present;
-use crate::canonical::{Canonical, Decoder, Encoder, canonical_struct};
-use crate::digest::Digest;
-use crate::journal::Book;
-use crate::snapshot::{SnapshotError, inconsistent};
-use crate::units::Epoch;
+use self::asset_bitmap::Present;
+use crate::base::canonical::{Canonical, Decoder, Encoder, canonical_struct};
+use crate::crypto::digest::Digest;
+use crate::state::journal::Book;
+use crate::state::snapshot::{SnapshotError, inconsistent};
+use crate::base::units::Epoch;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 

@@ -1,16 +1,16 @@
 //! The books of epochs, wherever they lie. Whoever reads or writes one comes here.
 
-use crate::asset::{AssetId, Handle, ROOT_HANDLE, Record};
-use crate::contract::ContractId;
-use crate::digest::Digest;
-use crate::event::Event;
-use crate::journal::{Book, JournalRef};
-use crate::ledger::{Ledger, Work};
-use crate::merkle::{self, Frontier};
-use crate::statement::{Kind, Statement};
-use crate::stored::{Stored, Tag};
-use crate::units::Epoch;
-use crate::words::Words;
+use crate::model::asset::{AssetId, Handle, ROOT_HANDLE, Record};
+use crate::model::contract::ContractId;
+use crate::crypto::digest::Digest;
+use crate::log::event::Event;
+use crate::state::journal::{Book, JournalRef};
+use crate::state::ledger::{Ledger, Work};
+use crate::crypto::merkle::{self, Frontier};
+use crate::model::statement::{Kind, Statement};
+use crate::state::stored::{Stored, Tag};
+use crate::base::units::Epoch;
+use crate::state::symbols::Words;
 use std::ops::Bound;
 use std::sync::Arc;
 
@@ -76,7 +76,7 @@ impl Ledger {
         self.words(book).statement(epoch, stored)
     }
 
-    /// A statement of [`crate::seal::close`], which has `asset` on one side, as it is stored; all its names are known.
+    /// A statement of [`crate::model::seal::close`], which has `asset` on one side, as it is stored; all its names are known.
     pub(crate) fn stored(&self, asset: Handle, statement: &Statement) -> Option<Stored> {
         let contract = |id: &ContractId| self.own_contract(asset, id);
         // Mostly it is the asset or one of its upstreams, whose names are compared sooner than looked up.

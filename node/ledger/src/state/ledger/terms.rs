@@ -1,14 +1,14 @@
 //! What holds in an epoch: its rules, upstreams, and contracts.
 
-use crate::action::Action;
-use crate::asset::{AssetId, Handle, Links, ROOT_HANDLE};
-use crate::contract::{Contract, Record};
-use crate::ledger::Ledger;
-use crate::refusal::Refusal;
-use crate::rule::Rule;
-use crate::rules::{Order, Rules};
-use crate::units::Epoch;
-use crate::voters::NodeId;
+use crate::log::action::Action;
+use crate::model::asset::{AssetId, Handle, Links, ROOT_HANDLE};
+use crate::model::contract::{Contract, Record};
+use crate::state::ledger::Ledger;
+use crate::log::refusal::Refusal;
+use crate::model::balancing_rule::Rule;
+use crate::state::rules_version::{Order, Rules};
+use crate::base::units::Epoch;
+use crate::log::voters::NodeId;
 use std::collections::BTreeMap;
 
 const TOO_OLD: Refusal = Refusal::RulesTooOld { needed: 2 };

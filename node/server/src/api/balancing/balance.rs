@@ -5,7 +5,7 @@
 //! `unsealedBalance`; everywhere else it is what it will be when sealed, but for contracts: what came from the upstream, less what
 //! went there.
 
-use ledger::seal::SealRef;
+use ledger::model::seal::SealRef;
 use ledger::{AssetId, Epoch, Ledger, Refusal};
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! Epochs at a glance: `balancing.epochs`, `balancing.epoch`, `balancing.course`.
 
-use ledger::overview::{EpochState, Flows, Party};
+use ledger::query::overview::{EpochState, Flows, Party};
 use ledger::{AssetId, Epoch, Ledger, ROOT};
 use serde_json::{Value, json};
 

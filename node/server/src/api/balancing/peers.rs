@@ -13,7 +13,7 @@
 
 use std::collections::BTreeMap;
 
-use ledger::statement::KindName;
+use ledger::model::statement::KindName;
 use ledger::{AssetId, Statement};
 use serde_json::{Map, Value, json};
 

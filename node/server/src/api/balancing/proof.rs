@@ -1,6 +1,6 @@
 //! What convinces a stranger: `balancing.proof`, and EAF's `balancing.decodeSeal`.
 
-use ledger::jws::thumbprint;
+use ledger::crypto::jws::thumbprint;
 use ledger::{NodeId, PublicKey, Refusal};
 use serde_json::{Value, json};
 

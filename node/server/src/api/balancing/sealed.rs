@@ -8,9 +8,9 @@
 //! node's own calculation wasn't done within about a second of sealing; `balancing.balance` has it later.
 
 use ledger::Ledger;
-use ledger::digest::digest;
-use ledger::journal::SealRecord;
-use ledger::jws::base64url;
+use ledger::crypto::digest::digest;
+use ledger::state::journal::SealRecord;
+use ledger::crypto::jws::base64url;
 use ledger::{AssetId, Epoch};
 use serde_json::json;
 

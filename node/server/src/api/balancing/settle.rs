@@ -1,6 +1,6 @@
 //! Settlements: `balancing.addSettlement`, `.addSettlements`, `.setSettlement`, `.setSettlements`, `.addRoster`.
 
-use ledger::canonical::Canonical;
+use ledger::base::canonical::Canonical;
 use ledger::{Action, GramsCo2, RosterBatch, Settlement};
 
 use crate::api::answer::Answer;

@@ -1,7 +1,7 @@
 //! Batches: what is refused is named by row, field and value, with what would be right; in every encoding.
 
-use ledger::canonical::Canonical;
-use ledger::roster::{Row, roster_id};
+use ledger::base::canonical::Canonical;
+use ledger::model::roster::{Row, roster_id};
 use ledger::{Action, AssetId, Epoch, GramsCo2, RosterBatch, Settlement, Wh};
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! `GET /api/events`, as a client reads it.
 
-use ledger::canonical::Canonical;
+use ledger::base::canonical::Canonical;
 use serde_json::{Value, json};
 
 use super::Client;

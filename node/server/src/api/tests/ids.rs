@@ -1,6 +1,6 @@
 //! Ids that look the same are the same.
 
-use ledger::canonical::Canonical;
+use ledger::base::canonical::Canonical;
 use ledger::{Action, AssetId};
 use serde_json::{Value, json};
 

@@ -188,7 +188,7 @@ fn the_token_names_the_seal_and_is_verified_only_if_it_is_a_nodes() {
     );
     // Another's signature over the same claims: decoded, and said to be nobody's.
     let (message, _) = token.rsplit_once('.').expect("three parts");
-    let forged = format!("{message}.{}", ledger::jws::base64url(&[1; 64]));
+    let forged = format!("{message}.{}", ledger::crypto::jws::base64url(&[1; 64]));
     let answer = client
         .get(&format!("/api/balancing/decodeSeal?seal={forged}"))
         .body;
@@ -216,10 +216,10 @@ fn a_seal_whose_block_this_node_has_not_signed_has_no_token() {
 fn a_proof_convinces_a_stranger() {
     let (client, seal) = taught();
     let proof = client.get("/api/balancing/proof?assetId=seller1&epoch=1337").body;
-    let proof: ledger::certificate::Proof = serde_json::from_value(proof).expect("a proof");
-    let verdict = ledger::certificate::verify(&proof, &[(1, public(&key(1)))]).expect("it holds");
+    let proof: ledger::query::certificate::Proof = serde_json::from_value(proof).expect("a proof");
+    let verdict = ledger::query::certificate::verify(&proof, &[(1, public(&key(1)))]).expect("it holds");
     assert_eq!(verdict.digest.to_string(), seal["digest"]);
-    assert!(ledger::certificate::verify(&proof, &[(1, public(&key(9)))]).is_err());
+    assert!(ledger::query::certificate::verify(&proof, &[(1, public(&key(9)))]).is_err());
 }
 
 #[test]

@@ -32,7 +32,7 @@ use axum::body::{Body, to_bytes};
 use axum::http::{HeaderMap, Request, StatusCode};
 use ed25519_dalek::{Signer, SigningKey};
 use futures::future::BoxFuture;
-use ledger::block::Attestation;
+use ledger::log::block::Attestation;
 use ledger::{
     Action, Body as EntryBody, Entry, Envelope, Epoch, Genesis, Ledger, NodeId, Nonce, PublicKey, Signature,
     Timestamp,
@@ -308,7 +308,7 @@ impl Client {
 
     /// Makes the node work by the newest rules.
     fn adopt(&self) {
-        let rules = ledger::rules::NEWEST;
+        let rules = ledger::state::rules_version::NEWEST;
         for (signer, action) in [
             (key(1), Action::KnowRules { node: NODE, rules }),
             (key(2), Action::AdoptRules { rules }),

@@ -401,5 +401,5 @@ fn the_public_key_is_a_pem_that_others_read() {
         .expect("RFC 4648, section 4");
     // RFC 8410: an algorithm without parameters, then the key.
     assert_eq!(der.len(), 44);
-    assert_eq!(answer["jwk"]["x"], ledger::jws::base64url(&der[12..]));
+    assert_eq!(answer["jwk"]["x"], ledger::crypto::jws::base64url(&der[12..]));
 }

@@ -1,7 +1,7 @@
 //! Packed batches: the same settlements in 20 bytes each.
 
-use ledger::canonical::Canonical;
-use ledger::roster::{Row, Rows, roster_id};
+use ledger::base::canonical::Canonical;
+use ledger::model::roster::{Row, Rows, roster_id};
 use ledger::{AssetId, Epoch, RosterBatch};
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! Readers of single parameters.
 
-use ledger::units::MAX_FIGURE;
+use ledger::base::units::MAX_FIGURE;
 use ledger::{AssetId, Epoch, MicroCurrency, PublicKey, Wh};
 use proptest::{prop_assert, prop_assert_eq, proptest};
 
@@ -182,7 +182,7 @@ fn keys_come_in_two_spellings() {
     let key = PublicKey([7; 32]);
     assert_eq!(read(public_key, &format!("\"{key}\"")), Ok(key));
     assert_eq!(
-        read(public_key, &format!("\"{}\"", ledger::jws::base64url(&key.0))),
+        read(public_key, &format!("\"{}\"", ledger::crypto::jws::base64url(&key.0))),
         Ok(key)
     );
     assert!(read(public_key, "\"07\"").is_err());

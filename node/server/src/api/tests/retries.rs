@@ -1,6 +1,6 @@
 //! Exactly once: Idempotency-Keys and envelopes.
 
-use ledger::canonical::Canonical;
+use ledger::base::canonical::Canonical;
 use ledger::{Action, AssetId, Epoch};
 use serde_json::{Value, json};
 
@@ -124,7 +124,7 @@ fn signed_envelopes_are_answered_as_their_actions() {
         (200, &json!("m"), &json!(0))
     );
     // The same envelope again, now as JSON: the first answer, but that the token is issued anew.
-    let text = ledger::jws::base64url(&envelope);
+    let text = ledger::crypto::jws::base64url(&envelope);
     let (mut again, mut first) = (
         client.done("envelope.submit", json!({ "envelope": text })),
         sealed.body,
@@ -181,7 +181,7 @@ fn an_envelope_with_one_settlement_answers_its_statement() {
     let envelope = client.solo.envelope(&key(2), [1; 16], action).to_bytes();
     let body = client.done(
         "envelope.submit",
-        json!({ "envelope": ledger::jws::base64url(&envelope) }),
+        json!({ "envelope": ledger::crypto::jws::base64url(&envelope) }),
     );
     assert_eq!(
         (&body["statement"]["energy"], &body["autoseal"]["seal"]["version"]),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use ledger::canonical::Canonical;
+use ledger::base::canonical::Canonical;
 use ledger::{Action, AssetId, Epoch, GramsCo2, Settlement, Wh};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};

@@ -1,7 +1,7 @@
 //! Totals: what a meter drew in an epoch, however often it is said.
 
-use ledger::canonical::Canonical;
-use ledger::roster::{Row, roster_id};
+use ledger::base::canonical::Canonical;
+use ledger::model::roster::{Row, roster_id};
 use ledger::{AssetId, Epoch, RosterBatch};
 use serde_json::{Value, json};
 

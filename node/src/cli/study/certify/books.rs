@@ -1,6 +1,6 @@
 //! The assets and contracts that a way of trading has in the cluster.
 
-use ledger::digest::digest;
+use ledger::crypto::digest::digest;
 use serde_json::{Value, json};
 use study::{Books, Dealt, Study};
 use unicode_normalization::UnicodeNormalization as _;

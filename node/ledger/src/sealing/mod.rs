@@ -1,0 +1,4 @@
+//! TODO
+
+pub(crate) mod v2;
+pub(crate) mod v1;
