@@ -43,6 +43,4 @@ pub mod stream;
 pub(crate) mod waiters;
 
 #[cfg(test)]
-mod start_tests;
-#[cfg(test)]
 mod testing;

@@ -8,6 +8,8 @@
 
 mod disk;
 mod error;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, OnceLock};
