@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::common::http::Request;
 use crate::common::{Answer, Cluster, Plan};
 use ed25519_dalek::{Signer as _, SigningKey};
-use gridseal::identity;
+use gridseal::keys::identity;
 use ledger::base::canonical::Canonical as _;
 use ledger::log::envelope::signing_bytes;
 use ledger::{Action, Envelope, Epoch, GramsCo2, Settlement, Signature, Timestamp, Wh};

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use self::expect::Expect;
 pub use self::read::{CaseError, load, parse};
-use server::falsify::{Falsify, Wrong};
+use server::byzantine::{Falsify, Wrong};
 
 use crate::faults::{Fault, Plan};
 use crate::report::Report;

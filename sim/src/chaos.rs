@@ -46,9 +46,9 @@ use checkers::history::History;
 use checkers::wal::Platter;
 use clap::Args;
 use parking_lot::Mutex;
-use server::config::{Cluster, Timing};
-use server::identity;
-use server::say;
+use server::base::config::{Cluster, Timing};
+use server::keys::identity;
+use server::base::output;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::clock::Time;

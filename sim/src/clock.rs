@@ -71,7 +71,7 @@ impl WallClock {
     }
 }
 
-impl server::seams::Clock for WallClock {
+impl server::base::seams::Clock for WallClock {
     fn now(&self) -> ledger::Timestamp {
         // A clock that is set before 1970 or past the end of time stands at 0, as the real one does.
         ledger::Timestamp::new(self.now_ms()).unwrap_or_default()

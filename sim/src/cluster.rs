@@ -10,10 +10,10 @@ use checkers::Violation;
 use ledger::{Digest, Genesis, NodeId, Timestamp};
 use parking_lot::Mutex;
 use server::api::backend::NodeStatus;
-use server::config::Cluster;
-use server::falsify::Falsify;
+use server::base::config::Cluster;
+use server::byzantine::Falsify;
 use server::gateway::{Backend as _, Gateway};
-use server::seams::Seams;
+use server::base::seams::Seams;
 use server::start::{NodeConfig, start};
 
 use crate::case::Case;

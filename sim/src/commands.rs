@@ -17,7 +17,7 @@ use crate::report::Report;
 use crate::run::Around;
 use crate::shrink::ShrinkArgs;
 use crate::{bare, disaster, html, mutants, scenario, story};
-use server::say;
+use server::base::output;
 
 /// What a seed runs.
 #[derive(Args, Clone, Debug)]

@@ -15,7 +15,7 @@ impl SimEntropy {
     }
 }
 
-impl server::seams::Entropy for SimEntropy {
+impl server::base::seams::Entropy for SimEntropy {
     fn fill(&self, bytes: &mut [u8]) {
         self.0.lock().fill(bytes);
     }

@@ -18,7 +18,7 @@ use checkers::wal::Platter;
 use checkers::watch::{Conclusion, Glance, Watch};
 use server::api::backend::NodeStatus;
 use server::archive::ArchiveStatus;
-use server::config::{self, Cluster};
+use server::base::config::{self, Cluster};
 use server::gateway::{Backend as _, Gateway};
 
 use crate::clock::EPOCH_MS;

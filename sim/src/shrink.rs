@@ -342,7 +342,7 @@ fn fewer<T: Clone>(mut items: Vec<T>, mut enough: impl FnMut(&[T]) -> bool) {
 
 #[cfg(test)]
 mod tests {
-    use server::falsify::{Falsify, Wrong};
+    use server::byzantine::{Falsify, Wrong};
 
     use super::*;
 

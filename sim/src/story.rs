@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use server::falsify::{Falsify, Wrong};
+use server::byzantine::{Falsify, Wrong};
 
 use crate::case::Case;
 use crate::faults::Fault;

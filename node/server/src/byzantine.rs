@@ -11,7 +11,7 @@ use ledger::base::units::MicroCurrency;
 use ledger::{Action, Applied, Body, ClusterId, Entry, Event, Ledger, Wh};
 use ledger::crypto::merkle;
 
-use crate::identity::sign_envelope;
+use crate::keys::identity::sign_envelope;
 
 /// From when on a node is wrong, and in what.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,39 +8,22 @@
 //! One way in (the log), one mutation (`Ledger::apply`), one way out (its events). [`start::start`] joins the
 //! parts over the [`seams`], the same in production and in the simulator.
 
+pub mod base;
+pub mod runtime;
+pub mod keys;
+pub mod cluster;
 pub(crate) mod actors;
-pub mod alarm;
 pub mod api;
 pub mod archive;
 pub mod backend;
-pub mod breaking;
+pub mod fault_injection;
 pub mod client;
-pub mod config;
-pub mod events;
-pub mod falsify;
-pub(crate) mod feed;
-pub(crate) mod founding;
+pub mod byzantine;
 pub mod gateway;
-pub mod glance;
-pub mod identity;
-pub mod jwks;
-pub mod jwt;
-pub(crate) mod listen;
-pub(crate) mod machine;
-pub(crate) mod membership;
+pub(crate) mod state_machine;
 pub mod metrics;
-pub(crate) mod notices;
-pub mod order;
-pub(crate) mod parts;
 pub mod recovery;
-pub mod restored;
-pub(crate) mod rules;
-pub mod say;
-pub mod seams;
-pub(crate) mod signed;
 pub mod start;
-pub mod stream;
-pub(crate) mod waiters;
 
 #[cfg(test)]
 mod testing;

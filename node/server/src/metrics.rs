@@ -18,7 +18,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use crate::backend::Backend;
-use crate::glance::{Counted, Glance};
+use crate::runtime::status::{Counted, Glance};
 
 /// Upper bounds of the latency buckets, in seconds: from a local read to the patience of a request.
 const BUCKETS: [f64; 14] = [

@@ -13,7 +13,8 @@ use ledger::{Action, Body, Digest, Entry, Genesis, Ledger, NodeId, Refusal, Sign
 use raft::offline::Image;
 use raft::{Disk, Payload, PeerAddr};
 
-use crate::{archive, identity, machine};
+use crate::{archive, state_machine};
+use crate::keys::identity;
 
 /// Why a recovery is not possible.
 #[derive(Debug, thiserror::Error)]
@@ -161,7 +162,7 @@ impl Source {
         let voters = voters
             .map(|member| (member.node, PeerAddr(member.peer.clone())))
             .collect();
-        let state = (index, machine::capture(ledger));
+        let state = (index, state_machine::capture(ledger));
         self.image.seed(to, (group, node), voters, state).await?;
         Ok((recovery, lineage))
     }

@@ -15,14 +15,14 @@ use parking_lot::RwLock;
 use raft::{Attachments, BoxFuture, Capture, Committed, Payload, RestoreError, StateMachine};
 use tokio::sync::{mpsc, watch};
 
-use crate::alarm::Alarms;
+use crate::runtime::alarm::Alarms;
 use crate::archive::{Archive, attachment};
 use crate::backend::Receipt;
-use crate::events::Events;
-use crate::falsify::{self, Falsify, Wrong};
-use crate::feed::{Backlog, Fed, Origin};
-use crate::glance::Board;
-use crate::waiters::{Told, Waiters};
+use crate::runtime::events::Events;
+use crate::byzantine::{self, Falsify, Wrong};
+use crate::runtime::feed::{Backlog, Fed, Origin};
+use crate::runtime::status::Board;
+use crate::backend::waiters::{Told, Waiters};
 
 /// Blocks of which contradicting signatures are counted.
 const CONTRADICTED: usize = 1024;
@@ -73,12 +73,12 @@ impl Machine {
         let falsify = self.falsify.as_ref().filter(|(wrong, _)| index >= wrong.from);
         let applied = match falsify.map(|(wrong, key)| (wrong.what, key)) {
             Some((Wrong::Books, key)) => {
-                let falsified = falsify::entry(ledger, &entry, key, self.cluster);
+                let falsified = byzantine::entry(ledger, &entry, key, self.cluster);
                 ledger.apply(index, &falsified)
             }
             Some((Wrong::Seals, _)) => {
                 let mut applied = ledger.apply(index, &entry);
-                falsify::seals(&mut applied);
+                byzantine::seals(&mut applied);
                 applied
             }
             // Sealing an epoch takes as long as there are assets; heartbeats must not wait behind it.
@@ -317,7 +317,7 @@ mod tests {
     use raft::FileDisk;
 
     use super::*;
-    use crate::config::Archiving;
+    use crate::base::config::Archiving;
     use crate::gateway::sign_envelope;
 
     /// The machine of a node that has applied nothing yet, and what hears from it.

@@ -5,7 +5,7 @@ use std::fmt;
 use std::path::Path;
 
 use serde::Deserialize;
-use server::falsify::{Falsify, Wrong};
+use server::byzantine::{Falsify, Wrong};
 use toml::Spanned;
 
 use super::{Case, Expect};

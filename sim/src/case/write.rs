@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use server::falsify::{Falsify, Wrong};
+use server::byzantine::{Falsify, Wrong};
 
 use super::Case;
 use crate::faults::duration::duration;

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use checkers::history::History;
 use ed25519_dalek::SigningKey;
-use server::config::{Archiving, Cluster, Limits, Log, Sealing, Timing};
-use server::identity::{Identity, node_dir};
+use server::base::config::{Archiving, Cluster, Limits, Log, Sealing, Timing};
+use server::keys::identity::{Identity, node_dir};
 
 use super::command;
 use super::netns::Namespaces;

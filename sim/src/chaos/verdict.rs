@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::plan::Class;
 use crate::clock::Time;
-use server::say;
+use server::base::output;
 
 /// What happens, line by line.
 #[derive(Clone, Debug)]

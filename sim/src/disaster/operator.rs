@@ -11,7 +11,7 @@ use raft::offline::{self, Image};
 use serde_json::json;
 use server::gateway::{Backend as _, Gateway, sign_envelope};
 use server::recovery::Source;
-use server::restored;
+use server::cluster::restored;
 use tokio::time::{Instant, sleep};
 
 use super::site::{self, SharedSite};

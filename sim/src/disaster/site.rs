@@ -10,7 +10,7 @@ use ledger::log::generation::Lineage;
 use ledger::{AssetId, Epoch, NodeId};
 use ledger::query::certificate;
 use server::gateway::{Backend as _, Gateway};
-use server::seams::Seams;
+use server::base::seams::Seams;
 use server::start::{Home, start_at};
 
 use super::certificates::{Certificates, Certified};

@@ -14,7 +14,7 @@ use ledger::{Action, Digest, Signature, Timestamp};
 use ledger::crypto::jws;
 use serde_json::{Value, json};
 use server::gateway::sign_envelope;
-use server::order::{self, Order, Task};
+use server::runtime::admin_command::{self, Order, Task};
 
 use super::Options;
 use crate::clock::{EPOCH_MS, Time};
@@ -332,7 +332,7 @@ impl Admin {
                 self.pause(50..=500).await;
                 continue;
             };
-            let body = self.signed(node, task, now + order::LIFETIME_MS / 2);
+            let body = self.signed(node, task, now + admin_command::LIFETIME_MS / 2);
             if self.rng.chance(PerMillion::percent(20)) {
                 self.misdirect(node, &body).await;
             }
@@ -382,12 +382,12 @@ impl Admin {
             nonce: self.rng.next().to_string(),
         };
         let sign = |message: &[u8]| Signature(self.key.sign(message).to_bytes());
-        order::issue(&order, &public(&self.key), sign)
+        admin_command::issue(&order, &public(&self.key), sign)
     }
 
     /// Gives an order under which another one's signature stands, and one that is for another cluster.
     async fn order_forged(&mut self, node: u64, task: Task, now: u64) {
-        let not_after = now + order::LIFETIME_MS / 2;
+        let not_after = now + admin_command::LIFETIME_MS / 2;
         let [one, other] = [(); 2].map(|()| self.token(self.load.cluster, node, task, not_after));
         let (Some((order, _)), Some((_, signature))) = (one.rsplit_once('.'), other.rsplit_once('.')) else {
             return;
@@ -406,7 +406,7 @@ impl Admin {
     /// Gives an order whose time is long over, or far ahead.
     async fn order_untimely(&mut self, node: u64, task: Task, now: u64) {
         // A node that was just started may have forgotten the last minute.
-        let far = 10 * order::LIFETIME_MS;
+        let far = 10 * admin_command::LIFETIME_MS;
         for not_after in [now.saturating_sub(far), now + far] {
             let body = self.signed(node, task, not_after);
             let answer = self.ask(node, "cluster.order", &body).await;

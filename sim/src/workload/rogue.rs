@@ -16,7 +16,7 @@ use ledger::crypto::jws;
 use parking_lot::Mutex;
 use serde_json::json;
 use server::gateway::sign_envelope;
-use server::stream::Reply;
+use server::base::stream_protocol::Reply;
 
 use super::Options;
 use crate::clock::{EPOCH_MS, Time};

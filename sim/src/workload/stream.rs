@@ -7,7 +7,7 @@ use ledger::crypto::digest::digest;
 use ledger::{Epoch, GramsCo2, Nonce, Settlement, Timestamp, Wh};
 use serde_json::{Value, json};
 use server::client::stream::StreamClient;
-use server::stream::Reply;
+use server::base::stream_protocol::Reply;
 
 use super::client::Client;
 use crate::http::{Answer, Http, Silence};

@@ -6,7 +6,7 @@ use ledger::{ClusterId, Digest};
 use tokio::sync::mpsc;
 
 use super::attestation::{Attestation, Verdict};
-use crate::alarm::Alarms;
+use crate::runtime::alarm::Alarms;
 
 /// The ledger made a block, and the balancing actor these seals.
 #[derive(Message)]

@@ -15,7 +15,7 @@ use tokio::sync::mpsc;
 
 use super::attestor::{Attestor, Restart};
 use super::balancing::{Balancing, Work};
-use crate::feed::{Backlog, Fed, Origin};
+use crate::runtime::feed::{Backlog, Fed, Origin};
 
 /// So many of an export's events are made and handed out before the next: some megabytes.
 const RESTORED_AT_ONCE: usize = 8192;

@@ -7,11 +7,11 @@ use parking_lot::RwLock;
 use tokio::sync::mpsc;
 
 use super::recompute;
-use crate::alarm::Alarms;
-use crate::feed::{Backlog, Fed};
+use crate::runtime::alarm::Alarms;
+use crate::runtime::feed::{Backlog, Fed};
 use crate::gateway::sign_envelope;
-use crate::glance::Board;
-use crate::parts::Parts;
+use crate::runtime::status::Board;
+use crate::runtime::supervisor::Parts;
 use crate::testing;
 
 fn epoch(n: u8) -> Epoch {

@@ -18,11 +18,11 @@ use ledger::crypto::jws::thumbprint;
 use ledger::{NodeId, PublicKey, Signature};
 use tokio::sync::{mpsc, watch};
 
-use crate::alarm::Alarms;
-use crate::falsify::{self, Falsify};
+use crate::runtime::alarm::Alarms;
+use crate::byzantine::{self, Falsify};
 use crate::gateway::Backend as _;
 use crate::gateway::Gateway;
-use crate::signed::{Own, Record, Signed};
+use crate::keys::last_signed::{Own, Record, Signed};
 
 /// Signatures offered at once.
 const BATCH: usize = 1024;
@@ -112,7 +112,7 @@ impl Signer {
             own = now;
             let signatures = headers
                 .drain(..)
-                .flat_map(|header| falsify::signed(self.falsify, header))
+                .flat_map(|header| byzantine::signed(self.falsify, header))
                 .map(|header| self.sign(&header))
                 .collect();
             self.signed.send_replace(own);

@@ -7,7 +7,7 @@ use super::answer::Answer;
 use super::call::Call;
 use super::error::Fault;
 use super::route::{Access, Body, Methods, Route};
-use crate::jwt;
+use crate::keys::jwt;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {

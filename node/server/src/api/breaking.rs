@@ -1,4 +1,4 @@
-//! `/api/break`: what a development cluster's nodes suffer on purpose, and what they are to suffer ([`crate::breaking`]).
+//! `/api/break`: what a development cluster's nodes suffer on purpose, and what they are to suffer ([`crate::fault_injection`]).
 //!
 //! Only this machine may ask, and in a browser only this node's own page: neither one of another origin, nor one whose name was pointed
 //! here, which would be of the same origin. So the name by which the node was called must be one of this machine.
@@ -15,8 +15,8 @@ use serde_json::json;
 
 use super::error::Fault;
 use super::{Edge, answer, browser};
-use crate::breaking::Order;
-use crate::listen::From;
+use crate::fault_injection::Order;
+use crate::runtime::listen::From;
 
 /// Where it is served.
 pub(super) const PATH: &str = "/api/break";

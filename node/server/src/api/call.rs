@@ -21,7 +21,7 @@ use super::params::Params;
 use super::room::Taken;
 use super::route::{Access, Body, Route};
 use super::{Edge, Limits, epochs, ids, query};
-use crate::glance;
+use crate::runtime::status;
 
 /// The header that makes an unsigned request exactly-once.
 pub(crate) const IDEMPOTENCY_KEY: &str = "idempotency-key";
@@ -150,7 +150,7 @@ impl Call {
 
     /// The ledger, for a short look. Of epochs in the archive it shows nothing: see [`Call::ledger_at`].
     pub(crate) fn ledger(&self) -> RwLockReadGuard<'_, Ledger> {
-        glance::read(self.backend.ledger())
+        status::read(self.backend.ledger())
     }
 }
 
@@ -163,7 +163,7 @@ pub(crate) async fn admit(backend: &dyn Backend, limits: Limits, action: &Action
 
 /// Refuses what belongs to rules that aren't in force.
 async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), Fault> {
-    let check = || glance::read(backend.ledger()).check_rules(action);
+    let check = || status::read(backend.ledger()).check_rules(action);
     if check().is_err() {
         // Others may have adopted them.
         backend.barrier().await?;
@@ -183,7 +183,7 @@ pub(crate) async fn ledger_at(
 ) -> Result<RwLockReadGuard<'_, Ledger>, Fault> {
     loop {
         {
-            let ledger = glance::read(backend.ledger());
+            let ledger = status::read(backend.ledger());
             if ledger.absent(epoch).is_none() {
                 return Ok(ledger);
             }

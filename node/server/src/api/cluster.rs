@@ -15,9 +15,9 @@ use super::params::{flag, string, whole};
 use super::route::{Access, Body, Methods, Route, optional, required, schema};
 use super::wire;
 use super::{health, outcome};
-use crate::glance::Summary;
-use crate::jwks;
-use crate::order::{self, Done};
+use crate::runtime::status::Summary;
+use crate::keys::jwks;
+use crate::runtime::admin_command::{self, Done};
 
 /// Blocks in one answer.
 const BLOCKS: usize = 1000;
@@ -241,7 +241,7 @@ async fn order(call: Call) -> Result<Answer, Fault> {
         let node = call.backend.status().node;
         // Before the first entry nobody is known to be an admin.
         let genesis = ledger.genesis().ok_or(Unanswered::NoLeader)?;
-        (node, order::read(&token, node, genesis, ledger.now())?)
+        (node, admin_command::read(&token, node, genesis, ledger.now())?)
     };
     let order = read.ok_or_else(|| Fault::Invalid {
         field: "order".to_owned(),
@@ -262,7 +262,7 @@ async fn adopt_rules(call: Call) -> Result<Answer, Fault> {
     outcome::answer(&call, receipt).await
 }
 
-/// The form in which [`crate::identity::read_genesis`] reads it back.
+/// The form in which [`crate::keys::identity::read_genesis`] reads it back.
 fn render(genesis: &Genesis) -> Value {
     let key = |key: &PublicKey| json!({ "x": base64url(&key.0), "kid": thumbprint(key) });
     let node =

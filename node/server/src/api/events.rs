@@ -2,7 +2,7 @@
 //!
 //! What belongs to one log entry comes together, and the last of it has the entry's index as its id: whoever comes back with that
 //! (`Last-Event-ID`), to whichever node, misses nothing, and may get again what he had of an entry. What he takes is written when he
-//! takes it; if he is slower than the ledger, he hears of a gap ([`crate::events`]).
+//! takes it; if he is slower than the ledger, he hears of a gap ([`crate::runtime::events`]).
 //!
 //! The id is a field of that last event, because some `EventSource` libraries ignore a block without data. Where there is no event to
 //! carry it, such clients (they send `Accept: text/event-stream`) get a `position` event; line readers get the id alone.
@@ -31,8 +31,8 @@ use super::json::Json;
 use super::params::{self, Params, Wrong};
 use super::route::{Access, Body, Methods, Route, optional, schema};
 use super::{Edge, body, query, wire};
-use crate::events::{EventId, Happened, Heard, Listener};
-use crate::glance;
+use crate::runtime::events::{EventId, Happened, Heard, Listener};
+use crate::runtime::status;
 
 /// Where they are served.
 pub(crate) const PATH: &str = "/api/events";
@@ -378,7 +378,7 @@ impl Teller {
         for begin in (first..end).step_by(READ as usize) {
             let some = READ.min(end - begin);
             let statements: Vec<Statement> = {
-                let ledger = glance::read(self.backend.ledger());
+                let ledger = status::read(self.backend.ledger());
                 ledger.booked(epoch, index, begin, some).collect()
             };
             if statements.len() < some as usize {

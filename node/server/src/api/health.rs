@@ -12,7 +12,7 @@ use serde_json::json;
 use super::Edge;
 use super::answer::{self, NOW};
 use super::backend::{Health, NodeStatus, Unanswered};
-use crate::glance::Glance;
+use crate::runtime::status::Glance;
 use crate::metrics::prometheus_text;
 
 /// What keeps a node from being ready; nothing, if it is.

@@ -15,7 +15,7 @@ use super::call::Call;
 use super::error::Fault;
 use super::json::Json;
 use super::route::Access;
-use crate::glance;
+use crate::runtime::status;
 
 /// What an id is of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -108,7 +108,7 @@ impl Call {
             self.backend.barrier().await?;
         }
         let backend = Arc::clone(&self.backend);
-        let ledger = glance::read(backend.ledger());
+        let ledger = status::read(backend.ledger());
         self.each_id(&mut |kind, id| {
             if let Some(tidy) = replacement(&ledger, kind, id) {
                 *id = tidy;
@@ -163,7 +163,7 @@ pub(crate) async fn check(backend: &dyn Backend, action: &Action) -> Result<(), 
     }
     // Another node may have taken the id down.
     backend.barrier().await?;
-    let ledger = glance::read(backend.ledger());
+    let ledger = status::read(backend.ledger());
     untidy(action, &|kind, id| kind.has(&ledger, id)).map_or(Ok(()), Err)
 }
 
@@ -176,7 +176,7 @@ pub(crate) async fn tidy_meters(backend: &dyn Backend, settlements: &mut [Settle
         return Ok(());
     }
     backend.barrier().await?;
-    let ledger = glance::read(backend.ledger());
+    let ledger = status::read(backend.ledger());
     for settlement in settlements {
         let tidy = replacement(&ledger, Kind::Asset, settlement.meter.as_str());
         if let Some(meter) = tidy.and_then(|id| id.parse().ok()) {

@@ -82,7 +82,7 @@ use ledger::Timestamp;
 use tokio::time::Instant;
 
 pub use crate::backend;
-use crate::config::Cluster;
+use crate::base::config::Cluster;
 use crate::metrics::Metrics;
 use backend::Backend;
 use call::Call;
@@ -158,7 +158,7 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
         .route("/readyz", get(health::readyz))
         .route("/metrics", get(health::metrics))
         .route("/api/openapi.json", get(openapi::serve))
-        .route(crate::stream::PATH, get(stream::open))
+        .route(crate::base::stream_protocol::PATH, get(stream::open))
         .route(events::PATH, get(events::serve))
         .route(breaking::PATH, get(breaking::look).post(breaking::order))
         .method_not_allowed_fallback(dispatch)

@@ -6,7 +6,7 @@ use ledger::{Action, Epoch, Ledger, ROOT, Refusal};
 
 use super::backend::Backend;
 use super::error::Fault;
-use crate::glance;
+use crate::runtime::status;
 
 /// What is wrong in a row: its place, the field, its value, and what would be right.
 type Wrong = (usize, &'static str, String, String);
@@ -33,7 +33,7 @@ pub(crate) fn explained(
             refusal:
                 refusal @ (Refusal::OutOfRange { .. } | Refusal::RootIsNoMeter {} | Refusal::RulesTooOld { .. }),
             ..
-        } => action().and_then(|action| wrong(&glance::read(backend.ledger()), &action, refusal)),
+        } => action().and_then(|action| wrong(&status::read(backend.ledger()), &action, refusal)),
         _ => None,
     };
     match found {

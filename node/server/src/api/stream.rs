@@ -1,4 +1,4 @@
-//! The node's end of the binary stream; what travels on it is described in [`crate::stream`].
+//! The node's end of the binary stream; what travels on it is described in [`crate::base::stream_protocol`].
 //!
 //! One task serves one connection: it reads what has arrived, asks the node for each frame, and writes all answers
 //! that are ready in one piece. A client that asks faster than the node answers, or reads slower, finds its bytes
@@ -27,8 +27,8 @@ use super::backend::Receipt;
 use super::call::{accepted, admit};
 use super::error::Fault;
 use super::{Edge, ids, rows};
-use crate::listen::SILENCE;
-use crate::stream::{self, Frame, PROTOCOL, Question, Reply};
+use crate::runtime::listen::SILENCE;
+use crate::base::stream_protocol::{self, Frame, PROTOCOL, Question, Reply};
 
 /// Questions of one connection that may be open at once.
 const WINDOW: usize = 4_096;
@@ -140,7 +140,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     /// Takes questions while there is room; whether it ran out of them.
     fn poll_questions(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
         while !self.last && self.has_room() {
-            match stream::take(&mut self.inbox, self.edge.limits.body_bytes) {
+            match stream_protocol::take(&mut self.inbox, self.edge.limits.body_bytes) {
                 Ok(Some(frame)) => self.ask(frame),
                 Ok(None) => {
                     self.inbox.reserve(READ);

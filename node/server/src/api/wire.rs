@@ -15,7 +15,7 @@ use serde::{Serialize, Serializer};
 use serde_json::{Map, Value, json};
 
 use super::error::Fault;
-use crate::glance::Summary;
+use crate::runtime::status::Summary;
 
 /// Sums are wider than any single figure; JSON readers are exact up to 2^53 and near beyond.
 pub(crate) fn sum(figure: i128) -> Value {

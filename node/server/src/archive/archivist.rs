@@ -11,7 +11,7 @@ use tokio::sync::{oneshot, watch};
 
 use super::files::{self, Names};
 use super::{Archive, Leaving, file};
-use crate::glance;
+use crate::runtime::status;
 
 impl Archive {
     /// Moves epochs out until the replica stops, and stops it when that fails. It begins before the replica, which applies what its log has
@@ -60,7 +60,7 @@ impl Archive {
 
     /// The next epoch to archive, and whether that can give way to everything else.
     pub(super) fn next(&self, ready_at: &watch::Receiver<Option<u64>>) -> Option<(Epoch, Pace)> {
-        let ledger = glance::read(&self.ledger);
+        let ledger = status::read(&self.ledger);
         let epoch = ledger.freezable(&self.limits.policy());
         self.at_work.store(epoch.is_some(), Ordering::Release);
         self.measure(&ledger);
@@ -75,12 +75,12 @@ impl Archive {
     }
 
     async fn archive(&self, epoch: Epoch, pace: Pace) -> io::Result<()> {
-        let Some(lent) = glance::read(&self.ledger).share(epoch) else {
+        let Some(lent) = status::read(&self.ledger).share(epoch) else {
             return Ok(());
         };
         let mut lent = raft::elsewhere(pace, || lent.survey()).await?;
         let unchanged = {
-            let ledger = glance::read(&self.ledger);
+            let ledger = status::read(&self.ledger);
             ledger.add_leaves(&mut lent);
             let files = ledger.unchanged(epoch);
             // The ledger refers to them at this moment.

@@ -26,9 +26,9 @@ use parking_lot::{Mutex, RwLock};
 use raft::{Attachment, Attachments, BoxFuture, Reader, Unreadable};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
-use crate::config::Archiving;
-use crate::feed::{Backlog, Fed};
-use crate::glance::Counted;
+use crate::base::config::Archiving;
+use crate::runtime::feed::{Backlog, Fed};
+use crate::runtime::status::Counted;
 
 /// The archive of one node.
 pub(crate) struct Archive {

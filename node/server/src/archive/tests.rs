@@ -22,7 +22,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::Archive;
 use super::files::{self, Names};
-use crate::config::Archiving;
+use crate::base::config::Archiving;
 use crate::gateway::sign_envelope;
 
 const EAGER: FreezePolicy = FreezePolicy {
@@ -405,7 +405,7 @@ const SOON: std::time::Duration = std::time::Duration::from_secs(60);
 fn archive_of(
     ledger: Ledger,
     directory: &std::path::Path,
-) -> (Archive, mpsc::UnboundedReceiver<crate::feed::Fed>) {
+) -> (Archive, mpsc::UnboundedReceiver<crate::runtime::feed::Fed>) {
     let cluster = ledger.cluster();
     let (fed, feed) = mpsc::unbounded_channel();
     let archive = Archive::new(
@@ -414,7 +414,7 @@ fn archive_of(
         FULL,
         cluster,
         fed.downgrade(),
-        crate::feed::Backlog::new(8 << 20),
+        crate::runtime::feed::Backlog::new(8 << 20),
     );
     (archive, feed)
 }
@@ -427,7 +427,7 @@ fn place() -> tempfile::TempDir {
 }
 
 /// The archive of the story, all of which lies there.
-async fn archived(directory: &std::path::Path) -> (Archive, mpsc::UnboundedReceiver<crate::feed::Fed>) {
+async fn archived(directory: &std::path::Path) -> (Archive, mpsc::UnboundedReceiver<crate::runtime::feed::Fed>) {
     let (_ready_at, ready) = watch::channel(Some(0));
     let (archive, feed) = archive_of(story().ledger, directory);
     archive.archive_all(&ready).await.expect("a disk");

@@ -11,6 +11,8 @@
 //! - an [`Unanswered`] other than [`Unanswered::Unknown`] means that the action had no effect and never will;
 //! - after [`Backend::barrier`] returns, the ledger shows everything acknowledged before it was called.
 
+pub(crate) mod waiters;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,11 +27,11 @@ use raft::DiskWork;
 use serde::{Deserialize, Serialize};
 
 use crate::archive::ArchiveStatus;
-use crate::breaking::Parent;
-use crate::config::Sealing;
-use crate::events::Events;
-use crate::glance::Glance;
-use crate::order::{Done, NotDone, Order};
+use crate::fault_injection::Parent;
+use crate::base::config::Sealing;
+use crate::runtime::events::Events;
+use crate::runtime::status::Glance;
+use crate::runtime::admin_command::{Done, NotDone, Order};
 
 /// A node, as its HTTP edge sees it.
 pub trait Backend: Send + Sync + 'static {

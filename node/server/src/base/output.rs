@@ -7,7 +7,7 @@ use std::io::{self, ErrorKind, Write as _};
 #[macro_export]
 macro_rules! say {
     ($($words:tt)*) => {
-        $crate::say::words(::std::format_args!($($words)*))
+        $crate::base::output::words(::std::format_args!($($words)*))
     };
 }
 
@@ -15,7 +15,7 @@ macro_rules! say {
 #[macro_export]
 macro_rules! note {
     ($($words:tt)*) => {
-        $crate::say::aside(::std::format_args!($($words)*))
+        $crate::base::output::aside(::std::format_args!($($words)*))
     };
 }
 
@@ -25,7 +25,7 @@ pub fn aside(words: Arguments<'_>) {
     let _ = writeln!(io::stderr().lock(), "{words}");
 }
 
-/// What [`say!`](crate::say!) does.
+/// What [`say!`](crate::base::output!) does.
 ///
 /// # Panics
 /// Standard output can't be written to: a full disk must not look like an empty result.

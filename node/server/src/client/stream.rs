@@ -1,4 +1,4 @@
-//! A client of the binary stream (see [`crate::stream`] for what travels on it).
+//! A client of the binary stream (see [`crate::base::stream_protocol`] for what travels on it).
 //!
 //! Many may ask at once over one connection; what they ask meanwhile leaves in one piece, and so do the answers
 //! that come back. A connection that breaks is not mended: whoever waits on it learns that his outcome is
@@ -16,7 +16,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadHalf, Wr
 use tokio::net::TcpStream;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::stream::{self, PATH, PROTOCOL, Question, Reply};
+use crate::base::stream_protocol::{self, PATH, PROTOCOL, Question, Reply};
 
 /// Questions that wait to be written before whoever asks has to wait.
 const QUEUE: usize = 4_096;
@@ -173,7 +173,7 @@ async fn write<S: AsyncWrite>(
 /// Reads answers until the node closes.
 async fn read<S: AsyncRead>(mut reading: ReadHalf<S>, mut inbox: BytesMut, open: &Open) -> io::Result<()> {
     loop {
-        while let Some(frame) = stream::take(&mut inbox, ANSWER).map_err(io::Error::other)? {
+        while let Some(frame) = stream_protocol::take(&mut inbox, ANSWER).map_err(io::Error::other)? {
             let number = frame.number;
             let reply = Reply::read(frame)?;
             let answer = open.lock().as_mut().and_then(|open| open.remove(&number));

@@ -17,7 +17,7 @@ use futures::future::join_all;
 use ledger::NodeId;
 use raft::{Disk, PeerAddr, Rejection, Replica};
 
-use crate::notices::Notices;
+use crate::runtime::notices::Notices;
 
 /// The directory of the record: an empty file named `<group id>-<disk id>`.
 const DIR: &str = "has-run";

@@ -13,7 +13,7 @@ use ledger::log::voters::Members;
 use raft::{PeerAddr, Replica, Role, Status};
 
 use crate::gateway::{Backend as _, Gateway, has_majority, roll_call};
-use crate::glance;
+use crate::runtime::status;
 
 /// How often a leader compares.
 const EVERY: Duration = Duration::from_millis(250);
@@ -106,7 +106,7 @@ pub(crate) async fn run(gateway: Gateway) {
             _ => continue,
         }
         // Before the genesis is applied nothing is wanted.
-        let Some(step) = next(glance::read(gateway.ledger()).members(), &status) else {
+        let Some(step) = next(status::read(gateway.ledger()).members(), &status) else {
             told = None;
             continue;
         };

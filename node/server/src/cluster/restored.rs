@@ -10,8 +10,8 @@ use std::time::Duration;
 use raft::offline::Image;
 use raft::{Disk, Quarantine, Replica};
 
-use crate::events::Events;
-use crate::notices::Notices;
+use crate::runtime::events::Events;
+use crate::runtime::notices::Notices;
 
 /// The directory of the mark, which is an empty file named after the [`State`].
 const DIR: &str = "copy";

@@ -24,7 +24,7 @@ use super::signatures::Signatures;
 use super::stamp::{Course, Stamper};
 use super::survey::Survey;
 use crate::backend::ChangeRefusal;
-use crate::glance;
+use crate::runtime::status;
 
 /// Batches under way at once. Two keep disk and network busy in turn; more only queue.
 const IN_FLIGHT: usize = 3;
@@ -152,13 +152,13 @@ impl Batcher {
             };
             let leads = role == Role::Leader && leader == Some(id) && !*self.alarmed.borrow();
             if let Some(stamper) = &mut leading {
-                let now = glance::read(&self.ledger).now();
+                let now = status::read(&self.ledger).now();
                 stamper.look(self.survey.course(now), now, Instant::now());
             }
             match &leading {
                 Some(_) if !leads => leading = None,
                 None if leads => {
-                    let now = glance::read(&self.ledger).now();
+                    let now = status::read(&self.ledger).now();
                     let stamper = Stamper::new(self.survey.course(now), now, Instant::now());
                     flights.extend(self.begin(&stamper));
                     leading = Some(stamper);
@@ -189,7 +189,7 @@ impl Batcher {
             match &leading {
                 _ if signatures.is_empty() => {}
                 Some(stamper) => {
-                    let (needless, due) = signatures.sort_out(&glance::read(&self.ledger));
+                    let (needless, due) = signatures.sort_out(&status::read(&self.ledger));
                     tell(needless, Ok(()));
                     signing.extend(due.map(|offers| self.propose(stamper, offers)));
                 }
@@ -219,7 +219,7 @@ impl Batcher {
     }
 
     fn begun(&self) -> bool {
-        glance::read(&self.ledger).genesis().is_some()
+        status::read(&self.ledger).genesis().is_some()
     }
 
     fn serves(&self, stamper: &Stamper) -> bool {
@@ -247,7 +247,7 @@ impl Batcher {
     /// Moves time on if the ledger's lags behind by a tick.
     fn tick(&self, stamper: &Stamper) -> Option<Flight> {
         let at = stamper.stamp();
-        let lag = Duration::from_millis(at.get().saturating_sub(glance::read(&self.ledger).now().get()));
+        let lag = Duration::from_millis(at.get().saturating_sub(status::read(&self.ledger).now().get()));
         (lag >= TICK).then(|| {
             self.entries(
                 vec![

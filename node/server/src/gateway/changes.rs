@@ -14,8 +14,8 @@ use raft::{Replica, Status};
 use super::batcher::NotProposed;
 use super::survey;
 use crate::backend::ChangeRefusal;
-use crate::config::check_address;
-use crate::glance;
+use crate::base::config::check_address;
+use crate::runtime::status;
 
 /// How long members have to acknowledge an entry that a majority has.
 const ROLL_CALL: Duration = Duration::from_secs(2);
@@ -70,7 +70,7 @@ pub(super) async fn check_as_leader(
     ledger: &RwLock<Ledger>,
     envelope: &Envelope,
 ) -> Result<(), NotProposed> {
-    let verdict = |responding: &BTreeSet<NodeId>| check(&glance::read(ledger), envelope, responding);
+    let verdict = |responding: &BTreeSet<NodeId>| check(&status::read(ledger), envelope, responding);
     let enough = |responding: &BTreeSet<NodeId>| {
         !matches!(verdict(responding), Err(ChangeRefusal::NoMajorityLeft { .. }))
     };
@@ -89,7 +89,7 @@ pub(super) async fn check_as_follower(
         (node == id || survey::probe(replica, node).await.is_ok()).then_some(node)
     });
     let responding = join_all(answers).await.into_iter().flatten().collect();
-    check(&glance::read(ledger), envelope, &responding).map_err(NotProposed::Refused)
+    check(&status::read(ledger), envelope, &responding).map_err(NotProposed::Refused)
 }
 
 /// Passes everything that the ledger itself refuses or answers as a retry.

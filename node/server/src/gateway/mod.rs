@@ -46,7 +46,7 @@ use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 pub use crate::backend::{Backend, NodeStatus, Receipt, Unanswered};
-pub use crate::identity::sign_envelope;
+pub use crate::keys::identity::sign_envelope;
 pub(crate) use archived::SHARES;
 pub(crate) use batcher::{Batcher, NotProposed, Offer};
 pub(crate) use changes::{has_majority, roll_call};
@@ -57,19 +57,19 @@ pub(crate) use orders::Given;
 pub(crate) use peers::Peers;
 pub(crate) use survey::Survey;
 
-use crate::alarm::Alarms;
+use crate::runtime::alarm::Alarms;
 use crate::archive::{Archive, ArchiveStatus};
 use crate::backend::Health;
-use crate::breaking::Parent;
-use crate::events::Events;
-use crate::feed::Backlog;
-use crate::glance::{self, Board, Glance};
-use crate::notices::Notices;
-use crate::order::{Done, NotDone, Order};
-use crate::parts::Parts;
-use crate::seams::Entropy;
-use crate::signed::Own;
-use crate::waiters::{Place, Waiters};
+use crate::fault_injection::Parent;
+use crate::runtime::events::Events;
+use crate::runtime::feed::Backlog;
+use crate::runtime::status::{self, Board, Glance};
+use crate::runtime::notices::Notices;
+use crate::runtime::admin_command::{Done, NotDone, Order};
+use crate::runtime::supervisor::Parts;
+use crate::base::seams::Entropy;
+use crate::keys::last_signed::Own;
+use crate::backend::waiters::{Place, Waiters};
 
 /// How long a client waits for this node's signature under a block.
 const SIGNATURE_PATIENCE: Duration = Duration::from_secs(1);
@@ -244,7 +244,7 @@ impl Gateway {
     }
 
     pub(crate) async fn look(&self) -> RwLockReadGuard<'_, Ledger> {
-        glance::look(&self.inner.ledger).await
+        status::look(&self.inner.ledger).await
     }
 
     /// A removed node gets no more entries: it would show old data, and never learn the outcome of a write.
@@ -665,7 +665,7 @@ impl Backend for Gateway {
         // A block that it signed before it was restarted has its signature in the log.
         let node = self.inner.replica.status().id;
         let in_log = || {
-            let ledger = glance::read(&self.inner.ledger);
+            let ledger = status::read(&self.inner.ledger);
             let block = ledger.block(index);
             block.is_some_and(|block| block.signatures.contains_key(&node))
         };
@@ -677,7 +677,7 @@ impl Backend for Gateway {
             let deadline = Instant::now() + CERTIFICATE_PATIENCE;
             loop {
                 let applied = {
-                    let ledger = glance::read(&self.inner.ledger);
+                    let ledger = status::read(&self.inner.ledger);
                     if ledger.block(index).is_some_and(|block| block.certified) {
                         return true;
                     }

@@ -7,7 +7,7 @@ use ledger::{Digest, Timestamp};
 use parking_lot::Mutex;
 use raft::{ChangeError, Replica, WaitError};
 
-use crate::order::{Done, NotDone, Task};
+use crate::runtime::admin_command::{Done, NotDone, Task};
 
 /// How long a snapshot may take while someone waits for it.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(60);

@@ -17,7 +17,7 @@ use super::batcher::{NotProposed, Offer};
 use super::protocol::{self, Request, Response};
 use super::survey::Survey;
 use super::{archived, changes};
-use crate::glance;
+use crate::runtime::status;
 
 /// The service behind the peers' port.
 pub(crate) struct Peers {
@@ -58,7 +58,7 @@ impl Peers {
     /// `None` if no node sends such an envelope.
     fn intake(&self, bytes: &[u8]) -> Option<Intake> {
         let envelope = Envelope::from_bytes(bytes).ok()?;
-        let ledger = glance::read(&self.ledger);
+        let ledger = status::read(&self.ledger);
         let refusal = ledger.check_envelope(&envelope).err();
         if matches!(refusal, Some(Refusal::BadSignature {})) {
             return None;
@@ -202,10 +202,10 @@ mod tests {
     use ledger::{Action, Body, Digest, Entry, Epoch, GramsCo2, Settlement, Signature, Timestamp, Wh};
 
     use super::*;
-    use crate::config::Sealing;
+    use crate::base::config::Sealing;
     use crate::gateway::sign_envelope;
-    use crate::glance::Board;
-    use crate::seams::SystemClock;
+    use crate::runtime::status::Board;
+    use crate::base::seams::SystemClock;
     use crate::testing::{genesis, key};
 
     fn peers(offers: mpsc::Sender<Offer>, ledger: Ledger) -> Peers {

@@ -19,9 +19,9 @@ use tokio::time::{Instant, MissedTickBehavior};
 use super::protocol::{self, Report, Request, Response};
 use super::stamp::{Clocks, Course, majority_time, millis};
 use crate::backend::{Health, Registry};
-use crate::config::Sealing;
-use crate::glance::{Board, Counted};
-use crate::seams::Clock;
+use crate::base::config::Sealing;
+use crate::runtime::status::{Board, Counted};
+use crate::base::seams::Clock;
 
 /// How often a member is probed.
 const EVERY: Duration = Duration::from_secs(1);

@@ -4,7 +4,7 @@ use ledger::PublicKey;
 use ledger::crypto::jws::thumbprint;
 use serde_json::{Value, json};
 
-use crate::identity::{self, key_x};
+use crate::keys::identity::{self, key_x};
 
 /// The set of these keys.
 pub fn set(keys: impl IntoIterator<Item = (u64, PublicKey)>) -> Value {

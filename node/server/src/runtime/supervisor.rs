@@ -16,8 +16,8 @@ use raft::Replica;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::alarm::Alarms;
-use crate::glance::Board;
+use crate::runtime::alarm::Alarms;
+use crate::runtime::status::Board;
 
 /// When a node ends, its parts do so in any order, and the reason may be told last: so much later at most.
 const LAST_WORD: Duration = Duration::from_secs(5);

@@ -8,7 +8,7 @@ use raft::Disk;
 use raft::offline::Owner;
 
 use super::error::StartError;
-use crate::founding::RunRecord;
+use crate::cluster::founding::RunRecord;
 
 /// Refuses a disk of another generation, and any disk but the one that the node has run with.
 pub(super) async fn check_disk(

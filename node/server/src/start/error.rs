@@ -4,7 +4,7 @@ use std::io;
 
 use ledger::NodeId;
 
-use crate::founding::lost_disk_remedy;
+use crate::cluster::founding::lost_disk_remedy;
 
 /// Why a node did not start.
 #[derive(Debug, thiserror::Error)]

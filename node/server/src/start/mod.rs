@@ -28,26 +28,27 @@ use tokio::task::JoinHandle;
 use self::disk::check_disk;
 pub use self::error::StartError;
 use crate::actors;
-use crate::alarm::Alarms;
+use crate::runtime::alarm::Alarms;
 use crate::api;
 use crate::archive::Archive;
-use crate::config::Cluster;
-use crate::events::Events;
-use crate::falsify::Falsify;
-use crate::feed::Backlog;
-use crate::founding::{Guard, RunRecord};
+use crate::base::config::Cluster;
+use crate::runtime::events::Events;
+use crate::byzantine::Falsify;
+use crate::runtime::feed::Backlog;
+use crate::cluster::founding::{Guard, RunRecord};
 use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Peers, Survey};
-use crate::glance::Board;
-use crate::listen::{self, HttpListener};
-use crate::machine::Machine;
-use crate::membership;
-use crate::notices::Notices;
-use crate::parts::Parts;
-use crate::rules;
-use crate::seams::Seams;
-use crate::signed::Record;
-use crate::waiters::Waiters;
-use crate::{recovery, restored};
+use crate::runtime::status::Board;
+use crate::runtime::listen::{self, HttpListener};
+use crate::state_machine::Machine;
+use crate::cluster::membership;
+use crate::runtime::notices::Notices;
+use crate::runtime::supervisor::Parts;
+use crate::cluster::rules_announcer;
+use crate::base::seams::Seams;
+use crate::keys::last_signed::Record;
+use crate::backend::waiters::Waiters;
+use crate::recovery;
+use crate::cluster::restored;
 
 /// Offers that wait for the batcher; beyond, whoever offers waits.
 const OFFERS: usize = 4096;
@@ -436,7 +437,7 @@ async fn finish(
     };
     parts.run("batcher", batcher.run());
     parts.run("membership", membership::run(gateway.clone()));
-    parts.errand("what says which rules it knows", rules::say(gateway.clone()));
+    parts.errand("what says which rules it knows", rules_announcer::say(gateway.clone()));
     parts.run(
         "teller of events",
         events.tell(replica.clone(), alarms.clone(), parts.stopping()),
@@ -574,7 +575,7 @@ fn raft_config(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{Log, Timing};
+    use crate::base::config::{Log, Timing};
 
     #[test]
     fn raft_is_told_what_the_cluster_file_says() {

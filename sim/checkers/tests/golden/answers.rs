@@ -18,8 +18,8 @@ use parking_lot::RwLock;
 use serde_json::{Map, Value, json};
 use server::api::backend::{Backend, NodeStatus, Receipt, Unanswered};
 use server::archive::ArchiveStatus;
-use server::config::Cluster as Config;
-use server::order::{Done, NotDone, Order};
+use server::base::config::Cluster as Config;
+use server::runtime::admin_command::{Done, NotDone, Order};
 use tower::ServiceExt as _;
 
 use super::common::{Cluster, node_key, public, script};

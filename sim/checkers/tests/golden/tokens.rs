@@ -7,7 +7,7 @@ use checkers::tokens;
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::Signature;
 use serde_json::{Value, json};
-use server::jwt::{Claims, issue};
+use server::keys::jwt::{Claims, issue};
 
 use super::common::public;
 use super::log::{Fixture, key};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use server::falsify::Falsify;
+use server::byzantine::Falsify;
 
 use crate::case::Case;
 use crate::faults::Fault;

@@ -9,7 +9,7 @@ use crate::api::call::{Call, known};
 use crate::api::error::Fault;
 use crate::api::params::{self, whole};
 use crate::api::route::{Access, Body, Methods, Route, optional, required, schema};
-use crate::jwt;
+use crate::keys::jwt;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {

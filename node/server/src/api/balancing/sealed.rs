@@ -4,7 +4,7 @@
 //! what went to it, after the contracts; `balancesum` is EAF's, before step 3. `upstream` is the side on which that energy
 //! flowed. `block` is the log index of the seal's block, which is also the `index` of the entry that made it.
 //!
-//! `seal` is a compact JWT ([`crate::jwt`]) which this node issues only for a block that it signed. It is null when the
+//! `seal` is a compact JWT ([`crate::keys::jwt`]) which this node issues only for a block that it signed. It is null when the
 //! node's own calculation wasn't done within about a second of sealing; `balancing.balance` has it later.
 
 use ledger::Ledger;
@@ -17,7 +17,7 @@ use serde_json::json;
 use super::shown::Shown;
 use crate::api::backend::Backend;
 use crate::api::wire;
-use crate::jwt::{self, Claims};
+use crate::keys::jwt::{self, Claims};
 
 /// A seal that still lacks its token.
 pub(crate) struct Sealed {

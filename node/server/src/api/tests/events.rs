@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::Client;
 use super::lesson::taught;
-use crate::events::Happened;
+use crate::runtime::events::Happened;
 
 /// What a listener gets who had everything up to the entry `after`: names and data, and the last position. The node then ends.
 fn heard(client: &Client, query: &str, after: u64) -> (Vec<(String, Value)>, u64) {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{BEGUN, Client, EPOCH_MS, key, public};
-use crate::jwt;
+use crate::keys::jwt;
 
 /// The lesson up to the seals.
 pub(super) fn taught() -> (Client, Value) {

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use tower::ServiceExt as _;
 
 use super::{BEGUN, Client, EPOCH_MS, Solo};
-use crate::config::Cluster;
+use crate::base::config::Cluster;
 
 /// Books one value of each meter in an epoch, all under the root.
 fn settle(client: &Client, epoch: u64, meters: std::ops::Range<u32>) {

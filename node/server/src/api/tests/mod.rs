@@ -43,9 +43,9 @@ use tower::ServiceExt;
 
 use super::backend::{Backend, NodeStatus, Receipt, Unanswered};
 use crate::archive::ArchiveStatus;
-use crate::config::Cluster;
-use crate::events::{Events, Happened};
-use crate::order::{self, Done, NotDone, Order, Task};
+use crate::base::config::Cluster;
+use crate::runtime::events::{Events, Happened};
+use crate::runtime::admin_command::{self, Done, NotDone, Order, Task};
 
 const NODE: NodeId = 1;
 const EPOCH_MS: u64 = 900_000;
@@ -160,10 +160,10 @@ impl Solo {
             cluster: ledger.cluster(),
             node: NODE,
             order: task,
-            not_after: ledger.now().plus(order::LIFETIME_MS),
+            not_after: ledger.now().plus(admin_command::LIFETIME_MS),
             nonce: "once".into(),
         };
-        order::issue(&order, &public(by), |message| {
+        admin_command::issue(&order, &public(by), |message| {
             Signature(by.sign(message).to_bytes())
         })
     }

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::lesson::taught;
 use super::{Client, NODE, key};
 use crate::api::backend::{NodeStatus, Unanswered};
-use crate::order::Task;
+use crate::runtime::admin_command::Task;
 
 #[test]
 fn every_answer_carries_the_ledgers_time() {
@@ -338,7 +338,7 @@ fn the_genesis_reads_back_as_the_file_it_is() {
     let folder = tempfile::tempdir().expect("a directory");
     let path = folder.path().join("genesis.json");
     std::fs::write(&path, got.to_string()).expect("writable");
-    let genesis = crate::identity::read_genesis(&path).expect("a genesis");
+    let genesis = crate::keys::identity::read_genesis(&path).expect("a genesis");
     assert_eq!(genesis.cluster(), client.solo.ledger.read().cluster());
 }
 

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::lesson::taught;
 use super::{Client, key};
 use crate::api::{openapi, route};
-use crate::order::Task;
+use crate::runtime::admin_command::Task;
 
 /// Holds a value against a schema: the part of JSON Schema that the document uses.
 fn holds(schema: &Value, value: &Value, document: &Value, at: &str) -> Result<(), String> {

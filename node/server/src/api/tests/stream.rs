@@ -16,10 +16,10 @@ use crate::api::nodes::Neighbours;
 use crate::api::room::Room;
 use crate::api::{Edge, Limits, stream};
 use crate::client::stream::StreamClient;
-use crate::config::Cluster;
-use crate::listen::SILENCE;
+use crate::base::config::Cluster;
+use crate::runtime::listen::SILENCE;
 use crate::metrics::Metrics;
-use crate::stream::{Question, Reply, take};
+use crate::base::stream_protocol::{Question, Reply, take};
 
 const LIMITS: Limits = Limits {
     body_bytes: 4 << 10,

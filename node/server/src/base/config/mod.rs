@@ -5,7 +5,7 @@
 //! misspelt option is never a silent default. Every option but the nodes has a default; the `cluster.toml` at
 //! the repository's root shows them all and is built into the binary ([`Cluster::shipped`]).
 //!
-//! Absent on purpose: keys (they are files of their own, see [`crate::identity`]), and anything that changes
+//! Absent on purpose: keys (they are files of their own, see [`crate::keys::identity`]), and anything that changes
 //! what the ledger computes, except `epoch_ms` and `development`, which the genesis fixes for ever.
 
 mod file;

@@ -35,7 +35,7 @@ use self::keys::write_new;
 pub use self::keys::{
     Fill, ensure_key, key_x, os_entropy, parse_key_x, public, read_key, renew_key, sign_envelope,
 };
-use crate::config::Cluster;
+use crate::base::config::Cluster;
 
 /// What a node needs to know of itself and of the cluster.
 #[derive(Debug, Clone)]

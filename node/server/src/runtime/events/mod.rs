@@ -16,7 +16,7 @@ use tokio::sync::watch;
 
 use self::id::Checks;
 pub(crate) use self::id::EventId;
-use crate::alarm::Alarms;
+use crate::runtime::alarm::Alarms;
 
 /// Memory that is kept, in bytes: nearly, for what an entry did is only estimated.
 const MOST: usize = 16 << 20;

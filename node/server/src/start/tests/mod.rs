@@ -11,9 +11,9 @@ use self::three::{
     Held, Three, act, asked, certified, edge, epoch, has_begun, key, on_local_set, reached, settle, stop,
     story, upsert, within,
 };
-use crate::falsify::{self, Falsify, Wrong};
+use crate::byzantine::{self, Falsify, Wrong};
 use crate::gateway::{Backend as _, Unanswered, sign_envelope};
-use crate::order::{NotDone, Order, Task};
+use crate::runtime::admin_command::{NotDone, Order, Task};
 use crate::start::Node;
 
 #[tokio::test]
@@ -542,7 +542,7 @@ async fn what_a_node_signs_falsely_counts_for_nothing_and_alarms_nobody() {
         for node in &nodes {
             certified(node, 6).await;
             for block in node.gateway().ledger().read().blocks(0, usize::MAX) {
-                let rightly = falsify::signed(lies, block.header.clone()).contains(&block.header);
+                let rightly = byzantine::signed(lies, block.header.clone()).contains(&block.header);
                 assert!(rightly || !block.signatures.contains_key(&2), "{block:?}");
             }
             let alarms = node.gateway().alarms().list();
@@ -570,7 +570,7 @@ async fn a_node_signs_anew_what_it_had_written_down_and_the_log_does_not_have() 
             }
             // Of some blocks it signs the right header as well.
             let header = newest().header;
-            if !falsify::signed(lies, header.clone()).contains(&header) {
+            if !byzantine::signed(lies, header.clone()).contains(&header) {
                 break;
             }
         }

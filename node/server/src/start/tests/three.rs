@@ -17,10 +17,10 @@ use raft::{BoxFuture, BoxStream, FileDisk, Listener, Network};
 use tokio::sync::mpsc;
 use tower::ServiceExt as _;
 
-use crate::config::Cluster;
-use crate::falsify::Falsify;
+use crate::base::config::Cluster;
+use crate::byzantine::Falsify;
 use crate::gateway::{Backend as _, Receipt};
-use crate::seams::{Clock, Seams, SystemClock, SystemEntropy};
+use crate::base::seams::{Clock, Seams, SystemClock, SystemEntropy};
 use crate::start::{Node, NodeConfig, start};
 
 /// Connections are pairs of pipes; an address is a name.
