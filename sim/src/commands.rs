@@ -8,15 +8,17 @@ use checkers::coverage;
 use clap::Args;
 use serde_json::json;
 
-use crate::bench::{self, BenchArgs};
+use crate::tools::bench::{self, BenchArgs};
 use crate::case::{self, Case};
-use crate::explore::{self, ExploreArgs};
-pub use crate::output::can_write;
-use crate::output::named;
-use crate::report::Report;
-use crate::run::Around;
-use crate::shrink::ShrinkArgs;
-use crate::{bare, disaster, html, mutants, scenario, story};
+use crate::tools::explore::{self, ExploreArgs};
+pub use crate::support::output::can_write;
+use crate::support::output::named;
+use crate::case::report::Report;
+use crate::harness::run::Around;
+use crate::tools::shrink::ShrinkArgs;
+use crate::harness::{raft_only, disaster, scenario};
+use crate::tools::{html, story};
+use crate::mutants;
 use server::base::output;
 
 /// What a seed runs.
@@ -170,7 +172,7 @@ pub fn run(args: &RunArgs) -> io::Result<bool> {
 /// `sim raft`.
 pub fn raft(args: &SeedArgs) -> io::Result<bool> {
     let case = args.case();
-    let report = args.around.run(case.seed, || bare::run(&case))?;
+    let report = args.around.run(case.seed, || raft_only::run(&case))?;
     Ok(print(&report, args.around.json))
 }
 

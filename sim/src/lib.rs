@@ -19,41 +19,15 @@ compile_error!(
      seeded, and a seed would not mean one run. An environment's RUSTFLAGS overrides the file: unset it."
 );
 
-mod aftermath;
-mod alone;
-pub mod bare;
-pub mod bench;
-mod cargo;
+pub mod support;
+pub mod env;
+pub mod harness;
+pub mod tools;
 pub mod case;
 pub mod chaos;
-pub mod child;
-pub mod clock;
-pub mod cluster;
 pub mod commands;
-pub mod disaster;
-pub mod disk;
-pub mod entropy;
-pub mod explore;
 pub mod faults;
-mod founding;
-pub mod host;
-pub mod html;
-pub mod http;
 pub mod mutants;
-pub mod network;
-pub mod observer;
-mod output;
-mod product;
-pub mod report;
-pub mod rng;
-pub mod run;
-pub mod scenario;
-pub mod shrink;
-pub mod story;
-pub mod timeline;
-pub mod trace;
-pub mod watchdog;
 pub mod workload;
-pub mod world;
 
 pub use workload::{admin, rogue};

@@ -3,7 +3,8 @@
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use sim::{bench, chaos, commands, explore, mutants, shrink};
+use sim::tools::{bench, explore, shrink};
+use sim::{chaos, commands, mutants};
 
 /// A run takes and gives back millions of small pieces of memory; nothing of a trace depends on where they lie.
 #[global_allocator]

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 use sim::case::Case;
-use sim::run::Around;
-use sim::{bare, child};
+use sim::harness::run::Around;
+use sim::harness::raft_only;
+use sim::support::child;
 
 /// The simulator that was built with the tests.
 const SIM: &str = env!("CARGO_BIN_EXE_sim");
@@ -27,7 +28,7 @@ fn one_seed_is_one_run_in_one_process() {
     let around = Around::default();
     for seed in [1, 2] {
         let case = Case::of_seed(seed, 5, 12_000);
-        let [first, second] = [(); 2].map(|()| around.run(seed, || bare::run(&case)).expect("a run"));
+        let [first, second] = [(); 2].map(|()| around.run(seed, || raft_only::run(&case)).expect("a run"));
         assert!(first.events > 1_000, "only {} events", first.events);
         assert_eq!(first.trace, second.trace, "replicas, seed {seed}");
     }

@@ -5,5 +5,5 @@ mod promises;
 mod scenarios;
 
 /// Held by whoever simulates in this process. Two runs of a seed are equal only if they begin with equal remainders of tokio's task ids,
-/// which another run at the same time would shift (see `sim::world`).
+/// which another run at the same time would shift (see `sim::env::world`).
 static SIMULATING: parking_lot::Mutex<()> = parking_lot::Mutex::new(());

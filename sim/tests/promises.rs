@@ -1,10 +1,10 @@
 //! A few seeds hold every promise, and a disk that lies is noticed: the first by the second would prove nothing.
 
-use sim::bare;
+use sim::harness::raft_only;
 use sim::case::Case;
 use sim::faults::Plan;
-use sim::report::Report;
-use sim::run::Around;
+use sim::case::report::Report;
+use sim::harness::run::Around;
 
 fn replicas(seed: u64, lying_disks: bool) -> Report {
     let case = Case {
@@ -12,7 +12,7 @@ fn replicas(seed: u64, lying_disks: bool) -> Report {
         ..Case::of_seed(seed, 5, 15_000)
     };
     let _alone = crate::SIMULATING.lock();
-    let run = Around::default().run(seed, || bare::run(&case));
+    let run = Around::default().run(seed, || raft_only::run(&case));
     run.expect("a run")
 }
 

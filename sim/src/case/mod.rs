@@ -4,6 +4,7 @@
 //! Scenarios that ship, seeds that once failed and what is left of one after shrinking are all such files: TOML, one
 //! `[[fault]]` a step, expectations as sentences ([`expect`]). What a file says decides the run to the byte.
 
+pub mod report;
 pub mod expect;
 mod read;
 mod write;
@@ -15,8 +16,8 @@ pub use self::read::{CaseError, load, parse};
 use server::byzantine::{Falsify, Wrong};
 
 use crate::faults::{Fault, Plan};
-use crate::report::Report;
-use crate::rng::{PerMillion, Rng};
+use crate::case::report::Report;
+use crate::support::rng::{PerMillion, Rng};
 use crate::workload::Mix;
 
 /// One run, and what is expected of it.

@@ -7,9 +7,9 @@ use checkers::Violation;
 use serde::Serialize;
 
 use crate::mutants;
-use crate::timeline::Timeline;
-use crate::trace;
-use crate::world::{AMID_CHANGE, World};
+use crate::faults::timeline::Timeline;
+use crate::support::trace;
+use crate::env::world::{AMID_CHANGE, World};
 
 /// What a run found.
 #[derive(Clone, Debug, Serialize)]

@@ -8,8 +8,8 @@ use futures::future::BoxFuture;
 use raft::{BoxStream, Listener, Network, TcpNetwork};
 
 use super::layout::Place;
-use crate::host::ip;
-use crate::http::API_PORT;
+use crate::env::host::ip;
+use crate::workload::http::API_PORT;
 
 /// TCP, under the addresses of the simulation.
 #[derive(Debug)]

@@ -15,8 +15,8 @@ use super::command;
 use super::netns::Namespaces;
 use super::proxy::Proxy;
 use super::undo::Undo;
-use crate::cargo;
-use crate::rng::Rng;
+use crate::support::cargo;
+use crate::support::rng::Rng;
 
 /// Ports of nodes that share this machine's address: below those from which the system takes its own.
 const PORTS: std::ops::Range<u16> = 10_000..30_000;

@@ -51,8 +51,8 @@ use server::keys::identity;
 use server::base::output;
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::clock::Time;
-use crate::product::Product;
+use crate::env::clock::Time;
+use crate::harness::product::Product;
 use crate::workload;
 use crate::workload::roster::Roster;
 

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::plan::Class;
-use crate::clock::Time;
+use crate::env::clock::Time;
 use server::base::output;
 
 /// What happens, line by line.

@@ -13,8 +13,8 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::nodes::Nodes;
-use crate::clock::Time;
-use crate::http::Http;
+use crate::env::clock::Time;
+use crate::workload::http::Http;
 
 /// Between two looks at a node.
 const LOOK: Duration = Duration::from_millis(100);

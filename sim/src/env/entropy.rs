@@ -2,7 +2,7 @@
 
 use parking_lot::Mutex;
 
-use crate::rng::Rng;
+use crate::support::rng::Rng;
 
 /// A node's randomness.
 #[derive(Debug)]

@@ -21,14 +21,14 @@ use tokio::sync::watch;
 use tokio::task::{JoinHandle, LocalSet};
 use tokio::time::Instant;
 
-use crate::clock::{Time, WallClock};
-use crate::disk::{Loss, Mount, SimDisk};
-use crate::entropy::SimEntropy;
-use crate::network::{Attached, SimNet};
-use crate::rng::Rng;
-use crate::timeline::{self, What};
-use crate::trace::{self, Who};
-use crate::watchdog;
+use crate::env::clock::{Time, WallClock};
+use crate::env::disk::{Loss, Mount, SimDisk};
+use crate::env::entropy::SimEntropy;
+use crate::env::network::{Attached, SimNet};
+use crate::support::rng::Rng;
+use crate::faults::timeline::{self, What};
+use crate::support::trace::{self, Who};
+use crate::support::watchdog;
 
 /// How finely time moves.
 pub const TICK: Duration = Duration::from_millis(1);

@@ -1,6 +1,7 @@
 //! What goes wrong, and when: a schedule that a seed draws before the run begins, so that it can be read, told and
 //! shrunk.
 
+pub mod timeline;
 pub mod duration;
 mod operations;
 mod swarm;
@@ -9,7 +10,7 @@ pub mod words;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::rng::{PerMillion, Rng};
+use crate::support::rng::{PerMillion, Rng};
 
 /// What becomes of a disk's changes that were not synced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +58,7 @@ pub enum Fault {
     Reset(u64, u64),
     /// What lies between two nodes forgets their connections: nothing arrives on them any more, and neither is told. New ones work.
     Lose(u64, u64),
-    /// A process ends; see [`crate::host::Host::crash`].
+    /// A process ends; see [`crate::env::host::Host::crash`].
     Crash {
         /// Whose.
         node: u64,

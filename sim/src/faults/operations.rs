@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 
 use super::{Fault, Plan};
 use crate::faults::Loss;
-use crate::rng::{PerMillion, Rng};
+use crate::support::rng::{PerMillion, Rng};
 
 /// A cluster has at least so many voters,
 const FEWEST: usize = 3;

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use super::{Fault, Plan, Way};
 use crate::faults::Loss;
-use crate::rng::{PerMillion, Rng};
+use crate::support::rng::{PerMillion, Rng};
 
 /// Adds what this seed has of them to a plan.
 pub(super) fn more(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_ms: u64) {

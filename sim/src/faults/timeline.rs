@@ -1,7 +1,7 @@
 //! What is worth drawing and telling of a run: who lived, who led, which disks were in trouble, what clients asked,
 //! how far the certificates reached.
 //!
-//! Kept beside the [`crate::trace`], which has everything but as text: this is the part that a report, a story and the
+//! Kept beside the [`crate::support::trace`], which has everything but as text: this is the part that a report, a story and the
 //! expectations of a scenario are made of. One timeline at a time belongs to a thread; without one, noting does
 //! nothing. It never reaches the code under test, and takes time and author from the trace.
 
@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use crate::faults::Fault;
-use crate::trace::{self, Who};
+use crate::support::trace::{self, Who};
 
 /// Syncs that take less are no trouble.
 const SLOW_SYNC_MS: u64 = 20;

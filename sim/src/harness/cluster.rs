@@ -17,14 +17,14 @@ use server::base::seams::Seams;
 use server::start::{NodeConfig, start};
 
 use crate::case::Case;
-use crate::clock::EPOCH_MS;
-use crate::founding::EPOCH_LENGTH_MS;
-pub use crate::founding::{key, node_key, peer, public};
-use crate::host::{Machine, Program, ip};
-use crate::http::API_PORT;
-use crate::rng::{PerMillion, Rng};
-use crate::timeline::{self, Role, What};
-use crate::trace;
+use crate::env::clock::EPOCH_MS;
+use crate::workload::genesis::EPOCH_LENGTH_MS;
+pub use crate::workload::genesis::{key, node_key, peer, public};
+use crate::env::host::{Machine, Program, ip};
+use crate::workload::http::API_PORT;
+use crate::support::rng::{PerMillion, Rng};
+use crate::faults::timeline::{self, Role, What};
+use crate::support::trace;
 
 /// How long a node may take to notice that its own ledger computes wrongly, in milliseconds in which it hears of entries: of
 /// packed batches it notices when they are sealed, or by what the others sign, and for that it must hear of them.
@@ -396,7 +396,7 @@ async fn node(common: Common, machine: Machine) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::trace::Who;
+    use crate::support::trace::Who;
 
     /// When the complaint came, if a node with a wrong ledger is looked at every 20 ms until then, and applies an entry
     /// every so often, from a moment on.

@@ -10,7 +10,7 @@ use checkers::oracle::judge::Payload;
 use checkers::replay::{self, Files, Snapshots};
 use drawn::{Archiving, Dice, Log};
 
-use crate::product::Product;
+use crate::harness::product::Product;
 
 /// Logs a run.
 const LOGS: u64 = 6;

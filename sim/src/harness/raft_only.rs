@@ -21,11 +21,11 @@ use raft::{
 
 use crate::case::Case;
 use crate::faults::Plan;
-use crate::host::{Machine, Program, ip};
-use crate::report::Report;
-use crate::rng::Rng;
-use crate::trace;
-use crate::world::{Setup, World};
+use crate::env::host::{Machine, Program, ip};
+use crate::case::report::Report;
+use crate::support::rng::Rng;
+use crate::support::trace;
+use crate::env::world::{Setup, World};
 
 /// The port replicas listen on.
 const PORT: u16 = 4000;

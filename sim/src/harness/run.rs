@@ -10,9 +10,10 @@ use clap::Args;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt;
 
-use crate::report::Report;
-use crate::trace::{self, Who};
-use crate::{timeline, watchdog};
+use crate::case::report::Report;
+use crate::support::trace::{self, Who};
+use crate::faults::timeline;
+use crate::support::watchdog;
 
 /// What of the code under test is traced: all of ours, and of openraft what it warns of. Its other lines cost
 /// more than the run itself and say little that the network and disk events don't show.

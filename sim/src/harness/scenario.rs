@@ -10,19 +10,19 @@ use checkers::Violation;
 use checkers::history::History;
 use parking_lot::Mutex;
 
-use crate::aftermath::Aftermath;
-use crate::alone;
+use crate::harness::final_phase_faults::Aftermath;
+use crate::harness::ledger_fuzz;
 use crate::case::Case;
-use crate::cluster::{Common, Seen};
+use crate::harness::cluster::{Common, Seen};
 use crate::faults::Fault;
-use crate::observer::Observer;
-use crate::report::Report;
-use crate::rng::{PerMillion, Rng};
-use crate::timeline;
-use crate::trace::{self, Who};
+use crate::harness::observer::Observer;
+use crate::case::report::Report;
+use crate::support::rng::{PerMillion, Rng};
+use crate::faults::timeline;
+use crate::support::trace::{self, Who};
 use crate::workload;
 use crate::workload::roster::Roster;
-use crate::world::{Setup, World};
+use crate::env::world::{Setup, World};
 
 /// Virtual time after the last fault within which the cluster must have answered all final questions.
 const HEALED_MS: u64 = 60_000;
@@ -160,7 +160,7 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
     // The ledger applies logs once more here. If it panics over one, the panic is noted, and the other is judged all the same.
     trace::enter(at_ms, Who::World);
     let concluded = catch_unwind(AssertUnwindSafe(|| observer.conclude(at_ms, &history)));
-    let alone = catch_unwind(|| alone::judge(seed))
+    let alone = catch_unwind(|| ledger_fuzz::judge(seed))
         .unwrap_or_default()
         .into_iter();
     let alone = alone.map(|(checker, what)| Violation { at_ms, checker, what });

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use crate::cargo;
+use crate::support::cargo;
 
 /// Builds it, and says where it is.
 ///

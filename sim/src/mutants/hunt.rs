@@ -13,7 +13,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::list::Mutant;
-use crate::child::{self, Outcome};
+use crate::support::child::{self, Outcome};
 
 /// What a run may take. One of thirty virtual seconds takes a few real ones on an idle machine.
 const PATIENCE: Duration = Duration::from_secs(150);
@@ -214,7 +214,7 @@ mod tests {
     use parking_lot::Mutex;
 
     use super::*;
-    use crate::child::Violation;
+    use crate::support::child::Violation;
 
     fn mutant(name: &'static str) -> &'static Mutant {
         let known = super::super::MUTANTS.iter().find(|mutant| mutant.name == name);

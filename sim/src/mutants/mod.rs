@@ -15,7 +15,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::child;
+use crate::support::child;
 pub use hunt::{Control, Verdict};
 pub use list::{FAMILIES, MUTANTS, Mutant};
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde::Deserialize;
 
-use crate::watchdog;
+use crate::support::watchdog;
 
 /// In place of a checker: the child did not run at all, since it can't read its arguments or their file.
 pub const REFUSED: &str = "the command";

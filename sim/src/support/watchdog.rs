@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::trace::Who;
+use crate::support::trace::Who;
 
 /// The promise that such code breaks: runs end.
 pub const CHECKER: &str = "the run";
@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn what_it_says_is_a_report_like_any_other() {
-        let said: crate::child::Outcome = serde_json::from_str(&report(7, 1_500, 3, true)).unwrap();
+        let said: crate::support::child::Outcome = serde_json::from_str(&report(7, 1_500, 3, true)).unwrap();
         assert_eq!(
             (said.violations[0].checker.as_str(), said.virtual_s),
             (CHECKER, 1.5)

@@ -7,7 +7,7 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::case::Case;
-use crate::run::Around;
+use crate::harness::run::Around;
 
 /// What is asked of five nodes under client load.
 pub const TARGET: f64 = 20.0;

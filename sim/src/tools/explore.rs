@@ -10,9 +10,9 @@ use clap::Args;
 use parking_lot::Mutex;
 use serde::Serialize;
 
-use crate::child::{self, Outcome};
+use crate::support::child::{self, Outcome};
 use crate::faults::words;
-use crate::watchdog;
+use crate::support::watchdog;
 
 /// So many seeds must reach everything.
 const ENOUGH: u64 = 200;

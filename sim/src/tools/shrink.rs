@@ -14,9 +14,9 @@ use std::time::Duration;
 use clap::Args;
 
 use crate::case::{Case, Expect};
-use crate::child::{self, Outcome};
+use crate::support::child::{self, Outcome};
 use crate::faults::Fault;
-use crate::output;
+use crate::support::output;
 use crate::workload::Mix;
 
 /// Makes a failing seed or case as small as it gets.

@@ -7,9 +7,9 @@ use server::byzantine::{Falsify, Wrong};
 
 use crate::case::Case;
 use crate::faults::Fault;
-use crate::report::Report;
-use crate::timeline::{Event, Heard, Role, Spell, What};
-use crate::trace::Who;
+use crate::case::report::Report;
+use crate::faults::timeline::{Event, Heard, Role, Spell, What};
+use crate::support::trace::Who;
 
 /// Requests told one by one before the first broken promise; the others are only counted.
 const REQUESTS: usize = 12;
@@ -283,7 +283,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::timeline::{Attempt, Timeline};
+    use crate::faults::timeline::{Attempt, Timeline};
     use checkers::Violation;
 
     fn event(at_ms: u64, who: Who, what: What) -> Event {

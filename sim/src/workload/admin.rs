@@ -17,13 +17,13 @@ use server::gateway::sign_envelope;
 use server::runtime::admin_command::{self, Order, Task};
 
 use super::Options;
-use crate::clock::{EPOCH_MS, Time};
+use crate::env::clock::{EPOCH_MS, Time};
 use crate::faults::Fault;
-use crate::founding::{node_key, peer, public};
-use crate::http::{Answer, Http};
-use crate::rng::{PerMillion, Rng};
-use crate::timeline::{self, What};
-use crate::trace;
+use crate::workload::genesis::{node_key, peer, public};
+use crate::workload::http::{Answer, Http};
+use crate::support::rng::{PerMillion, Rng};
+use crate::faults::timeline::{self, What};
+use crate::support::trace;
 use checkers::history::History;
 
 /// An envelope's life, in milliseconds.

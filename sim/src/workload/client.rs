@@ -10,11 +10,11 @@ use serde_json::{Value, json};
 
 use super::community::Community;
 use super::{EPOCH_EVERY_MS, FIRST_EPOCH, Options};
-use crate::clock::Time;
-use crate::http::{Answer, Http, Silence};
-use crate::rng::{PerMillion, Rng};
-use crate::timeline::{self, Attempt, Heard, What};
-use crate::trace;
+use crate::env::clock::Time;
+use crate::workload::http::{Answer, Http, Silence};
+use crate::support::rng::{PerMillion, Rng};
+use crate::faults::timeline::{self, Attempt, Heard, What};
+use crate::support::trace;
 use checkers::history::{History, Moment, Operation, Outcome, Repeat, Reported, SealSeen, Wait};
 use checkers::told;
 

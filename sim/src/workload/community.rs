@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::FIRST_EPOCH;
 use super::week::Week;
-use crate::rng::{PerMillion, Rng};
+use crate::support::rng::{PerMillion, Rng};
 
 /// Who there is and who trades with whom.
 pub(super) struct Community {

@@ -3,8 +3,8 @@
 use ed25519_dalek::SigningKey;
 use ledger::{NodeId, PublicKey};
 
-use crate::host::ip;
-use crate::rng::Rng;
+use crate::env::host::ip;
+use crate::support::rng::Rng;
 
 /// The port nodes listen on for each other.
 const PEER_PORT: u16 = 4000;

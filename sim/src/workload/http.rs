@@ -19,7 +19,7 @@ use serde_json::Value;
 use server::client::stream::StreamClient;
 use sha2::{Digest, Sha256};
 
-use crate::host::ip;
+use crate::env::host::ip;
 
 /// The port nodes serve HTTP on.
 pub const API_PORT: u16 = 3000;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::client::{Client, judge};
 use super::questions::{HEALTHY, LATE};
 use super::{FIRST_EPOCH, LATE_EPOCHS, ROOT};
-use crate::rng::PerMillion;
+use crate::support::rng::PerMillion;
 use checkers::history::{Asked, Outcome, Shown};
 
 impl Client {

@@ -5,7 +5,7 @@ use std::ops::{Index, IndexMut};
 
 use serde::Deserialize;
 
-use crate::rng::Rng;
+use crate::support::rng::Rng;
 
 /// What clients can do, and how often they usually do, as weights.
 const KINDS: [(&str, u64); 15] = [

@@ -10,6 +10,8 @@
 //! When the faults are over, [`run`] asks of the cluster what SPEC promises of a healthy one: that every node takes
 //! writes, that everything can be sealed, that every block is certified; and notes what each node then shows.
 
+pub(crate) mod genesis;
+pub mod http;
 pub mod admin;
 mod blunder;
 mod chase;
@@ -42,11 +44,11 @@ use self::client::Client;
 use self::community::Community;
 pub use self::mix::Mix;
 use self::rogue::Rogue;
-use crate::clock::Time;
+use crate::env::clock::Time;
 use crate::faults::Fault;
-use crate::host::{Machine, Program};
-use crate::http::Http;
-use crate::rng::Rng;
+use crate::env::host::{Machine, Program};
+use crate::workload::http::Http;
+use crate::support::rng::Rng;
 
 /// The first epoch that is settled.
 const FIRST_EPOCH: u64 = 1_000;
@@ -111,7 +113,7 @@ pub struct Options {
 pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
     let load = Arc::new(options);
     Rc::new(move |machine: Machine| {
-        let gateway = crate::founding::key(load.seed, "gateway", 0);
+        let gateway = crate::workload::genesis::key(load.seed, "gateway", 0);
         let (load, history) = (Arc::clone(&load), Arc::clone(&history));
         Box::pin(run(
             load,

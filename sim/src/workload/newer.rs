@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::LATE_EPOCHS;
 use super::client::Client;
 use super::work::amount;
-use crate::rng::PerMillion;
+use crate::support::rng::PerMillion;
 use checkers::history::{Outcome, Reported};
 
 /// What meters can be below of.

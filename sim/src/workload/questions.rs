@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 use super::client::{Client, judge};
 use super::trade::IDLE_AUDITOR;
 use super::{FIRST_EPOCH, IDLE, LATE_EPOCHS};
-use crate::founding::EPOCH_LENGTH_MS;
-use crate::http::Answer;
+use crate::workload::genesis::EPOCH_LENGTH_MS;
+use crate::workload::http::Answer;
 use checkers::history::{Operation, Outcome, Reported};
 
 /// What a healthy cluster may take for one of the final questions.

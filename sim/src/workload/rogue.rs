@@ -19,9 +19,9 @@ use server::gateway::sign_envelope;
 use server::base::stream_protocol::Reply;
 
 use super::Options;
-use crate::clock::{EPOCH_MS, Time};
-use crate::http::{Answer, Http};
-use crate::rng::{PerMillion, Rng};
+use crate::env::clock::{EPOCH_MS, Time};
+use crate::workload::http::{Answer, Http};
+use crate::support::rng::{PerMillion, Rng};
 
 /// How long an answer may take.
 const PATIENCE: Duration = Duration::from_secs(3);

@@ -10,8 +10,8 @@ use server::client::stream::StreamClient;
 use server::base::stream_protocol::Reply;
 
 use super::client::Client;
-use crate::http::{Answer, Http, Silence};
-use crate::trace;
+use crate::workload::http::{Answer, Http, Silence};
+use crate::support::trace;
 
 /// How long the stream and its answer may take, each.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -13,7 +13,7 @@ use super::client::Client;
 use super::community::{Community, Member};
 use super::work::{amount, read, settlement};
 use super::{FIRST_EPOCH, LATE_EPOCHS};
-use crate::rng::PerMillion;
+use crate::support::rng::PerMillion;
 use checkers::history::{Outcome, Reported};
 
 /// How long a block's certificate and then the files may take, in milliseconds.

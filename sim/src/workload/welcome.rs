@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::client::Client;
 use super::work::journal;
-use crate::timeline;
+use crate::faults::timeline;
 use checkers::history::Moment;
 
 /// How long a node may take to say whether it is ready.

@@ -8,8 +8,8 @@ use self::seen::{acknowledged, answers, caught_up, certified, led_after_heal, le
 use super::Case;
 use crate::faults::duration::{duration, read_duration};
 use crate::mutants;
-use crate::report::Report;
-use crate::timeline::What;
+use crate::case::report::Report;
+use crate::faults::timeline::What;
 
 /// All sentences, with their gaps.
 pub const SENTENCES: [&str; 15] = [

@@ -7,8 +7,8 @@ use server::byzantine::Falsify;
 use crate::case::Case;
 use crate::faults::Fault;
 use crate::faults::duration::duration;
-use crate::timeline::{Attempt, Cut, Event, Heard, Role, What, cuts};
-use crate::trace::Who;
+use crate::faults::timeline::{Attempt, Cut, Event, Heard, Role, What, cuts};
+use crate::support::trace::Who;
 
 /// After a cut, how long a node may still acknowledge what had been agreed before, in milliseconds.
 const GRACE_MS: u64 = 1_000;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::Loss;
 use super::pages::{PAGE, Pages};
-use crate::rng::{PerMillion, Rng};
+use crate::support::rng::{PerMillion, Rng};
 
 /// Drives write whole sectors: a torn write leaves some of them.
 const SECTOR: usize = 512;

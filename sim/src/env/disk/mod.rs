@@ -33,7 +33,7 @@ use self::file::File;
 pub use self::mount::Mount;
 use self::names::{FileId, Names};
 pub use crate::faults::Loss;
-use crate::rng::{PerMillion, Rng};
+use crate::support::rng::{PerMillion, Rng};
 
 /// What goes wrong with a disk, and how fast it is when nothing does.
 #[derive(Clone, Debug)]

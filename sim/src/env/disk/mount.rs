@@ -11,7 +11,8 @@ use raft::{BoxFuture, Disk, DiskFile, DiskLock};
 use super::file::File;
 use super::names::FileId;
 use super::{Core, not_found, split};
-use crate::{timeline, trace};
+use crate::faults::timeline;
+use crate::support::trace;
 
 /// The disk as one process sees it.
 #[derive(Clone)]

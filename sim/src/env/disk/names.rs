@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Loss;
-use crate::rng::{PerMillion, Rng};
+use crate::support::rng::{PerMillion, Rng};
 
 /// The number of a file, whatever its name.
 pub(super) type FileId = u64;

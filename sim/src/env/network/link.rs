@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use crate::rng::{PerMillion, Rng};
+use crate::support::rng::{PerMillion, Rng};
 
 /// First pause before a lost segment is sent again, as TCP does on a local network, doubled at each loss.
 const RETRANSMIT_MS: u64 = 200;

@@ -5,7 +5,7 @@
 //! here, as with real TCP, bytes wait and *resume* when the cut heals. Connections break in the middle of a
 //! frame, a machine that lost its power leaves half-open connections behind, a paused process keeps its
 //! sockets, the window fills when nobody reads. Like turmoil's, it runs one tokio runtime for each machine
-//! ([`crate::host`]), so a crash drops whatever the machine was doing, at any await point.
+//! ([`crate::env::host`]), so a crash drops whatever the machine was doing, at any await point.
 //!
 //! What always holds: bytes of a connection arrive once and in order, or the connection ends. Loss,
 //! duplicates and reordering below that are not visible to the code under test on any TCP, and so appear as
@@ -30,8 +30,8 @@ use parking_lot::Mutex;
 pub use self::attached::Attached;
 use self::link::Link;
 pub use self::link::{Quality, draw_quality};
-use crate::rng::Rng;
-use crate::trace;
+use crate::support::rng::Rng;
+use crate::support::trace;
 
 /// Bytes that may be under way in one direction of a connection before the writer waits for the reader.
 const WINDOW: usize = 256 << 10;

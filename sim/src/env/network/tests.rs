@@ -7,8 +7,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 
 use super::*;
-use crate::host::ip;
-use crate::rng::PerMillion;
+use crate::env::host::ip;
+use crate::support::rng::PerMillion;
 
 fn run<T>(seed: u64, test: impl AsyncFnOnce(SimNet) -> T) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread()

@@ -9,15 +9,15 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 
-use crate::clock::{Time, WallClock};
-use crate::disk::Loss;
+use crate::env::clock::{Time, WallClock};
+use crate::env::disk::Loss;
 use crate::faults::{Fault, Plan};
-use crate::host::{Host, Program, ip};
-use crate::network::{SimNet, draw_quality};
-use crate::rng::{PerMillion, Rng};
-use crate::timeline::{self, What};
-use crate::trace::{self, Who};
-use crate::watchdog;
+use crate::env::host::{Host, Program, ip};
+use crate::env::network::{SimNet, draw_quality};
+use crate::support::rng::{PerMillion, Rng};
+use crate::faults::timeline::{self, What};
+use crate::support::trace::{self, Who};
+use crate::support::watchdog;
 
 /// How long a process that is asked to end may take before it is killed, in milliseconds.
 const ENDS_WITHIN_MS: u64 = 10_000;

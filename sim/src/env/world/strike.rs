@@ -8,13 +8,13 @@ use checkers::upkeep;
 use checkers::wal::Platter;
 
 use super::{Marred, World, both_ways};
-use crate::disk::{DiskFaults, Harm, Loss, SimDisk};
+use crate::env::disk::{DiskFaults, Harm, Loss, SimDisk};
 use crate::faults::{BLINK_MS, Fault, HANG_CUT_MS, STALLED_MS, STRAND_HEALS_MS, STRAND_MS, Way};
-use crate::host::{Host, ip};
-use crate::network::Quality;
-use crate::rng::PerMillion;
-use crate::timeline::{self, What};
-use crate::trace::{self, Who};
+use crate::env::host::{Host, ip};
+use crate::env::network::Quality;
+use crate::support::rng::PerMillion;
+use crate::faults::timeline::{self, What};
+use crate::support::trace::{self, Who};
 
 /// On how many other disks, of those that nothing else is wrong with, a file must be whole to be damaged on one. One of these
 /// nodes may leave the cluster, and then gives nobody anything any more.

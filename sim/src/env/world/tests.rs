@@ -5,7 +5,7 @@ use futures::FutureExt as _;
 use raft::Disk as _;
 
 use super::*;
-use crate::host::Machine;
+use crate::env::host::Machine;
 
 /// Three machines whose processes write five bytes and sync none of them.
 fn world(steps: Vec<(u64, Fault)>) -> World {

@@ -7,7 +7,7 @@ use ledger::query::consistency::{Conflict, History};
 use ledger::log::generation::Lineage;
 use ledger::{Digest, Epoch};
 
-use crate::report::Report;
+use crate::case::report::Report;
 
 /// The name of this checker.
 const CHECKER: &str = "one history";

@@ -22,13 +22,13 @@ use server::gateway::Backend as _;
 use self::operator::Operator;
 use self::site::{SharedSite, Site};
 use crate::case::Case;
-use crate::cluster::Common;
+use crate::harness::cluster::Common;
 use crate::faults::{Fault, Plan};
-use crate::host::Machine;
-use crate::http::Http;
-use crate::report::Report;
-use crate::rng::{PerMillion, Rng};
-use crate::world::{Setup, World};
+use crate::env::host::Machine;
+use crate::workload::http::Http;
+use crate::case::report::Report;
+use crate::support::rng::{PerMillion, Rng};
+use crate::env::world::{Setup, World};
 
 /// What 200 seeds must reach together.
 pub const STATES: &[&str] = &[

@@ -15,12 +15,12 @@ use server::cluster::restored;
 use tokio::time::{Instant, sleep};
 
 use super::site::{self, SharedSite};
-use crate::disk::SimDisk;
+use crate::env::disk::SimDisk;
 use crate::faults::Fault;
-use crate::founding::{key, node_key, peer, public};
-use crate::http::Http;
-use crate::rng::{PerMillion, Rng};
-use crate::trace;
+use crate::workload::genesis::{key, node_key, peer, public};
+use crate::workload::http::Http;
+use crate::support::rng::{PerMillion, Rng};
+use crate::support::trace;
 
 /// How long the cluster may take to certify again. Partitions may last for part of it.
 const PATIENCE: Duration = Duration::from_secs(90);

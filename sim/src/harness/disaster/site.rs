@@ -14,11 +14,11 @@ use server::base::seams::Seams;
 use server::start::{Home, start_at};
 
 use super::certificates::{Certificates, Certified};
-use crate::cluster::Common;
-use crate::disk::SimDisk;
+use crate::harness::cluster::Common;
+use crate::env::disk::SimDisk;
 use crate::faults::Fault;
-use crate::host::Machine;
-use crate::rng::Rng;
+use crate::env::host::Machine;
+use crate::support::rng::Rng;
 
 /// The one meter that has values.
 pub(super) const METER: &str = "roof";

@@ -21,13 +21,13 @@ use server::archive::ArchiveStatus;
 use server::base::config::{self, Cluster};
 use server::gateway::{Backend as _, Gateway};
 
-use crate::clock::EPOCH_MS;
-use crate::cluster::{Seen, Shared};
-use crate::host::{Host, SPINS};
-use crate::product::Product;
-use crate::trace;
+use crate::env::clock::EPOCH_MS;
+use crate::harness::cluster::{Seen, Shared};
+use crate::env::host::{Host, SPINS};
+use crate::harness::product::Product;
+use crate::support::trace;
 use crate::workload::roster;
-use crate::world::World;
+use crate::env::world::World;
 
 use self::reach::{Reach, connected, largest_majority};
 

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use crate::host::{self, Host};
-use crate::world::World;
+use crate::env::host::{self, Host};
+use crate::env::world::World;
 
 /// Which nodes run, and which links are cut: who can be heard by whom changes only with it.
 #[derive(Default, PartialEq, Eq)]

@@ -6,8 +6,8 @@
 mod picture;
 
 use crate::case::Case;
-use crate::report::Report;
-use crate::story;
+use crate::case::report::Report;
+use crate::tools::story;
 
 /// How it looks. Colours are told apart by those who see fewer of them, too.
 const STYLE: &str = include_str!("html/style.css");

@@ -1,0 +1,7 @@
+//! TODO
+
+pub mod story;
+pub mod html;
+pub mod shrink;
+pub mod explore;
+pub mod bench;
