@@ -257,7 +257,8 @@ fn a_foreign_jose_library_accepts_each_signature_and_no_altered_one() {
             .iter()
             .find(|jwk| jwk["kid"] != kid.as_str())
             .expect("another");
-        let other = ledger::crypto::jws::base64url_decode(other["x"].as_str().expect("x")).expect("base64url");
+        let other =
+            ledger::crypto::jws::base64url_decode(other["x"].as_str().expect("x")).expect("base64url");
         let other = <Ed25519 as jwt_compact::Algorithm>::VerifyingKey::from_slice(&other).expect("a key");
         assert!(Ed25519.validator::<Value>(&other).validate(&token).is_err());
         let mut altered = proof["certificate"].clone();
@@ -301,7 +302,8 @@ fn a_foreign_jose_library_accepts_each_signature_and_no_altered_one() {
 fn the_vector_of_rfc_8037_holds_in_both_libraries() {
     let token = "eyJhbGciOiJFZERTQSJ9.RXhhbXBsZSBvZiBFZDI1NTE5IHNpZ25pbmc.\
                  hgyY0il_MGCjP0JzlnLWG1PPOt7-09PGcvMg3AIbQR6dWbhijcNR4ki4iylGjg5BhVsPt9g7sVvpAr_MuM0KAg";
-    let x = ledger::crypto::jws::base64url_decode("11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo").expect("base64url");
+    let x = ledger::crypto::jws::base64url_decode("11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo")
+        .expect("base64url");
     let (input, signature) = token.rsplit_once('.').expect("three parts");
     let signature = ledger::crypto::jws::base64url_decode(signature).expect("base64url");
 

@@ -8,17 +8,17 @@ use checkers::coverage;
 use clap::Args;
 use serde_json::json;
 
-use crate::tools::bench::{self, BenchArgs};
+use crate::case::report::Report;
 use crate::case::{self, Case};
-use crate::tools::explore::{self, ExploreArgs};
+use crate::harness::run::Around;
+use crate::harness::{disaster, raft_only, scenario};
+use crate::mutants;
 pub use crate::support::output::can_write;
 use crate::support::output::named;
-use crate::case::report::Report;
-use crate::harness::run::Around;
+use crate::tools::bench::{self, BenchArgs};
+use crate::tools::explore::{self, ExploreArgs};
 use crate::tools::shrink::ShrinkArgs;
-use crate::harness::{raft_only, disaster, scenario};
 use crate::tools::{html, story};
-use crate::mutants;
 use server::base::output;
 
 /// What a seed runs.

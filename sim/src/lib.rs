@@ -19,15 +19,15 @@ compile_error!(
      seeded, and a seed would not mean one run. An environment's RUSTFLAGS overrides the file: unset it."
 );
 
-pub mod support;
-pub mod env;
-pub mod harness;
-pub mod tools;
 pub mod case;
 pub mod chaos;
 pub mod commands;
+pub mod env;
 pub mod faults;
+pub mod harness;
 pub mod mutants;
+pub mod support;
+pub mod tools;
 pub mod workload;
 
 pub use workload::{admin, rogue};

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 use sim::case::Case;
-use sim::harness::run::Around;
 use sim::harness::raft_only;
+use sim::harness::run::Around;
 use sim::support::child;
 
 /// The simulator that was built with the tests.

@@ -1,9 +1,9 @@
 //! A few seeds hold every promise, and a disk that lies is noticed: the first by the second would prove nothing.
 
-use sim::harness::raft_only;
 use sim::case::Case;
-use sim::faults::Plan;
 use sim::case::report::Report;
+use sim::faults::Plan;
+use sim::harness::raft_only;
 use sim::harness::run::Around;
 
 fn replicas(seed: u64, lying_disks: bool) -> Report {

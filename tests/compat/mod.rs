@@ -35,9 +35,9 @@ use recording::Recording;
 
 /// The directories of the builds, or the one that KEEP names.
 fn builds() -> Vec<PathBuf> {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/kept");
+    let here = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat");
     let mut builds: Vec<PathBuf> = std::fs::read_dir(here)
-        .expect("tests/kept")
+        .expect("tests/compat")
         .map(|entry| entry.expect("an entry").path())
         .filter(|path| path.is_dir())
         .collect();
@@ -82,7 +82,7 @@ fn recorded_clients_get_the_answers_they_know() {
 fn kept() -> PathBuf {
     let name = std::env::var("KEEP").expect("KEEP=NAME names the directory beside main.rs");
     let directory = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("tests/kept")
+        .join("tests/compat")
         .join(name);
     std::fs::create_dir_all(&directory).expect("the directory");
     directory

@@ -10,9 +10,9 @@ use criterion::measurement::{Measurement as _, WallTime};
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use drawn::cluster::{GATEWAY, genesis, key, node_key, sign};
 use ed25519_dalek::SigningKey;
+use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::model::roster::{Row, roster_id};
-use ledger::model::balancing_rule::Rule;
 use ledger::{
     Action, AssetId, Body, ContractId, Entry, Epoch, GramsCo2, Label, Ledger, MicroCurrency, RosterBatch,
     Settlement, Timestamp, Wh,

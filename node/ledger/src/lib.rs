@@ -14,30 +14,34 @@
 //! Absent on purpose: clocks (time is the stamp in the [`entry`]), randomness, I/O, threads, floating point,
 //! signing (only verification), HTTP and everything about Raft but the sets of voters it tells us.
 
-pub(crate) mod sealing;
-pub mod query;
-pub mod state;
+mod apply;
+pub mod base;
+mod compat;
+pub mod crypto;
+pub mod invariant;
 pub mod log;
 pub mod model;
-pub mod crypto;
-pub mod base;
-mod apply;
-pub mod invariant;
+pub mod query;
+pub(crate) mod sealing;
+pub mod state;
 
-pub use log::action::Action;
-pub use model::asset::{AssetId, ROOT};
-pub use model::contract::ContractId;
+pub use base::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};
 pub use crypto::digest::{ClusterId, Digest};
+pub use crypto::key::{PublicKey, Signature};
+pub use log::action::Action;
 pub use log::entry::{Body, Entry};
 pub use log::envelope::{Envelope, EnvelopeRef, Nonce};
 pub use log::event::Event;
 pub use log::genesis::Genesis;
-pub use crypto::key::{PublicKey, Signature};
-pub use state::ledger::{Answer, Applied, AttestationAnswer, Ledger};
 pub use log::outcome::Outcome;
 pub use log::refusal::Refusal;
+pub use log::voters::NodeId;
+pub use model::asset::{AssetId, ROOT};
+pub use model::contract::ContractId;
 pub use model::roster::{RosterBatch, RosterId};
 pub use model::settlement::Settlement;
 pub use model::statement::{Label, Statement, StatementId};
-pub use base::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};
-pub use log::voters::NodeId;
+pub use state::ledger::{Answer, Applied, AttestationAnswer, Ledger};
+
+#[doc(hidden)]
+pub use compat::*;

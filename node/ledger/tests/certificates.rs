@@ -1,10 +1,10 @@
 //! Certificates: the proof of a seal as JSON, every way to break it, and the RFCs' own examples.
 
 use crate::common::{Cluster, attestation, key, node_key, public, script};
-use ledger::query::certificate::{Broken, Proof, verify};
-use ledger::crypto::jws::{base64url, base64url_decode, protected, signing_input, thumbprint};
 use ledger::base::units::Wh;
+use ledger::crypto::jws::{base64url, base64url_decode, protected, signing_input, thumbprint};
 use ledger::log::voters::Voter;
+use ledger::query::certificate::{Broken, Proof, verify};
 use ledger::{AssetId, Body, Digest, Epoch, NodeId, PublicKey, Signature};
 
 fn trusted() -> Vec<(NodeId, PublicKey)> {

@@ -3,8 +3,8 @@
 
 use crate::common::{ADMIN, Cluster, attestation, key, node_key, script};
 use drawn::Archiving;
-use ledger::state::archive::{ArchiveFile, FreezePolicy, FrozenEpoch, Row};
 use ledger::model::statement::Label;
+use ledger::state::archive::{ArchiveFile, FreezePolicy, FrozenEpoch, Row};
 use ledger::{
     Action, Body, Digest, Entry, Envelope, Epoch, Event, Ledger, ROOT, Refusal, Signature, Timestamp,
 };

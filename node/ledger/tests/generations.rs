@@ -2,9 +2,9 @@
 
 use crate::common::{ADMIN, Cluster, GATEWAY, attestation, genesis, key, node_key, public, script};
 use ed25519_dalek::Signer as _;
+use ledger::log::generation::{INDEX_GAP, Lineage, Member, Recovery};
 use ledger::query::certificate::{Proof, verify};
 use ledger::query::consistency::{Conflict, History, Subject};
-use ledger::log::generation::{INDEX_GAP, Lineage, Member, Recovery};
 use ledger::{AssetId, Body, Digest, Epoch, Ledger, NodeId, Refusal, Signature};
 
 fn roof() -> AssetId {

@@ -2,12 +2,12 @@
 //! included; exported events recreate what the live ones made; and no bytes whatever make `apply` panic.
 
 use crate::common::{Cluster, GATEWAY, attestation, key, node_key, script, sign};
-use ledger::model::balance::Balance;
 use ledger::base::canonical::Canonical;
-use ledger::model::contract::Contract;
-use ledger::invariant::Witness;
 use ledger::crypto::merkle::Frontier;
+use ledger::invariant::Witness;
+use ledger::model::balance::Balance;
 use ledger::model::balancing_rule::Rule;
+use ledger::model::contract::Contract;
 use ledger::state::snapshot::SnapshotError;
 use ledger::{Action, Applied, AssetId, Body, ContractId, Entry, Envelope, Epoch, Event, Ledger, Refusal};
 use proptest::prelude::*;

@@ -9,8 +9,8 @@
 
 use crate::common::script::{self, Words};
 use crate::common::{Cluster, attestation, genesis, key, node_key, public};
-use ledger::query::certificate::verify;
 use ledger::invariant::Witness;
+use ledger::query::certificate::verify;
 use ledger::query::read::JournalView;
 use ledger::{Action, Applied, Body, Envelope, Epoch, Ledger, Outcome};
 use std::fmt::Write as _;

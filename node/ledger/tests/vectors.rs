@@ -4,9 +4,9 @@
 use crate::common::Cluster;
 use checkers::oracle::book::Book;
 use checkers::oracle::model;
-use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
-use ledger::model::balancing_rule::Rule;
 use ledger::base::units::{Epoch, GramsCo2, MicroCurrency, Wh, round_decimal};
+use ledger::model::balancing_rule::Rule;
+use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
 use ledger::{Action, AssetId, ContractId, Outcome, Settlement, Statement};
 use serde_json::{Map, Value, json};
 

@@ -4,12 +4,12 @@
 use std::sync::Arc;
 
 use ed25519_dalek::SigningKey;
+use ledger::base::units::MicroCurrency;
+use ledger::crypto::merkle;
 use ledger::log::block::Header;
 use ledger::model::roster::Row;
 use ledger::model::settlement;
-use ledger::base::units::MicroCurrency;
 use ledger::{Action, Applied, Body, ClusterId, Entry, Event, Ledger, Wh};
-use ledger::crypto::merkle;
 
 use crate::keys::identity::sign_envelope;
 

@@ -8,22 +8,26 @@
 //! One way in (the log), one mutation (`Ledger::apply`), one way out (its events). [`start::start`] joins the
 //! parts over the [`seams`], the same in production and in the simulator.
 
-pub mod base;
-pub mod runtime;
-pub mod keys;
-pub mod cluster;
 pub(crate) mod actors;
 pub mod api;
 pub mod archive;
 pub mod backend;
-pub mod fault_injection;
-pub mod client;
+pub mod base;
 pub mod byzantine;
+pub mod client;
+pub mod cluster;
+mod compat;
+pub mod fault_injection;
 pub mod gateway;
-pub(crate) mod state_machine;
+pub mod keys;
 pub mod metrics;
 pub mod recovery;
+pub mod runtime;
 pub mod start;
+pub(crate) mod state_machine;
 
 #[cfg(test)]
 mod testing;
+
+#[doc(hidden)]
+pub use compat::*;

@@ -13,8 +13,8 @@ use ledger::{Action, Body, Digest, Entry, Genesis, Ledger, NodeId, Refusal, Sign
 use raft::offline::Image;
 use raft::{Disk, Payload, PeerAddr};
 
-use crate::{archive, state_machine};
 use crate::keys::identity;
+use crate::{archive, state_machine};
 
 /// Why a recovery is not possible.
 #[derive(Debug, thiserror::Error)]

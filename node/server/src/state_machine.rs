@@ -15,14 +15,14 @@ use parking_lot::RwLock;
 use raft::{Attachments, BoxFuture, Capture, Committed, Payload, RestoreError, StateMachine};
 use tokio::sync::{mpsc, watch};
 
-use crate::runtime::alarm::Alarms;
 use crate::archive::{Archive, attachment};
 use crate::backend::Receipt;
-use crate::runtime::events::Events;
+use crate::backend::waiters::{Told, Waiters};
 use crate::byzantine::{self, Falsify, Wrong};
+use crate::runtime::alarm::Alarms;
+use crate::runtime::events::Events;
 use crate::runtime::feed::{Backlog, Fed, Origin};
 use crate::runtime::status::Board;
-use crate::backend::waiters::{Told, Waiters};
 
 /// Blocks of which contradicting signatures are counted.
 const CONTRADICTED: usize = 1024;
@@ -311,8 +311,8 @@ fn seals_epoch(entry: &Entry) -> bool {
 #[cfg(test)]
 mod tests {
     use ed25519_dalek::Signer as _;
-    use ledger::log::block::{Attestation, Header};
     use ledger::base::canonical::Canonical as _;
+    use ledger::log::block::{Attestation, Header};
     use ledger::{Genesis, PublicKey, Timestamp};
     use raft::FileDisk;
 

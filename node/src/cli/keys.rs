@@ -6,8 +6,8 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use ed25519_dalek::SigningKey;
 use ledger::PublicKey;
-use ledger::query::certificate::Proof;
 use ledger::crypto::jws::thumbprint;
+use ledger::query::certificate::Proof;
 use serde_json::json;
 
 use super::rules::FirstRules;

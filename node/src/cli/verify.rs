@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use ledger::log::generation::{GenerationProof, Lineage};
 use ledger::query::certificate::{self, Broken, Proof, Verdict};
 use ledger::query::consistency::History;
-use ledger::log::generation::{GenerationProof, Lineage};
 use ledger::{ClusterId, PublicKey};
 use serde::Deserialize;
 use serde::de::IgnoredAny;

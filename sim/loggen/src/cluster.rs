@@ -1,9 +1,9 @@
 //! A ledger with keys that fit it: what is acted through. Deterministic: no clock, no randomness.
 
 use ed25519_dalek::{Signer, SigningKey};
+use ledger::base::units::Timestamp;
 use ledger::log::block::{Attestation, Header};
 use ledger::log::envelope::signing_bytes;
-use ledger::base::units::Timestamp;
 use ledger::{
     Action, Applied, Body, Entry, Envelope, Event, Genesis, Ledger, NodeId, Outcome, PublicKey, Signature,
     Statement,

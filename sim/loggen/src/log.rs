@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::oracle::judge::Payload;
-use ledger::model::roster::{Row, roster_id};
 use ledger::base::units::Epoch;
+use ledger::model::roster::{Row, roster_id};
 use ledger::{Action, AssetId, Body, Digest, Envelope, Genesis, ROOT, RosterBatch};
 
 use crate::cluster::{ADMIN, Cluster, GATEWAY, attestation, genesis, key, node_key, public, sign};

@@ -1,8 +1,8 @@
 //! Actions, so dense that rules, contracts, late values and corrections meet.
 
-use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
-use ledger::model::balancing_rule::Rule;
 use ledger::base::units::{Epoch, GramsCo2, MAX_FIGURE, MAX_SETTLEMENT, MicroCurrency, Wh};
+use ledger::model::balancing_rule::Rule;
+use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
 use ledger::{Action, AssetId, ContractId, PublicKey, ROOT, Settlement};
 
 use crate::dice::Dice;

@@ -4,9 +4,9 @@
 //! Scenarios that ship, seeds that once failed and what is left of one after shrinking are all such files: TOML, one
 //! `[[fault]]` a step, expectations as sentences ([`expect`]). What a file says decides the run to the byte.
 
-pub mod report;
 pub mod expect;
 mod read;
+pub mod report;
 mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,8 +15,8 @@ pub use self::expect::Expect;
 pub use self::read::{CaseError, load, parse};
 use server::byzantine::{Falsify, Wrong};
 
-use crate::faults::{Fault, Plan};
 use crate::case::report::Report;
+use crate::faults::{Fault, Plan};
 use crate::support::rng::{PerMillion, Rng};
 use crate::workload::Mix;
 

@@ -6,10 +6,10 @@ use std::fmt::Write as _;
 use checkers::Violation;
 use serde::Serialize;
 
-use crate::mutants;
-use crate::faults::timeline::Timeline;
-use crate::support::trace;
 use crate::env::world::{AMID_CHANGE, World};
+use crate::faults::timeline::Timeline;
+use crate::mutants;
+use crate::support::trace;
 
 /// What a run found.
 #[derive(Clone, Debug, Serialize)]

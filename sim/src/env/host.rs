@@ -25,8 +25,8 @@ use crate::env::clock::{Time, WallClock};
 use crate::env::disk::{Loss, Mount, SimDisk};
 use crate::env::entropy::SimEntropy;
 use crate::env::network::{Attached, SimNet};
-use crate::support::rng::Rng;
 use crate::faults::timeline::{self, What};
+use crate::support::rng::Rng;
 use crate::support::trace::{self, Who};
 use crate::support::watchdog;
 

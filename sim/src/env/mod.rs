@@ -1,8 +1,8 @@
-//! TODO
+//! The simulated environment: hosts with their clocks, disks, entropy and network.
 
-pub mod network;
-pub mod entropy;
-pub mod disk;
 pub mod clock;
+pub mod disk;
+pub mod entropy;
 pub mod host;
+pub mod network;
 pub mod world;

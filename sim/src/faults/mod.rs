@@ -1,10 +1,10 @@
 //! What goes wrong, and when: a schedule that a seed draws before the run begins, so that it can be read, told and
 //! shrunk.
 
-pub mod timeline;
 pub mod duration;
 mod operations;
 mod swarm;
+pub mod timeline;
 pub mod words;
 
 use std::collections::BTreeSet;

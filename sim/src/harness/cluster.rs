@@ -11,20 +11,20 @@ use ledger::{Digest, Genesis, NodeId, Timestamp};
 use parking_lot::Mutex;
 use server::api::backend::NodeStatus;
 use server::base::config::Cluster;
+use server::base::seams::Seams;
 use server::byzantine::Falsify;
 use server::gateway::{Backend as _, Gateway};
-use server::base::seams::Seams;
 use server::start::{NodeConfig, start};
 
 use crate::case::Case;
 use crate::env::clock::EPOCH_MS;
+use crate::env::host::{Machine, Program, ip};
+use crate::faults::timeline::{self, Role, What};
+use crate::support::rng::{PerMillion, Rng};
+use crate::support::trace;
 use crate::workload::genesis::EPOCH_LENGTH_MS;
 pub use crate::workload::genesis::{key, node_key, peer, public};
-use crate::env::host::{Machine, Program, ip};
 use crate::workload::http::API_PORT;
-use crate::support::rng::{PerMillion, Rng};
-use crate::faults::timeline::{self, Role, What};
-use crate::support::trace;
 
 /// How long a node may take to notice that its own ledger computes wrongly, in milliseconds in which it hears of entries: of
 /// packed batches it notices when they are sealed, or by what the others sign, and for that it must hear of them.

@@ -10,12 +10,12 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use crate::harness::cluster::Seen;
 use crate::env::disk::Loss;
+use crate::env::world::World;
 use crate::faults::Fault;
+use crate::harness::cluster::Seen;
 use crate::support::rng::{PerMillion, Rng};
 use crate::workload::roster;
-use crate::env::world::World;
 
 /// How long after others have applied a block its leader loses power: their signatures are on their way, or wait with it, or are
 /// being written.

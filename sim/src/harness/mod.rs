@@ -1,11 +1,11 @@
-//! TODO
+//! Runs one case: starts the nodes, feeds the checkers and collects the result.
 
+pub mod cluster;
 pub mod disaster;
 pub(crate) mod final_phase_faults;
-pub mod raft_only;
 pub(crate) mod ledger_fuzz;
-pub(crate) mod product;
 pub mod observer;
-pub mod cluster;
-pub mod scenario;
+pub(crate) mod product;
+pub mod raft_only;
 pub mod run;
+pub mod scenario;

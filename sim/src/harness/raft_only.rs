@@ -20,12 +20,12 @@ use raft::{
 };
 
 use crate::case::Case;
-use crate::faults::Plan;
-use crate::env::host::{Machine, Program, ip};
 use crate::case::report::Report;
+use crate::env::host::{Machine, Program, ip};
+use crate::env::world::{Setup, World};
+use crate::faults::Plan;
 use crate::support::rng::Rng;
 use crate::support::trace;
-use crate::env::world::{Setup, World};
 
 /// The port replicas listen on.
 const PORT: u16 = 4000;

@@ -11,8 +11,8 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt;
 
 use crate::case::report::Report;
-use crate::support::trace::{self, Who};
 use crate::faults::timeline;
+use crate::support::trace::{self, Who};
 use crate::support::watchdog;
 
 /// What of the code under test is traced: all of ours, and of openraft what it warns of. Its other lines cost

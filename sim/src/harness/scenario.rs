@@ -10,19 +10,19 @@ use checkers::Violation;
 use checkers::history::History;
 use parking_lot::Mutex;
 
+use crate::case::Case;
+use crate::case::report::Report;
+use crate::env::world::{Setup, World};
+use crate::faults::Fault;
+use crate::faults::timeline;
+use crate::harness::cluster::{Common, Seen};
 use crate::harness::final_phase_faults::Aftermath;
 use crate::harness::ledger_fuzz;
-use crate::case::Case;
-use crate::harness::cluster::{Common, Seen};
-use crate::faults::Fault;
 use crate::harness::observer::Observer;
-use crate::case::report::Report;
 use crate::support::rng::{PerMillion, Rng};
-use crate::faults::timeline;
 use crate::support::trace::{self, Who};
 use crate::workload;
 use crate::workload::roster::Roster;
-use crate::env::world::{Setup, World};
 
 /// Virtual time after the last fault within which the cluster must have answered all final questions.
 const HEALED_MS: u64 = 60_000;

@@ -1,8 +1,8 @@
-//! TODO
+//! Seeded randomness, traces and child processes.
 
-pub mod watchdog;
-pub mod trace;
-pub mod rng;
-pub(crate) mod output;
-pub mod child;
 pub(crate) mod cargo;
+pub mod child;
+pub(crate) mod output;
+pub mod rng;
+pub mod trace;
+pub mod watchdog;

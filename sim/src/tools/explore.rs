@@ -10,8 +10,8 @@ use clap::Args;
 use parking_lot::Mutex;
 use serde::Serialize;
 
-use crate::support::child::{self, Outcome};
 use crate::faults::words;
+use crate::support::child::{self, Outcome};
 use crate::support::watchdog;
 
 /// So many seeds must reach everything.

@@ -1,7 +1,7 @@
-//! TODO
+//! Tools built on runs: exploring seeds, shrinking failures, benchmarks and reports.
 
-pub mod story;
+pub mod bench;
+pub mod explore;
 pub mod html;
 pub mod shrink;
-pub mod explore;
-pub mod bench;
+pub mod story;

@@ -14,8 +14,8 @@ use std::time::Duration;
 use clap::Args;
 
 use crate::case::{Case, Expect};
-use crate::support::child::{self, Outcome};
 use crate::faults::Fault;
+use crate::support::child::{self, Outcome};
 use crate::support::output;
 use crate::workload::Mix;
 

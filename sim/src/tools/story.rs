@@ -6,8 +6,8 @@ use std::fmt::Write as _;
 use server::byzantine::{Falsify, Wrong};
 
 use crate::case::Case;
-use crate::faults::Fault;
 use crate::case::report::Report;
+use crate::faults::Fault;
 use crate::faults::timeline::{Event, Heard, Role, Spell, What};
 use crate::support::trace::Who;
 

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::base::canonical::Canonical as _;
-use ledger::{Action, Digest, Signature, Timestamp};
 use ledger::crypto::jws;
+use ledger::{Action, Digest, Signature, Timestamp};
 use serde_json::{Value, json};
 use server::gateway::sign_envelope;
 use server::runtime::admin_command::{self, Order, Task};
@@ -19,11 +19,11 @@ use server::runtime::admin_command::{self, Order, Task};
 use super::Options;
 use crate::env::clock::{EPOCH_MS, Time};
 use crate::faults::Fault;
+use crate::faults::timeline::{self, What};
+use crate::support::rng::{PerMillion, Rng};
+use crate::support::trace;
 use crate::workload::genesis::{node_key, peer, public};
 use crate::workload::http::{Answer, Http};
-use crate::support::rng::{PerMillion, Rng};
-use crate::faults::timeline::{self, What};
-use crate::support::trace;
 use checkers::history::History;
 
 /// An envelope's life, in milliseconds.

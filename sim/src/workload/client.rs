@@ -11,10 +11,10 @@ use serde_json::{Value, json};
 use super::community::Community;
 use super::{EPOCH_EVERY_MS, FIRST_EPOCH, Options};
 use crate::env::clock::Time;
-use crate::workload::http::{Answer, Http, Silence};
-use crate::support::rng::{PerMillion, Rng};
 use crate::faults::timeline::{self, Attempt, Heard, What};
+use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
+use crate::workload::http::{Answer, Http, Silence};
 use checkers::history::{History, Moment, Operation, Outcome, Repeat, Reported, SealSeen, Wait};
 use checkers::told;
 

@@ -13,9 +13,9 @@ use super::client::{Client, draw_attempt, judge, turned_away_by};
 use super::community::Member;
 use super::stream::settle_on;
 use super::work::{MOST, amount, settlement};
-use crate::workload::http::Answer;
 use crate::support::rng::PerMillion;
 use crate::support::trace;
+use crate::workload::http::Answer;
 use checkers::history::{Operation, Outcome, Reported};
 use checkers::told;
 

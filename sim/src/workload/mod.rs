@@ -10,14 +10,14 @@
 //! When the faults are over, [`run`] asks of the cluster what SPEC promises of a healthy one: that every node takes
 //! writes, that everything can be sealed, that every block is certified; and notes what each node then shows.
 
-pub(crate) mod genesis;
-pub mod http;
 pub mod admin;
 mod blunder;
 mod chase;
 mod client;
 mod community;
 mod crowd;
+pub(crate) mod genesis;
+pub mod http;
 mod look;
 mod mix;
 mod newer;
@@ -45,10 +45,10 @@ use self::community::Community;
 pub use self::mix::Mix;
 use self::rogue::Rogue;
 use crate::env::clock::Time;
-use crate::faults::Fault;
 use crate::env::host::{Machine, Program};
-use crate::workload::http::Http;
+use crate::faults::Fault;
 use crate::support::rng::Rng;
+use crate::workload::http::Http;
 
 /// The first epoch that is settled.
 const FIRST_EPOCH: u64 = 1_000;

@@ -11,17 +11,17 @@ use std::time::Duration;
 use checkers::history::History;
 use ed25519_dalek::SigningKey;
 use ledger::base::canonical::Canonical as _;
-use ledger::{Action, AssetId, Digest, Envelope, Epoch, GramsCo2, Label, Settlement, Timestamp, Wh};
 use ledger::crypto::jws;
+use ledger::{Action, AssetId, Digest, Envelope, Epoch, GramsCo2, Label, Settlement, Timestamp, Wh};
 use parking_lot::Mutex;
 use serde_json::json;
-use server::gateway::sign_envelope;
 use server::base::stream_protocol::Reply;
+use server::gateway::sign_envelope;
 
 use super::Options;
 use crate::env::clock::{EPOCH_MS, Time};
-use crate::workload::http::{Answer, Http};
 use crate::support::rng::{PerMillion, Rng};
+use crate::workload::http::{Answer, Http};
 
 /// How long an answer may take.
 const PATIENCE: Duration = Duration::from_secs(3);

@@ -6,12 +6,12 @@ use checkers::history::{Repeat, Reported};
 use ledger::crypto::digest::digest;
 use ledger::{Epoch, GramsCo2, Nonce, Settlement, Timestamp, Wh};
 use serde_json::{Value, json};
-use server::client::stream::StreamClient;
 use server::base::stream_protocol::Reply;
+use server::client::stream::StreamClient;
 
 use super::client::Client;
-use crate::workload::http::{Answer, Http, Silence};
 use crate::support::trace;
+use crate::workload::http::{Answer, Http, Silence};
 
 /// How long the stream and its answer may take, each.
 const PATIENCE: Duration = Duration::from_secs(2);

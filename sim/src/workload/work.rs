@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 
 use super::client::{Client, note_odd};
 use super::{LATE_EPOCHS, ROOT};
-use crate::workload::http::Http;
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
+use crate::workload::http::Http;
 use checkers::history::{History, Outcome, Read, RefusedRead, Reported, reported};
 
 /// The largest amount that one settlement may have, in Wh or in g.

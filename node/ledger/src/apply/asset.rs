@@ -1,12 +1,12 @@
 //! Assets are made and changed, with their rules.
 
-use crate::model::asset::{AssetId, Handle, MAX_METADATA, ROOT};
+use crate::base::units::{EPOCHS, Epoch};
 use crate::log::event::Event;
-use crate::state::ledger::{Ledger, Work};
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
+use crate::model::asset::{AssetId, Handle, MAX_METADATA, ROOT};
 use crate::model::balancing_rule::Rule;
-use crate::base::units::{EPOCHS, Epoch};
+use crate::state::ledger::{Ledger, Work};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Ledger {

@@ -1,13 +1,13 @@
 //! Auditors are named, and approve.
 
-use crate::model::asset::{AssetId, ROOT};
-use crate::model::audit::AuditRule;
-use crate::log::event::Event;
+use crate::base::units::Epoch;
 use crate::crypto::key::PublicKey;
-use crate::state::ledger::{Ledger, Work};
+use crate::log::event::Event;
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
-use crate::base::units::Epoch;
+use crate::model::asset::{AssetId, ROOT};
+use crate::model::audit::AuditRule;
+use crate::state::ledger::{Ledger, Work};
 
 impl Ledger {
     /// Replaces an asset's audit rule. It binds seals to come, whatever was approved or sealed before.

@@ -3,10 +3,10 @@
 //! For now the admins and gateways of the genesis may do everything, except that a gateway changes keys and audit rules
 //! only in a development cluster; an auditor may approve. Operators and metering parties come later.
 
-use crate::log::action::Action;
 use crate::crypto::key::PublicKey;
-use crate::state::ledger::Ledger;
+use crate::log::action::Action;
 use crate::log::refusal::Refusal;
+use crate::state::ledger::Ledger;
 
 impl Ledger {
     /// Whether the cluster knows this signer at all, for this action.

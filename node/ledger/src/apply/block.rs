@@ -1,10 +1,10 @@
 //! Seals become blocks, and nodes sign those.
 
-use crate::log::block::{Attestation, Block, Header};
 use crate::crypto::digest::Digest;
-use crate::state::ledger::{AttestationAnswer, Ledger};
 use crate::crypto::merkle;
+use crate::log::block::{Attestation, Block, Header};
 use crate::log::refusal::Refusal;
+use crate::state::ledger::{AttestationAnswer, Ledger};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -1,12 +1,12 @@
 //! Contracts are made and changed, and put in order.
 
-use crate::model::asset::{AssetId, ROOT};
-use crate::model::contract::{Change, Contract, ContractId, Delivery, Record, Status, Terms, WHOLE_SHARE};
+use crate::base::units::Epoch;
 use crate::log::event::Event;
-use crate::state::ledger::{Ledger, Work};
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
-use crate::base::units::Epoch;
+use crate::model::asset::{AssetId, ROOT};
+use crate::model::contract::{Change, Contract, ContractId, Delivery, Record, Status, Terms, WHOLE_SHARE};
+use crate::state::ledger::{Ledger, Work};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Ledger {

@@ -2,9 +2,9 @@
 
 use crate::crypto::digest::Digest;
 use crate::log::envelope::{Envelope, EnvelopeRef, LIFETIME_MS};
-use crate::state::ledger::Ledger;
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
+use crate::state::ledger::Ledger;
 
 impl Ledger {
     /// What was asked under an envelope's name, by its digest, and what it was answered; while that is remembered.

@@ -3,33 +3,33 @@
 //! [`Ledger::apply`] takes entries in log order. It is total and deterministic, and never panics: a refusal is an
 //! outcome like any other, and bytes that are no entry are a refused entry ([`Ledger::apply_raw`]).
 
-pub(crate) mod authorization;
-pub(crate) mod restore;
 mod asset;
 mod audit;
+pub(crate) mod authorization;
 mod block;
 mod contract;
 mod envelope;
 mod reading;
 mod recovery;
+pub(crate) mod restore;
 mod roster;
 mod rules_version;
 mod settlement;
 mod terms;
 
-use crate::log::action::Action;
-use crate::model::audit::AuditRule;
 use crate::base::canonical::Canonical;
+use crate::base::units::Timestamp;
 use crate::crypto::digest::{finish, hasher};
+use crate::log::action::Action;
 use crate::log::entry::{Body, Entry};
 use crate::log::envelope::Envelope;
 use crate::log::genesis::Genesis;
-use crate::state::ledger::{Answer, Applied, Ledger, Work};
-use crate::state::nonce::Remembered;
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
-use crate::base::units::Timestamp;
 use crate::log::voters::NodeId;
+use crate::model::audit::AuditRule;
+use crate::state::ledger::{Answer, Applied, Ledger, Work};
+use crate::state::nonce::Remembered;
 use sha2::Digest as _;
 use std::collections::BTreeSet;
 

@@ -1,13 +1,13 @@
 //! Counters are read.
 
-use crate::model::asset::{AssetId, ROOT};
-use crate::log::event::Event;
-use crate::state::ledger::{Ledger, Work};
-use crate::log::outcome::Outcome;
-use crate::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
-use crate::log::refusal::Refusal;
-use crate::model::settlement::beyond;
 use crate::base::units::{GramsCo2, Timestamp, Wh};
+use crate::log::event::Event;
+use crate::log::outcome::Outcome;
+use crate::log::refusal::Refusal;
+use crate::model::asset::{AssetId, ROOT};
+use crate::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
+use crate::model::settlement::beyond;
+use crate::state::ledger::{Ledger, Work};
 
 impl Ledger {
     /// Takes down a reading, and books what has flowed since the one before. One that isn't newer, or is lower, changes nothing.

@@ -1,9 +1,9 @@
 //! Starting a new generation.
 
-use crate::log::generation::{GenerationProof, INDEX_GAP, Lineage, Recovery};
-use crate::state::ledger::Ledger;
-use crate::log::refusal::Refusal;
 use crate::base::units::Timestamp;
+use crate::log::generation::{GenerationProof, INDEX_GAP, Lineage, Recovery};
+use crate::log::refusal::Refusal;
+use crate::state::ledger::Ledger;
 
 impl Ledger {
     /// Starts a new generation at the log index `cut + INDEX_GAP`: the recovery's members become the only members and voters.

@@ -1,22 +1,25 @@
 //! A ledger becomes a snapshot, and a snapshot a ledger.
 
-use crate::model::asset::{Asset, Assets, Handle};
-use crate::log::block::{Block, Chain};
 use crate::base::canonical::{Canonical, Decoder, Encoder};
-use crate::model::contract::{Contract, Contracts, Course, Record};
+use crate::base::units::Epoch;
 use crate::crypto::digest::{Digest, digest};
+use crate::crypto::merkle::Frontier;
+use crate::log::block::{Block, Chain};
 use crate::log::envelope::EnvelopeRef;
-use crate::state::archive::Frozen;
 use crate::log::genesis::Genesis;
+use crate::model::asset::{Asset, Assets, Handle};
+use crate::model::contract::{Contract, Contracts, Course, Record};
+use crate::model::roster::{Roster, roster_id};
+use crate::model::statement::Label;
+use crate::state::archive::Frozen;
 use crate::state::journal::{Book, SealRecord};
 use crate::state::ledger::Ledger;
-use crate::crypto::merkle::Frontier;
 use crate::state::nonce::Remembered;
-use crate::model::roster::{Roster, roster_id};
-use crate::state::snapshot::{BEFORE_GENERATIONS, BEFORE_READINGS, BEFORE_RULES, Bounds, Captured, OLDEST, SnapshotError, VERSION, decode_stored, inconsistent, restore_seals};
-use crate::model::statement::Label;
+use crate::state::snapshot::{
+    BEFORE_GENERATIONS, BEFORE_READINGS, BEFORE_RULES, Bounds, Captured, OLDEST, SnapshotError, VERSION,
+    decode_stored, inconsistent, restore_seals,
+};
 use crate::state::stored::Tag;
-use crate::base::units::Epoch;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -1,13 +1,13 @@
 //! Rosters are taken down, and their batches booked.
 
-use crate::model::asset::{AssetId, ROOT};
 use crate::base::canonical::Canonical;
 use crate::log::event::Event;
-use crate::state::ledger::{Ledger, Work};
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
+use crate::model::asset::{AssetId, ROOT};
 use crate::model::roster::{Roster, RosterBatch, UNNAMED, roster_id};
 use crate::model::settlement::beyond;
+use crate::state::ledger::{Ledger, Work};
 use crate::state::stored::{Stored, Tag};
 use std::collections::btree_map::Entry;
 use std::sync::Arc;

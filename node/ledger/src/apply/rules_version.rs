@@ -1,16 +1,16 @@
 //! Rules are adopted, and decide how an epoch is sealed.
 
-use crate::model::asset::{AssetId, Handle, ROOT, ROOT_HANDLE};
+use crate::base::units::Epoch;
+use crate::crypto::key::PublicKey;
 use crate::log::event::Event;
 use crate::log::genesis::Genesis;
-use crate::crypto::key::PublicKey;
-use crate::state::ledger::{Ledger, Work};
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
-use crate::state::rules_version::Rules;
-use crate::model::seal::SealRef;
-use crate::base::units::Epoch;
 use crate::log::voters::NodeId;
+use crate::model::asset::{AssetId, Handle, ROOT, ROOT_HANDLE};
+use crate::model::seal::SealRef;
+use crate::state::ledger::{Ledger, Work};
+use crate::state::rules_version::Rules;
 
 impl Ledger {
     /// Founds the cluster with these rules in force. No voter is asked: a build that doesn't know them halts at this entry.

@@ -1,11 +1,11 @@
 //! Settlements are booked.
 
-use crate::model::asset::ROOT;
 use crate::log::event::Event;
-use crate::state::ledger::{Ledger, Work};
 use crate::log::outcome::{Autoseal, Outcome};
 use crate::log::refusal::Refusal;
+use crate::model::asset::ROOT;
 use crate::model::settlement::Settlement;
+use crate::state::ledger::{Ledger, Work};
 use crate::state::stored::{Stored, Tag};
 
 impl Ledger {

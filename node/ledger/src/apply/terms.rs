@@ -1,9 +1,9 @@
 //! From when on a change of terms holds.
 
+use crate::base::units::Epoch;
 use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Rules;
-use crate::base::units::Epoch;
 use std::ops::Bound;
 
 /// Readings come so much late, in milliseconds: 45 days.

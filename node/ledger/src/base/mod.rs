@@ -1,9 +1,9 @@
-//! TODO
+//! Building blocks that know nothing of trading: units, identifiers, the canonical encoding and collections.
 
+pub mod canonical;
+pub mod chunks;
+pub(crate) mod id;
+pub mod multimap;
 pub mod radix_map;
 pub mod small_list;
-pub mod multimap;
-pub mod chunks;
 pub mod units;
-pub(crate) mod id;
-pub mod canonical;

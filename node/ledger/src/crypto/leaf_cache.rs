@@ -1,9 +1,9 @@
 //! Hashes of an epoch's statements as leaves of journals' Merkle trees. Each statement stands in two journals: while the whole epoch is closed,
 //! its hash is kept for the second of them.
 
+use crate::base::radix_map::Paged;
 use crate::crypto::digest::Digest;
 use crate::crypto::merkle;
-use crate::base::radix_map::Paged;
 
 /// Hashes by the statements' numbers, if they are kept.
 #[derive(Clone, Debug, Default)]

@@ -3,10 +3,10 @@
 //! or had a reason not to.
 
 use super::Witness;
-use crate::model::contract::{Contract, ContractId, Delivery, Direction};
-use crate::log::event::{Event, Sealed};
-use crate::model::merit_order::{PartnerView, Reason};
 use crate::base::units::Epoch;
+use crate::log::event::{Event, Sealed};
+use crate::model::contract::{Contract, ContractId, Delivery, Direction};
+use crate::model::merit_order::{PartnerView, Reason};
 
 impl Witness {
     pub(super) fn caps(&mut self, events: &[Event]) -> Result<(), String> {

@@ -1,9 +1,9 @@
 //! I3, closure: after a seal, what passed through in equals what passed through out over the whole watermark, in energy and in
 //! CO2; under rules 2 in energy only.
 
-use crate::state::ledger::Ledger;
 use crate::model::seal::Seal;
 use crate::model::statement::KindName;
+use crate::state::ledger::Ledger;
 
 pub(super) fn check(ledger: &Ledger, seal: &Seal) -> Result<(), String> {
     let journal = ledger.journal(&seal.asset, seal.epoch).unwrap_or_default();

@@ -1,10 +1,10 @@
 //! I1, conservation: every statement stands in exactly two journals, and what flows out of every asset of an epoch
 //! flows into another.
 
-use crate::model::asset::AssetId;
-use crate::state::ledger::Ledger;
-use crate::model::statement::StatementId;
 use crate::base::units::Epoch;
+use crate::model::asset::AssetId;
+use crate::model::statement::StatementId;
+use crate::state::ledger::Ledger;
 use std::collections::BTreeMap;
 
 pub(super) fn check(ledger: &Ledger, epoch: Epoch) -> Result<(), String> {

@@ -11,14 +11,14 @@ mod prefix;
 mod unique;
 mod upstream;
 
-use crate::model::asset::AssetId;
-use crate::model::contract::{Contract, ContractId};
+use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::log::event::Event;
-use crate::state::ledger::{Applied, Ledger};
+use crate::model::asset::AssetId;
+use crate::model::contract::{Contract, ContractId};
 use crate::model::seal::SealRef;
 use crate::model::statement::{Statement, StatementId};
-use crate::base::units::Epoch;
+use crate::state::ledger::{Applied, Ledger};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An invariant that doesn't hold.

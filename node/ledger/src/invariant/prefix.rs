@@ -1,10 +1,10 @@
 //! I2: a sealed prefix never changes; versions are dense, and each names its predecessor's digest.
 
 use super::Witness;
+use crate::base::units::Epoch;
+use crate::crypto::merkle;
 use crate::log::event::Sealed;
 use crate::state::ledger::Ledger;
-use crate::crypto::merkle;
-use crate::base::units::Epoch;
 use std::collections::BTreeSet;
 
 impl Witness {

@@ -1,9 +1,9 @@
 //! I6: there is exactly one seal for each `(asset, epoch, version)`, with one digest, and it stands in the block of its entry.
 
 use super::Witness;
+use crate::crypto::merkle;
 use crate::log::event::Sealed;
 use crate::state::ledger::{Applied, Ledger};
-use crate::crypto::merkle;
 
 impl Witness {
     pub(super) fn unique(

@@ -2,10 +2,10 @@
 //! sealed with nothing late: what flowed into B from downstream, net, in metered, residual and counter statements, is the metered net of
 //! the descendants, plus contract energy they bought from anyone else (B included), less what they sold to such.
 
-use crate::model::asset::{Asset, AssetId};
-use crate::state::ledger::Ledger;
-use crate::model::statement::{KindName, Statement};
 use crate::base::units::Epoch;
+use crate::model::asset::{Asset, AssetId};
+use crate::model::statement::{KindName, Statement};
+use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
 /// Says of how many assets the premise held. The caller has checked that no rule changed since the epoch's first

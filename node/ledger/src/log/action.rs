@@ -1,14 +1,14 @@
 //! An action: what a client asks the ledger to do, as it stands in an envelope.
 
-use crate::model::asset::AssetId;
 use crate::base::canonical::canonical_enum;
-use crate::model::contract::{Change, ContractId, Delivery, Status, Terms};
-use crate::crypto::key::PublicKey;
-use crate::model::roster::RosterBatch;
-use crate::model::balancing_rule::Rule;
-use crate::model::settlement::Settlement;
 use crate::base::units::{Epoch, Timestamp, Wh};
+use crate::crypto::key::PublicKey;
 use crate::log::voters::NodeId;
+use crate::model::asset::AssetId;
+use crate::model::balancing_rule::Rule;
+use crate::model::contract::{Change, ContractId, Delivery, Status, Terms};
+use crate::model::roster::RosterBatch;
+use crate::model::settlement::Settlement;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

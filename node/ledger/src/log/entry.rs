@@ -1,11 +1,11 @@
 //! A log entry: what Raft orders. Its bytes are stored, replicated and hashed as they are.
 
-use crate::log::block::Attestation;
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_enum};
+use crate::base::units::Timestamp;
+use crate::crypto::key::PublicKey;
+use crate::log::block::Attestation;
 use crate::log::envelope::{Envelope, Nonce};
 use crate::log::genesis::Genesis;
-use crate::crypto::key::PublicKey;
-use crate::base::units::Timestamp;
 
 /// The first byte of every entry: the version of the layout. Only what an older build can't know stands under a higher one.
 pub const VERSION: u8 = 1;

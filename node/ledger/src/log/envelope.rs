@@ -1,10 +1,10 @@
 //! An envelope: an action with who asks, once, until when, signed.
 
-use crate::log::action::Action;
 use crate::base::canonical::{Canonical, Encoder, canonical_struct};
+use crate::base::units::Timestamp;
 use crate::crypto::digest::{ClusterId, Digest, digest};
 use crate::crypto::key::{PublicKey, Signature};
-use crate::base::units::Timestamp;
+use crate::log::action::Action;
 
 /// `not_after` may lie at most this far ahead of the ledger's time, in milliseconds.
 pub const LIFETIME_MS: u64 = 15 * 60 * 1000;

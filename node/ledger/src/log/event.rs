@@ -1,20 +1,20 @@
 //! Events: what an entry changed, in exact execution order, complete enough for the balancing actors to keep their
 //! own journals and never read the ledger's.
 
-use crate::model::asset::AssetId;
-use crate::model::audit::AuditRule;
-use crate::model::balance::Balance;
-use crate::model::contract::{Contract, ContractId, Status};
-use crate::model::by_epoch::ByEpoch;
+use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
 use crate::crypto::merkle::Frontier;
+use crate::model::asset::AssetId;
+use crate::model::audit::AuditRule;
+use crate::model::balance::Balance;
+use crate::model::balancing_rule::Rule;
+use crate::model::by_epoch::ByEpoch;
+use crate::model::contract::{Contract, ContractId, Status};
 use crate::model::reading::Reading;
 use crate::model::roster::RosterId;
-use crate::model::balancing_rule::Rule;
 use crate::model::seal::{Seal, Turn};
 use crate::model::statement::{Statement, StatementId};
-use crate::base::units::Epoch;
 use std::sync::Arc;
 
 /// One change.

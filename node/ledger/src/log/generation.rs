@@ -8,11 +8,11 @@
 //! ([`Lineage::commit`]), and a proof opens that commitment with a [`GenerationProof`]. Headers keep their fields, so a verifier that knows
 //! nothing of generations still accepts the proofs of a recovered cluster.
 
-use crate::log::block::Header;
 use crate::base::canonical::{Canonical, canonical_struct};
 use crate::crypto::digest::{ClusterId, Digest, digest, digest_of};
-use crate::log::genesis::Genesis;
 use crate::crypto::key::{PublicKey, Signature};
+use crate::log::block::Header;
+use crate::log::genesis::Genesis;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

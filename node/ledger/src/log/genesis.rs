@@ -1,10 +1,10 @@
 //! Genesis: the first entry of a log. Its digest is the cluster's id.
 
 use crate::base::canonical::{Canonical, canonical_struct};
-use crate::crypto::digest::{ClusterId, digest};
 use crate::base::id::NodeId;
-use crate::crypto::key::PublicKey;
 use crate::base::units::Timestamp;
+use crate::crypto::digest::{ClusterId, digest};
+use crate::crypto::key::PublicKey;
 use serde::{Deserialize, Serialize};
 
 /// Begins a salt that names the cluster's first rules; their number follows in four bytes, big-endian.

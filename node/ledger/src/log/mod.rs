@@ -1,12 +1,12 @@
-//! TODO
+//! The input and output of the ledger: log entries and their actions, outcomes, refusals, events and blocks.
 
-pub mod generation;
-pub mod voters;
-pub mod refusal;
-pub mod outcome;
-pub mod genesis;
-pub mod event;
-pub mod envelope;
-pub mod entry;
-pub mod block;
 pub mod action;
+pub mod block;
+pub mod entry;
+pub mod envelope;
+pub mod event;
+pub mod generation;
+pub mod genesis;
+pub mod outcome;
+pub mod refusal;
+pub mod voters;

@@ -1,15 +1,15 @@
 //! Outcomes: what an action answered. Compact, because a retry must get the same one for as long as it may come:
 //! seals and statements are immutable, so an outcome only names them.
 
-use crate::model::asset::AssetId;
 use crate::base::canonical::{canonical_enum, canonical_struct};
-use crate::model::contract::Contract;
+use crate::base::units::Epoch;
 use crate::crypto::digest::ClusterId;
-use crate::model::reading::Reading;
 use crate::log::refusal::Refusal;
+use crate::model::asset::AssetId;
+use crate::model::contract::Contract;
+use crate::model::reading::Reading;
 use crate::model::roster::RosterId;
 use crate::model::seal::SealRef;
-use crate::base::units::Epoch;
 use std::sync::Arc;
 
 /// What an action answered. `index` is the log index of the entry that did it.

@@ -1,13 +1,13 @@
 //! Refusals: answers that say no, one variant each. A refusal changes nothing.
 
-use crate::model::asset::{AssetId, Assets, Handle};
 use crate::base::canonical::canonical_enum;
-use crate::model::contract::{ContractId, Contracts, Status};
-use crate::crypto::digest::Digest;
 use crate::base::id::NodeId;
+use crate::base::units::{Epoch, Timestamp};
+use crate::crypto::digest::Digest;
+use crate::model::asset::{AssetId, Assets, Handle};
+use crate::model::contract::{ContractId, Contracts, Status};
 use crate::model::roster::RosterId;
 use crate::model::seal::SealRef;
-use crate::base::units::{Epoch, Timestamp};
 
 /// Why an action was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -67,7 +67,9 @@ impl Canonical for Voters {
         self.0.encode(out);
     }
 
-    fn decode(from: &mut crate::base::canonical::Decoder<'_>) -> Result<Self, crate::base::canonical::DecodeError> {
+    fn decode(
+        from: &mut crate::base::canonical::Decoder<'_>,
+    ) -> Result<Self, crate::base::canonical::DecodeError> {
         Vec::decode(from).map(Voters)
     }
 }
@@ -262,7 +264,9 @@ impl Canonical for Membership {
         self.members.encode(out);
     }
 
-    fn decode(from: &mut crate::base::canonical::Decoder<'_>) -> Result<Self, crate::base::canonical::DecodeError> {
+    fn decode(
+        from: &mut crate::base::canonical::Decoder<'_>,
+    ) -> Result<Self, crate::base::canonical::DecodeError> {
         let mut membership = Membership {
             configs: Canonical::decode(from)?,
             keys: Canonical::decode(from)?,

@@ -2,12 +2,12 @@
 //!
 //! Inside the ledger an asset is a number (a handle), given in the order in which assets were first named; the root is 0.
 
-use crate::model::audit::AuditRule;
 use crate::base::canonical::canonical_struct;
 use crate::base::chunks::Chunks;
-use crate::model::by_epoch::ByEpoch;
-use crate::model::balancing_rule::Rule;
 use crate::base::units::Epoch;
+use crate::model::audit::AuditRule;
+use crate::model::balancing_rule::Rule;
+use crate::model::by_epoch::ByEpoch;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use crate::base::id::{AssetId, ROOT};

@@ -3,8 +3,8 @@
 //! The asset's **own** metered statements are production and consumption; everything else that comes in or goes
 //! out passes through.
 
-use crate::model::asset::AssetId;
 use crate::base::canonical::canonical_struct;
+use crate::model::asset::AssetId;
 use crate::model::statement::{MeterSide, Statement};
 
 /// Energy in watt-hours and the CO2 that belongs to it, in grams.

@@ -2,12 +2,12 @@
 //!
 //! What was agreed ([`Terms`]) never changes; status, priority and the energy booked so far do.
 
-use crate::model::asset::{AssetId, Handle};
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct, words};
 use crate::base::chunks::Chunks;
-use crate::model::by_epoch::ByEpoch;
 use crate::base::id::name;
 use crate::base::units::{EPOCHS, Epoch, MicroCurrency, Wh};
+use crate::model::asset::{AssetId, Handle};
+use crate::model::by_epoch::ByEpoch;
 use std::collections::BTreeMap;
 
 name!(

@@ -3,10 +3,10 @@
 //! Pure functions on plain numbers, used by the ledger when it seals and by the balancing actors when they
 //! recompute the seal on their own memory.
 
-use crate::model::balance::Flow;
 use crate::base::canonical::{canonical_enum, words};
-use crate::model::contract::{Contract, ContractId, Delivery, Direction, Terms};
 use crate::base::units::round_div;
+use crate::model::balance::Flow;
+use crate::model::contract::{Contract, ContractId, Delivery, Direction, Terms};
 
 words!(
     /// Why a contract that was walked booked nothing.

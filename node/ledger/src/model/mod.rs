@@ -1,15 +1,15 @@
-//! TODO
+//! The domain types, a file for each term of `docs/rules.md`.
 
-pub mod by_epoch;
-pub mod balancing_rule;
-pub mod tariff;
-pub mod statement;
-pub mod settlement;
-pub mod seal;
-pub mod roster;
-pub mod reading;
-pub mod merit_order;
-pub mod contract;
-pub mod balance;
-pub mod audit;
 pub mod asset;
+pub mod audit;
+pub mod balance;
+pub mod balancing_rule;
+pub mod by_epoch;
+pub mod contract;
+pub mod merit_order;
+pub mod reading;
+pub mod roster;
+pub mod seal;
+pub mod settlement;
+pub mod statement;
+pub mod tariff;

@@ -2,12 +2,12 @@
 //!
 //! What always holds: what is booked in all epochs adds up to the difference of the readings, to the watt-hour.
 
-use crate::model::asset::AssetId;
 use crate::base::canonical::canonical_struct;
+use crate::base::units::{Epoch, GramsCo2, Timestamp, Wh};
+use crate::model::asset::AssetId;
 use crate::model::settlement::Settlement;
 use crate::model::statement::LABELS_OF_READINGS;
 use crate::model::tariff;
-use crate::base::units::{Epoch, GramsCo2, Timestamp, Wh};
 use std::collections::BTreeMap;
 
 /// Epochs between two readings, at most: each gets a statement. Who has more takes readings in between.

@@ -11,11 +11,11 @@
 //! the meter's place in the roster from 0 (4), `consumption` in Wh (8) and `co2eq` in g (8), big-endian, two's complement.
 //! A batch means exactly what the same settlements mean one by one ([`crate::model::settlement`]), all or none.
 
-use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct};
-use crate::crypto::digest::{Digest, digest};
-use crate::model::statement::Label;
 use crate::base::units::Epoch;
+use crate::crypto::digest::{Digest, digest};
+use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
+use crate::model::statement::Label;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -3,16 +3,16 @@
 //! [`close`] is the six steps of sealing as a pure function. The ledger seals with it; the balancing actors recompute with it on their
 //! own memory. It books nothing: it returns the statements that must be booked.
 
-use crate::model::asset::AssetId;
-use crate::model::balance::{Balance, Flow};
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct};
-use crate::model::contract::{Contract, ContractId, Direction};
+use crate::base::units::{Epoch, GramsCo2, MicroCurrency, OutOfRange, Wh};
 use crate::crypto::digest::{ClusterId, Digest, digest_of, digest_of_version};
 use crate::crypto::key::PublicKey;
-use crate::model::merit_order::{PartnerView, Reason, intensity, take, value};
 use crate::crypto::merkle::Frontier;
+use crate::model::asset::AssetId;
+use crate::model::balance::{Balance, Flow};
+use crate::model::contract::{Contract, ContractId, Direction};
+use crate::model::merit_order::{PartnerView, Reason, intensity, take, value};
 use crate::model::statement::{Kind, Statement, StatementId};
-use crate::base::units::{Epoch, GramsCo2, MicroCurrency, OutOfRange, Wh};
 use serde::{Deserialize, Serialize};
 
 /// What a contract did in a seal.

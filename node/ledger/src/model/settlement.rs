@@ -1,10 +1,10 @@
 //! A settlement: a metered amount for `(meter, epoch)`, the only source of physical energy in the ledger.
 
-use crate::model::asset::{AssetId, Handle, Links, ROOT, ROOT_HANDLE};
 use crate::base::canonical::canonical_struct;
+use crate::base::units::{Epoch, GramsCo2, MAX_SETTLEMENT, Wh};
+use crate::model::asset::{AssetId, Handle, Links, ROOT, ROOT_HANDLE};
 use crate::model::balancing_rule::Rule;
 use crate::model::statement::{Label, MeterSide};
-use crate::base::units::{Epoch, GramsCo2, MAX_SETTLEMENT, Wh};
 use serde::{Deserialize, Serialize};
 
 /// What a meter operator reports.

@@ -1,11 +1,11 @@
 //! A statement: one booking `from → to` of energy in an epoch. Nothing ever changes or removes one.
 
-use crate::model::asset::AssetId;
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct, words};
-use crate::model::contract::ContractId;
-use crate::crypto::digest::{Digest, digest_of};
 use crate::base::id::name;
 use crate::base::units::{Epoch, GramsCo2, MicroCurrency, Wh};
+use crate::crypto::digest::{Digest, digest_of};
+use crate::model::asset::AssetId;
+use crate::model::contract::ContractId;
 use serde::{Deserialize, Serialize};
 
 name!(

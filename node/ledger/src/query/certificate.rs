@@ -20,16 +20,16 @@
 //! header itself, so a list that may hold more than the voters would let any one of its nodes make up a header in which it
 //! votes alone. Whoever verifies what was sealed under another membership needs the list of then.
 
-use crate::model::asset::AssetId;
-use crate::log::block::Header;
+use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::jws;
 use crate::crypto::key::{PublicKey, Signature};
-use crate::state::ledger::Ledger;
 use crate::crypto::merkle::{self, Path};
-use crate::model::seal::Seal;
-use crate::base::units::Epoch;
+use crate::log::block::Header;
 use crate::log::voters::{NodeId, Voter, Voters, quorum};
+use crate::model::asset::AssetId;
+use crate::model::seal::Seal;
+use crate::state::ledger::Ledger;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

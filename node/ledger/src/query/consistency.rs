@@ -3,13 +3,13 @@
 //! [`crate::query::certificate::verify`] shows that a quorum signed one seal. It can't show that the same nodes signed nothing else, for
 //! example after their disks were rolled back. [`History`] compares proofs that each verify, and reports those that can't all be final.
 
-use crate::model::asset::AssetId;
-use crate::log::block::Header;
-use crate::query::certificate::{Proof, Verdict};
-use crate::crypto::digest::{ClusterId, Digest};
-use crate::log::generation::Lineage;
 use crate::base::id::NodeId;
 use crate::base::units::Epoch;
+use crate::crypto::digest::{ClusterId, Digest};
+use crate::log::block::Header;
+use crate::log::generation::Lineage;
+use crate::model::asset::AssetId;
+use crate::query::certificate::{Proof, Verdict};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -4,17 +4,17 @@
 //! An export is the state of one moment, shared with the ledger and not copied, so that its events may be made a few at a time
 //! while the ledger goes on: all at once, those of ten million open statements would take gigabytes.
 
-use crate::model::asset::{self, AssetId, Handle, Links, ROOT_HANDLE};
 use crate::base::chunks::Chunks;
-use crate::model::contract;
-use crate::model::by_epoch::ByEpoch;
+use crate::base::units::Epoch;
 use crate::log::event::{Event, JournalImage};
+use crate::model::asset::{self, AssetId, Handle, Links, ROOT_HANDLE};
+use crate::model::balancing_rule::Rule;
+use crate::model::by_epoch::ByEpoch;
+use crate::model::contract;
+use crate::model::roster::RosterId;
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
-use crate::model::roster::RosterId;
-use crate::model::balancing_rule::Rule;
 use crate::state::rules_version::Rules;
-use crate::base::units::Epoch;
 use crate::state::symbols::Words;
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -2,8 +2,8 @@
 //!
 //! A listing shares what it lists with the ledger. What changes while it is held, the ledger changes in a copy.
 
-use crate::model::asset::{self, AssetId};
 use crate::base::chunks::Chunks;
+use crate::model::asset::{self, AssetId};
 use crate::model::contract;
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Order;

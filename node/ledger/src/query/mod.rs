@@ -1,7 +1,7 @@
-//! TODO
+//! Read-only views of the state, and the certificates that prove seals to third parties.
 
-pub mod consistency;
 pub mod certificate;
+pub mod consistency;
 pub mod export;
 pub mod listing;
 pub mod overview;

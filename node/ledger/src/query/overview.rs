@@ -3,13 +3,13 @@
 //! What is returned is bounded, however many assets there are: the largest are named, the others are one. To look closer, one asks
 //! for a group below.
 
+use crate::base::radix_map::Paged;
+use crate::base::units::Epoch;
+use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
 use crate::model::contract::ContractId;
 use crate::state::ledger::Ledger;
-use crate::base::radix_map::Paged;
-use crate::log::refusal::Refusal;
 use crate::state::stored::Tag;
-use crate::base::units::Epoch;
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 

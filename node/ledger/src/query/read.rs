@@ -1,15 +1,15 @@
 //! Reads: what the API asks of the ledger. They change nothing, and none of them scans what it isn't asked about.
 
+use crate::base::units::Epoch;
+use crate::log::block::Block;
 use crate::model::asset::{Asset, AssetId, Handle};
 use crate::model::balance::Balance;
-use crate::log::block::Block;
 use crate::model::contract::{Contract, ContractId, Status};
-use crate::state::journal::SealRecord;
-use crate::state::ledger::Ledger;
 use crate::model::merit_order::rank;
 use crate::model::statement::{Statement, StatementId};
+use crate::state::journal::SealRecord;
+use crate::state::ledger::Ledger;
 use crate::state::stored::Tag;
-use crate::base::units::Epoch;
 use std::ops::Bound;
 
 /// A journal as read.

@@ -1,11 +1,11 @@
 //! The deal of an epoch: the ledger's terms and values as the numbers of [`gridseal_deal`], and what comes back by contract.
 
+use crate::base::radix_map::Paged;
+use crate::base::units::Epoch;
 use crate::model::asset::Handle;
 use crate::model::merit_order::Reason;
-use crate::base::radix_map::Paged;
 use crate::model::statement::MeterSide;
 use crate::state::stored::{Stored, Tag};
-use crate::base::units::Epoch;
 use gridseal_deal as numbers;
 use gridseal_deal::{Delivered, Flow, Parts};
 use std::collections::{BTreeMap, BTreeSet};

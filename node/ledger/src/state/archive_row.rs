@@ -1,12 +1,12 @@
 //! What files hold of an epoch, row by row.
 
-use crate::model::contract::Terms;
-use crate::state::journal::SealRecord;
-use crate::model::merit_order;
-use crate::crypto::merkle::Frontier;
-use crate::model::statement::{KindName, MeterSide, StatementId};
-use crate::state::stored::{Stored, Tag};
 use crate::base::units::MAX_FIGURE;
+use crate::crypto::merkle::Frontier;
+use crate::model::contract::Terms;
+use crate::model::merit_order;
+use crate::model::statement::{KindName, MeterSide, StatementId};
+use crate::state::journal::SealRecord;
+use crate::state::stored::{Stored, Tag};
 
 /// A statement as files hold it: names as the ledger's numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,22 +4,22 @@
 //! statements are only appended, each stands in exactly the two journals of its sides, and a journal's sealed
 //! prefix (its watermark) only grows.
 
-use crate::model::asset::{Handle, ROOT_HANDLE};
-use crate::model::balance::Balance;
 use crate::base::chunks::Chunks;
+use crate::base::multimap::{List, Lists};
+use crate::base::radix_map::Paged;
+use crate::base::small_list::Numbers;
+use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
 use crate::crypto::leaf_cache::Leaves;
-use crate::base::multimap::{List, Lists};
 use crate::crypto::merkle::Frontier;
-use crate::base::small_list::Numbers;
-use crate::base::radix_map::Paged;
-use crate::state::rules_version::Rules;
+use crate::model::asset::{Handle, ROOT_HANDLE};
+use crate::model::balance::Balance;
 use crate::model::seal::Seal;
-use crate::state::stored::{Statements, Stored};
-use crate::base::units::Epoch;
-use crate::state::symbols::{Labels, Words};
 use crate::model::{asset, contract};
+use crate::state::rules_version::Rules;
+use crate::state::stored::{Statements, Stored};
+use crate::state::symbols::{Labels, Words};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -1,12 +1,12 @@
-//! TODO
+//! The state of the ledger, in memory, in snapshots and in the archive.
 
-pub mod rules_version;
 pub(crate) mod allocation_cache;
 pub mod archive;
-pub(crate) mod symbols;
 pub(crate) mod archive_row;
-pub(crate) mod stored;
-pub mod snapshot;
-pub mod nonce;
 pub mod journal;
 pub mod ledger;
+pub mod nonce;
+pub mod rules_version;
+pub mod snapshot;
+pub(crate) mod stored;
+pub(crate) mod symbols;

@@ -6,11 +6,11 @@
 //! skips doesn't count: nobody could retry while the cluster was down.
 
 use crate::base::canonical::canonical_struct;
+use crate::base::units::Timestamp;
 use crate::crypto::digest::Digest;
 use crate::log::envelope::{Envelope, EnvelopeRef};
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
-use crate::base::units::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What is remembered of an envelope.

@@ -4,12 +4,12 @@
 //! A cluster begins with the rules of its first entry, rules 1 if that names none. From its adoption on a later version holds for every epoch that has no seal yet; an epoch keeps the rules
 //! of its first seal. So old logs replay to the same bytes.
 
-use crate::model::asset::{Handle, Links, ROOT_HANDLE};
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
-use crate::model::seal::Seal;
-use crate::model::statement::MeterSide;
 use crate::base::units::Epoch;
 use crate::log::voters::NodeId;
+use crate::model::asset::{Handle, Links, ROOT_HANDLE};
+use crate::model::seal::Seal;
+use crate::model::statement::MeterSide;
 use crate::model::{contract, settlement};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;

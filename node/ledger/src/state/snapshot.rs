@@ -19,17 +19,17 @@
 //!
 //! Absent on purpose: compression and encryption, which are the storage's business.
 
-use crate::model::asset;
-use crate::model::asset::{AssetId, Handle, Links};
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::chunks::Chunks;
-use crate::model::contract::Record;
-use crate::crypto::digest::{finish, hasher};
-use crate::state::journal::{Book, SealRecord};
-use crate::crypto::merkle::Frontier;
-use crate::state::archive_row::Row;
-use crate::state::stored::Stored;
 use crate::base::units::Epoch;
+use crate::crypto::digest::{finish, hasher};
+use crate::crypto::merkle::Frontier;
+use crate::model::asset;
+use crate::model::asset::{AssetId, Handle, Links};
+use crate::model::contract::Record;
+use crate::state::archive_row::Row;
+use crate::state::journal::{Book, SealRecord};
+use crate::state::stored::Stored;
 use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;
 use std::sync::Arc;

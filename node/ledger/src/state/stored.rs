@@ -2,9 +2,9 @@
 //!
 //! A statement takes 32 bytes. The index of its entry is kept once for all that the entry booked in a row.
 
+use crate::base::chunks::Chunks;
 use crate::model::asset::Handle;
 use crate::model::balance::Balance;
-use crate::base::chunks::Chunks;
 use crate::model::statement::{MeterSide, StatementId};
 
 /// A statement as it is stored.

@@ -1,13 +1,13 @@
 //! What the numbers in stored statements mean: names of assets, contracts and labels.
 
-use crate::model::asset::{self, AssetId, Handle};
 use crate::base::chunks::Chunks;
-use crate::model::contract;
+use crate::base::units::{Epoch, GramsCo2, MAX_FIGURE, MicroCurrency, Wh};
 use crate::crypto::digest::Digest;
+use crate::model::asset::{self, AssetId, Handle};
+use crate::model::contract;
 use crate::model::merit_order;
 use crate::model::statement::{Kind, Label, Metered, Statement};
 use crate::state::stored::{Stored, Tag};
-use crate::base::units::{Epoch, GramsCo2, MAX_FIGURE, MicroCurrency, Wh};
 use std::collections::BTreeMap;
 
 /// Labels by number. Each epoch has its own, which leave memory with it: clients may give every settlement another one.

@@ -2,12 +2,12 @@
 //! histories are printed as such scripts.
 
 use super::{Cluster, key, public};
+use ledger::base::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};
+use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Change, Contract, Delivery, Direction, Status, Terms};
 use ledger::model::roster::{Row, roster_id};
-use ledger::model::balancing_rule::Rule;
 use ledger::model::seal::Seal;
 use ledger::model::statement::KindName;
-use ledger::base::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};
 use ledger::{
     Action, AssetId, ContractId, Event, Outcome, PublicKey, Refusal, RosterBatch, Settlement, Statement,
 };

@@ -209,9 +209,9 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::Arc;
 
-    use ledger::model::contract::{Delivery, Direction, Status};
-    use ledger::model::balancing_rule::Rule;
     use ledger::base::units::MicroCurrency;
+    use ledger::model::balancing_rule::Rule;
+    use ledger::model::contract::{Delivery, Direction, Status};
     use ledger::{Epoch, Ledger, Timestamp, Wh};
 
     use super::*;

@@ -6,9 +6,9 @@
 //! Taken from the ledger unverified: `state` and `voters`, which the actors' memory doesn't know. A ledger whose
 //! `state` alone is wrong signs headers that the others' quorum contradicts, which raises its alarm too.
 
+use ledger::crypto::merkle;
 use ledger::log::block::Header;
 use ledger::{ClusterId, Digest};
-use ledger::crypto::merkle;
 
 use super::difference;
 

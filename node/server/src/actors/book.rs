@@ -5,12 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::model::balance::Balance;
 use ledger::base::chunks::Chunks;
-use ledger::crypto::leaf_cache::Leaves;
 use ledger::base::multimap::{List, Lists};
-use ledger::crypto::merkle::Frontier;
 use ledger::base::small_list::Numbers;
+use ledger::crypto::leaf_cache::Leaves;
+use ledger::crypto::merkle::Frontier;
+use ledger::model::balance::Balance;
 use ledger::model::statement::{Label, MeterSide, Metered};
 use ledger::{Digest, Epoch, PublicKey, Statement, StatementId};
 

@@ -5,12 +5,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ledger::base::units::MicroCurrency;
+use ledger::crypto::merkle;
+use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
 use ledger::model::roster::{RosterBatch, Row, roster_id};
-use ledger::model::balancing_rule::Rule;
-use ledger::base::units::MicroCurrency;
-use ledger::{Action, AssetId, Body, Entry, Epoch, GramsCo2, Label, Ledger, PublicKey, Settlement, Timestamp, Wh};
-use ledger::crypto::merkle;
+use ledger::{
+    Action, AssetId, Body, Entry, Epoch, GramsCo2, Label, Ledger, PublicKey, Settlement, Timestamp, Wh,
+};
 use proptest::prelude::*;
 
 use super::memory::Memory;

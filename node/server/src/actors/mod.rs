@@ -41,13 +41,13 @@ use ledger::{ClusterId, Ledger, NodeId};
 use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
 
-use crate::runtime::alarm::Alarms;
 use crate::base::config::Sealing;
 use crate::byzantine::Falsify;
-use crate::runtime::feed::{Backlog, Fed};
 use crate::gateway::Gateway;
-use crate::runtime::supervisor::Parts;
 use crate::keys::last_signed::{Own, Record};
+use crate::runtime::alarm::Alarms;
+use crate::runtime::feed::{Backlog, Fed};
+use crate::runtime::supervisor::Parts;
 
 /// What those who sign and seal are started with.
 pub(crate) struct Setup {

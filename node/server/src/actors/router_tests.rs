@@ -7,9 +7,9 @@ use parking_lot::RwLock;
 use tokio::sync::mpsc;
 
 use super::recompute;
+use crate::gateway::sign_envelope;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::feed::{Backlog, Fed};
-use crate::gateway::sign_envelope;
 use crate::runtime::status::Board;
 use crate::runtime::supervisor::Parts;
 use crate::testing;

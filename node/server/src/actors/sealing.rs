@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use ledger::crypto::leaf_cache::Leaves;
+use ledger::log::event::Sealed;
 use ledger::model::balance::Flow;
 use ledger::model::contract::Contract;
-use ledger::log::event::Sealed;
-use ledger::crypto::leaf_cache::Leaves;
 use ledger::model::merit_order::PartnerView;
 use ledger::model::seal::{Opening, Partners, close};
 use ledger::{AssetId, Digest, Statement};

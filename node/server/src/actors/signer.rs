@@ -12,17 +12,17 @@
 use std::time::Duration;
 
 use ed25519_dalek::{Signer as _, SigningKey};
-use ledger::log::block::{Attestation, Header};
 use ledger::base::canonical::Canonical;
 use ledger::crypto::jws::thumbprint;
+use ledger::log::block::{Attestation, Header};
 use ledger::{NodeId, PublicKey, Signature};
 use tokio::sync::{mpsc, watch};
 
-use crate::runtime::alarm::Alarms;
 use crate::byzantine::{self, Falsify};
 use crate::gateway::Backend as _;
 use crate::gateway::Gateway;
 use crate::keys::last_signed::{Own, Record, Signed};
+use crate::runtime::alarm::Alarms;
 
 /// Signatures offered at once.
 const BATCH: usize = 1024;

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::model::audit::AuditRule;
-use ledger::model::contract::{Contract, Status};
 use ledger::model::by_epoch::ByEpoch;
+use ledger::model::contract::{Contract, Status};
 use ledger::{ContractId, Epoch, PublicKey};
 
 use super::names::{Names, Num, ROOT_NUM};

@@ -1,8 +1,8 @@
 //! The cluster itself: `cluster.status`, `.blocks`, `.genesis`, `.order`, `.adoptRules`.
 
+use ledger::base::units::MAX_FIGURE;
 use ledger::crypto::jws::{base64url, thumbprint};
 use ledger::state::rules_version::NEWEST;
-use ledger::base::units::MAX_FIGURE;
 use ledger::{Action, Genesis, PublicKey, Refusal};
 use serde_json::{Value, json};
 
@@ -15,9 +15,9 @@ use super::params::{flag, string, whole};
 use super::route::{Access, Body, Methods, Route, optional, required, schema};
 use super::wire;
 use super::{health, outcome};
-use crate::runtime::status::Summary;
 use crate::keys::jwks;
 use crate::runtime::admin_command::{self, Done};
+use crate::runtime::status::Summary;
 
 /// Blocks in one answer.
 const BLOCKS: usize = 1000;

@@ -1,10 +1,10 @@
 //! Contracts: `contract.add`, `.get`, `.list`, and what a party can do to one.
 
-use ledger::model::contract::{Change, Contract, ContractId, Delivery, Direction, Record, Status, Terms};
+use ledger::base::units::MAX_FIGURE;
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::base64url;
+use ledger::model::contract::{Change, Contract, ContractId, Delivery, Direction, Record, Status, Terms};
 use ledger::query::listing::Listing;
-use ledger::base::units::MAX_FIGURE;
 use ledger::{Action, Outcome, Refusal, Wh};
 use serde_json::json;
 

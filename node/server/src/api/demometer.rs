@@ -8,8 +8,8 @@
 use std::collections::BTreeMap;
 
 use ledger::base::canonical::Canonical as _;
-use ledger::crypto::digest::digest;
 use ledger::base::units::MAX_SETTLEMENT;
+use ledger::crypto::digest::digest;
 use ledger::{Action, AssetId, Epoch, GramsCo2, Label, Ledger, Settlement, Wh};
 use serde_json::{Value, json};
 

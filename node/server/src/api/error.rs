@@ -18,8 +18,8 @@ use super::backend::{ChangeRefusal, Unanswered};
 use super::body::FORM;
 use super::route::{Route, nearest};
 use super::{json, query};
-use crate::runtime::admin_command::NotDone;
 use crate::base::stream_protocol::PROTOCOL;
+use crate::runtime::admin_command::NotDone;
 
 /// What a client may expect to have changed by then, where nothing better is known, in seconds.
 const RETRY_AFTER_SECONDS: u64 = 1;

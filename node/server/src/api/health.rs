@@ -12,8 +12,8 @@ use serde_json::json;
 use super::Edge;
 use super::answer::{self, NOW};
 use super::backend::{Health, NodeStatus, Unanswered};
-use crate::runtime::status::Glance;
 use crate::metrics::prometheus_text;
+use crate::runtime::status::Glance;
 
 /// What keeps a node from being ready; nothing, if it is.
 pub(crate) fn missing(status: &NodeStatus, ledger: &Glance, health: &Health) -> Vec<String> {

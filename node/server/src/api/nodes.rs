@@ -15,8 +15,8 @@ use super::call::Call;
 use super::cluster::status_json;
 use super::error::Fault;
 use super::route::{Access, Body, Methods, Route};
-use crate::client::{Ask, Client};
 use crate::base::config::Cluster;
+use crate::client::{Ask, Client};
 
 /// How long a node may take to say how it is: one that is well does so at once.
 const PATIENCE: Duration = Duration::from_millis(700);

@@ -8,10 +8,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use ledger::model::asset::AssetId;
-use ledger::model::contract::{ContractId, WHOLE_SHARE};
-use ledger::model::balancing_rule::Rule;
 use ledger::base::units::{DecimalError, EPOCHS, MAX_FIGURE, MAX_SETTLEMENT, round_decimal};
+use ledger::model::asset::AssetId;
+use ledger::model::balancing_rule::Rule;
+use ledger::model::contract::{ContractId, WHOLE_SHARE};
 use ledger::{Epoch, GramsCo2, Label, MicroCurrency, PublicKey, Wh};
 
 use super::epochs::{self, OfDay};
@@ -531,7 +531,8 @@ pub(crate) fn list<T>(
 /// A public key, in hexadecimal (64 digits) or base64url (43 characters, the `x` of its JWK).
 pub(crate) fn public_key(json: &Json) -> Result<PublicKey, Wrong> {
     let text = string(json).unwrap_or_default();
-    let bytes = ledger::crypto::jws::base64url_decode(&text).and_then(|bytes| <[u8; 32]>::try_from(bytes).ok());
+    let bytes =
+        ledger::crypto::jws::base64url_decode(&text).and_then(|bytes| <[u8; 32]>::try_from(bytes).ok());
     match PublicKey::parse(&text).or_else(|| bytes.map(PublicKey)) {
         Some(key) => Ok(key),
         None => expected("an Ed25519 public key: 64 hexadecimal digits, or 43 characters of base64url"),

@@ -9,9 +9,9 @@ use super::call::Call;
 use super::error::Fault;
 use super::params::{rounded, whole};
 use super::route::{Access, Body, Methods, Route, required, schema};
+use ledger::base::units::MAX_SETTLEMENT;
 use ledger::model::statement::LABELS_OF_READINGS;
 use ledger::model::tariff;
-use ledger::base::units::MAX_SETTLEMENT;
 
 /// The latest moment: as far as epochs reach is farther than any client needs.
 const LATEST: i64 = 1 << 50;

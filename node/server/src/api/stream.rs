@@ -27,8 +27,8 @@ use super::backend::Receipt;
 use super::call::{accepted, admit};
 use super::error::Fault;
 use super::{Edge, ids, rows};
-use crate::runtime::listen::SILENCE;
 use crate::base::stream_protocol::{self, Frame, PROTOCOL, Question, Reply};
+use crate::runtime::listen::SILENCE;
 
 /// Questions of one connection that may be open at once.
 const WINDOW: usize = 4_096;

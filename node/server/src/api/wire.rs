@@ -3,13 +3,13 @@
 use std::ops::Not;
 
 use ledger::model::asset::{Asset, AssetId};
-use ledger::model::contract::{Contract, Delivery, Record, WHOLE_SHARE};
-use ledger::state::journal::SealRecord;
-use ledger::query::listing::Listing;
-use ledger::model::reading::Reading;
 use ledger::model::balancing_rule::Rule;
+use ledger::model::contract::{Contract, Delivery, Record, WHOLE_SHARE};
+use ledger::model::reading::Reading;
 use ledger::model::seal::Served;
 use ledger::model::statement::KindName;
+use ledger::query::listing::Listing;
+use ledger::state::journal::SealRecord;
 use ledger::{ContractId, Epoch, GramsCo2, MicroCurrency, Refusal, Statement, StatementId, Wh};
 use serde::{Serialize, Serializer};
 use serde_json::{Map, Value, json};

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use ed25519_dalek::{Signer as _, SigningKey};
 use futures::FutureExt as _;
 use ledger::log::block::Attestation;
-use ledger::model::contract::{Delivery, Direction, Status, Terms};
-use ledger::state::archive::{FreezePolicy, FrozenEpoch, Held};
 use ledger::model::balancing_rule::Rule;
+use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::model::statement::{Kind, MeterSide};
+use ledger::state::archive::{FreezePolicy, FrozenEpoch, Held};
 use ledger::{
     Action, AssetId, Body, Entry, Epoch, Genesis, GramsCo2, Ledger, MicroCurrency, PublicKey, Settlement,
     Signature, Timestamp, Wh,
@@ -427,7 +427,9 @@ fn place() -> tempfile::TempDir {
 }
 
 /// The archive of the story, all of which lies there.
-async fn archived(directory: &std::path::Path) -> (Archive, mpsc::UnboundedReceiver<crate::runtime::feed::Fed>) {
+async fn archived(
+    directory: &std::path::Path,
+) -> (Archive, mpsc::UnboundedReceiver<crate::runtime::feed::Fed>) {
     let (_ready_at, ready) = watch::channel(Some(0));
     let (archive, feed) = archive_of(story().ledger, directory);
     archive.archive_all(&ready).await.expect("a disk");

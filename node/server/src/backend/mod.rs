@@ -27,11 +27,11 @@ use raft::DiskWork;
 use serde::{Deserialize, Serialize};
 
 use crate::archive::ArchiveStatus;
-use crate::fault_injection::Parent;
 use crate::base::config::Sealing;
+use crate::fault_injection::Parent;
+use crate::runtime::admin_command::{Done, NotDone, Order};
 use crate::runtime::events::Events;
 use crate::runtime::status::Glance;
-use crate::runtime::admin_command::{Done, NotDone, Order};
 
 /// A node, as its HTTP edge sees it.
 pub trait Backend: Send + Sync + 'static {

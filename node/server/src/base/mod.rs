@@ -1,6 +1,6 @@
-//! TODO
+//! Configuration, the interfaces to the environment, the stream protocol and console output.
 
-pub mod output;
-pub mod stream_protocol;
-pub mod seams;
 pub mod config;
+pub mod output;
+pub mod seams;
+pub mod stream_protocol;

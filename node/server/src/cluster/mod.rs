@@ -1,6 +1,6 @@
-//! TODO
+//! Tasks that keep the cluster itself in order: founding, membership, restored disks and the rules version.
 
-pub mod restored;
 pub(crate) mod founding;
-pub(crate) mod rules_announcer;
 pub(crate) mod membership;
+pub mod restored;
+pub(crate) mod rules_announcer;

@@ -38,8 +38,8 @@ pub(crate) fn entry(at: Timestamp, kind: Parts, parts: &[Bytes]) -> Bytes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ledger::log::block::Attestation;
     use ledger::base::canonical::Canonical;
+    use ledger::log::block::Attestation;
     use ledger::{Action, Body, Digest, Entry, Envelope, Epoch, PublicKey, Signature};
 
     #[test]

@@ -57,19 +57,19 @@ pub(crate) use orders::Given;
 pub(crate) use peers::Peers;
 pub(crate) use survey::Survey;
 
-use crate::runtime::alarm::Alarms;
 use crate::archive::{Archive, ArchiveStatus};
 use crate::backend::Health;
+use crate::backend::waiters::{Place, Waiters};
+use crate::base::seams::Entropy;
 use crate::fault_injection::Parent;
+use crate::keys::last_signed::Own;
+use crate::runtime::admin_command::{Done, NotDone, Order};
+use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
-use crate::runtime::status::{self, Board, Glance};
 use crate::runtime::notices::Notices;
-use crate::runtime::admin_command::{Done, NotDone, Order};
+use crate::runtime::status::{self, Board, Glance};
 use crate::runtime::supervisor::Parts;
-use crate::base::seams::Entropy;
-use crate::keys::last_signed::Own;
-use crate::backend::waiters::{Place, Waiters};
 
 /// How long a client waits for this node's signature under a block.
 const SIGNATURE_PATIENCE: Duration = Duration::from_secs(1);

@@ -6,8 +6,8 @@
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use ledger::log::block::Attestation;
 use ledger::base::canonical::Canonical;
+use ledger::log::block::Attestation;
 use ledger::{Envelope, Ledger, Refusal};
 use parking_lot::RwLock;
 use raft::{BoxFuture, ReadError, Replica, Service};
@@ -203,9 +203,9 @@ mod tests {
 
     use super::*;
     use crate::base::config::Sealing;
+    use crate::base::seams::SystemClock;
     use crate::gateway::sign_envelope;
     use crate::runtime::status::Board;
-    use crate::base::seams::SystemClock;
     use crate::testing::{genesis, key};
 
     fn peers(offers: mpsc::Sender<Offer>, ledger: Ledger) -> Peers {

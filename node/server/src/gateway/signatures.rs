@@ -10,8 +10,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ledger::log::block::Attestation;
 use ledger::base::canonical::Canonical;
+use ledger::log::block::Attestation;
 use ledger::{Ledger, NodeId};
 use tokio::time::Instant;
 

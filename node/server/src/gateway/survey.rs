@@ -20,8 +20,8 @@ use super::protocol::{self, Report, Request, Response};
 use super::stamp::{Clocks, Course, majority_time, millis};
 use crate::backend::{Health, Registry};
 use crate::base::config::Sealing;
-use crate::runtime::status::{Board, Counted};
 use crate::base::seams::Clock;
+use crate::runtime::status::{Board, Counted};
 
 /// How often a member is probed.
 const EVERY: Duration = Duration::from_secs(1);

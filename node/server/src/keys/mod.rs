@@ -1,6 +1,6 @@
-//! TODO
+//! Keys on disk, signed tokens, and the record of the last signed block.
 
-pub(crate) mod last_signed;
-pub mod jwt;
-pub mod jwks;
 pub mod identity;
+pub mod jwks;
+pub mod jwt;
+pub(crate) mod last_signed;

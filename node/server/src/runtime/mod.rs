@@ -1,10 +1,10 @@
-//! TODO
+//! Services that the tasks of a running node share: supervision, status, events and alarms.
 
-pub(crate) mod notices;
 pub mod admin_command;
-pub(crate) mod listen;
 pub mod alarm;
 pub mod events;
 pub(crate) mod feed;
+pub(crate) mod listen;
+pub(crate) mod notices;
 pub mod status;
 pub(crate) mod supervisor;

@@ -28,27 +28,27 @@ use tokio::task::JoinHandle;
 use self::disk::check_disk;
 pub use self::error::StartError;
 use crate::actors;
-use crate::runtime::alarm::Alarms;
 use crate::api;
 use crate::archive::Archive;
-use crate::base::config::Cluster;
-use crate::runtime::events::Events;
-use crate::byzantine::Falsify;
-use crate::runtime::feed::Backlog;
-use crate::cluster::founding::{Guard, RunRecord};
-use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Peers, Survey};
-use crate::runtime::status::Board;
-use crate::runtime::listen::{self, HttpListener};
-use crate::state_machine::Machine;
-use crate::cluster::membership;
-use crate::runtime::notices::Notices;
-use crate::runtime::supervisor::Parts;
-use crate::cluster::rules_announcer;
-use crate::base::seams::Seams;
-use crate::keys::last_signed::Record;
 use crate::backend::waiters::Waiters;
-use crate::recovery;
+use crate::base::config::Cluster;
+use crate::base::seams::Seams;
+use crate::byzantine::Falsify;
+use crate::cluster::founding::{Guard, RunRecord};
+use crate::cluster::membership;
 use crate::cluster::restored;
+use crate::cluster::rules_announcer;
+use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Peers, Survey};
+use crate::keys::last_signed::Record;
+use crate::recovery;
+use crate::runtime::alarm::Alarms;
+use crate::runtime::events::Events;
+use crate::runtime::feed::Backlog;
+use crate::runtime::listen::{self, HttpListener};
+use crate::runtime::notices::Notices;
+use crate::runtime::status::Board;
+use crate::runtime::supervisor::Parts;
+use crate::state_machine::Machine;
 
 /// Offers that wait for the batcher; beyond, whoever offers waits.
 const OFFERS: usize = 4096;
@@ -437,7 +437,10 @@ async fn finish(
     };
     parts.run("batcher", batcher.run());
     parts.run("membership", membership::run(gateway.clone()));
-    parts.errand("what says which rules it knows", rules_announcer::say(gateway.clone()));
+    parts.errand(
+        "what says which rules it knows",
+        rules_announcer::say(gateway.clone()),
+    );
     parts.run(
         "teller of events",
         events.tell(replica.clone(), alarms.clone(), parts.stopping()),

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use ed25519_dalek::{Signer as _, SigningKey};
+use ledger::base::units::{Epoch, GramsCo2, Timestamp, Wh};
 use ledger::log::block::Attestation;
 use ledger::log::envelope::signing_bytes;
-use ledger::base::units::{Epoch, GramsCo2, Timestamp, Wh};
 use ledger::{Action, AssetId, Body, Entry, Envelope, Genesis, Ledger, PublicKey, Settlement, Signature};
 use serde_json::{Value, json};
 

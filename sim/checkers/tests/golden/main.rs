@@ -20,7 +20,7 @@ mod limits;
 mod log;
 mod metrics;
 mod odd;
-#[path = "../../../src/product.rs"]
+#[path = "../../../src/harness/product.rs"]
 mod product;
 mod raft;
 mod reads;

@@ -6,10 +6,10 @@ use std::fmt;
 
 use self::seen::{acknowledged, answers, caught_up, certified, led_after_heal, led_at, minority};
 use super::Case;
-use crate::faults::duration::{duration, read_duration};
-use crate::mutants;
 use crate::case::report::Report;
+use crate::faults::duration::{duration, read_duration};
 use crate::faults::timeline::What;
+use crate::mutants;
 
 /// All sentences, with their gaps.
 pub const SENTENCES: [&str; 15] = [

@@ -11,11 +11,11 @@ use bytes::Bytes;
 
 use crate::env::clock::{Time, WallClock};
 use crate::env::disk::Loss;
-use crate::faults::{Fault, Plan};
 use crate::env::host::{Host, Program, ip};
 use crate::env::network::{SimNet, draw_quality};
-use crate::support::rng::{PerMillion, Rng};
 use crate::faults::timeline::{self, What};
+use crate::faults::{Fault, Plan};
+use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace::{self, Who};
 use crate::support::watchdog;
 

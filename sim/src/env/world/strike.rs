@@ -9,11 +9,11 @@ use checkers::wal::Platter;
 
 use super::{Marred, World, both_ways};
 use crate::env::disk::{DiskFaults, Harm, Loss, SimDisk};
-use crate::faults::{BLINK_MS, Fault, HANG_CUT_MS, STALLED_MS, STRAND_HEALS_MS, STRAND_MS, Way};
 use crate::env::host::{Host, ip};
 use crate::env::network::Quality;
-use crate::support::rng::PerMillion;
 use crate::faults::timeline::{self, What};
+use crate::faults::{BLINK_MS, Fault, HANG_CUT_MS, STALLED_MS, STRAND_HEALS_MS, STRAND_MS, Way};
+use crate::support::rng::PerMillion;
 use crate::support::trace::{self, Who};
 
 /// On how many other disks, of those that nothing else is wrong with, a file must be whole to be damaged on one. One of these

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ledger::log::generation::Lineage;
 use ledger::query::certificate::{Proof, Verdict};
 use ledger::query::consistency::{Conflict, History};
-use ledger::log::generation::Lineage;
 use ledger::{Digest, Epoch};
 
 use crate::case::report::Report;

@@ -22,13 +22,13 @@ use server::gateway::Backend as _;
 use self::operator::Operator;
 use self::site::{SharedSite, Site};
 use crate::case::Case;
-use crate::harness::cluster::Common;
-use crate::faults::{Fault, Plan};
-use crate::env::host::Machine;
-use crate::workload::http::Http;
 use crate::case::report::Report;
-use crate::support::rng::{PerMillion, Rng};
+use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
+use crate::faults::{Fault, Plan};
+use crate::harness::cluster::Common;
+use crate::support::rng::{PerMillion, Rng};
+use crate::workload::http::Http;
 
 /// What 200 seeds must reach together.
 pub const STATES: &[&str] = &[

@@ -4,23 +4,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::base::canonical::Canonical as _;
-use ledger::log::generation::{Lineage, Member};
 use ledger::crypto::jws::base64url;
+use ledger::log::generation::{Lineage, Member};
 use ledger::{Action, Digest, NodeId};
 use raft::offline::{self, Image};
 use serde_json::json;
+use server::cluster::restored;
 use server::gateway::{Backend as _, Gateway, sign_envelope};
 use server::recovery::Source;
-use server::cluster::restored;
 use tokio::time::{Instant, sleep};
 
 use super::site::{self, SharedSite};
 use crate::env::disk::SimDisk;
 use crate::faults::Fault;
-use crate::workload::genesis::{key, node_key, peer, public};
-use crate::workload::http::Http;
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
+use crate::workload::genesis::{key, node_key, peer, public};
+use crate::workload::http::Http;
 
 /// How long the cluster may take to certify again. Partitions may last for part of it.
 const PATIENCE: Duration = Duration::from_secs(90);

@@ -7,17 +7,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::log::generation::Lineage;
-use ledger::{AssetId, Epoch, NodeId};
 use ledger::query::certificate;
-use server::gateway::{Backend as _, Gateway};
+use ledger::{AssetId, Epoch, NodeId};
 use server::base::seams::Seams;
+use server::gateway::{Backend as _, Gateway};
 use server::start::{Home, start_at};
 
 use super::certificates::{Certificates, Certified};
-use crate::harness::cluster::Common;
 use crate::env::disk::SimDisk;
-use crate::faults::Fault;
 use crate::env::host::Machine;
+use crate::faults::Fault;
+use crate::harness::cluster::Common;
 use crate::support::rng::Rng;
 
 /// The one meter that has values.

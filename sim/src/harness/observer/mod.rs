@@ -22,12 +22,12 @@ use server::base::config::{self, Cluster};
 use server::gateway::{Backend as _, Gateway};
 
 use crate::env::clock::EPOCH_MS;
-use crate::harness::cluster::{Seen, Shared};
 use crate::env::host::{Host, SPINS};
+use crate::env::world::World;
+use crate::harness::cluster::{Seen, Shared};
 use crate::harness::product::Product;
 use crate::support::trace;
 use crate::workload::roster;
-use crate::env::world::World;
 
 use self::reach::{Reach, connected, largest_majority};
 

@@ -10,7 +10,7 @@ use crate::case::report::Report;
 use crate::tools::story;
 
 /// How it looks. Colours are told apart by those who see fewer of them, too.
-const STYLE: &str = include_str!("html/style.css");
+const STYLE: &str = include_str!("style.css");
 
 /// The file.
 pub fn page(case: &Case, report: &Report) -> String {

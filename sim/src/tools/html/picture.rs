@@ -9,10 +9,10 @@ use std::ops::Range;
 
 use super::{escaped, seconds};
 use crate::case::Case;
-use crate::faults::Fault;
 use crate::case::report::Report;
-use crate::tools::story::{label, shortened};
+use crate::faults::Fault;
 use crate::faults::timeline::{Attempt, Cut, Heard, Role, Spell, Timeline, What, cuts};
+use crate::tools::story::{label, shortened};
 
 /// Room for the lanes' names.
 const LEFT: f64 = 76.0;

@@ -1,10 +1,10 @@
 //! Corrections: the next version of a seal, over what came late. Nothing already booked is undone.
 
-use crate::model::asset::Handle;
-use crate::state::ledger::{Ledger, Work};
-use crate::log::refusal::Refusal;
-use crate::model::seal::SealRef;
 use crate::base::units::Epoch;
+use crate::log::refusal::Refusal;
+use crate::model::asset::Handle;
+use crate::model::seal::SealRef;
+use crate::state::ledger::{Ledger, Work};
 
 impl Ledger {
     /// Makes version n + 1 of `(asset, epoch)` over its late statements, under rules 1.

@@ -3,12 +3,12 @@
 //! Passes are made until one makes no seal. A pass costs what its members, their upstreams, downstreams and contracts
 //! count, times the logarithm of the members; assets that have nothing to do with the epoch are never looked at.
 
-use crate::model::asset::{Handle, ROOT_HANDLE};
-use crate::state::ledger::{Ledger, Work};
-use crate::log::outcome::Held;
 use crate::base::radix_map::Paged;
-use crate::model::seal::SealRef;
 use crate::base::units::Epoch;
+use crate::log::outcome::Held;
+use crate::model::asset::{Handle, ROOT_HANDLE};
+use crate::model::seal::SealRef;
+use crate::state::ledger::{Ledger, Work};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};
 use std::ops::Range;

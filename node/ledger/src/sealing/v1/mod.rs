@@ -5,19 +5,19 @@
 pub mod correction;
 pub mod epoch;
 
+use crate::base::units::Epoch;
+use crate::crypto::digest::Digest;
+use crate::log::event::{Event, Sealed};
+use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, Handle};
 use crate::model::balance::Flow;
 use crate::model::contract::Contract;
-use crate::crypto::digest::Digest;
-use crate::log::event::{Event, Sealed};
-use crate::state::journal::{Journal, SealRecord};
-use crate::state::ledger::{Ledger, Work};
 use crate::model::merit_order::PartnerView;
-use crate::log::refusal::Refusal;
-use crate::state::rules_version::Rules;
 use crate::model::seal::{Closed, Opening, Partners, SealRef, close};
 use crate::model::statement::{Kind, Statement, StatementId};
-use crate::base::units::Epoch;
+use crate::state::journal::{Journal, SealRecord};
+use crate::state::ledger::{Ledger, Work};
+use crate::state::rules_version::Rules;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

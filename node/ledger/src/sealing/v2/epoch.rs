@@ -1,17 +1,17 @@
 //! Closing a whole epoch: all trades are booked first, then everything that is due is closed from the bottom to the top, each asset once.
 
 use super::Part;
-use crate::model::asset::{Handle, ROOT_HANDLE};
-use crate::state::allocation_cache::Deal;
-use crate::sealing::v1::epoch::Queue;
-use crate::log::event::Event;
-use crate::crypto::leaf_cache::Leaves;
-use crate::state::ledger::{Ledger, Work};
-use crate::log::outcome::Held;
 use crate::base::radix_map::Paged;
-use crate::log::refusal::Refusal;
-use crate::model::seal::SealRef;
 use crate::base::units::Epoch;
+use crate::crypto::leaf_cache::Leaves;
+use crate::log::event::Event;
+use crate::log::outcome::Held;
+use crate::log::refusal::Refusal;
+use crate::model::asset::{Handle, ROOT_HANDLE};
+use crate::model::seal::SealRef;
+use crate::sealing::v1::epoch::Queue;
+use crate::state::allocation_cache::Deal;
+use crate::state::ledger::{Ledger, Work};
 use std::collections::BTreeSet;
 
 type Scope<'a> = Option<&'a BTreeSet<Handle>>;

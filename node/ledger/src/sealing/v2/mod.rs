@@ -1,25 +1,25 @@
 //! Closing under rules 2: everything that an asset's lines should have is worked out first, then what they lack is booked and sealed.
 
-pub(crate) mod totals;
-pub(crate) mod postings;
 mod epoch;
+pub(crate) mod postings;
+pub(crate) mod totals;
 
+use crate::base::units::{Epoch, GramsCo2, OutOfRange, Wh};
+use crate::crypto::digest::Digest;
+use crate::log::event::{Event, Sealed};
+use crate::log::refusal::Refusal;
 use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::model::balance::Balance;
 use crate::model::contract::Direction;
-use crate::state::allocation_cache::{Deal, reason};
-use crate::crypto::digest::Digest;
-use crate::log::event::{Event, Sealed};
-use crate::state::journal::{Book, Journal, SealRecord};
-use crate::state::ledger::{Ledger, Work};
-use crate::sealing::v2::postings::{Account, Draft, Line, Lines, Subject};
 use crate::model::merit_order::Reason;
-use crate::log::refusal::Refusal;
-use crate::state::rules_version::Rules;
 use crate::model::seal::{Seal, SealRef, Served};
 use crate::model::statement::{MeterSide, Statement, StatementId};
+use crate::sealing::v2::postings::{Account, Draft, Line, Lines, Subject};
+use crate::state::allocation_cache::{Deal, reason};
+use crate::state::journal::{Book, Journal, SealRecord};
+use crate::state::ledger::{Ledger, Work};
+use crate::state::rules_version::Rules;
 use crate::state::stored::{Stored, Tag};
-use crate::base::units::{Epoch, GramsCo2, OutOfRange, Wh};
 use gridseal_deal::Delivered;
 use gridseal_deal::figures::Mix;
 use smallvec::SmallVec;

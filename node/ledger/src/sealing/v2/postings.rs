@@ -3,13 +3,13 @@
 //! Under rules 2 a line has what its statements add up to, those that take back subtracted. It should have what the rules say; [`Lines::lack`]
 //! is the statement that makes up for the difference.
 
+use crate::base::units::{Epoch, GramsCo2, MicroCurrency, OutOfRange, Wh};
 use crate::model::asset::Handle;
 use crate::model::contract::Terms;
-use crate::state::ledger::Ledger;
 use crate::model::merit_order::value;
 use crate::model::statement::MeterSide;
+use crate::state::ledger::Ledger;
 use crate::state::stored::{Stored, Tag};
-use crate::base::units::{Epoch, GramsCo2, MicroCurrency, OutOfRange, Wh};
 use gridseal_deal::figures::{Figures, Mix};
 use smallvec::SmallVec;
 use std::collections::BTreeMap;

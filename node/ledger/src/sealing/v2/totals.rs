@@ -1,18 +1,18 @@
 //! Totals: what a meter drew under a label in an epoch. The ledger books what that is more or less than what is there, so a file that is sent
 //! twice counts once, and a better value corrects the old one.
 
-use crate::model::asset::{AssetId, Handle, ROOT};
+use crate::base::units::{Epoch, GramsCo2, MAX_FIGURE, MAX_SETTLEMENT, OutOfRange, Wh};
 use crate::log::event::Event;
-use crate::state::ledger::{Ledger, Work};
-use crate::sealing::v2::postings::{Draft, Line, Subject};
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
+use crate::model::asset::{AssetId, Handle, ROOT};
 use crate::model::roster::RosterBatch;
-use crate::state::rules_version::Rules;
 use crate::model::settlement::Settlement;
 use crate::model::statement::{MeterSide, StatementId};
+use crate::sealing::v2::postings::{Draft, Line, Subject};
+use crate::state::ledger::{Ledger, Work};
+use crate::state::rules_version::Rules;
 use crate::state::stored::{Stored, Tag};
-use crate::base::units::{Epoch, GramsCo2, MAX_FIGURE, MAX_SETTLEMENT, OutOfRange, Wh};
 use gridseal_deal::figures::Mix;
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Which assets have a journal in a frozen epoch.
 
-use crate::model::asset::Handle;
 use crate::base::canonical::{Decoder, Encoder};
+use crate::model::asset::Handle;
 use crate::state::snapshot::{SnapshotError, inconsistent};
 use std::sync::Arc;
 

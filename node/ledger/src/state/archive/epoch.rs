@@ -1,16 +1,16 @@
 //! An epoch outside of the ledger: lent, on its way into files, or read from there.
 
 use super::asset_bitmap::Present;
-use crate::model::asset::Handle;
 use crate::base::canonical::{Canonical, Decoder, Encoder};
-use crate::crypto::digest::Digest;
-use crate::state::journal::Book;
-use crate::crypto::key::PublicKey;
-use crate::state::archive_row::{Bounds, Row, SealRow};
-use crate::state::snapshot::{SnapshotError, inconsistent, restore_seals};
-use crate::model::statement::Label;
-use crate::state::stored::Tag;
 use crate::base::units::Epoch;
+use crate::crypto::digest::Digest;
+use crate::crypto::key::PublicKey;
+use crate::model::asset::Handle;
+use crate::model::statement::Label;
+use crate::state::archive_row::{Bounds, Row, SealRow};
+use crate::state::journal::Book;
+use crate::state::snapshot::{SnapshotError, inconsistent, restore_seals};
+use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

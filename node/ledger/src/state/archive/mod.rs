@@ -14,18 +14,18 @@
 //!
 //! Absent on purpose: files, and any notion of their format.
 
-mod epoch;
 mod asset_bitmap;
+mod epoch;
 
 pub use crate::state::archive_row::{Row, SealRow};
 pub use epoch::FrozenEpoch;
 
 use self::asset_bitmap::Present;
 use crate::base::canonical::{Canonical, Decoder, Encoder, canonical_struct};
+use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::state::journal::Book;
 use crate::state::snapshot::{SnapshotError, inconsistent};
-use crate::base::units::Epoch;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 

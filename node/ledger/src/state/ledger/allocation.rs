@@ -1,16 +1,16 @@
 //! Works out the deal of an epoch: the ledger's terms and values as the numbers of [`gridseal_deal`].
 
+use crate::base::radix_map::Paged;
+use crate::base::units::Epoch;
+use crate::log::refusal::Refusal;
 use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::model::contract;
 use crate::model::contract::{Delivery, Direction};
+use crate::model::merit_order::cap;
 use crate::state::allocation_cache::{Deal, metered};
 use crate::state::ledger::Ledger;
-use crate::model::merit_order::cap;
-use crate::base::radix_map::Paged;
-use crate::log::refusal::Refusal;
 use crate::state::rules_version::Rules;
 use crate::state::stored::Stored;
-use crate::base::units::Epoch;
 use gridseal_deal as numbers;
 use gridseal_deal::{Flow, Parts, ROOT, Values};
 use std::sync::Arc;
@@ -137,12 +137,12 @@ impl Numbers {
 
 #[cfg(test)]
 mod tests {
+    use crate::base::units::{Epoch, MicroCurrency, Timestamp, Wh};
+    use crate::log::refusal::Refusal;
     use crate::model::asset::AssetId;
     use crate::model::contract::{Delivery, Direction, Status, Terms};
     use crate::state::ledger::{Ledger, Work};
-    use crate::log::refusal::Refusal;
     use crate::state::rules_version::Rules;
-    use crate::base::units::{Epoch, MicroCurrency, Timestamp, Wh};
 
     #[test]
     fn a_failed_deal_seals_nothing() {

@@ -1,14 +1,14 @@
 //! How epochs leave memory and come back: see [`crate::state::archive`].
 
+use crate::base::units::{Epoch, Timestamp};
 use crate::log::action::Action;
-use crate::model::asset::{AssetId, ROOT_HANDLE};
-use crate::model::contract::Terms;
 use crate::log::entry::{Body, Entry};
 use crate::log::envelope::Envelope;
+use crate::model::asset::{AssetId, ROOT_HANDLE};
+use crate::model::contract::Terms;
 use crate::state::archive::{ArchiveFile, Away, FreezePolicy, FrozenEpoch, Held};
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
-use crate::base::units::{Epoch, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

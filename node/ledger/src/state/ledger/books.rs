@@ -1,15 +1,15 @@
 //! The books of epochs, wherever they lie. Whoever reads or writes one comes here.
 
+use crate::base::units::Epoch;
+use crate::crypto::digest::Digest;
+use crate::crypto::merkle::{self, Frontier};
+use crate::log::event::Event;
 use crate::model::asset::{AssetId, Handle, ROOT_HANDLE, Record};
 use crate::model::contract::ContractId;
-use crate::crypto::digest::Digest;
-use crate::log::event::Event;
+use crate::model::statement::{Kind, Statement};
 use crate::state::journal::{Book, JournalRef};
 use crate::state::ledger::{Ledger, Work};
-use crate::crypto::merkle::{self, Frontier};
-use crate::model::statement::{Kind, Statement};
 use crate::state::stored::{Stored, Tag};
-use crate::base::units::Epoch;
 use crate::state::symbols::Words;
 use std::ops::Bound;
 use std::sync::Arc;

@@ -15,35 +15,35 @@
 //!
 //! Absent on purpose: clocks, randomness, I/O. Time is `now = max(now, entry.at)`.
 
-mod books;
 mod allocation;
 mod archiving;
+mod books;
 mod terms;
 
-use crate::model::asset::{AssetId, Assets, Handle};
-use crate::log::block::{Chain, Header};
 use crate::base::canonical::{Canonical, Encoder};
-use crate::model::contract::Contracts;
-use crate::state::allocation_cache::Deals;
+use crate::base::units::{Epoch, Timestamp};
 use crate::crypto::digest::{ClusterId, Digest};
-use crate::log::envelope::EnvelopeRef;
-use crate::log::event::Event;
-use crate::state::archive::Frozen;
-use crate::log::generation::Generations;
-use crate::log::genesis::Genesis;
-use crate::state::journal::Book;
 use crate::crypto::key::PublicKey;
 use crate::crypto::leaf_cache::Leaves;
-use crate::state::nonce::NonceTable;
+use crate::log::block::{Chain, Header};
+use crate::log::envelope::EnvelopeRef;
+use crate::log::event::Event;
+use crate::log::generation::Generations;
+use crate::log::genesis::Genesis;
 use crate::log::outcome::Outcome;
-use crate::model::reading::Reading;
 use crate::log::refusal::Refusal;
-use crate::model::roster::{RosterId, Rosters};
-use crate::state::archive_row::Bounds;
-use crate::state::rules_version::InForce;
-use crate::model::statement::StatementId;
-use crate::base::units::{Epoch, Timestamp};
 use crate::log::voters::{Members, Membership, NodeId, Voters};
+use crate::model::asset::{AssetId, Assets, Handle};
+use crate::model::contract::Contracts;
+use crate::model::reading::Reading;
+use crate::model::roster::{RosterId, Rosters};
+use crate::model::statement::StatementId;
+use crate::state::allocation_cache::Deals;
+use crate::state::archive::Frozen;
+use crate::state::archive_row::Bounds;
+use crate::state::journal::Book;
+use crate::state::nonce::NonceTable;
+use crate::state::rules_version::InForce;
 use sha2::{Digest as _, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,14 +1,14 @@
 //! What holds in an epoch: its rules, upstreams, and contracts.
 
+use crate::base::units::Epoch;
 use crate::log::action::Action;
+use crate::log::refusal::Refusal;
+use crate::log::voters::NodeId;
 use crate::model::asset::{AssetId, Handle, Links, ROOT_HANDLE};
+use crate::model::balancing_rule::Rule;
 use crate::model::contract::{Contract, Record};
 use crate::state::ledger::Ledger;
-use crate::log::refusal::Refusal;
-use crate::model::balancing_rule::Rule;
 use crate::state::rules_version::{Order, Rules};
-use crate::base::units::Epoch;
-use crate::log::voters::NodeId;
 use std::collections::BTreeMap;
 
 const TOO_OLD: Refusal = Refusal::RulesTooOld { needed: 2 };

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use deal::{Contract, Delivered, Flow, Parts, ROOT, Values};
 use ledger::Epoch;
+use ledger::base::radix_map::Paged;
 use ledger::model::contract::{Delivery, Direction};
 use ledger::model::merit_order::cap;
-use ledger::base::radix_map::Paged;
 
 use super::super::account::{Change, Subject, flow};
 use super::super::memory::Memory;

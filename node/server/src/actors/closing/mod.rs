@@ -5,11 +5,11 @@ use std::sync::LazyLock;
 
 use deal::figures::Mix;
 use deal::{Delivered, Reason as Why};
-use ledger::model::contract::Direction;
-use ledger::log::event::Sealed;
-use ledger::crypto::leaf_cache::Leaves;
-use ledger::model::merit_order::{Reason, value};
 use ledger::base::radix_map::Paged;
+use ledger::crypto::leaf_cache::Leaves;
+use ledger::log::event::Sealed;
+use ledger::model::contract::Direction;
+use ledger::model::merit_order::{Reason, value};
 use ledger::model::seal::{Seal, Served};
 use ledger::model::statement::{Kind, MeterSide};
 use ledger::{AssetId, Digest, Epoch, GramsCo2, MicroCurrency, Settlement, Statement, StatementId, Wh};

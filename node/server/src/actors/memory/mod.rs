@@ -17,10 +17,10 @@ use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::sync::Arc;
 
-use ledger::log::event::{JournalImage, Sealed};
 use ledger::crypto::leaf_cache::Leaves;
-use ledger::model::reading::Reading;
+use ledger::log::event::{JournalImage, Sealed};
 use ledger::model::balancing_rule::Rule;
+use ledger::model::reading::Reading;
 use ledger::model::statement::{Kind, MeterSide, Metered};
 use ledger::{
     Action, Applied, AssetId, ClusterId, Digest, Entry, Epoch, Event, PublicKey, Refusal, RosterBatch,

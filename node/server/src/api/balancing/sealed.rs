@@ -9,8 +9,8 @@
 
 use ledger::Ledger;
 use ledger::crypto::digest::digest;
-use ledger::state::journal::SealRecord;
 use ledger::crypto::jws::base64url;
+use ledger::state::journal::SealRecord;
 use ledger::{AssetId, Epoch};
 use serde_json::json;
 

@@ -1,7 +1,7 @@
 //! Who balances whom: `balancing.peers`, `.getUpstream`.
 
-use ledger::model::balancing_rule::Rule;
 use ledger::base::units::MAX_FIGURE;
+use ledger::model::balancing_rule::Rule;
 use serde_json::json;
 
 use crate::api::answer::Answer;

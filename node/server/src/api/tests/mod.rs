@@ -44,8 +44,8 @@ use tower::ServiceExt;
 use super::backend::{Backend, NodeStatus, Receipt, Unanswered};
 use crate::archive::ArchiveStatus;
 use crate::base::config::Cluster;
-use crate::runtime::events::{Events, Happened};
 use crate::runtime::admin_command::{self, Done, NotDone, Order, Task};
+use crate::runtime::events::{Events, Happened};
 
 const NODE: NodeId = 1;
 const EPOCH_MS: u64 = 900_000;

@@ -182,7 +182,10 @@ fn keys_come_in_two_spellings() {
     let key = PublicKey([7; 32]);
     assert_eq!(read(public_key, &format!("\"{key}\"")), Ok(key));
     assert_eq!(
-        read(public_key, &format!("\"{}\"", ledger::crypto::jws::base64url(&key.0))),
+        read(
+            public_key,
+            &format!("\"{}\"", ledger::crypto::jws::base64url(&key.0))
+        ),
         Ok(key)
     );
     assert!(read(public_key, "\"07\"").is_err());

@@ -15,11 +15,11 @@ use crate::api::backend::Unanswered;
 use crate::api::nodes::Neighbours;
 use crate::api::room::Room;
 use crate::api::{Edge, Limits, stream};
-use crate::client::stream::StreamClient;
 use crate::base::config::Cluster;
-use crate::runtime::listen::SILENCE;
-use crate::metrics::Metrics;
 use crate::base::stream_protocol::{Question, Reply, take};
+use crate::client::stream::StreamClient;
+use crate::metrics::Metrics;
+use crate::runtime::listen::SILENCE;
 
 const LIMITS: Limits = Limits {
     body_bytes: 4 << 10,

@@ -19,7 +19,7 @@ use ledger::state::archive::{FreezePolicy, Held};
 use serde::Deserialize;
 
 /// The text of the cluster file that ships with the product.
-pub const SHIPPED: &str = include_str!("../cluster.toml");
+pub const SHIPPED: &str = include_str!("../../../cluster.toml");
 
 /// What messages call it.
 const BUILT_IN: &str = "built-in cluster.toml";

@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
-use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::model::balancing_rule::Rule;
+use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::{
     Action, AssetId, Epoch, Genesis, GramsCo2, Ledger, MicroCurrency, PublicKey, Settlement, Timestamp, Wh,
 };
@@ -18,9 +18,9 @@ use tokio::sync::mpsc;
 use tower::ServiceExt as _;
 
 use crate::base::config::Cluster;
+use crate::base::seams::{Clock, Seams, SystemClock, SystemEntropy};
 use crate::byzantine::Falsify;
 use crate::gateway::{Backend as _, Receipt};
-use crate::base::seams::{Clock, Seams, SystemClock, SystemEntropy};
 use crate::start::{Node, NodeConfig, start};
 
 /// Connections are pairs of pipes; an address is a name.

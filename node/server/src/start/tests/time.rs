@@ -7,8 +7,8 @@ use serde_json::Value;
 use super::three::{
     Three, act, asked, certified, edge, key, on_local_set, reached, settle, stop, upsert, within,
 };
-use crate::gateway::{Backend as _, Receipt, sign_envelope};
 use crate::base::seams::{Clock as _, SystemClock};
+use crate::gateway::{Backend as _, Receipt, sign_envelope};
 use crate::start::Node;
 
 const DAY: i64 = 86_400_000;

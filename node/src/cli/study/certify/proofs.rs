@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use ledger::query::certificate::{self, Broken, Proof};
 use ledger::model::seal::Seal;
+use ledger::query::certificate::{self, Broken, Proof};
 use ledger::{ClusterId, NodeId, PublicKey};
 use serde_json::json;
 use study::Dealt;
