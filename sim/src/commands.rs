@@ -19,7 +19,7 @@ use crate::tools::bench::{self, BenchArgs};
 use crate::tools::explore::{self, ExploreArgs};
 use crate::tools::shrink::ShrinkArgs;
 use crate::tools::{html, story};
-use server::base::output;
+use server::say;
 
 /// What a seed runs.
 #[derive(Args, Clone, Debug)]

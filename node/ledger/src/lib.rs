@@ -22,7 +22,7 @@ pub mod invariant;
 pub mod log;
 pub mod model;
 pub mod query;
-pub(crate) mod sealing;
+pub mod sealing;
 pub mod state;
 
 pub use base::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};

@@ -10,8 +10,8 @@ use ledger::crypto::jws::base64url;
 use serde_json::{Value, json};
 
 use super::{Failure, call};
-use crate::client::{Ask, Client};
-use crate::identity::{self, sign_envelope};
+use server::client::{Ask, Client};
+use server::keys::identity::{self, sign_envelope};
 
 /// How long a signed change stays valid.
 const LIFETIME_MS: u64 = 60_000;

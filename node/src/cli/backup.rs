@@ -17,8 +17,11 @@ use tokio::time::{Instant, sleep};
 use super::program::{as_called, quoted};
 use super::survey::{self, at};
 use super::{Failure, Place, call, cluster_file};
-use crate::seams::{Clock as _, SystemClock};
-use crate::{identity, note, recovery, say};
+use server::base::seams::{Clock as _, SystemClock};
+use server::keys::identity;
+use server::note;
+use server::recovery;
+use server::say;
 
 /// How long the node may take to have on its disk what the cluster had committed when the backup began.
 const CATCH_UP: Duration = Duration::from_secs(10);

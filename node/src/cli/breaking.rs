@@ -7,9 +7,9 @@ use clap::Args;
 use serde_json::json;
 
 use super::{Failure, call};
-use crate::breaking::{Broken, Harm, Order};
-use crate::client::{Ask, Client};
-use crate::say;
+use server::client::{Ask, Client};
+use server::fault_injection::{Broken, Harm, Order};
+use server::say;
 
 /// How long all nodes together may take to answer.
 const PATIENCE: Duration = Duration::from_secs(10);

@@ -12,10 +12,10 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::{Failure, cluster_file};
-use crate::api;
-use crate::client::{Ask, Client};
-use crate::identity::os_entropy;
-use crate::say;
+use server::api;
+use server::base::output;
+use server::client::{Ask, Client};
+use server::keys::identity::os_entropy;
 
 /// Seconds to go on trying.
 const PATIENCE: u64 = 20;
@@ -139,7 +139,7 @@ pub(super) fn print(value: &Value, compact: bool) -> Result<(), Failure> {
     } else {
         format!("{value:#}")
     };
-    say::text(text).map_err(|error| Failure::Broken(format!("standard output: {error}")))
+    output::text(text).map_err(|error| Failure::Broken(format!("standard output: {error}")))
 }
 
 fn body(action: &str, parameters: &[String]) -> Result<(Bytes, &'static str), Failure> {

@@ -26,7 +26,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::Failure;
 use super::ward::{Process, Ward};
-use crate::note;
+use server::note;
 
 /// How long a node may take to stop by itself before it is killed.
 const GRACE: Duration = Duration::from_secs(15);

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::Failure;
-use crate::config::Cluster;
+use server::base::config::Cluster;
 
 /// The cluster file of the command line, else `./cluster.toml`, else the built-in one. The path is `None` for
 /// the built-in one.

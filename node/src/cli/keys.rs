@@ -12,10 +12,11 @@ use serde_json::json;
 
 use super::rules::FirstRules;
 use super::{Failure, Place, call, cluster_file, table, verify};
-use crate::client::{Ask, Client};
-use crate::identity::{self, key_x, os_entropy};
-use crate::jwks::{self, jwk};
-use crate::{note, say};
+use server::client::{Ask, Client};
+use server::keys::identity::{self, key_x, os_entropy};
+use server::keys::jwks::{self, jwk};
+use server::note;
+use server::say;
 
 /// How long the nodes may take to answer.
 const PATIENCE: Duration = Duration::from_secs(20);

@@ -9,7 +9,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
-use crate::restored::State;
+use server::cluster::restored::State;
 
 const STAMP: &str = "location";
 /// What a running node can't do without. Archive files are not among them: they are fetched again.

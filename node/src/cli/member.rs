@@ -15,12 +15,12 @@ use tokio::time::{Instant, sleep};
 
 use super::waiting::Waiting;
 use super::{Failure, admin, call, table};
-use crate::backend::ChangeRefusal;
-use crate::client::{Ask, Client};
-use crate::config::check_address;
-use crate::identity::{self, parse_key_x};
-use crate::order::{self, Order, Task};
-use crate::say;
+use server::backend::ChangeRefusal;
+use server::base::config::check_address;
+use server::client::{Ask, Client};
+use server::keys::identity::{self, parse_key_x};
+use server::runtime::admin_command::{self, Order, Task};
+use server::say;
 
 /// How long a change may take.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -239,11 +239,11 @@ async fn order(client: &Client, data: &Path, id: u64, task: Task) -> Result<Valu
             cluster: genesis.cluster(),
             node: id,
             order: task,
-            not_after: Timestamp::ZERO.plus(now.saturating_add(order::LIFETIME_MS)),
+            not_after: Timestamp::ZERO.plus(now.saturating_add(admin_command::LIFETIME_MS)),
             nonce: base64url(&nonce),
         };
         let sign = |message: &[u8]| ledger::Signature(key.sign(message).to_bytes());
-        let token = order::issue(&order, &identity::public(&key), sign);
+        let token = admin_command::issue(&order, &identity::public(&key), sign);
         let ask = Ask::new("cluster.order", &json!({ "order": token }));
         return match client.ask(place, &ask).await? {
             Ok(answer) => Ok(answer.ok("cluster.order")?),

@@ -129,24 +129,24 @@ impl fmt::Display for Failure {
     }
 }
 
-impl From<crate::client::Error> for Failure {
-    fn from(error: crate::client::Error) -> Self {
+impl From<server::client::Error> for Failure {
+    fn from(error: server::client::Error) -> Self {
         match error {
-            crate::client::Error::Refused(message) => Self::Refused(message),
-            crate::client::Error::Impossible(message) => Self::Usage(message),
-            crate::client::Error::NoAnswer(message) => Self::Unavailable(message),
+            server::client::Error::Refused(message) => Self::Refused(message),
+            server::client::Error::Impossible(message) => Self::Usage(message),
+            server::client::Error::NoAnswer(message) => Self::Unavailable(message),
         }
     }
 }
 
-impl From<crate::config::ConfigError> for Failure {
-    fn from(error: crate::config::ConfigError) -> Self {
+impl From<server::base::config::ConfigError> for Failure {
+    fn from(error: server::base::config::ConfigError) -> Self {
         Self::Usage(error.to_string())
     }
 }
 
-impl From<crate::identity::IdentityError> for Failure {
-    fn from(error: crate::identity::IdentityError) -> Self {
+impl From<server::keys::identity::IdentityError> for Failure {
+    fn from(error: server::keys::identity::IdentityError) -> Self {
         Self::Usage(error.to_string())
     }
 }
@@ -172,7 +172,7 @@ pub fn main() -> ExitCode {
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            crate::note!("gridseal: {}", program::as_called(&failure.to_string()));
+            server::note!("gridseal: {}", program::as_called(&failure.to_string()));
             ExitCode::from(failure.code())
         }
     }
@@ -187,10 +187,10 @@ fn print(help: &clap::Error) -> ExitCode {
         help.exit()
     }
     if help.use_stderr() {
-        crate::note!("{}", text.trim_end());
+        server::note!("{}", text.trim_end());
         return ExitCode::from(2);
     }
-    match crate::say::text(text) {
+    match server::base::output::text(text) {
         Ok(()) => ExitCode::SUCCESS,
         Err(_) => ExitCode::from(4),
     }

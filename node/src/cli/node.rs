@@ -13,12 +13,12 @@ use tracing_subscriber::EnvFilter;
 use super::descriptors::Reserving;
 use super::program::quoted;
 use super::{Failure, Place, cluster_file, location};
-use crate::breaking::{CutNetwork, Parent, SlowDisk};
-use crate::falsify::{Falsify, Wrong};
-use crate::identity::{Identity, load_lineage, node_dir};
-use crate::restored;
-use crate::seams::{Seams, SystemClock, SystemEntropy};
-use crate::start::{Home, NodeConfig, StartError, start_at};
+use server::base::seams::{Seams, SystemClock, SystemEntropy};
+use server::byzantine::{Falsify, Wrong};
+use server::cluster::restored;
+use server::fault_injection::{CutNetwork, Parent, SlowDisk};
+use server::keys::identity::{Identity, load_lineage, node_dir};
+use server::start::{Home, NodeConfig, StartError, start_at};
 
 /// For demonstrations: falsifies this node's ledger from that log index on, so that it must fall out.
 const CORRUPT: &str = "GRIDSEAL_TEST_CORRUPT";

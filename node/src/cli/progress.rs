@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::table::thousands;
-use crate::note;
+use server::note;
 
 /// Progress towards a known total. Shared by the tasks that make it.
 #[derive(Debug)]

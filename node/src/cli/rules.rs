@@ -10,11 +10,12 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::{Failure, admin, call};
-use crate::client::{Ask, Client};
-use crate::config::Cluster;
-use crate::identity::{self, os_entropy};
-use crate::seams::{Clock as _, SystemClock};
-use crate::{note, say};
+use server::base::config::Cluster;
+use server::base::seams::{Clock as _, SystemClock};
+use server::client::{Ask, Client};
+use server::keys::identity::{self, os_entropy};
+use server::note;
+use server::say;
 
 /// How long the change may take.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -11,8 +11,8 @@ use tokio::time::{sleep, timeout};
 
 use self::problems::Problem;
 use super::{Failure, call, cluster_file, rules, table};
-use crate::client::{Answer, Ask, Client};
-use crate::say;
+use server::client::{Answer, Ask, Client};
+use server::say;
 
 /// How long a node that is behind may apply nothing before it counts as stuck.
 const STUCK: Duration = Duration::from_secs(5);

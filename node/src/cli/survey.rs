@@ -8,8 +8,8 @@ use ledger::{Genesis, NodeId};
 use serde_json::{Value, json};
 
 use super::Failure;
-use crate::client::{Ask, Client};
-use crate::config::Cluster;
+use server::base::config::Cluster;
+use server::client::{Ask, Client};
 
 /// The existing directories `DATA/node-<id>/disk`.
 pub(super) fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {

@@ -28,7 +28,7 @@ pub(super) fn printable(text: &str) -> Cow<'_, str> {
 
 /// Prints a line to standard error.
 pub(super) fn note(line: &str) {
-    crate::note!("{}", printable(line));
+    server::note!("{}", printable(line));
 }
 
 /// The same failure with a printable message, which keeps its line breaks.

@@ -6,7 +6,7 @@ use meters::EPOCH_SECONDS;
 use serde_json::{Value, json};
 
 use super::{Failure, call};
-use crate::client::{Ask, Client};
+use server::client::{Ask, Client};
 
 /// How long to wait for an answer.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -16,11 +16,12 @@ use super::program::{as_called, quoted};
 use super::waiting::Waiting;
 use super::ward::Ward;
 use super::{Failure, Place, cluster_file, demo, rules, survey};
-use crate::client::{Ask, Client};
-use crate::config::{Cluster, SHIPPED};
-use crate::identity;
-use crate::note;
-use crate::say;
+use server::base::config::{Cluster, SHIPPED};
+use server::base::output;
+use server::client::{Ask, Client};
+use server::keys::identity;
+use server::note;
+use server::say;
 
 /// How long the nodes may take to be ready.
 const READY: Duration = Duration::from_secs(60);
@@ -62,7 +63,7 @@ pub(super) struct Up {
 impl Up {
     pub(super) async fn run(self) -> Result<(), Failure> {
         if self.print_cluster {
-            return say::text(SHIPPED.to_owned())
+            return output::text(SHIPPED.to_owned())
                 .map_err(|error| Failure::Broken(format!("standard output: {error}")));
         }
         let (cluster, file) = cluster_file::find(self.place.cluster.as_deref())?;

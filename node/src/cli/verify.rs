@@ -15,9 +15,9 @@ use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::{Failure, call};
-use crate::identity;
-use crate::jwks;
-use crate::say;
+use server::keys::identity;
+use server::keys::jwks;
+use server::say;
 
 /// Check offline what `gridseal call balancing.proof assetId=… epoch=…` answered, or what `gridseal study --certify` wrote.
 ///

@@ -5,7 +5,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::note;
+use server::note;
 
 /// The first seconds need no word.
 const FIRST: Duration = Duration::from_secs(5);

@@ -8,8 +8,8 @@ use tokio::net::UnixStream;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::breaking::{Broken, Harm, Order, Reply, written};
-use crate::note;
+use server::fault_injection::{Broken, Harm, Order, Reply, written};
+use server::note;
 
 /// How a node's process is to be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -47,8 +47,8 @@ use checkers::wal::Platter;
 use clap::Args;
 use parking_lot::Mutex;
 use server::base::config::{Cluster, Timing};
-use server::base::output;
 use server::keys::identity;
+use server::say;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::env::clock::Time;

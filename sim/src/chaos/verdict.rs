@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::plan::Class;
 use crate::env::clock::Time;
-use server::base::output;
+use server::say;
 
 /// What happens, line by line.
 #[derive(Clone, Debug)]

@@ -1,4 +1,4 @@
 //! Sealing, by version of the rules: [`v1`] serves contracts asset by asset, [`v2`] allocates an epoch as a whole.
 
-pub(crate) mod v1;
+pub mod v1;
 pub(crate) mod v2;

@@ -25,7 +25,7 @@ pub fn aside(words: Arguments<'_>) {
     let _ = writeln!(io::stderr().lock(), "{words}");
 }
 
-/// What [`say!`](crate::base::output!) does.
+/// What [`say!`](crate::say!) does.
 ///
 /// # Panics
 /// Standard output can't be written to: a full disk must not look like an empty result.

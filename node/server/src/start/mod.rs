@@ -9,7 +9,7 @@
 mod disk;
 mod error;
 #[cfg(test)]
-mod tests;
+mod node_tests;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, OnceLock};

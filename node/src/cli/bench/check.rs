@@ -14,7 +14,7 @@ use super::super::Failure;
 use super::load::Sent;
 use super::payload::LABEL;
 use super::population::{Population, Side, Slice, mixed};
-use crate::client::{Ask, Client};
+use server::client::{Ask, Client};
 
 /// What a check covered.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -18,10 +18,10 @@ use super::super::Failure;
 use super::super::children::{Recipe, Running, keep_old, spawn};
 use super::super::up::{ready, recipes};
 use super::process;
-use crate::client::{Ask, Client};
-use crate::config::Cluster as File;
-use crate::identity::{self, os_entropy};
-use crate::seams::{Clock as _, SystemClock};
+use server::base::config::Cluster as File;
+use server::base::seams::{Clock as _, SystemClock};
+use server::client::{Ask, Client};
+use server::keys::identity::{self, os_entropy};
 
 /// Nodes of the cluster.
 pub(super) const NODES: usize = 3;

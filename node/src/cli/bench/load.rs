@@ -20,9 +20,9 @@ use super::cluster::Cluster;
 use super::pace::Pace;
 use super::payload::{self, Encoder, Form};
 use super::population::{Population, Slice};
-use crate::client::stream::StreamClient;
-use crate::client::{Ask, Client, Reply};
-use crate::stream;
+use server::base::stream_protocol;
+use server::client::stream::StreamClient;
+use server::client::{Ask, Client, Reply};
 
 /// The first epoch that is settled.
 pub(super) const FIRST_EPOCH: u64 = 1_900_000;
@@ -360,8 +360,8 @@ impl Shared {
         let stream = &self.streams[me % self.streams.len()];
         loop {
             match stream.settle(settlements.clone(), None).await {
-                Ok(stream::Reply::Done { .. }) => return Ok(Outcome::Acknowledged),
-                Ok(stream::Reply::Failed {
+                Ok(stream_protocol::Reply::Done { .. }) => return Ok(Outcome::Acknowledged),
+                Ok(stream_protocol::Reply::Failed {
                     status: 429 | 503, ..
                 }) => {
                     *pushed_back += 1;
@@ -370,7 +370,7 @@ impl Shared {
                     }
                     sleep(PUSHED_BACK).await;
                 }
-                Ok(stream::Reply::Failed { status: 504, .. }) => return Ok(Outcome::Unknown),
+                Ok(stream_protocol::Reply::Failed { status: 504, .. }) => return Ok(Outcome::Unknown),
                 Ok(failed) => return Err(Failure::Refused(format!("the stream: {failed:?}"))),
                 Err(_) if self.dying.load(Ordering::Relaxed) => {
                     sleep(PUSHED_BACK).await;

@@ -22,7 +22,7 @@ mod process;
 mod report;
 mod workload;
 
-use crate::say;
+use server::say;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 

@@ -7,7 +7,7 @@ use ledger::{Epoch, GramsCo2, RosterBatch, Settlement, Wh};
 use serde_json::json;
 
 use super::population::{Population, Slice};
-use crate::client::{Ask, Client, Error};
+use server::client::{Ask, Client, Error};
 
 /// Turns settlements into a request.
 pub(super) trait Encoder: Send + Sync + std::fmt::Debug {

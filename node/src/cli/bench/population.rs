@@ -8,7 +8,7 @@ use std::ops::Range;
 use ledger::ROOT;
 use serde_json::{Value, json};
 
-use crate::client::Ask;
+use server::client::Ask;
 
 use super::super::demo::Week;
 

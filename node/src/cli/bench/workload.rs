@@ -22,8 +22,8 @@ use super::plan::{Who, Workload};
 use super::population::Population;
 use super::process;
 use super::report::{Row, Shares};
-use crate::client::stream::StreamClient;
-use crate::client::{Ask, Client};
+use server::client::stream::StreamClient;
+use server::client::{Ask, Client};
 
 /// Streams that the clients of a load share.
 const STREAMS: usize = 8;

@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 
 use super::super::Failure;
 use super::super::waiting::Waiting;
-use crate::client::{Ask, Client};
+use server::client::{Ask, Client};
 
 /// How long certificates and slower nodes are waited for.
 const PATIENCE: Duration = Duration::from_secs(60);

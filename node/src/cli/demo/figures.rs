@@ -11,7 +11,7 @@ use super::super::Failure;
 use super::super::table::thousands;
 use super::book::{GRID, GROUP};
 use super::week::{Kind, Meter, Week};
-use crate::client::{Ask, Client};
+use server::client::{Ask, Client};
 
 /// Reads under way at once.
 const AT_ONCE: usize = 16;

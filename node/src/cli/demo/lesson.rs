@@ -6,7 +6,7 @@
 use serde_json::{Value, json};
 
 use super::super::Failure;
-use crate::client::{Ask, Client};
+use server::client::{Ask, Client};
 
 /// The lesson's epoch.
 const EPOCH: u64 = 1337;

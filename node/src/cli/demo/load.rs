@@ -13,7 +13,7 @@ use super::super::Failure;
 use super::super::progress::Progress;
 use super::book::{self, Book, GRID, GROUP};
 use super::week::Week;
-use crate::client::{Ask, Client};
+use server::client::{Ask, Client};
 
 /// Epochs in one request of settlements.
 const WINDOW: usize = 4;

@@ -18,9 +18,9 @@ use tokio::time::Instant;
 
 use super::Failure;
 use super::table::thousands;
-use crate::client::Client;
-use crate::say;
 use book::Book;
+use server::client::Client;
+use server::say;
 pub(super) use week::Week;
 
 /// Runs the demonstration, or what is missing of it, and prints what it shows. `epochs` limits the week.

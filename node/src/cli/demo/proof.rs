@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use super::super::{Failure, verify};
 use super::book::Book;
 use super::week::Week;
-use crate::client::{Ask, Client};
-use crate::identity::genesis_path;
+use server::client::{Ask, Client};
+use server::keys::identity::genesis_path;
 
 /// What was proved, and where the proof lies.
 #[derive(Debug)]

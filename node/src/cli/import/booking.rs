@@ -16,7 +16,7 @@ use super::lookup::{AT_ONCE, Lookup};
 use super::pace::Pace;
 use super::plan::{Change, Labels, Planner};
 use super::window::{Entry, Files, Overruled, Window};
-use crate::client::Client;
+use server::client::Client;
 
 /// What became of the values.
 #[derive(Clone, Copy, Debug, Default)]

@@ -7,7 +7,7 @@ use meters::Value;
 use super::super::{Failure, text};
 use super::reading::read;
 use super::window::{Files, Overruled};
-use crate::say;
+use server::base::output;
 
 /// Bytes that are printed at once.
 const ENOUGH: usize = 64 * 1024;
@@ -63,7 +63,7 @@ impl Lines {
 
     fn flush(&mut self) {
         if !self.text.is_empty()
-            && let Err(error) = say::text(std::mem::take(&mut self.text))
+            && let Err(error) = output::text(std::mem::take(&mut self.text))
         {
             self.failed.get_or_insert(error);
         }

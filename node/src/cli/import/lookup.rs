@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::super::Failure;
 use super::window::{Entry, Window, tidy};
-use crate::client::{Ask, Client};
+use server::client::{Ask, Client};
 
 const ROOT: &str = "eaf_generic_balancegroup";
 /// Requests at once, at each of the two levels: epochs, and meters within one.

@@ -18,9 +18,9 @@ use meters::Summary;
 
 use super::table::thousands;
 use super::{Failure, call, text};
-use crate::say;
 use reading::{Reading, name};
 use review::Review;
+use server::say;
 use window::{Files, Overruled};
 
 /// Values of an epoch, by its number.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::super::Failure;
-use crate::client::{Ask, Client};
+use server::client::{Ask, Client};
 
 /// Sealed values that may wait for an archive. Nodes bear more, but need the memory for it.
 const MOST: u64 = 200_000;

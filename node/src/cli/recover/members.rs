@@ -7,8 +7,8 @@ use ledger::{Ledger, NodeId, PublicKey};
 
 use super::Recover;
 use crate::cli::Failure;
-use crate::config::Cluster;
-use crate::identity;
+use server::base::config::Cluster;
+use server::keys::identity;
 
 /// Where a voter's key comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -22,9 +22,10 @@ use self::members::{KeyOrigin, Planned};
 use super::program::as_called;
 use super::survey::{self, at};
 use super::{Failure, Place, cluster_file};
-use crate::identity::{self, os_entropy};
-use crate::recovery::Source;
-use crate::{note, say};
+use server::keys::identity::{self, os_entropy};
+use server::note;
+use server::recovery::Source;
+use server::say;
 
 /// The prefixes of a disk's subdirectories for the data of an earlier generation, and for the new data until it is complete.
 const OLD: &str = "before-";

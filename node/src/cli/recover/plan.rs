@@ -6,7 +6,7 @@ use ledger::log::generation::Lineage;
 use ledger::{Ledger, Timestamp};
 
 use super::members::{KeyOrigin, Planned};
-use crate::recovery::Source;
+use server::recovery::Source;
 
 /// The text that is shown before anything is changed.
 pub(super) fn describe(path: &Path, source: &Source, members: &[Planned], warnings: &[String]) -> String {

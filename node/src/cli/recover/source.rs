@@ -11,8 +11,9 @@ use serde_json::Value;
 
 use crate::cli::Failure;
 use crate::cli::survey::{self, at};
-use crate::recovery::Source;
-use crate::{identity, note};
+use server::keys::identity;
+use server::note;
+use server::recovery::Source;
 
 /// Orders disks from old to new: generation, term and index of the last entry, and the commit index.
 type Progress = (u32, Option<(u64, u64)>, Option<u64>);

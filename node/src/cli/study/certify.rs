@@ -20,10 +20,11 @@ use super::super::program::{as_called, quoted};
 use super::super::progress::Progress;
 use super::super::table::thousands;
 use super::super::{Failure, call, rules, totals};
-use crate::client::{Ask, Client};
-use crate::{identity, say};
 use books::Group;
 use proofs::Compared;
+use server::client::{Ask, Client};
+use server::keys::identity;
+use server::say;
 
 /// The rules that know totals and shared contracts.
 const RULES: u64 = 2;

@@ -10,7 +10,7 @@ use study::{Assessment, Study};
 
 use super::program::{as_called, quoted};
 use super::{Failure, table, text};
-use crate::say;
+use server::say;
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
 ///

@@ -20,7 +20,7 @@ use super::super::load::{Acknowledged, Schedule, Sent};
 use super::super::payload::{self, Encoder as _};
 use super::super::population::Population;
 use super::Finding;
-use crate::client::Client;
+use server::client::Client;
 
 /// Leaders killed.
 const ROUNDS: usize = 10;

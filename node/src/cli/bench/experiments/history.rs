@@ -21,7 +21,7 @@ use super::super::pace::{Pace, Tempo};
 use super::super::population::Population;
 use super::super::workload::{Sealer, prepare};
 use super::{EUROPE, Finding, memory};
-use crate::client::Ask;
+use server::client::Ask;
 
 const BATCH: usize = 4_000;
 const CLIENTS: usize = 4;

@@ -18,7 +18,7 @@ use super::super::load::FIRST_EPOCH;
 use super::super::payload::{self, Form};
 use super::super::population::{Population, Slice};
 use super::Finding;
-use crate::client::{Ask, Client};
+use server::client::{Ask, Client};
 
 /// Assets of the epochs that are sealed.
 const SIZES: [usize; 4] = [1_000, 10_000, 100_000, 1_000_000];

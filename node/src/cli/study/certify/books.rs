@@ -6,7 +6,7 @@ use study::{Books, Dealt, Study};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::super::super::{Failure, call, totals};
-use crate::client::{Ask, Client};
+use server::client::{Ask, Client};
 
 const ROOT: &str = "eaf_generic_balancegroup";
 /// What the meters' values are booked under.

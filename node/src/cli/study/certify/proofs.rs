@@ -11,7 +11,7 @@ use study::Dealt;
 
 use super::super::super::Failure;
 use super::books::Group;
-use crate::client::{Ask, Client};
+use server::client::{Ask, Client};
 
 /// Requests at once.
 const AT_ONCE: usize = 8;
