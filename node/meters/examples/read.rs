@@ -8,7 +8,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         None => meters::Options::default(),
     };
     let mut print = |value: meters::Value| println!("{value:?}");
-    let summary = meters::read(&path, std::fs::File::open(&path)?, &options, &mut print)?;
+    let summary = meters::read_report(&path, std::fs::File::open(&path)?, &options, &mut print)?;
     println!("{summary:#?}");
     Ok(())
 }

@@ -13,7 +13,7 @@ use crate::format::{self, File};
 use crate::heading::flow_of_title;
 use crate::options::Options;
 use crate::zipped::{Archive, damaged};
-use crate::{Summary, Value, limits};
+use crate::{Report, Value, limits};
 use merge::Merge;
 
 /// Extensions of files that accompany meter files.
@@ -38,13 +38,13 @@ pub(crate) fn read(
     name: &str,
     options: &Options,
     sink: &mut dyn FnMut(Value),
-    summary: &mut Summary,
+    report: &mut Report,
 ) -> Result<(), Error> {
     let merge = RefCell::new(Merge::new(sink));
     // The standard formats share one collector, because a later file may revise an earlier one.
     let mut standard = |value| merge.borrow_mut().add(Merge::STANDARD, value);
     let mut reader = Reader {
-        channels: Channels::new(options, Collector::new(&mut standard), summary),
+        channels: Channels::new(options, Collector::new(&mut standard), report),
         merge: &merge,
         stem: crate::stem(name),
         has_meter_file: false,
@@ -58,7 +58,7 @@ pub(crate) fn read(
         ));
     }
     reader.channels.finish()?;
-    merge.borrow_mut().finish(summary)
+    merge.borrow_mut().finish(report)
 }
 
 impl Reader<'_, '_> {
@@ -84,7 +84,7 @@ impl Reader<'_, '_> {
                 .unwrap_or_default()
                 .to_ascii_lowercase();
             if DOCUMENTS.iter().any(|known| extension == *known) {
-                self.channels.summary.skip(path, "not a meter file");
+                self.channels.report.skip(path, "not a meter file");
                 continue;
             }
             if paths.len() > 1 {
@@ -94,10 +94,10 @@ impl Reader<'_, '_> {
             let mut input = archive.by_index(*index).map_err(damaged)?;
             match self.file(&mut input, path, &name, level) {
                 Err(Error::OnlyDays(_)) if paths.len() > 1 => {
-                    self.channels.summary.skip(path, "only daily values")
+                    self.channels.report.skip(path, "only daily values")
                 }
                 Err(Error::NoTable | Error::NoFeed) if paths.len() > 1 && is_note(path) => {
-                    self.channels.summary.skip(path, "not a meter file");
+                    self.channels.report.skip(path, "not a meter file");
                 }
                 result => result.map_err(|error| error.in_file(path))?,
             }
@@ -115,11 +115,11 @@ impl Reader<'_, '_> {
             }
             File::Table(rows) => {
                 let source = self.merge.borrow_mut().source(path);
-                let summary = &mut *self.channels.summary;
-                let earlier = summary.problems.len();
+                let report = &mut *self.channels.report;
+                let earlier = report.problems.len();
                 let mut sink = |value| self.merge.borrow_mut().add(source, value);
-                format::read_table(rows, name, options, &mut sink, summary)?;
-                for problem in &mut summary.problems[earlier..] {
+                format::read_table(rows, name, options, &mut sink, report)?;
+                for problem in &mut report.problems[earlier..] {
                     problem.reason.insert_str(0, &format!("{path}: "));
                 }
             }
@@ -127,7 +127,7 @@ impl Reader<'_, '_> {
                 self.channels.boundary()?;
                 self.channels.begin_file(path);
                 if !format.read(&mut input, name, &mut self.channels)? {
-                    self.channels.summary.skip(path, "a feed without readings");
+                    self.channels.report.skip(path, "a feed without readings");
                     return Ok(());
                 }
             }

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::Summary;
+use crate::Report;
 use crate::collect::Collector;
 use crate::covered::Epochs;
 use crate::energy::{EPOCH_SECONDS, Energy, Flow, epoch_of};
@@ -133,7 +133,7 @@ impl<'a, 'b> Booking<'a, 'b> {
         self.exceeded.take().map_or(Ok(()), Err)
     }
 
-    pub(crate) fn add(&mut self, source: usize, amount: Amount, summary: &mut Summary) {
+    pub(crate) fn add(&mut self, source: usize, amount: Amount, report: &mut Report) {
         let seconds = amount.span.1 - amount.span.0;
         if seconds > 3_600 {
             self.spread += (seconds / EPOCH_SECONDS).unsigned_abs();
@@ -143,15 +143,15 @@ impl<'a, 'b> Booking<'a, 'b> {
             }
         }
         if self.entries[source].source.rank == Rank::default() && amount.coarseness() == 0 {
-            return self.book(source, &amount, summary);
+            return self.book(source, &amount, report);
         }
         self.held.push((source, amount));
         if self.held.len() >= MOST_HELD {
-            self.settle(MOST_HELD / 4, summary);
+            self.settle(MOST_HELD / 4, report);
         }
     }
 
-    fn book(&mut self, source: usize, amount: &Amount, summary: &mut Summary) {
+    fn book(&mut self, source: usize, amount: &Amount, report: &mut Report) {
         let entry = &mut self.entries[source];
         let Amount {
             span,
@@ -171,14 +171,14 @@ impl<'a, 'b> Booking<'a, 'b> {
                 .is_some_and(|(count, sum)| count > 1 && agrees(sum))
         {
             let what = format!("longer intervals of {}", entry.source.name);
-            summary.skip(what, "sums of shorter intervals that were taken");
+            report.skip(what, "sums of shorter intervals that were taken");
         } else {
-            summary.problem(twice.problem(line));
+            report.problem(twice.problem(line));
         }
     }
 
     /// Books the held readings, best first, except about the last `keep`, whose rows may not be complete yet.
-    fn settle(&mut self, keep: usize, summary: &mut Summary) {
+    fn settle(&mut self, keep: usize, report: &mut Report) {
         let held = std::mem::take(&mut self.held);
         let mut levels = BTreeMap::<_, Vec<usize>>::new();
         for (at, (source, amount)) in held.iter().enumerate() {
@@ -196,12 +196,12 @@ impl<'a, 'b> Booking<'a, 'b> {
                 } else if let Some(better) = self.better(*source, amount) {
                     self.entries[*source].yielded_to = Some(better);
                 } else if self.is_stray_total(*source) {
-                    summary.skip(
+                    report.skip(
                         self.entries[*source].source.name.clone(),
                         "totals of days or longer",
                     );
                 } else {
-                    self.book(*source, amount, summary);
+                    self.book(*source, amount, report);
                 }
             }
         }
@@ -243,10 +243,10 @@ impl<'a, 'b> Booking<'a, 'b> {
     }
 
     /// Books what is still held, lists what was dropped, and asks if two tables may have counted the same energy.
-    pub(crate) fn finish(mut self, summary: &mut Summary) -> Result<(), Error> {
+    pub(crate) fn finish(mut self, report: &mut Report) -> Result<(), Error> {
         self.check_limits()?;
-        self.settle(0, summary);
-        summary.problems.sort_by_key(|problem| problem.line);
+        self.settle(0, report);
+        report.problems.sort_by_key(|problem| problem.line);
         // Sources of the same table and rank add up.
         let kind = |entry: &usize| {
             (
@@ -264,7 +264,7 @@ impl<'a, 'b> Booking<'a, 'b> {
                     None => format!("counted in {better}"),
                     Some(_) => format!("taken only where {better} has no value"),
                 };
-                summary.skip(name.clone(), reason);
+                report.skip(name.clone(), reason);
             }
             if are_uniform[entry.group] {
                 continue;

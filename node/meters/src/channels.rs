@@ -5,7 +5,7 @@ mod overlap;
 
 use std::collections::BTreeMap;
 
-use crate::Summary;
+use crate::Report;
 use crate::collect::Collector;
 use crate::energy::{Energy, Flow, Unit};
 use crate::error::{Error, Problem};
@@ -97,7 +97,7 @@ impl Reading {
 /// Takes the readings of a file, or of all files in an archive, and books each energy once.
 pub(crate) struct Channels<'a> {
     pub(crate) options: &'a Options,
-    pub(crate) summary: &'a mut Summary,
+    pub(crate) report: &'a mut Report,
     into: Collector<'a>,
     places: BTreeMap<Channel, usize>,
     pending: Vec<Vec<Reading>>,
@@ -110,10 +110,10 @@ pub(crate) struct Channels<'a> {
 }
 
 impl<'a> Channels<'a> {
-    pub(crate) fn new(options: &'a Options, into: Collector<'a>, summary: &'a mut Summary) -> Self {
+    pub(crate) fn new(options: &'a Options, into: Collector<'a>, report: &'a mut Report) -> Self {
         Self {
             options,
-            summary,
+            report,
             into,
             places: BTreeMap::new(),
             pending: Vec::new(),
@@ -131,11 +131,11 @@ impl<'a> Channels<'a> {
 
     pub(crate) fn problem(&mut self, line: u64, reason: impl std::fmt::Display) {
         let reason = format!("{}{reason}", self.files[self.files.len() - 1]);
-        self.summary.problem(Problem { line, reason });
+        self.report.problem(Problem { line, reason });
     }
 
     fn reject(&mut self, reading: &Reading, reason: &str) {
-        self.summary.problem(Problem {
+        self.report.problem(Problem {
             line: reading.line,
             reason: format!("{}{reason}", self.files[reading.file as usize]),
         });
@@ -143,7 +143,7 @@ impl<'a> Channels<'a> {
 
     /// The meter's id where the file has none.
     pub(crate) fn unnamed_meter(&mut self, file: &str) -> String {
-        let stem = || self.summary.called.insert(crate::stem(file)).clone();
+        let stem = || self.report.called.insert(crate::stem(file)).clone();
         self.options.meter.clone().unwrap_or_else(stem)
     }
 
@@ -189,7 +189,7 @@ impl<'a> Channels<'a> {
                 ..channel
             }),
             Err(reason) => {
-                self.summary.skip(name, reason);
+                self.report.skip(name, reason);
                 None
             }
         })
@@ -246,8 +246,8 @@ impl<'a> Channels<'a> {
         };
         self.held += 1;
         limits::READINGS.check(self.held)?;
-        if self.summary.unit.is_none_or(Unit::is_power) {
-            self.summary.unit = Some(raw.unit);
+        if self.report.unit.is_none_or(Unit::is_power) {
+            self.report.unit = Some(raw.unit);
         }
         self.pending[place].push(Reading {
             start,
@@ -268,7 +268,7 @@ impl<'a> Channels<'a> {
 
     pub(crate) fn finish(mut self) -> Result<(), Error> {
         self.flush()?;
-        self.into.finish(self.summary);
+        self.into.finish(self.report);
         Ok(())
     }
 
@@ -298,7 +298,7 @@ impl<'a> Channels<'a> {
             .values()
             .flatten()
             .try_for_each(|one| spread.add(one.seconds()))?;
-        let zone = crate::zone::named(&self.summary.zone);
+        let zone = crate::zone::named(&self.report.zone);
         self.into.use_zone(zone.unwrap_or(jiff::tz::TimeZone::UTC));
         for ((meter, label), readings) in labels {
             self.book(&meter, &label, readings);
@@ -311,8 +311,8 @@ impl<'a> Channels<'a> {
         let Some(step) = readings.get(readings.len() / 2).map(Reading::seconds) else {
             return;
         };
-        if self.summary.step == 0 || step < self.summary.step {
-            self.summary.step = step;
+        if self.report.step == 0 || step < self.report.step {
+            self.report.step = step;
         }
         let series = self.into.series(meter, label);
         for one in readings {

@@ -9,7 +9,7 @@ use crate::covered::{Epochs, Way};
 use crate::energy::{EPOCH_SECONDS, Energy, epoch_of, spread};
 use crate::recent::Recent;
 use crate::rounding::Rounding;
-use crate::{Problem, Summary, Value};
+use crate::{Problem, Report, Value};
 
 /// Longest time that one reading may cover and still say what each quarter-hour was, not what it may have been.
 const LONGEST_MEASURED: i64 = 3_600;
@@ -194,12 +194,12 @@ impl<'a> Collector<'a> {
         self.too_large.take().map_or(Ok(()), Err)
     }
 
-    pub(crate) fn finish(mut self, summary: &mut Summary) {
-        summary.began_anew += self.began_anew;
+    pub(crate) fn finish(mut self, report: &mut Report) {
+        report.began_anew += self.began_anew;
         if self.repeated > 0 {
             let plural = if self.repeated == 1 { "" } else { "s" };
             let what = format!("{} repeated value{plural}", self.repeated);
-            summary.skip(what, "identical to an earlier row");
+            report.skip(what, "identical to an earlier row");
         }
         let mut meters = std::collections::BTreeSet::new();
         for mut series in self.series {
@@ -212,7 +212,7 @@ impl<'a> Collector<'a> {
                 (false, true) => Way::FedIn,
                 (false, false) => Way::Idle,
             };
-            summary.covered.add(&series.meter, way, &series.seen);
+            report.covered.add(&series.meter, way, &series.seen);
             meters.insert(series.meter);
             let Totals {
                 exact,
@@ -222,16 +222,16 @@ impl<'a> Collector<'a> {
                 drawn,
                 fed_in,
             } = series.totals;
-            summary.values += values;
-            summary.estimated += estimated;
-            summary.drawn |= drawn;
-            summary.fed_in |= fed_in;
-            summary.rounding += rounded as f64 - exact.lossy();
-            summary.first = Some(summary.first.map_or(first, |other| other.min(first)));
-            summary.last = Some(summary.last.map_or(last, |other| other.max(last)));
+            report.values += values;
+            report.estimated += estimated;
+            report.drawn |= drawn;
+            report.fed_in |= fed_in;
+            report.rounding += rounded as f64 - exact.lossy();
+            report.first = Some(report.first.map_or(first, |other| other.min(first)));
+            report.last = Some(report.last.map_or(last, |other| other.max(last)));
         }
-        summary.rounded |= self.rounding.has_rounded;
-        summary.meters = meters.len() as u64;
+        report.rounded |= self.rounding.has_rounded;
+        report.meters = meters.len() as u64;
     }
 }
 

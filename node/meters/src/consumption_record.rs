@@ -44,8 +44,8 @@ struct Record<'a, 'b> {
 }
 
 pub(crate) fn read(input: &mut dyn Read, out: &mut Channels<'_>) -> Result<(), Error> {
-    "ConsumptionRecord".clone_into(&mut out.summary.layout);
-    "Europe/Vienna".clone_into(&mut out.summary.zone);
+    "ConsumptionRecord".clone_into(&mut out.report.layout);
+    "Europe/Vienna".clone_into(&mut out.report.zone);
     let mut record = Record {
         out,
         created: None,
@@ -123,7 +123,7 @@ impl Record<'_, '_> {
         let (out, register) = (&mut *self.out, std::mem::take(&mut self.register));
         let (code, unit_name) = (register.code.trim(), register.unit.to_ascii_lowercase());
         if self.is_gas || unit_name.contains("va") {
-            out.summary.skip(code, "not active electric energy");
+            out.report.skip(code, "not active electric energy");
             return Ok(());
         }
         if self.meter.is_empty() {
@@ -146,14 +146,14 @@ impl Record<'_, '_> {
                 position.start.zip(position.end.unwrap_or_else(by_step)),
                 position.quantity,
             ) {
-                (_, None) => out.summary.skip(format!("values of {code}"), GAP),
+                (_, None) => out.report.skip(format!("values of {code}"), GAP),
                 (_, Some(None)) => out.problem(position.line, "its quantity is not a number"),
                 (None, _) => out.problem(
                     position.line,
                     "it needs a start and an end with an offset from UTC",
                 ),
                 (_, Some(Some(number))) if position.is_provisional && number.is_zero() => {
-                    out.summary.skip(format!("values of {code}"), GAP);
+                    out.report.skip(format!("values of {code}"), GAP);
                 }
                 (Some(span), Some(Some(number))) => {
                     let raw = Raw {

@@ -7,7 +7,7 @@ use crate::collect::Collector;
 use crate::error::Error;
 use crate::format::{File, open, read_table};
 use crate::options::Options;
-use crate::{Summary, Value, archive, limits};
+use crate::{Report, Value, archive, limits};
 
 /// Not generic: every crate that reads would compile all formats again.
 pub(crate) fn read(
@@ -15,21 +15,21 @@ pub(crate) fn read(
     input: &mut dyn Read,
     options: &Options,
     sink: &mut dyn FnMut(Value),
-) -> Result<Summary, Error> {
-    let mut summary = Summary::default();
+) -> Result<Report, Error> {
+    let mut report = Report::default();
     match open(input, options)? {
-        File::Archive(archive) => archive::read(archive, name, options, sink, &mut summary)?,
-        File::Table(rows) => read_table(rows, name, options, sink, &mut summary)?,
+        File::Archive(archive) => archive::read(archive, name, options, sink, &mut report)?,
+        File::Table(rows) => read_table(rows, name, options, sink, &mut report)?,
         File::Standard(format, mut input) => {
-            let mut channels = Channels::new(options, Collector::new(sink), &mut summary);
+            let mut channels = Channels::new(options, Collector::new(sink), &mut report);
             if !format.read(&mut input, name, &mut channels)? {
                 return Err(Error::NoFeed);
             }
             channels.finish()?;
         }
     }
-    if let Some((first, last)) = summary.first.zip(summary.last) {
+    if let Some((first, last)) = report.first.zip(report.last) {
         limits::check_span((last - first) * crate::EPOCH_SECONDS)?;
     }
-    Ok(summary)
+    Ok(report)
 }

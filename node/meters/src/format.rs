@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::options::Options;
 use crate::rows::{self, Rows};
 use crate::zipped::{self, Archive};
-use crate::{Summary, Value, consumption_record, green_button, limits, mscons, nem12, sdat, sheet, table};
+use crate::{Report, Value, consumption_record, green_button, limits, mscons, nem12, sdat, sheet, table};
 
 /// A file whose format is known.
 pub(crate) enum File<'a> {
@@ -54,12 +54,12 @@ pub(crate) fn read_table(
     name: &str,
     options: &Options,
     sink: &mut dyn FnMut(Value),
-    summary: &mut Summary,
+    report: &mut Report,
 ) -> Result<(), Error> {
     let mut into = Collector::new(sink);
-    let result = table::read(rows, name, options, &mut into, summary);
+    let result = table::read(rows, name, options, &mut into, report);
     into.check_limits().and(result)?;
-    into.finish(summary);
+    into.finish(report);
     Ok(())
 }
 

@@ -42,7 +42,7 @@ pub(crate) fn read(input: &mut dyn Read, file: &str, out: &mut Channels<'_>) -> 
             Err(Error::NoFeed)
         };
     }
-    "Green Button".clone_into(&mut out.summary.layout);
+    "Green Button".clone_into(&mut out.report.layout);
     let links = Links::of(&feed.entries);
     let mut all = Vec::new();
     for entry in feed.entries.iter().filter(has_readings) {
@@ -57,15 +57,15 @@ pub(crate) fn read(input: &mut dyn Read, file: &str, out: &mut Channels<'_>) -> 
         let has = |direction| energies.contains(&(one.point, direction));
         let name = name(one.kind, one.unit);
         if one.unit.is_power() && (has(direction(one.kind)) || has(Direction::Net)) {
-            out.summary.skip(name, "power beside energy");
+            out.report.skip(name, "power beside energy");
         } else if one.kind.flow == TOTAL
             && [Direction::Drawn, Direction::FedIn, Direction::Net]
                 .into_iter()
                 .any(has)
         {
-            out.summary.skip(name, "the sum of both directions");
+            out.report.skip(name, "the sum of both directions");
         } else if out.options.registers.get(&name) == Some(&Says::Ignore) {
-            out.summary.skip(name, "the layout ignores it");
+            out.report.skip(name, "the layout ignores it");
         } else {
             let next = meters.len() + 1;
             let meter = match *meters.entry(one.point).or_insert(next) {
@@ -93,7 +93,7 @@ fn series<'a>(
         ),
     };
     if service.is_some_and(|service| service != 0) {
-        out.summary.skip(what(), "not electricity");
+        out.report.skip(what(), "not electricity");
         return Ok(None);
     }
     let kind = links.reading_type(entry).ok_or_else(|| {
@@ -126,7 +126,7 @@ fn series<'a>(
             }));
         }
     };
-    out.summary.skip(format!("{} with {code}", what()), reason);
+    out.report.skip(format!("{} with {code}", what()), reason);
     Ok(None)
 }
 
@@ -136,7 +136,7 @@ fn unit(kind: ReadingType, is_electric: bool, out: &mut Channels<'_>) -> Result<
         (WATTS, _) => Ok(Unit::W),
         (_, Some(unit)) => Ok(unit),
         _ if is_electric || kind.commodity != 0 => {
-            out.summary
+            out.report
                 .assume("readings without a unit are in Wh", "--unit kWh");
             Ok(Unit::Wh)
         }
@@ -181,7 +181,7 @@ fn add(series: &Series<'_>, meter: String, name: String, out: &mut Channels<'_>)
         match out.options.flow {
             Some(flow) => direction = flow.into(),
             None => out
-                .summary
+                .report
                 .assume("readings without a direction were drawn", "--flow fed-in"),
         }
     }
@@ -225,7 +225,7 @@ fn add_block(
         let fault = match (reading.invalid, number, start.zip(next)) {
             (Some(field), ..) => format!("its {field} is not a number"),
             (_, None, _) => {
-                out.summary.skip(format!("values of {name}"), "empty");
+                out.report.skip(format!("values of {name}"), "empty");
                 continue;
             }
             (_, _, None) => "it has no start or no duration".to_owned(),

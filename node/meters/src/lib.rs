@@ -39,6 +39,7 @@ mod quantity;
 mod rank;
 mod recent;
 mod register;
+mod report;
 mod rounding;
 mod row;
 mod rows;
@@ -61,8 +62,9 @@ pub use error::{Error, Problem};
 pub use heading::{Flow, Names};
 pub use number::Mark;
 pub use options::{Column, Options, Role, Says, Values};
+pub use report::{Assumption, Report, Skipped};
 pub use stamp::DateOrder;
-pub use summary::{Assumption, Skipped, Summary};
+pub use summary::Summary;
 
 /// What a meter counted in one quarter-hour.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
@@ -84,15 +86,25 @@ pub struct Value {
     pub line: u64,
 }
 
-/// Reads a file. Each value is given to `sink` as soon as nothing more can fall into its quarter-hour; rows that can't be read
-/// are named in the summary. `name` is the file's: its stem is the meter where nothing else names one.
-pub fn read(
+/// Reads a file. Each value is passed to `sink` as soon as its quarter-hour is complete; invalid rows are listed in the report.
+/// `name` is the file's name: its stem is the meter's id unless the file or the options have one.
+pub fn read_report(
     name: &str,
     mut input: impl Read,
     options: &Options,
     sink: &mut dyn FnMut(Value),
-) -> Result<Summary, Error> {
+) -> Result<Report, Error> {
     file::read(name, &mut input, options, sink)
+}
+
+/// Like [`read_report`], but returns only the summary.
+pub fn read(
+    name: &str,
+    input: impl Read,
+    options: &Options,
+    sink: &mut dyn FnMut(Value),
+) -> Result<Summary, Error> {
+    read_report(name, input, options, sink).map(|report| report.summary)
 }
 
 fn stem(name: &str) -> String {

@@ -75,7 +75,7 @@ struct Reader<'a, 'b> {
 }
 
 pub(crate) fn read(input: impl BufRead, file: &str, out: &mut Channels<'_>) -> Result<(), Error> {
-    "MSCONS".clone_into(&mut out.summary.layout);
+    "MSCONS".clone_into(&mut out.report.layout);
     let mut segments = Segments::new(input);
     let mut reader = Reader {
         file,
@@ -140,7 +140,7 @@ impl Reader<'_, '_> {
             }
             ("UNT", declared) => {
                 if let Some((what, reason)) = message.skipped.take() {
-                    self.out.summary.skip(what, reason);
+                    self.out.report.skip(what, reason);
                 }
                 let count = segment.number + 1 - message.first_segment;
                 if message.has_positions && declared.parse().is_ok_and(|declared: u64| declared > count) {
@@ -205,7 +205,7 @@ impl Reader<'_, '_> {
             ..Location::default()
         };
         if let Some(zone) = id.and_then(zone::of_meter) {
-            zone.clone_into(&mut self.out.summary.zone);
+            zone.clone_into(&mut self.out.report.zone);
         }
         if self.last_meter != location.meter {
             self.last_meter.clone_from(&location.meter);

@@ -75,8 +75,8 @@ fn cell(row: &Row, place: usize) -> &str {
 }
 
 pub(crate) fn read(input: impl Read, out: &mut Channels<'_>) -> Result<(), Error> {
-    "NEM12".clone_into(&mut out.summary.layout);
-    "UTC+10".clone_into(&mut out.summary.zone);
+    "NEM12".clone_into(&mut out.report.layout);
+    "UTC+10".clone_into(&mut out.report.zone);
     let mut rows = Rows::separated_by_commas(input)?;
     // `Some(None)`: the days that follow are skipped.
     let mut stream: Option<Option<Stream>> = None;
@@ -161,7 +161,7 @@ fn open(row: &Row, out: &mut Channels<'_>) -> Result<Option<Stream>, Error> {
     let Some(unit) = unit(&lower) else {
         let is_other = lower.contains("va") || ["v", "kv", "a", "ka", "pf"].contains(&lower.as_str());
         if is_other || channel(suffix).is_none() && !suffix.is_empty() {
-            out.summary
+            out.report
                 .skip(suffix, format!("{unit_name} is not active energy"));
             return Ok(None);
         }
@@ -282,7 +282,7 @@ fn book(day: Option<Day>, stream: Option<&Option<Stream>>, out: &mut Channels<'_
         return Ok(());
     };
     if day.qualities.contains(&Quality::Null) {
-        out.summary
+        out.report
             .skip(format!("values of {}", stream.name), "marked as null");
     }
     for ((value, quality), index) in day.values.into_iter().zip(day.qualities).zip(0..) {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
 
-use crate::Summary;
+use crate::Report;
 use crate::booking::{Amount, Booking};
 use crate::energy::{Energy, Unit};
 use crate::error::Problem;
@@ -48,7 +48,7 @@ pub(crate) struct Meaning {
 pub(crate) struct Output<'a, 'b, 'c> {
     pub(crate) layout: &'a Layout,
     pub(crate) booking: &'a mut Booking<'b, 'c>,
-    pub(crate) summary: &'a mut Summary,
+    pub(crate) report: &'a mut Report,
 }
 
 /// A register waits with each value for the next one: only then some times are clear.
@@ -113,7 +113,7 @@ impl Register {
             };
             self.previous = Some(reading.stamp);
             if let Err(reason) = booked {
-                out.summary.problem(Problem {
+                out.report.problem(Problem {
                     line: reading.line,
                     reason: reason.to_owned(),
                 });
@@ -185,7 +185,7 @@ impl Register {
             return Err("it ends before it begins");
         }
         if layout.step <= LONGEST_STEP && span.1 - span.0 >= SHORTEST_DAY {
-            out.summary
+            out.report
                 .skip("rows of a day or longer", "sums among shorter intervals");
             return Ok(());
         }
@@ -222,7 +222,7 @@ impl Register {
             (flow, _) => flow.direct(amount.energy),
         };
         out.booking
-            .add(self.meaning.source, Amount { energy, ..amount }, out.summary);
+            .add(self.meaning.source, Amount { energy, ..amount }, out.report);
     }
 
     /// Unix seconds of a moment. The n-th time that a register gives a time that the clock shows twice, it is the n-th.
@@ -338,7 +338,7 @@ impl Register {
             let is_dip =
                 self.zeros.is_empty() && next.and_then(shown).is_some_and(|after| continues(after, now));
             if is_dip || !self.zeros.is_empty() && continues(now, Energy(0)) {
-                out.summary
+                out.report
                     .skip("counter readings that drop and come back", "reading errors");
                 self.zeros.clear();
             }

@@ -5,7 +5,7 @@ mod time;
 
 use std::collections::BTreeMap;
 
-use crate::Summary;
+use crate::Report;
 use crate::booking::Booking;
 use crate::energy::Unit;
 use crate::error::{Error, Problem};
@@ -94,13 +94,13 @@ impl Values {
         line: u64,
         cells: &[String],
         booking: &mut Booking<'_, '_>,
-        summary: &mut Summary,
+        report: &mut Report,
     ) -> Result<bool, Error> {
         let Some(cells) = self.fill.complete(cells) else {
             return Ok(false);
         };
         if let Some(problem) = self.doubtful.take() {
-            summary.problem(problem);
+            report.problem(problem);
         }
         if let Some(column) = self
             .layout
@@ -120,17 +120,17 @@ impl Values {
         let mut out = Output {
             layout: &self.layout,
             booking,
-            summary,
+            report,
         };
         if let Err(reason) = self.cells.row(line, &cells, &mut out) {
-            summary.problem(Problem { line, reason });
+            report.problem(Problem { line, reason });
         }
         booking.check_limits()?;
         Ok(true)
     }
 
     /// Accounts for a row without a time, if it has a number where values are.
-    pub(crate) fn pass(&mut self, line: u64, cells: &[String], summary: &mut Summary) {
+    pub(crate) fn pass(&mut self, line: u64, cells: &[String], report: &mut Report) {
         let has_value = match &self.layout.when {
             When::Day { times, .. } => times.columns.keys().any(|column| is_number(cell(cells, *column))),
             _ => self
@@ -152,24 +152,24 @@ impl Values {
             .filter(|cell| cell.contains(char::is_alphabetic))
             .any(is_statistic)
         {
-            return summary.skip("rows of totals", "no time");
+            return report.skip("rows of totals", "no time");
         }
         if text.contains(|c: char| c.is_ascii_digit()) {
             let reason = format!("{text:?} is no time");
             self.doubtful.get_or_insert(Problem { line, reason });
         }
-        summary.skip(format!("line {line}"), "no time");
+        report.skip(format!("line {line}"), "no time");
     }
 
-    pub(crate) fn finish(self, booking: &mut Booking<'_, '_>, summary: &mut Summary) -> Result<(), Error> {
-        self.cells.places.finish(&self.layout, booking, summary)
+    pub(crate) fn finish(self, booking: &mut Booking<'_, '_>, report: &mut Report) -> Result<(), Error> {
+        self.cells.places.finish(&self.layout, booking, report)
     }
 }
 
 impl Cells {
     fn row(&mut self, line: u64, cells: &[String], out: &mut Output<'_, '_, '_>) -> Result<(), String> {
         let layout = out.layout;
-        let kind = self.places.kind(layout, cells, out.summary);
+        let kind = self.places.kind(layout, cells, out.report);
         let Some(unit) = self.places.kinds[kind].unit()? else {
             return Ok(());
         };
@@ -207,7 +207,7 @@ impl Cells {
                 if !std::mem::replace(&mut self.has_shared, true) {
                     let whole = cell(&self.headings, series.spare_for.unwrap_or_default());
                     let reason = format!("taken only where nothing is shared and {whole} has no value");
-                    out.summary.skip(cell(&self.headings, series.column), reason);
+                    out.report.skip(cell(&self.headings, series.column), reason);
                 }
             } else if is_present(cell(cells, series.column)) {
                 self.value(&row, (series.column, number), stamp, out)?;
@@ -225,10 +225,8 @@ impl Cells {
     ) -> Result<(), String> {
         let (layout, series) = (out.layout, &out.layout.series[number]);
         let (text, own_unit) = split_unit(cell(row.cells, column));
-        let Some(unit) = own_unit.map_or_else(
-            || self.unit(row, series, text, out.summary),
-            |unit| Ok(Some(unit)),
-        )?
+        let Some(unit) =
+            own_unit.map_or_else(|| self.unit(row, series, text, out.report), |unit| Ok(Some(unit)))?
         else {
             return Ok(());
         };
@@ -251,7 +249,7 @@ impl Cells {
             Some(peak) => amount.by(peak).ok_or("too many digits")?,
             None => amount,
         };
-        out.summary.unit = out.summary.unit.or(Some(unit));
+        out.report.unit = out.report.unit.or(Some(unit));
         let quality = series
             .quality_column
             .map(|column| cell(row.cells, column))
@@ -282,7 +280,7 @@ impl Cells {
         row: &Line<'_>,
         series: &Series,
         text: &str,
-        summary: &mut Summary,
+        report: &mut Report,
     ) -> Result<Option<Unit>, String> {
         let said = series.unit_column.map(|column| cell(row.cells, column).trim());
         let Some(said) = said.filter(|said| is_said(said)) else {
@@ -308,7 +306,7 @@ impl Cells {
                 .map(Some)
                 .ok_or_else(|| format!("{said:?} is no known unit: say --unit kWh, Wh, W or kW"));
         }
-        summary.skip(format!("values in {said}"), "not a unit of active energy");
+        report.skip(format!("values in {said}"), "not a unit of active energy");
         Ok(None)
     }
 }

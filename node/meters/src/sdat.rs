@@ -50,8 +50,8 @@ struct Document<'a, 'b> {
 }
 
 pub(crate) fn read(input: &mut dyn Read, out: &mut Channels<'_>) -> Result<(), Error> {
-    "SDAT".clone_into(&mut out.summary.layout);
-    "Europe/Zurich".clone_into(&mut out.summary.zone);
+    "SDAT".clone_into(&mut out.report.layout);
+    "Europe/Zurich".clone_into(&mut out.report.zone);
     let mut document = Document {
         out,
         created: None,
@@ -143,12 +143,12 @@ impl Document<'_, '_> {
     fn add(&mut self, series: &Series, line: u64) -> Result<(), Error> {
         let (out, name) = (&mut *self.out, series.name());
         if self.is_cancellation {
-            out.summary
+            out.report
                 .skip("cancelled document", "it removes nothing that was imported");
             return Ok(());
         }
         if series.meter.is_empty() {
-            out.summary.skip("aggregated series", "not a metering point");
+            out.report.skip("aggregated series", "not a metering point");
             return Ok(());
         }
         let unit = match series.unit.to_ascii_lowercase().as_str() {
@@ -199,7 +199,7 @@ impl Document<'_, '_> {
                     out.add(place, &raw)?;
                 }
                 _ => out
-                    .summary
+                    .report
                     .skip(format!("values of {name}"), "empty, or a temporary 0"),
             }
         }

@@ -9,7 +9,7 @@ mod survey;
 
 use std::ops::Range;
 
-use crate::Summary;
+use crate::Report;
 use crate::booking::Booking;
 use crate::collect::Collector;
 use crate::error::Error;
@@ -45,7 +45,7 @@ struct Reader<'a, 'b, 'c> {
     name: &'a str,
     options: &'a Options,
     booking: Booking<'b, 'c>,
-    summary: &'a mut Summary,
+    report: &'a mut Report,
     title: Title,
     /// The rows since the last table.
     above: Vec<Row>,
@@ -83,15 +83,15 @@ pub(crate) fn read(
     name: &str,
     options: &Options,
     into: &mut Collector<'_>,
-    summary: &mut Summary,
+    report: &mut Report,
 ) -> Result<(), Error> {
     let mut rows = Lookahead::new(rows);
     let mut reader = Reader {
         name,
         options,
         booking: Booking::new(into),
-        listed_before: summary.skipped.len(),
-        summary,
+        listed_before: report.skipped.len(),
+        report,
         title: Title::of_file(name),
         above: Vec::new(),
         tables: Vec::new(),
@@ -146,7 +146,7 @@ impl Reader<'_, '_, '_> {
             let cells = part(&row.cells, &table.columns);
             is_taken |= table
                 .values
-                .take(row.line, cells, &mut self.booking, self.summary)?;
+                .take(row.line, cells, &mut self.booking, self.report)?;
         }
         if is_taken {
             self.run = 0;
@@ -185,11 +185,11 @@ impl Reader<'_, '_, '_> {
             self.misses += usize::from(sample.rows.len() as u64 > MANY_ROWS);
             self.missed_bytes += rows.scanned() - scanned;
         }
-        self.summary.skipped_lines += u64::from(!self.tables.is_empty());
+        self.report.skipped_lines += u64::from(!self.tables.is_empty());
         for table in &mut self.tables {
             table
                 .values
-                .pass(row.line, part(&row.cells, &table.columns), self.summary);
+                .pass(row.line, part(&row.cells, &table.columns), self.report);
         }
         if row.cells.iter().any(|cell| is_number(cell)) && self.tables.is_empty() {
             let is_clock = |cell: &String| is_stamp(cell) && cell.contains(':');
@@ -265,20 +265,20 @@ impl Reader<'_, '_, '_> {
         self.missing
             .retain(|name| !heading.cells.iter().any(|cell| cell.trim() == name.as_str()));
         if let Some(reason) = skipped {
-            self.summary.skip(self.place(heading.line), reason);
+            self.report.skip(self.place(heading.line), reason);
         }
         if layouts.iter().any(|(_, layout, ..)| !layout.is_daily)
             && layouts.iter().any(|(_, layout, ..)| layout.is_daily)
         {
             layouts.retain(|(_, layout, ..)| !layout.is_daily);
-            self.summary.skip(
+            self.report.skip(
                 format!("part of {}", self.place(heading.line)),
                 "totals of days or longer",
             );
         }
         for (columns, layout, heading, title) in layouts {
             if !(layout.is_daily && self.has_intervals) {
-                self.summary.describe(&layout, self.has_intervals);
+                describe(self.report, &layout, self.has_intervals);
                 self.booking.into.use_zone(layout.clock.zone().clone());
             }
             self.has_intervals |= !layout.is_daily;
@@ -301,7 +301,7 @@ impl Reader<'_, '_, '_> {
     fn end_tables(&mut self) -> Result<(), Error> {
         self.stamp = None;
         for table in self.tables.drain(..) {
-            table.values.finish(&mut self.booking, self.summary)?;
+            table.values.finish(&mut self.booking, self.report)?;
         }
         Ok(())
     }
@@ -321,7 +321,7 @@ impl Reader<'_, '_, '_> {
         if timed >= MANY_ROWS {
             self.unread.get_or_insert(line);
         }
-        self.summary
+        self.report
             .skip(self.place(line.saturating_sub(1)), "no values by date and time");
     }
 
@@ -333,8 +333,8 @@ impl Reader<'_, '_, '_> {
         }
         if self.found == 0 {
             // An archive lists the whole file instead.
-            self.summary.ignored.truncate(self.listed_before);
-            self.summary.skipped.truncate(self.listed_before);
+            self.report.ignored.truncate(self.listed_before);
+            self.report.skipped.truncate(self.listed_before);
             return Err(self.deferred.unwrap_or(Error::NoTable));
         }
         if let Some(name) = self.missing.first() {
@@ -345,7 +345,28 @@ impl Reader<'_, '_, '_> {
             let message = "these rows have times and numbers, but no heading or date that can be read: correct or remove them";
             return Err(Error::broken(line, message));
         }
-        self.booking.finish(self.summary)
+        self.booking.finish(self.report)
+    }
+}
+
+/// Adds a table's layout to the report. `is_further` if an earlier table has been described.
+fn describe(report: &mut Report, layout: &Layout, is_further: bool) {
+    "table".clone_into(&mut report.layout);
+    report.zone.clone_from(&layout.zone);
+    report.step = if is_further {
+        report.step.min(layout.step)
+    } else {
+        layout.step
+    };
+    report.pair = layout.pair;
+    report.unit = report
+        .unit
+        .or(layout.series.first().and_then(|series| series.unit));
+    for (what, reason) in &layout.notes.skipped {
+        report.skip(what, reason);
+    }
+    for (what, option) in &layout.notes.assumed {
+        report.assume(what, option);
     }
 }
 

@@ -11,7 +11,7 @@ mod sheets;
 
 use std::io::Write as _;
 
-use meters::{Error, Options, Summary, Value};
+use meters::{Error, Options, Report, Value};
 
 /// 1 June 2026, 10:00 UTC.
 const TEN: u64 = 1_978_120;
@@ -47,7 +47,7 @@ fn zip(files: &[(&str, &[u8])]) -> Vec<u8> {
 #[derive(Debug)]
 struct Read {
     values: Vec<Value>,
-    summary: Summary,
+    summary: Report,
 }
 
 impl Read {
@@ -83,7 +83,7 @@ impl Read {
 fn try_read(bytes: impl AsRef<[u8]>, layout: &str) -> Result<Read, Error> {
     let options = Options::from_toml(layout).expect("a layout");
     let mut values = Vec::new();
-    let summary = meters::read("home.dat", bytes.as_ref(), &options, &mut |value| {
+    let summary = meters::read_report("home.dat", bytes.as_ref(), &options, &mut |value| {
         values.push(value)
     })?;
     assert_eq!(summary.values, values.len() as u64);

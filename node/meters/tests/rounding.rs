@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use meters::{Options, Summary, Value};
+use meters::{Options, Report, Value};
 
 /// Reads quarter-hours counted from 1 June 2026, 00:00 in Vienna. Returns the values by label.
-fn read(headings: &str, cells: &str, quarters: Range<u32>) -> (BTreeMap<String, Vec<i64>>, Summary) {
+fn read(headings: &str, cells: &str, quarters: Range<u32>) -> (BTreeMap<String, Vec<i64>>, Report) {
     let row = |at: u32| {
         format!(
             "{:02}.06.2026 {:02}:{:02};{cells}\n",
@@ -23,7 +23,7 @@ fn read(headings: &str, cells: &str, quarters: Range<u32>) -> (BTreeMap<String, 
             .or_default()
             .push(value.drawn)
     };
-    let summary = meters::read("home.csv", text.as_bytes(), &Options::default(), &mut take);
+    let summary = meters::read_report("home.csv", text.as_bytes(), &Options::default(), &mut take);
     (values, summary.expect("readable"))
 }
 

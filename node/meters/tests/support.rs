@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use meters::{Error, Options, Summary, Value};
+use meters::{Error, Options, Report, Value};
 
 /// The first quarter-hour of 1 June 2026 in Vienna.
 pub(crate) const JUNE: u64 = 1_978_072;
@@ -14,13 +14,13 @@ pub(crate) fn path(relative: &str) -> PathBuf {
 
 pub(crate) struct Read {
     pub(crate) values: Vec<Value>,
-    pub(crate) summary: Summary,
+    pub(crate) summary: Report,
 }
 
 pub(crate) fn try_read(name: &str, bytes: &[u8], layout: &str) -> Result<Read, Error> {
     let options = Options::from_toml(layout).unwrap_or_else(|error| panic!("{layout}: {error}"));
     let mut values = Vec::new();
-    let summary = meters::read(name, bytes, &options, &mut |value| values.push(value))?;
+    let summary = meters::read_report(name, bytes, &options, &mut |value| values.push(value))?;
     Ok(Read { values, summary })
 }
 

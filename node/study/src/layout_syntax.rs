@@ -1,6 +1,6 @@
 //! The reader names options of `gridseal import`. A study has them in a `layout`: `--stamp end` is `stamp = "end"`.
 
-use meters::Summary;
+use meters::Report;
 
 /// A reader's error, with its options in the syntax of a layout.
 pub(crate) fn error(error: &meters::Error) -> String {
@@ -13,8 +13,8 @@ pub(crate) fn error(error: &meters::Error) -> String {
 }
 
 /// What the reader skipped and assumed, with its options in the syntax of a layout.
-pub(crate) fn notes(summary: &Summary) -> Vec<String> {
-    let mut translated = Summary::default();
+pub(crate) fn notes(summary: &Report) -> Vec<String> {
+    let mut translated = Report::default();
     translated.skipped.clone_from(&summary.skipped);
     translated.assumed.clone_from(&summary.assumed);
     for assumption in &mut translated.assumed {

@@ -170,7 +170,7 @@ impl Values {
         let input = std::fs::File::open(path).map_err(|error| Error::File(path.to_owned(), error.into()))?;
         let mut file = File::default();
         let mut take = |value: meters::Value| file.add(&value, |meter| wanted.contains(meter));
-        let summary = meters::read(&name_of(path), input, layout, &mut take)
+        let summary = meters::read_report(&name_of(path), input, layout, &mut take)
             .map_err(|error| Error::File(path.to_owned(), error))?;
         if let Some(problem) = summary.problems.first() {
             return Err(Error::Rows {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::energy::EPOCH_SECONDS;
 use crate::error::Error;
-use crate::{Summary, Value, limits};
+use crate::{Report, Value, limits};
 
 pub(super) struct Merge<'a> {
     sink: &'a mut dyn FnMut(Value),
@@ -106,15 +106,15 @@ impl<'a> Merge<'a> {
     }
 
     /// Corrects the figures that each file's reader has counted on its own.
-    pub(super) fn finish(&mut self, summary: &mut Summary) -> Result<(), Error> {
-        summary.values -= self.repeated;
-        summary.estimated -= self.repeated_estimates;
-        summary.meters = summary.covered.meters().count() as u64;
-        if summary.meters > 1 {
-            summary.called = None;
+    pub(super) fn finish(&mut self, report: &mut Report) -> Result<(), Error> {
+        report.values -= self.repeated;
+        report.estimated -= self.repeated_estimates;
+        report.meters = report.covered.meters().count() as u64;
+        if report.meters > 1 {
+            report.called = None;
         }
         if self.repeated > 0 {
-            summary.skip("values that are in two files", "counted once");
+            report.skip("values that are in two files", "counted once");
         }
         self.check()
     }

@@ -62,12 +62,12 @@ fn of_counter(
     match out.options.counter {
         Some(false) if has_intervals => return Ok(readings),
         None if has_intervals && is_doubtful && is_redundant => {
-            out.summary.skip(name, "counter readings beside interval values");
+            out.report.skip(name, "counter readings beside interval values");
             return Ok(Vec::new());
         }
         None if has_intervals && is_doubtful && readings.len() >= ENOUGH && falls > 1 => {
             let what = format!("{name} holds amounts, as its values often fall");
-            out.summary.assume(what, "--counter");
+            out.report.assume(what, "--counter");
             return Ok(readings);
         }
         None if has_intervals && is_doubtful => {
@@ -81,11 +81,11 @@ fn of_counter(
     let at_start = out.options.stamp == Some(Names::Start);
     let amounts = differences(channel, &readings, at_start, out);
     if amounts.is_empty() {
-        out.summary
+        out.report
             .skip(name, "a counter needs two readings to give energy");
     } else if has_intervals && out.options.stamp.is_none() {
         let what = format!("{name} was read at the end of each interval");
-        out.summary.assume(what, "--stamp start");
+        out.report.assume(what, "--stamp start");
     }
     Ok(amounts)
 }

@@ -120,7 +120,7 @@ pub(super) fn once_each(
         });
         if let Some(rival) = counted_in {
             let part = if readings.is_empty() { "" } else { "part of " };
-            out.summary
+            out.report
                 .skip(format!("{part}{}", channel.name), format!("counted in {rival}"));
         }
         if !readings.is_empty() {
@@ -187,7 +187,7 @@ fn remove_repeats(channel: &Channel, readings: &mut Vec<Reading>, out: &mut Chan
         (has_sums, "sums", "counted in shorter intervals"),
     ] {
         if is_found {
-            out.summary.skip(format!("{what} of {}", channel.name), reason);
+            out.report.skip(format!("{what} of {}", channel.name), reason);
         }
     }
 }

@@ -33,7 +33,7 @@ impl Reader<'_, '_> {
         };
         if let Some(reason) = gap {
             self.out
-                .summary
+                .report
                 .skip(format!("values of {}", item.register), reason);
             return Ok(());
         }
@@ -64,20 +64,20 @@ impl Reader<'_, '_> {
     fn target(&mut self, item: &Item, code: &str, line: u64) -> Result<Option<Target>, Error> {
         let location = &self.message.location;
         if let Some(other) = &location.other {
-            self.out.summary.skip(other, "not a metering point");
+            self.out.report.skip(other, "not a metering point");
             return Ok(None);
         }
         let code = if code.is_empty() { &item.unit } else { code }.to_ascii_uppercase();
         let register = &item.register;
         if OTHER_UNITS.contains(&code.as_str()) {
             self.out
-                .summary
+                .report
                 .skip(format!("{register} in {code}"), "not active energy");
             return Ok(None);
         }
         if matches!(register.as_str(), "AUA" | "FPA") && !self.out.options.registers.contains_key(register) {
             self.out
-                .summary
+                .report
                 .skip(register, "energy lost or shifted by redispatch");
             return Ok(None);
         }
@@ -90,7 +90,7 @@ impl Reader<'_, '_> {
             "" if ObisFields::of(register).is_some_and(|fields| fields.is_power()) => {
                 self.out.options.unit.unwrap_or_else(|| {
                     let what = format!("{register} is mean power in kW");
-                    self.out.summary.assume(what, "--unit kWh");
+                    self.out.report.assume(what, "--unit kWh");
                     Unit::KW
                 })
             }
@@ -179,7 +179,7 @@ impl Reader<'_, '_> {
             _ if !is_local => TimeZone::UTC,
             (Some(declared), _) => declared.clone(),
             (None, Some(name)) => {
-                self.out.summary.zone.clone_from(name);
+                self.out.report.zone.clone_from(name);
                 TimeZone::get(name)
                     .map_err(|_| Error::ask(format!("no time zone is called {name:?}"), FLAG))?
             }

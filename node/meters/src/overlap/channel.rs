@@ -112,7 +112,7 @@ impl Channels {
         })
     }
 
-    /// The channels, by number. `is_rounded` is [`Summary::rounded`](crate::Summary::rounded).
+    /// The channels, by number. `is_rounded` is [`Report::rounded`](crate::Report::rounded).
     pub fn finish(self, is_rounded: bool) -> Vec<Channel> {
         let mut meanings = BTreeMap::new();
         let channel = |seen: &Seen| {

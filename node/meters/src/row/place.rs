@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::Summary;
+use crate::Report;
 use crate::booking::{Booking, Source};
 use crate::energy::{Flow, Unit};
 use crate::error::Error;
@@ -88,7 +88,7 @@ impl Places {
     }
 
     /// The number of a row's type.
-    pub(super) fn kind(&mut self, layout: &Layout, cells: &[String], summary: &mut Summary) -> usize {
+    pub(super) fn kind(&mut self, layout: &Layout, cells: &[String], report: &mut Report) -> usize {
         self.key.clear();
         self.key
             .extend(RowType::cells(&layout.beside, cells).flat_map(|cell| [cell, "\0"]));
@@ -98,7 +98,7 @@ impl Places {
         let row = RowType::of(&layout.beside, cells);
         let counts = layout.registers.counts(&row);
         if let Ok(Counts::Nothing { what, reason }) = &counts {
-            summary.skip(what, *reason);
+            report.skip(what, *reason);
         }
         self.keys.insert(self.key.clone(), self.kinds.len());
         self.kinds.push(Kind {
@@ -156,7 +156,7 @@ impl Places {
             .or(series.meter.as_ref());
         let meter = own.unwrap_or(&self.meter);
         if own.is_none() && self.is_after_file {
-            out.summary.called = Some(meter.clone());
+            out.report.called = Some(meter.clone());
         }
         let name = [label, heading, "the table"]
             .into_iter()
@@ -183,12 +183,12 @@ impl Places {
                 .map(|_| format!(" of {meter}"))
                 .unwrap_or_default();
             match flow {
-                Flow::Drawn => out.summary.assume(
+                Flow::Drawn => out.report.assume(
                     format!("positive values of {name}{whose} are drawn"),
                     "--flow fed-in",
                 ),
                 Flow::FedIn => out
-                    .summary
+                    .report
                     .assume(format!("{name}{whose} is fed in"), "--flow drawn"),
             }
         }
@@ -264,12 +264,12 @@ impl Places {
         mut self,
         layout: &Layout,
         booking: &mut Booking<'_, '_>,
-        summary: &mut Summary,
+        report: &mut Report,
     ) -> Result<(), Error> {
         let mut out = Output {
             layout,
             booking,
-            summary,
+            report,
         };
         self.places
             .iter_mut()

@@ -109,10 +109,10 @@ impl<'a> Lookahead<'a> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{Error, Options, Summary};
+    use crate::{Error, Options, Report};
 
     /// Reads 500 rows, more than the window of these tests holds. Returns the watt-hours fed in too.
-    fn read(heading: &str, early: &str, last: &str) -> (Result<Summary, Error>, i64) {
+    fn read(heading: &str, early: &str, last: &str) -> (Result<Report, Error>, i64) {
         let row = |at: u64| {
             format!(
                 "{};{}\n",
@@ -122,16 +122,16 @@ mod tests {
         };
         let text = format!("start;{heading}\n{}", (0..500).map(row).collect::<String>());
         let mut fed_in = 0;
-        let summary = crate::read("a.csv", text.as_bytes(), &Options::default(), &mut |value| {
+        let report = crate::read_report("a.csv", text.as_bytes(), &Options::default(), &mut |value| {
             fed_in -= value.drawn.min(0)
         });
-        (summary, fed_in)
+        (report, fed_in)
     }
 
     #[test]
     fn what_first_appears_beyond_the_window_is_taken_or_stops_the_import() {
-        let (summary, fed_in) = read("Bezug (kWh);Einspeisung (kWh)", "0,1;", "0,1;0,3");
-        assert_eq!((summary.expect("readable").values, fed_in), (501, 300));
+        let (report, fed_in) = read("Bezug (kWh);Einspeisung (kWh)", "0,1;", "0,1;0,3");
+        assert_eq!((report.expect("readable").values, fed_in), (501, 300));
         let unknown = read("Bezug (kWh);Cleo", "0,1;", "0,1;0,3")
             .0
             .expect_err("a question");
@@ -140,9 +140,9 @@ mod tests {
             "{unknown}"
         );
         for last in ["GG;1", "Bezug;1,234"] {
-            let summary = read("Register;Wert (kWh)", "Bezug;1", last).0.expect("readable");
+            let report = read("Register;Wert (kWh)", "Bezug;1", last).0.expect("readable");
             assert_eq!(
-                summary.problems.first().map(|problem| problem.line),
+                report.problems.first().map(|problem| problem.line),
                 Some(501),
                 "{last}"
             );

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
-use meters::Summary;
+use meters::Report;
 
 use super::table::thousands;
 use super::{Failure, call, text};
@@ -160,7 +160,7 @@ impl Import {
 }
 
 /// Says what a file was, and what is worth knowing of it.
-fn describe(name: &str, summary: &Summary) {
+fn describe(name: &str, summary: &Report) {
     text::note(&format!("{name}: {summary}"));
     if summary.rounding.abs() >= 1.0 {
         text::note(&format!(

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use meters::{Options, Summary, Value};
+use meters::{Options, Report, Value};
 
 use super::super::Failure;
 use super::super::progress::Progress;
@@ -29,7 +29,7 @@ impl Reading {
         path: &Path,
         options: &Options,
         sink: &mut dyn FnMut(Value),
-    ) -> Result<Summary, Failure> {
+    ) -> Result<Report, Failure> {
         let failed = |error: meters::Error| Failure::Usage(format!("{}: {error}", path.display()));
         let file = File::open(path).map_err(|error| failed(error.into()))?;
         let counted = Counted {
@@ -37,7 +37,7 @@ impl Reading {
             progress: self.0.as_ref(),
             bytes: 0,
         };
-        meters::read(&name(path), counted, options, sink).map_err(failed)
+        meters::read_report(&name(path), counted, options, sink).map_err(failed)
     }
 
     pub(super) fn finish(&self) {
@@ -46,7 +46,7 @@ impl Reading {
 }
 
 /// Reads a file without showing how far it is.
-pub(super) fn read(path: &Path, options: &Options, sink: &mut dyn FnMut(Value)) -> Result<Summary, Failure> {
+pub(super) fn read(path: &Path, options: &Options, sink: &mut dyn FnMut(Value)) -> Result<Report, Failure> {
     Reading(None).read(path, options, sink)
 }
 

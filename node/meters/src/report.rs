@@ -1,0 +1,113 @@
+//! The full result of reading a file: its summary, what was skipped and what was assumed.
+
+use std::fmt;
+use std::ops::{Deref, DerefMut};
+
+use crate::error::Problem;
+use crate::summary::Summary;
+
+/// The full result of reading a file. It dereferences to its [`Summary`], and is displayed as that.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Report {
+    /// The figures.
+    pub summary: Summary,
+    /// Whether any value differs from the file's exact amount because it was rounded to whole watt-hours.
+    pub rounded: bool,
+    /// Columns, registers, sheets and channels that were not taken, with the reason.
+    pub skipped: Vec<Skipped>,
+    /// What the reader inferred because the file does not state it.
+    pub assumed: Vec<Assumption>,
+}
+
+/// Data in a file that was not taken.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Skipped {
+    /// The column, register, sheet or channel, as the file names it.
+    pub what: String,
+    /// Why: `reactive energy`, `counted in 1.8.0`.
+    pub reason: String,
+}
+
+/// Something that the reader inferred.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Assumption {
+    /// What was inferred: `times are the start of each interval`.
+    pub what: String,
+    /// The option of `gridseal import` that overrides it: `--stamp end`.
+    pub option: String,
+}
+
+impl Report {
+    /// Limit on the lists of skipped data and of assumptions.
+    const MOST_NOTES: usize = 1_000;
+
+    pub(crate) fn problem(&mut self, problem: Problem) {
+        self.bad_rows += 1;
+        if self.problems.len() < Summary::MOST_PROBLEMS {
+            self.problems.push(problem);
+        }
+    }
+
+    /// Lists data as not taken, once per name.
+    pub(crate) fn skip(&mut self, what: impl Into<String>, reason: impl Into<String>) {
+        let (mut what, mut reason) = (what.into(), reason.into());
+        if self.ignored.len() >= Self::MOST_NOTES && !self.ignored.contains(&what) {
+            (what, reason) = ("further data".to_owned(), "too much to list".to_owned());
+        }
+        if !self.ignored.contains(&what) {
+            self.ignored.push(what.clone());
+            self.skipped.push(Skipped { what, reason });
+        }
+    }
+
+    /// Records an inference once, with the option that overrides it.
+    pub(crate) fn assume(&mut self, what: impl Into<String>, option: impl Into<String>) {
+        let (what, option) = (what.into(), option.into());
+        let assumption = Assumption { what, option };
+        if self.assumed.len() < Self::MOST_NOTES && !self.assumed.contains(&assumption) {
+            self.assumed.push(assumption);
+        }
+    }
+
+    /// Lines to print below the summary: what was skipped and why, and what was assumed. They contain text from the file.
+    pub fn notes(&self) -> Vec<String> {
+        let mut reasons: Vec<(&str, Vec<&str>)> = Vec::new();
+        for Skipped { what, reason } in &self.skipped {
+            match reasons.iter_mut().find(|(known, _)| known == reason) {
+                Some((_, names)) => names.push(what),
+                None => reasons.push((reason, vec![what])),
+            }
+        }
+        let skipped = reasons
+            .into_iter()
+            .map(|(reason, names)| format!("not taken: {} ({reason})", names.join(", ")));
+        let assumed = self
+            .assumed
+            .iter()
+            .map(|Assumption { what, option }| format!("assumed: {what} (otherwise say {option})"));
+        skipped.chain(assumed).collect()
+    }
+}
+
+impl Deref for Report {
+    type Target = Summary;
+
+    fn deref(&self) -> &Summary {
+        &self.summary
+    }
+}
+
+impl DerefMut for Report {
+    fn deref_mut(&mut self) -> &mut Summary {
+        &mut self.summary
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.summary.fmt(f)
+    }
+}
