@@ -1,178 +1,256 @@
-//! Modules lie in layers: none uses one that uses it, by whichever way round. A folder counts as one module.
+//! Folders are the layers: in every source folder, the imports among its files and subfolders form no cycle.
 //!
-//! `docs/architecture.md` draws the layers of the larger crates, and is read here: a line may use those below it. Modules of one line may
-//! use each other, so long as that closes no circle.
+//! A subfolder counts as one node in its parent and is then checked in the same way. A re-exported name belongs to the module that
+//! defines it. A `mod.rs` holds what its folder shares, so it may both use its children and be used by them. Tests,
+//! comments and `compat.rs` are ignored.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use regex::Regex;
+/// A folder with more source files than this should be split.
+const MAX_FILES: usize = 22;
 
-const CRATES: [&str; 8] = [
-    "node/deal/src",
-    "node/ledger/src",
-    "node/meters/src",
-    "node/server/src",
-    "node/study/src",
-    "raft/src",
-    "sim/checkers/src",
-    "sim/src",
-];
+/// A module path without the leading `crate`.
+type ModulePath = Vec<String>;
 
-/// Which modules each one uses, and where it says so first.
-type Uses = BTreeMap<String, BTreeMap<String, String>>;
+/// For each node of a folder, the nodes it imports and where it first does so.
+type Graph = BTreeMap<String, BTreeMap<String, String>>;
 
 #[test]
-fn no_module_uses_one_above_it() {
-    let page = fs::read_to_string(root().join("docs/architecture.md")).expect("the page");
-    for source in CRATES {
-        let uses = uses(source);
-        assert!(uses.len() > 5, "{source} has {uses:?}");
-        if let Some(circle) = shortest_circle(&uses) {
-            panic!("modules of {source} use each other in a circle:\n{circle}");
-        }
-        let Some(layers) = layers(&page, source) else {
-            continue;
-        };
-        let drawn: BTreeSet<&str> = layers.iter().flatten().copied().collect();
-        let there: BTreeSet<&str> = uses.keys().map(String::as_str).collect();
-        let odd: Vec<&&str> = drawn.symmetric_difference(&there).collect();
-        assert!(
-            odd.is_empty(),
-            "{source}: {odd:?} must be drawn in docs/architecture.md if they are there, and only then"
-        );
-        let depth = |module: &str| layers.iter().position(|layer| layer.contains(&module));
-        for (module, used) in &uses {
-            for (other, at) in used {
-                assert!(
-                    depth(module) <= depth(other),
-                    "{at}: `{module}` uses `{other}`, which docs/architecture.md draws above it"
-                );
-            }
-        }
-    }
+fn no_folder_has_an_import_cycle_or_too_many_files() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let problems = problems(root);
+    assert!(problems.is_empty(), "\n{}", problems.join("\n"));
 }
 
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
+#[test]
+fn a_cycle_is_found_in_a_subfolder_and_through_a_re_export() {
+    let files = [
+        ("lib.rs", "pub mod outer;\npub use outer::b::B;"),
+        ("outer/mod.rs", "pub mod a;\npub mod b;\npub mod c;"),
+        ("outer/a.rs", "use crate::{outer::c, B as Renamed};"),
+        ("outer/b.rs", "fn f() { super::a::g() }"),
+        ("outer/c.rs", "// super::a\n#[cfg(test)]\nuse super::a;"),
+    ];
+    let modules = files.map(|(file, text)| (module_path(Path::new(file)), Module::parse(file, text)));
+    assert_eq!(
+        cycles(&BTreeMap::from(modules)),
+        ["import cycle:\n  outer/a.rs:1: a uses b\n  outer/b.rs:1: b uses a\n"]
+    );
 }
 
-/// The layers of a crate, the highest first: the lines below its path in the page's drawing.
-fn layers<'a>(page: &'a str, source: &str) -> Option<Vec<Vec<&'a str>>> {
-    let (_, drawing) = page.split_once(&format!("```text\n{source}\n"))?;
-    let (drawing, _) = drawing.split_once("```")?;
-    let modules = |line: &'a str| line.split_once('|').map_or(line, |(_, modules)| modules);
-    let layers = drawing.lines().map(|line| modules(line).split_whitespace());
-    Some(layers.map(Iterator::collect).collect())
-}
-
-fn uses(source: &str) -> Uses {
+/// Checks every crate below `root`.
+fn problems(root: &Path) -> Vec<String> {
     let mut files = Vec::new();
-    list(&root().join(source), &mut files);
-    let module = |file: &str| {
-        let inside = file.trim_start_matches(source).trim_start_matches('/');
-        inside.split(['/', '.']).next().unwrap_or_default().to_owned()
-    };
-    let mut uses: Uses = files.iter().map(|file| (module(file), BTreeMap::new())).collect();
-    uses.remove("main");
-    uses.remove("lib");
-
-    // What the crate shows at its root is some module's.
-    let face = fs::read_to_string(root().join(source).join("lib.rs")).expect("a library");
-    let shows = regex(r"pub use (\w+)::(\w+|\{[^}]*\})");
-    let mut shown = BTreeMap::new();
-    for (_, [module, list]) in shows.captures_iter(&face).map(|found| found.extract()) {
-        shown.extend(names(list).map(|name| (name, module)));
+    for top in ["node", "raft", "sim"] {
+        list_sources(&root.join(top), &mut files);
     }
-
-    let named = regex(r"\bcrate::(\w+|\{[^}]*\})");
+    let mut crates: BTreeMap<&Path, BTreeMap<ModulePath, Module>> = BTreeMap::new();
+    let mut folders: BTreeMap<&Path, usize> = BTreeMap::new();
     for file in &files {
-        let text = product(&fs::read_to_string(root().join(file)).expect("a file"));
-        // Without itself: what it uses of its own is no matter.
-        let Some(mut used) = uses.remove(&module(file)) else {
-            continue;
-        };
-        for found in named.captures_iter(&text) {
-            let line = text[..found.get_match().start()].lines().count();
-            for name in names(&found[1]) {
-                let other = shown.get(name).copied().unwrap_or(name);
-                if uses.contains_key(other) {
-                    let at = || format!("{file}:{line}");
-                    used.entry(other.to_owned()).or_insert_with(at);
-                }
-            }
+        let name = file.strip_prefix(root).expect("below the root");
+        *folders.entry(name.parent().expect("a folder")).or_default() += 1;
+        if let Some(src) = name.ancestors().find(|folder| folder.ends_with("src")) {
+            let module = Module::parse(
+                &name.to_string_lossy(),
+                &fs::read_to_string(file).expect("a file"),
+            );
+            let path = module_path(name.strip_prefix(src).expect("below src"));
+            crates.entry(src).or_default().insert(path, module);
         }
-        uses.insert(module(file), used);
     }
-    uses
+    assert!(crates.len() >= 10, "only {:?} were found", crates.keys());
+    let overfull = folders.iter().filter(|(_, files)| **files > MAX_FILES);
+    let overfull = overfull.map(|(folder, files)| format!("{} has {files} files", folder.display()));
+    crates.values().flat_map(cycles).chain(overfull).collect()
 }
 
-/// The names in `one`, or in `{one, other}`.
-fn names(list: &str) -> impl Iterator<Item = &str> {
-    let names = list.split(|c: char| !c.is_alphanumeric() && c != '_');
-    names.filter(|name| !name.is_empty())
-}
-
-fn regex(pattern: &str) -> Regex {
-    Regex::new(pattern).expect("a pattern")
-}
-
-/// All files of the product below a folder, by their paths from the root.
-fn list(folder: &Path, files: &mut Vec<String>) {
-    for file in fs::read_dir(folder).expect("a folder") {
-        let path = file.expect("a file").path();
+fn list_sources(folder: &Path, files: &mut Vec<PathBuf>) {
+    for entry in fs::read_dir(folder).expect("a folder") {
+        let path = entry.expect("an entry").path();
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
-        if name.ends_with("tests") || name == "testing" {
+        if name.ends_with("tests") || ["testing", "compat", "main", "target"].contains(&&*name) {
             continue;
         }
         if path.is_dir() {
-            list(&path, files);
-        } else if path.extension().is_some_and(|kind| kind == "rs") {
-            let path = path.strip_prefix(root()).expect("below the root");
-            files.push(path.to_string_lossy().into_owned());
+            list_sources(&path, files);
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            files.push(path);
         }
     }
 }
 
-/// A file's lines, those empty that are comments or belong to tests.
-fn product(text: &str) -> String {
-    let mut product = String::new();
-    // How far what is tested only is indented, while it lasts: `cargo fmt` lets it end there.
-    let mut tested = None;
-    for line in text.lines() {
+fn module_path(file: &Path) -> ModulePath {
+    let path = file.with_extension("");
+    let names = path.iter().map(|name| name.to_string_lossy().into_owned());
+    names.filter(|name| name != "mod" && name != "lib").collect()
+}
+
+/// The paths that one file names, as written.
+#[derive(Default)]
+struct Module {
+    /// Paths that its code uses, each with file and line. Re-exports are not uses.
+    uses: Vec<(Vec<String>, String)>,
+    /// The names that its `use` declarations bind.
+    imports: BTreeMap<String, Vec<String>>,
+}
+
+impl Module {
+    fn parse(file: &str, text: &str) -> Module {
+        let mut module = Module::default();
+        // The prefixes of the open braces of a `use` tree, and the path being read.
+        let (mut prefixes, mut path): (Vec<Vec<String>>, Vec<String>) = Default::default();
+        let (mut previous, mut re_export) = ("", false);
+        for (number, line) in product_lines(text) {
+            re_export |= line.trim_start().starts_with("pub") && line.contains(" use ");
+            let mut tokens = tokens(line).peekable();
+            while let Some(token) = tokens.next() {
+                let is_name = token.starts_with(is_name_char);
+                if token == "{" && previous == ":" {
+                    prefixes.push(std::mem::take(&mut path));
+                } else if is_name && token != "as" && previous != "as" && (previous == ":" || path.is_empty())
+                {
+                    if path.is_empty() {
+                        path = prefixes.last().cloned().unwrap_or_default();
+                    }
+                    path.push(token.to_owned());
+                }
+                let continues = tokens.peek() == Some(&"::")
+                    || token == "::"
+                    || tokens.peek() == Some(&"as")
+                    || token == "as";
+                if !continues && !path.is_empty() {
+                    let path = std::mem::take(&mut path);
+                    if path.len() > 1 {
+                        module.imports.entry(token.to_owned()).or_insert(path.clone());
+                        if !re_export {
+                            module.uses.push((path, format!("{file}:{number}")));
+                        }
+                    }
+                }
+                match token {
+                    "}" => drop(prefixes.pop()),
+                    ";" => re_export = false,
+                    _ => {}
+                }
+                previous = if token == "::" {
+                    ":"
+                } else if token == ":" {
+                    ""
+                } else {
+                    token
+                };
+            }
+        }
+        module
+    }
+}
+
+fn is_name_char(c: char) -> bool {
+    c.is_alphanumeric() || c == '_'
+}
+
+/// Splits a line into names, `::` and single other characters.
+fn tokens(mut line: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        line = line.trim_start();
+        let first = line.chars().next()?;
+        let length = match first {
+            _ if line.starts_with("::") => 2,
+            _ if is_name_char(first) => line.find(|c| !is_name_char(c)).unwrap_or(line.len()),
+            _ => first.len_utf8(),
+        };
+        let (token, rest) = line.split_at(length);
+        line = rest;
+        Some(token)
+    })
+}
+
+/// The numbered lines of a file, without comments and `#[cfg(test)]` items.
+fn product_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    // The indentation of the test item being skipped: `cargo fmt` ends the item at the same depth.
+    let mut test_item = None;
+    (1..).zip(text.lines()).filter(move |(_, line)| {
         let indent = line.len() - line.trim_start().len();
         if line.trim() == "#[cfg(test)]" {
-            tested = Some(indent);
-        } else if let Some(begun) = tested {
-            tested = tested.filter(|_| indent != begun || !line.ends_with(['}', ';', ',']));
-        } else if !line.trim_start().starts_with("//") {
-            product.push_str(line);
+            test_item = Some(indent);
+        } else if let Some(start) = test_item {
+            test_item = test_item.filter(|_| indent != start || !line.ends_with(['}', ';', ',']));
+        } else {
+            return !line.trim_start().starts_with("//");
         }
-        product.push('\n');
-    }
-    product
+        false
+    })
 }
 
-/// The fewest modules that use each other in a circle, each with where it does.
-fn shortest_circle(uses: &Uses) -> Option<String> {
-    let circles = uses.keys().filter_map(|start| {
-        let mut ways = vec![vec![start]];
+/// The module that defines what `path` names in module `from`; `None` if it is outside the crate.
+fn resolve(modules: &BTreeMap<ModulePath, Module>, from: &[String], path: &[String]) -> Option<ModulePath> {
+    let mut at = from.to_vec();
+    for (position, name) in path.iter().enumerate() {
+        let child = [&at[..], std::slice::from_ref(name)].concat();
+        match name.as_str() {
+            "crate" => at.clear(),
+            "super" => drop(at.pop()),
+            "self" => {}
+            _ if modules.contains_key(&child) => at = child,
+            _ if position == 0 => return None,
+            _ => {
+                let import = modules[&at].imports.get(name).filter(|_| at != from);
+                return import
+                    .and_then(|import| resolve(modules, &at, import))
+                    .or(Some(at));
+            }
+        }
+    }
+    Some(at)
+}
+
+/// Returns the shortest cycle of each folder that has one.
+fn cycles(modules: &BTreeMap<ModulePath, Module>) -> Vec<String> {
+    let mut folders: BTreeMap<&[String], Graph> = BTreeMap::new();
+    for (from, module) in modules {
+        for (path, place) in &module.uses {
+            let Some(to) = resolve(modules, from, path) else {
+                continue;
+            };
+            let depth = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
+            if let (Some(user), Some(used)) = (from.get(depth), to.get(depth)) {
+                let edges = folders
+                    .entry(&from[..depth])
+                    .or_default()
+                    .entry(user.clone())
+                    .or_default();
+                edges.entry(used.clone()).or_insert_with(|| place.clone());
+            }
+        }
+    }
+    folders.values().filter_map(shortest_cycle).collect()
+}
+
+fn shortest_cycle(graph: &Graph) -> Option<String> {
+    let cycles = graph.keys().filter_map(|start| {
+        let mut queue = VecDeque::from([vec![start]]);
         let mut seen = BTreeSet::new();
-        while let Some(way) = ways.iter().find(|way| seen.insert(way[way.len() - 1])).cloned() {
-            for next in uses[way[way.len() - 1]].keys() {
-                let way: Vec<&String> = way.iter().copied().chain([next]).collect();
+        while let Some(walk) = queue.pop_front() {
+            for next in graph
+                .get(walk[walk.len() - 1])
+                .into_iter()
+                .flat_map(BTreeMap::keys)
+            {
+                let longer = [&walk[..], &[next]].concat();
                 if next == start {
-                    return Some(way);
+                    return Some(longer);
+                } else if seen.insert(next) {
+                    queue.push_back(longer);
                 }
-                ways.push(way);
             }
         }
         None
     });
-    let circle = circles.min_by_key(Vec::len)?;
-    let steps = circle
+    let cycle = cycles.min_by_key(Vec::len)?;
+    let steps = cycle
         .windows(2)
-        .map(|step| format!("{}: `{}` uses `{}`\n", uses[step[0]][step[1]], step[0], step[1]));
-    Some(steps.collect())
+        .map(|step| format!("  {}: {} uses {}\n", graph[step[0]][step[1]], step[0], step[1]));
+    Some(format!("import cycle:\n{}", steps.collect::<String>()))
 }
