@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
+use crate::cli::up::Place;
 use crate::common::gridseal;
-use crate::up::Place;
 
 /// A Python that can drive a browser; says so if there is none.
 fn python() -> Option<String> {

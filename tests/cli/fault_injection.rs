@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
+use super::up::{Place, Running};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
 use crate::common::{Answer, eventually, gridseal};
-use crate::up::{Place, Running};
 
 fn begin() -> (Place, Running) {
     let place = Place::new();

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::fill::{member, seal, settle};
+use super::generate::{member, seal, settle};
 use crate::common::cluster::SOON;
 use crate::common::{Cluster, eventually};
 

@@ -3,15 +3,15 @@
 //! Each directory beside this file is named after a build, or after what its format brought, and holds
 //!
 //! - `data.tar.gz`: the data directory of a cluster that did a bit of everything, and in `said.jsonl` what its nodes
-//!   said of every journal, seal and proof. Made by [`fill`].
+//!   said of every journal, seal and proof. Made by [`generate`].
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
 //! - `differences.txt`: where today's answers differ from the recorded ones on purpose, and why.
 //! - `paths.rs`: the public Rust paths of its libraries, which must still compile. Made by `paths.py`.
 //!
-//! Before the stored format changes, today's gets a directory too. [`fill`] does first what the format has and no directory yet.
+//! Before the stored format changes, today's gets a directory too. [`generate`] does first what the format has and no directory yet.
 //!
 //! ```sh
-//! KEEP=NAME cargo test kept -- --ignored
+//! KEEP=NAME cargo test compat:: -- --ignored
 //! ```
 //!
 //! If there is a `client.txt`, its requests are asked anew: write down those that are new, without answers. GRIDSEAL_BINARY names the
@@ -19,7 +19,7 @@
 
 mod adopted;
 mod differences;
-mod fill;
+mod generate;
 mod imported;
 mod paths;
 mod recording;
@@ -91,7 +91,7 @@ fn kept() -> PathBuf {
 #[test]
 #[ignore = "writes what a build is remembered by; see the head of this file"]
 fn keep_data() {
-    fill::keep(&kept().join("data.tar.gz"));
+    generate::keep(&kept().join("data.tar.gz"));
 }
 
 #[test]

@@ -13,13 +13,19 @@
 //!
 //! Commands within a line, as `gridseal status`, are asked for `--help` as well. Words in capitals stand for a value.
 
+mod command;
+mod expected;
+mod page;
+mod shell;
+
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use crate::common::cluster::SOON;
 use crate::common::{Cluster, Plan, eventually};
-use crate::pages::{Page, Shell};
+use page::Page;
 use serde_json::{Value, json};
+use shell::Shell;
 
 /// Archives whatever is sealed, for the notebooks.
 const OPTIONS: &str = "[archive]\nafter_epochs = 0\n";

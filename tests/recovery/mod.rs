@@ -3,6 +3,7 @@
 mod copies;
 mod generations;
 mod lost_disks;
+mod rolling_backup;
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;

@@ -12,9 +12,9 @@ use std::time::Duration;
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
 
+use super::cleanup::Undo;
 use super::command::{need_root, run};
 use super::layout::Layout;
-use super::undo::Undo;
 
 /// Size of a node's disk. The file is sparse.
 const IMAGE_BYTES: u64 = 1 << 30;

@@ -14,14 +14,14 @@ use parking_lot::Mutex;
 use rustix::process::Signal;
 
 use super::disks;
+use super::fsync_faults::Tracer;
 use super::layout::Layout;
+use super::monitor::Seen;
 use super::netns::Namespaces;
 use super::nodes::Nodes;
 use super::plan::{Fault, Plan, Weather, What, Whom};
 use super::proxy::Proxy;
-use super::tracer::Tracer;
-use super::verdict::Log;
-use super::watch::Seen;
+use super::report::Log;
 
 /// How finely time is looked at.
 const TICK: Duration = Duration::from_millis(20);

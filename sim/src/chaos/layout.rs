@@ -11,10 +11,10 @@ use ed25519_dalek::SigningKey;
 use server::base::config::{Archiving, Cluster, Limits, Log, Sealing, Timing};
 use server::keys::identity::{Identity, node_dir};
 
+use super::cleanup::Undo;
 use super::command;
 use super::netns::Namespaces;
 use super::proxy::Proxy;
-use super::undo::Undo;
 use crate::support::cargo;
 use crate::support::rng::Rng;
 

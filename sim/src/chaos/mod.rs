@@ -9,7 +9,7 @@
 //!
 //! # What always holds
 //!
-//! - Nothing is left behind: [`undo::Undo`] takes back, in reverse order, whatever was made outside the data directory
+//! - Nothing is left behind: [`cleanup::Undo`] takes back, in reverse order, whatever was made outside the data directory
 //!   (processes, namespaces, mounts), when the run ends, when it fails, on Ctrl-C, and when it panics.
 //! - A fault that can't be made on this machine is said, with the reason; it is never silently skipped.
 //! - All is healed and started again before the clients' final questions.
@@ -20,21 +20,21 @@
 //! system decides the rest. What fails here is to be found again in the simulator, where a seed is one run.
 //! The given cluster file's addresses are not used either: it says how many nodes there are and how they are tuned.
 
-mod archive;
+mod cleanup;
+mod client_network;
 mod clocks;
 mod command;
 mod disks;
-mod doors;
+mod fsync_faults;
+mod injector;
 mod layout;
+mod log_collector;
+mod monitor;
 mod netns;
 mod nodes;
 mod plan;
 mod proxy;
-mod storm;
-mod tracer;
-mod undo;
-mod verdict;
-mod watch;
+mod report;
 
 use std::io;
 use std::path::PathBuf;
@@ -56,16 +56,16 @@ use crate::harness::product::Product;
 use crate::workload;
 use crate::workload::roster::Roster;
 
-use self::archive::Archive;
+use self::cleanup::Undo;
 use self::clocks::Clocks;
+use self::injector::Storm;
 use self::layout::Layout;
+use self::log_collector::Archive;
 use self::netns::Namespaces;
 use self::nodes::Nodes;
 use self::plan::{Class, Plan};
 use self::proxy::Proxy;
-use self::storm::Storm;
-use self::undo::Undo;
-use self::verdict::{Log, Verdict};
+use self::report::{Log, Verdict};
 
 /// How long the nodes may take to be ready at first. Generous: the machine may be busy.
 const READY: Duration = Duration::from_secs(60);
@@ -191,7 +191,7 @@ async fn run(options: &Options) -> io::Result<Verdict> {
                 .await
                 .map(|made| namespaces = Some(made)),
             Class::Powercut | Class::Fulldisk => disks::possible(&layout, &mut undo).await,
-            Class::Fsync => tracer::possible().await,
+            Class::Fsync => fsync_faults::possible().await,
             Class::Clock => Clocks::make(&layout).await.map(|made| clocks = Some(made)),
         };
         match possible {
@@ -225,7 +225,7 @@ async fn run(options: &Options) -> io::Result<Verdict> {
         }
     }
 
-    let network: Arc<dyn raft::Network> = Arc::new(doors::Doors::new(&places));
+    let network: Arc<dyn raft::Network> = Arc::new(client_network::Doors::new(&places));
     let mut nodes = Nodes::new(layout.clone(), namespaces.clone(), clocks, &ids);
     for id in &ids {
         nodes.start(*id)?;
@@ -235,7 +235,7 @@ async fn run(options: &Options) -> io::Result<Verdict> {
         ids.len(),
         layout.data.display()
     ));
-    let watch = watch::Watch::new(Arc::clone(&network), time.clone(), ids.len() as u64);
+    let watch = monitor::Watch::new(Arc::clone(&network), time.clone(), ids.len() as u64);
     let archive = Archive::new(&layout, &ids);
     watch.ready(&mut nodes, READY).await?;
 

@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+use super::cleanup::Undo;
 use super::command::{need_root, run};
-use super::undo::Undo;
 
 /// The namespaces of one run. Their names carry the process's id, so that runs don't meet.
 #[derive(Clone, Debug)]

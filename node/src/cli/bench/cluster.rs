@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 use super::super::Failure;
 use super::super::children::{Recipe, Running, keep_old, spawn};
 use super::super::up::{ready, recipes};
-use super::process;
+use super::procfs;
 use server::base::config::Cluster as File;
 use server::base::seams::{Clock as _, SystemClock};
 use server::client::{Ask, Client};
@@ -136,21 +136,21 @@ impl Cluster {
     /// Seconds that each node's process has been on a CPU.
     pub(super) fn cpu_s(&self) -> Result<Vec<f64>, Failure> {
         (0..self.running.len())
-            .map(|node| process::cpu_s(self.pid(node)?).map_err(unreadable))
+            .map(|node| procfs::cpu_s(self.pid(node)?).map_err(unreadable))
             .collect()
     }
 
     /// The most memory that the largest node ever had.
     pub(super) fn peak_rss(&self) -> Result<u64, Failure> {
         (0..self.running.len())
-            .map(|node| process::peak_rss(self.pid(node)?).map_err(unreadable))
+            .map(|node| procfs::peak_rss(self.pid(node)?).map_err(unreadable))
             .try_fold(0, |most, one| Ok(most.max(one?)))
     }
 
     /// The memory that the largest node has now.
     pub(super) fn rss(&self) -> Result<u64, Failure> {
         (0..self.running.len())
-            .map(|node| process::rss(self.pid(node)?).map_err(unreadable))
+            .map(|node| procfs::rss(self.pid(node)?).map_err(unreadable))
             .try_fold(0, |most, one| Ok(most.max(one?)))
     }
 
@@ -174,7 +174,7 @@ impl Cluster {
             let metrics = metrics.map_err(Failure::Unavailable)?.body;
             let text = String::from_utf8_lossy(&metrics);
             let metric = |name: &str| {
-                process::number_after(&text, name)
+                procfs::number_after(&text, name)
                     .ok_or_else(|| Failure::Broken(format!("/metrics has no {name}")))
             };
             all.syncs += metric("gridseal_disk_syncs ")?;

@@ -17,9 +17,9 @@ use tokio::time::{Instant, sleep};
 
 use super::super::Failure;
 use super::cluster::Cluster;
-use super::pace::Pace;
 use super::payload::{self, Encoder, Form};
 use super::population::{Population, Slice};
+use super::throttle::Pace;
 use server::base::stream_protocol;
 use server::client::stream::StreamClient;
 use server::client::{Ask, Client, Reply};

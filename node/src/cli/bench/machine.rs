@@ -44,7 +44,7 @@ impl Machine {
                 .find_map(|line| line.strip_prefix("model name")?.split_once(": "))
                 .map_or_else(|| std::env::consts::ARCH.to_owned(), |(_, name)| name.to_owned()),
             cores: std::thread::available_parallelism().map_or(1, usize::from),
-            memory_bytes: super::process::number_after(&read("/proc/meminfo"), "MemTotal:").unwrap_or(0)
+            memory_bytes: super::procfs::number_after(&read("/proc/meminfo"), "MemTotal:").unwrap_or(0)
                 * 1024,
             kernel: read("/proc/sys/kernel/osrelease").trim().to_owned(),
             disk: mount(&read("/proc/self/mounts"), dir),

@@ -3,23 +3,23 @@
 //! Each workload gets a fresh cluster of three node processes in a directory of its own, with real syncs, and loads it
 //! through HTTP as any user would. It ends with kill -9 of all nodes under load; then they are started again, and the
 //! ledger is compared with what was sent ([`check`]): a figure without a check is no figure. CPU and memory are those
-//! that Linux accounts to the processes ([`process`]), the load generator's CPU included.
+//! that Linux accounts to the processes ([`procfs`]), the load generator's CPU included.
 //!
 //! Absent on purpose: nodes on other machines, averages of latencies, and any way in but the public API.
 
+mod baseline;
 mod check;
 mod cluster;
 mod experiments;
-mod floor;
 mod latency;
 mod load;
 mod machine;
-mod pace;
 mod payload;
 mod plan;
 mod population;
-mod process;
+mod procfs;
 mod report;
+mod throttle;
 mod workload;
 
 use server::say;
@@ -30,7 +30,7 @@ use clap::Args;
 use serde_json::{Value, json};
 
 use super::{Failure, call};
-use floor::Floor;
+use baseline::Floor;
 use machine::Machine;
 
 /// Load a fresh cluster of three nodes on this machine, check what it did, and print how fast it was.

@@ -16,12 +16,12 @@ use super::check;
 use super::cluster::Cluster;
 use super::latency::Latencies;
 use super::load::{Load, Plan, Sent};
-use super::pace::Pace;
 use super::payload::{self, Form};
 use super::plan::{Who, Workload};
 use super::population::Population;
-use super::process;
+use super::procfs;
 use super::report::{Row, Shares};
+use super::throttle::Pace;
 use server::client::stream::StreamClient;
 use server::client::{Ask, Client};
 
@@ -46,7 +46,7 @@ impl Mark {
             disk: cluster.disk_work().await?,
             at: Instant::now(),
             nodes: cluster.cpu_s()?,
-            driver: process::cpu_s(std::process::id())
+            driver: procfs::cpu_s(std::process::id())
                 .map_err(|error| Failure::Broken(format!("/proc: {error}")))?,
         })
     }

@@ -15,8 +15,8 @@ use super::super::super::Failure;
 use super::super::super::table::thousands;
 use super::super::cluster::Cluster;
 use super::super::load::{Load, Plan};
-use super::super::pace::{Pace, Tempo};
 use super::super::population::Population;
+use super::super::throttle::{Pace, Tempo};
 use super::{EUROPE, Finding};
 
 /// Meters, and settlements a request.

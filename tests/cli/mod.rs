@@ -1,0 +1,7 @@
+//! The commands of `gridseal`.
+
+mod bench;
+mod commands;
+mod fault_injection;
+mod study;
+pub mod up;

@@ -1,0 +1,10 @@
+//! A running cluster: node and network failures, membership, archiving and upgrades of the rules.
+
+mod archive;
+mod catch_up;
+mod descriptors;
+mod divergence;
+mod failover;
+mod membership;
+mod partitions;
+mod rules_upgrade;
