@@ -1,27 +1,22 @@
 //! Tables of results, as CSV for spreadsheets and as Parquet for notebooks.
 
 use std::fs::File;
+use std::io;
 use std::path::Path;
-use std::sync::Arc;
 
-use parquet::basic::Compression;
-use parquet::data_type::{ByteArray, ByteArrayType, DoubleType, Int64Type};
-use parquet::errors::ParquetError;
-use parquet::file::properties::WriterProperties;
-use parquet::file::writer::SerializedFileWriter;
-use parquet::schema::parser::parse_message_type;
+use gridseal_table::{Group, Text, Writer};
 
 use crate::Error;
 
 /// A column's values.
 pub(crate) enum Column {
     Text(Vec<String>),
-    /// One text in so many rows.
+    /// One text, repeated in this many rows.
     Same(String, usize),
     Whole(Vec<i64>),
     /// Whole numbers that may not be known.
     Known(Vec<Option<i64>>),
-    /// A figure that may not exist: the self-sufficiency of who used nothing.
+    /// A figure that may not exist: the self-sufficiency of a member who consumed nothing.
     Real(Vec<Option<f64>>),
 }
 
@@ -36,6 +31,16 @@ impl Column {
             Self::Whole(values) => values.len(),
             Self::Known(values) => values.len(),
             Self::Real(values) => values.len(),
+        }
+    }
+
+    fn write(&self, group: &mut Group<'_, File>) -> io::Result<()> {
+        match self {
+            Self::Text(values) => group.texts(values.iter().map(|value| Text::from(value.as_str()))),
+            Self::Same(value, rows) => group.texts(std::iter::repeat_n(Text::from(value.as_str()), *rows)),
+            Self::Whole(values) => group.longs(values.iter().copied()),
+            Self::Known(values) => group.optional_longs(values.iter().copied()),
+            Self::Real(values) => group.optional_doubles(values.iter().copied()),
         }
     }
 
@@ -69,9 +74,8 @@ pub(crate) fn write(
     let Some(first) = parts.next() else { return Ok(()) };
     let [csv_path, parquet_path] =
         ["csv", "parquet"].map(|extension| folder.join(name).with_extension(extension));
-    let csv_failed = |error: csv::Error| Error::File(csv_path.clone(), std::io::Error::from(error).into());
-    let parquet_failed =
-        |error: ParquetError| Error::File(parquet_path.clone(), std::io::Error::other(error).into());
+    let csv_failed = |error: csv::Error| Error::File(csv_path.clone(), io::Error::from(error).into());
+    let parquet_failed = |error: io::Error| Error::File(parquet_path.clone(), error.into());
     let mut csv = csv::Writer::from_path(&csv_path).map_err(csv_failed)?;
     csv.write_record(first.iter().map(|(name, _)| name))
         .map_err(csv_failed)?;
@@ -81,17 +85,15 @@ pub(crate) fn write(
             csv.write_record(columns.iter().map(|(_, column)| column.cell(row)))
                 .map_err(csv_failed)?;
         }
-        write_row_group(&mut parquet, &columns).map_err(parquet_failed)?;
+        parquet
+            .group(|group| columns.iter().try_for_each(|(_, column)| column.write(group)))
+            .map_err(parquet_failed)?;
     }
     csv.flush().map_err(|error| csv_failed(error.into()))?;
-    parquet.close().map(drop).map_err(parquet_failed)
+    parquet.finish().map(drop).map_err(parquet_failed)
 }
 
-fn create_parquet(
-    path: &Path,
-    name: &str,
-    columns: &Columns,
-) -> Result<SerializedFileWriter<File>, ParquetError> {
+fn create_parquet(path: &Path, name: &str, columns: &Columns) -> io::Result<Writer<File>> {
     let fields: String = columns
         .iter()
         .map(|(name, column)| match column {
@@ -101,49 +103,6 @@ fn create_parquet(
             Column::Real(_) => format!("OPTIONAL DOUBLE {name}; "),
         })
         .collect();
-    let schema = Arc::new(parse_message_type(&format!("message {name} {{ {fields} }}"))?);
-    let properties = WriterProperties::builder()
-        .set_compression(Compression::SNAPPY)
-        .build();
-    SerializedFileWriter::new(File::create(path)?, schema, Arc::new(properties))
-}
-
-fn write_row_group(writer: &mut SerializedFileWriter<File>, columns: &Columns) -> Result<(), ParquetError> {
-    let mut group = writer.next_row_group()?;
-    for (_, column) in columns {
-        let mut place = group.next_column()?.expect("the schema has each column");
-        match column {
-            Column::Text(values) => {
-                let values: Vec<ByteArray> = values.iter().map(|value| value.as_str().into()).collect();
-                place.typed::<ByteArrayType>().write_batch(&values, None, None)?;
-            }
-            Column::Same(value, rows) => {
-                let values = vec![ByteArray::from(value.as_str()); *rows];
-                place.typed::<ByteArrayType>().write_batch(&values, None, None)?;
-            }
-            Column::Whole(values) => {
-                place.typed::<Int64Type>().write_batch(values, None, None)?;
-            }
-            Column::Known(values) => {
-                let (there, values) = present(values);
-                place
-                    .typed::<Int64Type>()
-                    .write_batch(&values, Some(&there), None)?;
-            }
-            Column::Real(values) => {
-                let (there, values) = present(values);
-                place
-                    .typed::<DoubleType>()
-                    .write_batch(&values, Some(&there), None)?;
-            }
-        }
-        place.close()?;
-    }
-    group.close().map(drop)
-}
-
-/// Which rows have a value, and these values.
-fn present<T: Copy>(values: &[Option<T>]) -> (Vec<i16>, Vec<T>) {
-    let there = values.iter().map(|value| i16::from(value.is_some()));
-    (there.collect(), values.iter().flatten().copied().collect())
+    let schema = format!("message {name} {{ {fields} }}");
+    Writer::new(&schema, Vec::new(), &[], File::create(path)?)
 }

@@ -20,6 +20,7 @@ use std::io;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
+use gridseal_table::{Table, Text, Writer};
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::merkle::Frontier;
 use ledger::model::contract::Terms;
@@ -33,7 +34,8 @@ use parking_lot::RwLock;
 use raft::Attachment;
 use sha2::{Digest as _, Sha256};
 
-use super::table::{GROUP, Table, Text, Writer};
+/// Rows per row group. One group at a time is held in memory twice.
+const GROUP: usize = 1 << 18;
 
 const FORMAT: &str = "1";
 
@@ -221,7 +223,7 @@ fn statements(frozen: &FrozenEpoch, cluster: ClusterId, names: &Names) -> io::Re
         STATEMENTS,
         notes("statements", cluster, frozen.epoch()),
         &["position"],
-        frozen.len() * STATEMENT_BYTES,
+        Vec::with_capacity(frozen.len() * STATEMENT_BYTES),
     )?;
     let all: Vec<Row> = frozen.rows().collect();
     for rows in all.chunks(GROUP) {
@@ -235,21 +237,21 @@ fn statements(frozen: &FrozenEpoch, cluster: ClusterId, names: &Names) -> io::Re
             group.longs(signed().map(|row| row.energy))?;
             group.longs(signed().map(|row| row.co2eq))?;
             group.texts(rows.iter().map(|row| kinds[row.kind_name() as usize].clone()))?;
-            group.some_texts(rows.iter().map(|row| {
+            group.optional_texts(rows.iter().map(|row| {
                 let label = frozen.label(row)?;
                 Some(Text::from(label.as_str()))
             }))?;
-            group.some_texts(rows.iter().map(|row| {
+            group.optional_texts(rows.iter().map(|row| {
                 row.meter().map(|side| match side {
                     MeterSide::From => names.asset(row.from),
                     MeterSide::To => names.asset(row.to),
                 })
             }))?;
-            group.some_texts(
+            group.optional_texts(
                 rows.iter()
                     .map(|row| names.contract(row).map(|(id, _)| id.clone())),
             )?;
-            group.some_longs(rows.iter().map(|row| {
+            group.optional_longs(rows.iter().map(|row| {
                 let (_, terms) = names.contract(row)?;
                 row.value(terms)
             }))?;
@@ -275,7 +277,12 @@ fn seals(frozen: &FrozenEpoch, cluster: ClusterId) -> io::Result<Vec<u8>> {
         "frontier",
     ];
     let all: Vec<SealRow> = frozen.seals().collect();
-    let mut writer = Writer::new(SEALS, notes, &different, all.len() * SEAL_BYTES)?;
+    let mut writer = Writer::new(
+        SEALS,
+        notes,
+        &different,
+        Vec::with_capacity(all.len() * SEAL_BYTES),
+    )?;
     let bytes = |digest: &Digest| Text::from(&digest.0[..]);
     for rows in all.chunks(GROUP) {
         let seals = || rows.iter().map(|row| &*row.record.seal);
@@ -301,7 +308,7 @@ fn seals(frozen: &FrozenEpoch, cluster: ClusterId) -> io::Result<Vec<u8>> {
             group.texts(seals().map(|seal| Text::from(seal.to_bytes())))?;
             group.numbers(records().map(|record| record.booked))?;
             group.numbers(rows.iter().map(|row| row.asset))?;
-            group.some_texts(rows.iter().map(|row| {
+            group.optional_texts(rows.iter().map(|row| {
                 row.frontier
                     .as_ref()
                     .map(|frontier| Text::from(frontier.to_bytes()))
@@ -326,7 +333,7 @@ pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Bytes]) -> io::Resul
     };
     let statements = open(statements, "statements", epoch)?;
     let seals = open(seals, "seals", epoch)?;
-    let rest = seals.note("rest").map(|rest| BASE64_STANDARD.decode(rest));
+    let rest = seals.metadata("rest").map(|rest| BASE64_STANDARD.decode(rest));
     let rest = rest.unwrap_or_else(|| Ok(Vec::new())).map_err(io::Error::other)?;
     // Somebody waits for it. Seals take more than half of the time.
     let (rows, seals) = std::thread::scope(|scope| {
@@ -360,7 +367,7 @@ fn open(content: &Bytes, table: &str, epoch: Epoch) -> io::Result<Table> {
         ("epoch", &epoch.to_string()),
     ];
     for (key, expected) in expected {
-        let found = opened.note(key).unwrap_or_default();
+        let found = opened.metadata(key).unwrap_or_default();
         if found != expected {
             return Err(io::Error::other(format!(
                 "its {key} is {found:?}, not {expected:?}"
@@ -380,7 +387,11 @@ fn rows(table: &Table) -> io::Result<impl Iterator<Item = (Row, Option<Label>)>>
     let mut labels = BTreeMap::new();
     let mut numbers = subject.iter();
     for group in 0..table.groups() {
-        for (label, number) in table.some_texts_of("label", group)?.into_iter().zip(&mut numbers) {
+        for (label, number) in table
+            .optional_texts_in("label", group)?
+            .into_iter()
+            .zip(&mut numbers)
+        {
             if let Some(label) = label
                 && let Entry::Vacant(place) = labels.entry(*number)
             {
@@ -410,7 +421,7 @@ fn seal_rows(table: &Table) -> io::Result<Vec<SealRow>> {
     let (digest, content) = (table.texts("digest")?, table.texts("content")?);
     let (block, leaf) = (table.longs("block")?, table.numbers("leaf")?);
     let (booked, asset) = (table.numbers("booked")?, table.numbers("asset_number")?);
-    let frontier = table.some_texts("frontier")?;
+    let frontier = table.optional_texts("frontier")?;
     let mut rows = Vec::with_capacity(digest.len());
     for at in 0..digest.len() {
         let digest: [u8; 32] = digest[at].data().try_into().map_err(io::Error::other)?;

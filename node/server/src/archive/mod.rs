@@ -13,7 +13,6 @@
 
 mod archivist;
 mod files;
-mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,14 +1,14 @@
-//! Tables in the Parquet format: columns of whole numbers, texts and bytes, in memory.
+//! Writes and reads Parquet tables with columns of integers, floats, text and bytes.
 //!
-//! What is written depends on the values alone, so that all nodes write the same bytes.
+//! The output depends only on the values. Nodes compare digests of their archive files, so the writer's settings must not change.
 
-use std::io;
+use std::io::{self, Write};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use parquet::basic::Compression;
 use parquet::column::reader::get_typed_column_reader;
-use parquet::data_type::{ByteArray, ByteArrayType, DataType, Int32Type, Int64Type};
+use parquet::data_type::{ByteArray, ByteArrayType, DataType, DoubleType, Int32Type, Int64Type};
 use parquet::file::metadata::KeyValue;
 use parquet::file::properties::{EnabledStatistics, WriterProperties};
 use parquet::file::reader::{FileReader, SerializedFileReader};
@@ -16,50 +16,38 @@ use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
 use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::ColumnPath;
 
-/// Rows of one row group, which is what is held in memory twice.
-pub(super) const GROUP: usize = 1 << 18;
-
-/// A text or bytes; cloning one is counting a reference.
-pub(super) type Text = ByteArray;
+/// Text or bytes, reference-counted.
+pub type Text = ByteArray;
 
 /// A table being written.
-pub(super) struct Writer {
-    file: SerializedFileWriter<Vec<u8>>,
+pub struct Writer<W: Write> {
+    file: SerializedFileWriter<W>,
 }
 
-impl Writer {
-    /// A table of this schema, with notes about it. Columns named in `plain` have values that are all different; the file
-    /// will have about `room` bytes.
-    pub(super) fn new(
-        schema: &str,
-        notes: Vec<(&str, String)>,
-        plain: &[&str],
-        room: usize,
-    ) -> io::Result<Writer> {
+impl<W: Write + Send> Writer<W> {
+    /// Starts a table in `out`. `schema` is a Parquet message type. Columns named in `plain` hold distinct values and get no
+    /// dictionary.
+    pub fn new(schema: &str, metadata: Vec<(&str, String)>, plain: &[&str], out: W) -> io::Result<Self> {
         let schema = parse_message_type(schema).map_err(io::Error::other)?;
-        let notes = notes
+        let metadata = metadata
             .into_iter()
             .map(|(key, value)| KeyValue::new(format!("gridseal.{key}"), value));
         let mut properties = WriterProperties::builder()
             .set_created_by("gridseal".to_owned())
             .set_compression(Compression::SNAPPY)
             .set_statistics_enabled(EnabledStatistics::Chunk)
-            .set_key_value_metadata(Some(notes.collect()));
+            .set_key_value_metadata(Some(metadata.collect()));
         for column in plain {
             properties = properties.set_column_dictionary_enabled(ColumnPath::from(*column), false);
         }
-        let file = SerializedFileWriter::new(
-            Vec::with_capacity(room),
-            Arc::new(schema),
-            Arc::new(properties.build()),
-        );
+        let file = SerializedFileWriter::new(out, Arc::new(schema), Arc::new(properties.build()));
         Ok(Writer {
             file: file.map_err(io::Error::other)?,
         })
     }
 
-    /// Writes some rows, column by column in the order of the schema.
-    pub(super) fn group(&mut self, fill: impl FnOnce(&mut Group<'_>) -> io::Result<()>) -> io::Result<()> {
+    /// Writes one row group, column by column in the order of the schema.
+    pub fn group(&mut self, fill: impl FnOnce(&mut Group<'_, W>) -> io::Result<()>) -> io::Result<()> {
         let mut group = Group {
             group: self.file.next_row_group().map_err(io::Error::other)?,
         };
@@ -67,21 +55,21 @@ impl Writer {
         group.group.close().map(drop).map_err(io::Error::other)
     }
 
-    /// The whole file.
-    pub(super) fn finish(self) -> io::Result<Vec<u8>> {
+    /// Writes the footer and returns the output.
+    pub fn finish(self) -> io::Result<W> {
         self.file.into_inner().map_err(io::Error::other)
     }
 }
 
-/// Rows being written.
-pub(super) struct Group<'a> {
-    group: SerializedRowGroupWriter<'a, Vec<u8>>,
+/// A row group being written.
+pub struct Group<'a, W: Write> {
+    group: SerializedRowGroupWriter<'a, W>,
 }
 
-impl Group<'_> {
+impl<W: Write + Send> Group<'_, W> {
     fn column<T: DataType>(&mut self, values: &[T::T], present: Option<&[i16]>) -> io::Result<()> {
         let column = self.group.next_column().map_err(io::Error::other)?;
-        let mut column = column.ok_or_else(|| io::Error::other("a column too many"))?;
+        let mut column = column.ok_or_else(|| io::Error::other("more columns than the schema has"))?;
         let typed = column.typed::<T>();
         typed
             .write_batch(values, present, None)
@@ -89,38 +77,44 @@ impl Group<'_> {
         column.close().map_err(io::Error::other)
     }
 
-    /// A column of whole numbers.
-    pub(super) fn longs(&mut self, values: impl Iterator<Item = i64>) -> io::Result<()> {
+    /// A column of 64-bit integers.
+    pub fn longs(&mut self, values: impl Iterator<Item = i64>) -> io::Result<()> {
         self.column::<Int64Type>(&values.collect::<Vec<_>>(), None)
     }
 
-    /// A column of numbers below 2^32.
-    pub(super) fn numbers(&mut self, values: impl Iterator<Item = u32>) -> io::Result<()> {
+    /// A column of unsigned 32-bit integers.
+    pub fn numbers(&mut self, values: impl Iterator<Item = u32>) -> io::Result<()> {
         // The format keeps unsigned numbers in the bits of signed ones.
         let values: Vec<i32> = values.map(u32::cast_signed).collect();
         self.column::<Int32Type>(&values, None)
     }
 
     /// A column of texts or bytes.
-    pub(super) fn texts(&mut self, values: impl Iterator<Item = Text>) -> io::Result<()> {
+    pub fn texts(&mut self, values: impl Iterator<Item = Text>) -> io::Result<()> {
         self.column::<ByteArrayType>(&values.collect::<Vec<_>>(), None)
     }
 
     /// A column in which texts may be missing.
-    pub(super) fn some_texts(&mut self, values: impl Iterator<Item = Option<Text>>) -> io::Result<()> {
+    pub fn optional_texts(&mut self, values: impl Iterator<Item = Option<Text>>) -> io::Result<()> {
         let (values, present) = split(values);
         self.column::<ByteArrayType>(&values, Some(&present))
     }
 
     /// A column in which numbers may be missing.
-    pub(super) fn some_longs(&mut self, values: impl Iterator<Item = Option<i64>>) -> io::Result<()> {
+    pub fn optional_longs(&mut self, values: impl Iterator<Item = Option<i64>>) -> io::Result<()> {
         let (values, present) = split(values);
         self.column::<Int64Type>(&values, Some(&present))
+    }
+
+    /// A column in which floats may be missing.
+    pub fn optional_doubles(&mut self, values: impl Iterator<Item = Option<f64>>) -> io::Result<()> {
+        let (values, present) = split(values);
+        self.column::<DoubleType>(&values, Some(&present))
     }
 }
 
 fn split<T>(values: impl Iterator<Item = Option<T>>) -> (Vec<T>, Vec<i16>) {
-    // With room for all from the beginning: what grows is moved, see `ledger::state::snapshot`.
+    // Allocated once: growing would copy the values.
     let rows = values.size_hint().0;
     let (mut some, mut present) = (Vec::with_capacity(rows), Vec::with_capacity(rows));
     for value in values {
@@ -131,22 +125,22 @@ fn split<T>(values: impl Iterator<Item = Option<T>>) -> (Vec<T>, Vec<i16>) {
 }
 
 /// A table being read.
-pub(super) struct Table {
+pub struct Table {
     file: SerializedFileReader<Bytes>,
 }
 
 impl Table {
     /// The table in these bytes.
-    pub(super) fn open(content: Bytes) -> io::Result<Table> {
+    pub fn open(content: Bytes) -> io::Result<Table> {
         let file = SerializedFileReader::new(content).map_err(io::Error::other)?;
         Ok(Table { file })
     }
 
-    /// What was noted under this key.
-    pub(super) fn note(&self, key: &str) -> Option<&str> {
-        let notes = self.file.metadata().file_metadata().key_value_metadata()?;
+    /// The metadata value of this key.
+    pub fn metadata(&self, key: &str) -> Option<&str> {
+        let metadata = self.file.metadata().file_metadata().key_value_metadata()?;
         let key = format!("gridseal.{key}");
-        notes.iter().find(|note| note.key == key)?.value.as_deref()
+        metadata.iter().find(|entry| entry.key == key)?.value.as_deref()
     }
 
     /// All of one column. Values may be missing only where `present` is asked for, which then has a 1 for each that isn't.
@@ -158,8 +152,8 @@ impl Table {
         Ok(values)
     }
 
-    /// How many groups of rows there are.
-    pub(super) fn groups(&self) -> usize {
+    /// The number of row groups.
+    pub fn groups(&self) -> usize {
         self.file.metadata().num_row_groups()
     }
 
@@ -176,7 +170,7 @@ impl Table {
         let place = columns.iter().position(|column| column.name() == name);
         let place = place.ok_or_else(|| io::Error::other(format!("no column `{name}`")))?;
         if columns[place].physical_type() != T::get_physical_type() {
-            return Err(io::Error::other(format!("column `{name}` is of another type")));
+            return Err(io::Error::other(format!("column `{name}` has the wrong type")));
         }
         let group = self.file.get_row_group(group).map_err(io::Error::other)?;
         let rows = usize::try_from(group.metadata().num_rows()).map_err(io::Error::other)?;
@@ -187,37 +181,39 @@ impl Table {
             .map_err(io::Error::other)?;
         match read == rows {
             true => Ok(()),
-            false => Err(io::Error::other(format!("column `{name}` is too short"))),
+            false => Err(io::Error::other(format!(
+                "column `{name}` has fewer values than its row group has rows"
+            ))),
         }
     }
 
-    /// A column of whole numbers.
-    pub(super) fn longs(&self, name: &str) -> io::Result<Vec<i64>> {
+    /// A column of 64-bit integers.
+    pub fn longs(&self, name: &str) -> io::Result<Vec<i64>> {
         self.column::<Int64Type>(name, None)
     }
 
-    /// A column of numbers below 2^32.
-    pub(super) fn numbers(&self, name: &str) -> io::Result<Vec<u32>> {
+    /// A column of unsigned 32-bit integers.
+    pub fn numbers(&self, name: &str) -> io::Result<Vec<u32>> {
         let values = self.column::<Int32Type>(name, None)?;
         Ok(values.into_iter().map(i32::cast_unsigned).collect())
     }
 
     /// A column of texts or bytes.
-    pub(super) fn texts(&self, name: &str) -> io::Result<Vec<Text>> {
+    pub fn texts(&self, name: &str) -> io::Result<Vec<Text>> {
         self.column::<ByteArrayType>(name, None)
     }
 
     /// A column in which texts or bytes may be missing.
-    pub(super) fn some_texts(&self, name: &str) -> io::Result<Vec<Option<Text>>> {
+    pub fn optional_texts(&self, name: &str) -> io::Result<Vec<Option<Text>>> {
         let mut all = Vec::new();
         for group in 0..self.groups() {
-            all.extend(self.some_texts_of(name, group)?);
+            all.extend(self.optional_texts_in(name, group)?);
         }
         Ok(all)
     }
 
     /// One group's part of such a column.
-    pub(super) fn some_texts_of(&self, name: &str, group: usize) -> io::Result<Vec<Option<Text>>> {
+    pub fn optional_texts_in(&self, name: &str, group: usize) -> io::Result<Vec<Option<Text>>> {
         let (mut present, mut values) = (Vec::new(), Vec::new());
         self.read::<ByteArrayType>(name, group, Some(&mut present), &mut values)?;
         let mut values = values.into_iter();
@@ -236,13 +232,13 @@ mod tests {
     fn what_is_missing_is_missing_in_every_group_of_rows() {
         let groups = [[Some("a"), None], [None, Some("b")], [Some("c"), Some("d")]];
         let schema = "message table { optional binary text (UTF8); }";
-        let mut writer = Writer::new(schema, Vec::new(), &[], 100).expect("a schema");
+        let mut writer = Writer::new(schema, Vec::new(), &[], Vec::new()).expect("a schema");
         for group in groups {
             let texts = group.into_iter().map(|text| text.map(Text::from));
-            writer.group(|out| out.some_texts(texts)).expect("in memory");
+            writer.group(|out| out.optional_texts(texts)).expect("in memory");
         }
         let table = Table::open(writer.finish().expect("in memory").into()).expect("our own");
-        let texts = table.some_texts("text").expect("our own");
+        let texts = table.optional_texts("text").expect("our own");
         let expected: Vec<_> = groups
             .concat()
             .into_iter()
