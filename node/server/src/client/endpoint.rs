@@ -1,60 +1,56 @@
-//! One node and its idle connections.
+//! One node and the pool of connections to it.
 
-use std::collections::VecDeque;
+use std::error::Error as _;
+use std::io;
 use std::time::Duration;
 
 use bytes::BytesMut;
 use http_body_util::{BodyExt as _, Full};
-use hyper::Request;
 use hyper::body::Bytes;
-use hyper::client::conn::http1::{self, SendRequest};
-use hyper_util::rt::TokioIo;
-use parking_lot::Mutex;
-use tokio::net::TcpStream;
+use hyper::{Request, Uri};
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::client::legacy::{self, Client};
+use hyper_util::rt::TokioExecutor;
 use tokio::time::timeout;
 
-use super::Reply;
+use super::answer::Reply;
 
 /// How long a connection may take to open.
 const CONNECT: Duration = Duration::from_secs(5);
 
-type Connection = SendRequest<Full<Bytes>>;
-
-/// One node and its idle connections.
 #[derive(Debug)]
 pub(super) struct Endpoint {
     address: String,
-    idle: Mutex<VecDeque<Connection>>,
+    /// Resends a request only if a pooled connection closed before any of it was written.
+    pool: Client<HttpConnector, Full<Bytes>>,
 }
 
 impl Endpoint {
     pub(super) fn new(address: String) -> Self {
-        Self {
-            address,
-            idle: Mutex::default(),
-        }
+        let mut connector = HttpConnector::new();
+        connector.set_nodelay(true);
+        connector.set_connect_timeout(Some(CONNECT));
+        let pool = Client::builder(TokioExecutor::new()).build(connector);
+        Self { address, pool }
     }
 
     pub(super) fn address(&self) -> &str {
         &self.address
     }
 
-    /// Sends a request and waits for all of its reply, if it doesn't stop coming for so long. An error is silence, in words.
+    /// Sends a request and reads the whole response. Fails if nothing arrives for `patience`.
     pub(super) async fn send(
         &self,
-        request: Request<Full<Bytes>>,
+        mut request: Request<Full<Bytes>>,
         patience: Duration,
     ) -> Result<Reply, String> {
         let silent = |_| format!("no answer within {} s", patience.as_secs());
-        let asking = async {
-            let mut connection = match self.take_idle() {
-                Some(connection) => connection,
-                None => self.connect().await?,
-            };
-            let response = connection.send_request(request).await;
-            Ok::<_, String>((connection, response.map_err(|error| chain(&error))?))
-        };
-        let (connection, response) = timeout(patience, asking).await.map_err(silent)??;
+        // Without a port the pool would connect to port 80.
+        let uri = format!("http://{}{}", self.address, request.uri()).parse::<Uri>();
+        let uri = uri.ok().filter(|uri| uri.port().is_some());
+        *request.uri_mut() = uri.ok_or("invalid address: expected HOST:PORT")?;
+        let response = timeout(patience, self.pool.request(request)).await;
+        let response = response.map_err(silent)?.map_err(|error| describe(&error))?;
         let status = response.status().as_u16();
         let now = response
             .headers()
@@ -66,33 +62,20 @@ impl Endpoint {
                 body.extend_from_slice(&data);
             }
         }
-        self.idle.lock().push_back(connection);
         let body = body.freeze();
         Ok(Reply { status, body, now })
     }
+}
 
-    fn take_idle(&self) -> Option<Connection> {
-        let mut idle = self.idle.lock();
-        while let Some(connection) = idle.pop_front() {
-            if connection.is_ready() && !connection.is_closed() {
-                return Some(connection);
-            }
+/// The cause of a failed request, without the pool's own wrapping.
+fn describe(error: &legacy::Error) -> String {
+    let cause = error.source().unwrap_or(error);
+    match cause.source().and_then(|inner| inner.downcast_ref::<io::Error>()) {
+        Some(io) if error.is_connect() && io.kind() == io::ErrorKind::TimedOut => {
+            format!("no connection within {} s", CONNECT.as_secs())
         }
-        None
-    }
-
-    async fn connect(&self) -> Result<Connection, String> {
-        let stream = timeout(CONNECT, TcpStream::connect(&self.address))
-            .await
-            .map_err(|_| format!("no connection within {} s", CONNECT.as_secs()))?
-            .map_err(|error| error.to_string())?;
-        stream.set_nodelay(true).map_err(|error| error.to_string())?;
-        let (sender, connection) = http1::handshake(TokioIo::new(stream))
-            .await
-            .map_err(|error| chain(&error))?;
-        // Ends by itself when the sender is dropped or the node closes.
-        tokio::spawn(connection);
-        Ok(sender)
+        Some(io) if error.is_connect() => io.to_string(),
+        _ => chain(cause),
     }
 }
 

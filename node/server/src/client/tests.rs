@@ -83,7 +83,7 @@ async fn silence_everywhere_is_unavailable_and_says_that_a_write_may_have_taken_
         .await
         .expect_err("nobody is there");
     assert!(
-        matches!(&failure, Error::NoAnswer(text) if text.contains("may have taken effect")),
+        matches!(&failure, Error::NoAnswer(text) if text.contains("refused") && text.contains("may have taken effect")),
         "{failure}"
     );
 }
@@ -106,6 +106,39 @@ async fn a_long_answer_may_take_its_time_as_long_as_it_comes() {
     let ask = Ask::new("balancing.journal", &json!({}));
     let (answer, ()) = tokio::join!(client.call(0, &ask), slow);
     assert_eq!(answer.expect("an answer").body, json!([1, 2, 3]));
+}
+
+#[tokio::test]
+async fn a_connection_is_reused_and_a_request_lost_on_it_is_not_resent() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let address = listener.local_addr().expect("bound").to_string();
+    let node = async {
+        let (mut stream, _) = listener.accept().await.expect("a client");
+        let _ = stream.read(&mut [0; 4_096]).await.expect("a request");
+        let response = b"HTTP/1.1 204 No Content\r\n\r\n";
+        stream.write_all(response).await.expect("it listens");
+        assert!(stream.read(&mut [0; 4_096]).await.expect("a second request") > 0);
+    };
+    let client = Client::new([address], Duration::ZERO);
+    let ask = Ask::get("/readyz");
+    let twice = async { (client.send(0, &ask).await, client.send(0, &ask).await) };
+    let ((first, second), ()) = tokio::join!(twice, node);
+    assert!(matches!(first, Ok(Ok(_))), "{first:?}");
+    // A resent request would wait on a new connection and time out.
+    assert!(
+        matches!(&second, Ok(Err(why)) if why.contains("connection closed")),
+        "{second:?}"
+    );
+}
+
+#[tokio::test]
+async fn an_invalid_address_is_reported() {
+    let client = Client::new(["no port".to_owned()], Duration::ZERO);
+    let sent = client.send(0, &Ask::get("/readyz")).await;
+    assert!(
+        matches!(&sent, Ok(Err(why)) if why.contains("expected HOST:PORT")),
+        "{sent:?}"
+    );
 }
 
 #[test]
