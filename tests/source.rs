@@ -7,7 +7,14 @@ use std::path::Path;
 #[test]
 fn every_file_of_tests_is_part_of_its_program() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    for package in ["", "node/deal", "node/ledger", "node/meters", "node/study", "sim"] {
+    for package in [
+        "",
+        "node/allocation",
+        "node/ledger",
+        "node/meters",
+        "node/study",
+        "sim",
+    ] {
         check(&root.join(package).join("tests/main.rs"));
     }
 }
