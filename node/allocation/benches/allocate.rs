@@ -1,8 +1,8 @@
-//! What a deal costs: a group with which every member has a contract, a trader between sellers and buyers. Ten times as many take about
-//! ten times as long.
+//! Benchmarks the allocation for a group that trades with every member, and for a trader between sellers and buyers. Time should
+//! grow linearly with size.
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use gridseal_deal::{Contract, Delivery, Direction, Flow, Network, ROOT, Terms, Values, deal};
+use gridseal_deal::{Contract, Delivery, Direction, Flow, Network, ROOT, Terms, Values, allocate};
 
 struct Community {
     terms: Terms,
@@ -84,7 +84,7 @@ fn trader(sides: i64) -> Community {
     community
 }
 
-fn deals(criterion: &mut Criterion) {
+fn allocations(criterion: &mut Criterion) {
     let mut run = |name: &str, make: &dyn Fn(i64) -> Community| {
         let mut group = criterion.benchmark_group(name);
         group.sample_size(10);
@@ -97,7 +97,7 @@ fn deals(criterion: &mut Criterion) {
                 |bench, community| {
                     bench.iter(|| {
                         let network = Network::new(&community.terms).expect("terms");
-                        deal(&network, &community.values).expect("values")
+                        allocate(&network, &community.values).expect("values")
                     });
                 },
             );
@@ -115,5 +115,5 @@ fn deals(criterion: &mut Criterion) {
     run("a trader between sellers and buyers", &trader);
 }
 
-criterion_group!(benches, deals);
+criterion_group!(benches, allocations);
 criterion_main!(benches);

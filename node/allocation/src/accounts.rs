@@ -1,112 +1,112 @@
-//! What every asset has at this moment of the deal, and what it hands on to those above it.
+//! Every asset's running account during the allocation, and what it passes upstream.
 //!
-//! A change costs what stands above it: each asset hands on the difference, once, from the bottom to the top. That waits until somebody looks
-//! at an asset that has others below it ([`Flows::catch_up`]).
+//! Changes propagate bottom-up as differences, once per asset. Propagation is deferred until an asset with downstream assets is
+//! read ([`Accounts::propagate`]).
 
-use crate::community::{ROOT, Values};
-use crate::figures::{Figures, Mix};
+use crate::flows::{AssetFlows, EnergyCo2};
 use crate::network::Network;
+use crate::types::{ROOT, Values};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-/// An asset in the deal.
+/// An asset's state during the allocation.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Account {
-    pub(crate) figures: Figures,
-    /// What its own contracts brought, less what they took.
+    pub(crate) flows: AssetFlows,
+    /// Energy bought minus energy sold through its own contracts.
     pub(crate) own: i128,
-    /// The same of those whose CO2 is known.
-    pub(crate) own_mix: Mix,
-    /// What others' contracts brought, less what they took, of those whose CO2 isn't known.
+    /// The same with CO2, for the contracts whose CO2 is known.
+    pub(crate) own_known: EnergyCo2,
+    /// Net energy received through others' firm contracts whose CO2 isn't known yet.
     pub(crate) unknown: i128,
-    /// What it sold, and bought, by contracts that aren't firm.
+    /// Energy sold and bought through non-firm contracts.
     pub(crate) sold: i128,
     pub(crate) bought: i128,
-    /// What the counters of its sales bring from `upstream_to`, and those of its purchases take to `upstream_from`.
-    pub(crate) counters_to: Mix,
-    pub(crate) counters_from: Mix,
-    /// It hands nothing on.
-    pub(crate) out: bool,
+    /// The counters of its sales (from `upstream_to`) and of its purchases (to `upstream_from`).
+    pub(crate) counters_to: EnergyCo2,
+    pub(crate) counters_from: EnergyCo2,
+    /// A detached asset passes nothing upstream.
+    pub(crate) detached: bool,
 }
 
-/// What an asset hands on: delivered to `upstream_to`, drawn from `upstream_from`.
+/// What an asset passes upstream: delivered to `upstream_to`, drawn from `upstream_from`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Handed {
-    pub(crate) to: Mix,
-    pub(crate) from: Mix,
+pub(crate) struct Passed {
+    pub(crate) to: EnergyCo2,
+    pub(crate) from: EnergyCo2,
 }
 
 impl Account {
-    /// What it has left; below 0 it lacks that much.
-    pub(crate) fn left(&self) -> i128 {
-        self.figures.standing() + self.own
+    /// Returns the surplus; a negative one is a deficit.
+    pub(crate) fn surplus(&self) -> i128 {
+        self.flows.standing() + self.own
     }
 
-    fn hands_on(&self) -> Handed {
-        if self.out {
-            return Handed::default();
+    fn passes_on(&self) -> Passed {
+        if self.detached {
+            return Passed::default();
         }
-        let (made, used, residual) = (self.figures.made, self.figures.used, self.figures.close());
-        Handed {
+        let (made, used, residual) = (self.flows.made, self.flows.used, self.flows.close());
+        Passed {
             to: made + residual.end_out - residual.net_in - self.counters_to,
             from: used + residual.end_in - residual.net_out - self.counters_from,
         }
     }
 
-    /// How much more it would deliver and draw if others had moved so much more in; energy alone.
-    pub(crate) fn hands_on_with(&self, more: i128) -> (i128, i128) {
-        let (made, used) = (self.figures.made.energy, self.figures.used.energy);
-        let handed = |residual: i128| {
+    /// Returns the change in (delivered, drawn) energy if the foreign inflow grew by `delta`.
+    pub(crate) fn passes_on_with(&self, delta: i128) -> (i128, i128) {
+        let (made, used) = (self.flows.made.energy, self.flows.used.energy);
+        let passed = |residual: i128| {
             let (over, under) = (residual.max(0), (-residual).max(0));
             let (net_out, net_in) = (over.min(used), under.min(made));
             (over - net_out - net_in, under - net_in - net_out)
         };
-        let residual = self.figures.residual();
-        let (before, after) = (handed(residual), handed(residual + more));
+        let residual = self.flows.residual();
+        let (before, after) = (passed(residual), passed(residual + delta));
         (after.0 - before.0, after.1 - before.1)
     }
 }
 
-/// Assets with the same two upstreams: what those of them hand on who lack something, and who have something left.
+/// For assets with the same two upstreams, the (delivered, drawn) energy of those in deficit and of those in surplus.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Crowd {
-    pub(crate) lacking: (i128, i128),
-    pub(crate) having: (i128, i128),
+pub(crate) struct Siblings {
+    pub(crate) in_deficit: (i128, i128),
+    pub(crate) in_surplus: (i128, i128),
 }
 
-pub(crate) struct Flows<'a> {
+pub(crate) struct Accounts<'a> {
     network: &'a Network,
     accounts: Vec<Account>,
-    handed: Vec<Handed>,
-    /// By the number of the pair of upstreams.
-    crowds: Vec<Crowd>,
-    /// What came to an asset and wasn't handed on yet: to `got`, to `gave`.
-    arrived: Vec<(Mix, Mix)>,
-    /// By place from the bottom to the top, those to whom something came, each once.
+    passed: Vec<Passed>,
+    /// Indexed like the network's sibling groups.
+    siblings: Vec<Siblings>,
+    /// Per asset, the changes to (`got`, `gave`) that are not applied yet.
+    arrived: Vec<(EnergyCo2, EnergyCo2)>,
+    /// The bottom-up ranks of the assets with pending changes, once each.
     waiting: BinaryHeap<Reverse<u32>>,
     is_waiting: Vec<bool>,
-    /// Whose figures changed since somebody last asked, each once.
+    /// The assets changed since the last [`Self::take_changed`], once each.
     changed: Vec<u32>,
     is_changed: Vec<bool>,
 }
 
-impl<'a> Flows<'a> {
-    /// The metered figures; nothing is handed on before [`Flows::settle`].
-    pub(crate) fn new(network: &'a Network, values: &Values) -> Flows<'a> {
+impl<'a> Accounts<'a> {
+    /// Starts from the metered values; nothing is passed upstream before [`Self::propagate_all`].
+    pub(crate) fn new(network: &'a Network, values: &Values) -> Accounts<'a> {
         let accounts = values.made.iter().zip(&values.used).map(|(made, used)| Account {
-            figures: Figures {
-                made: Mix::new(made.energy, made.co2),
-                used: Mix::new(used.energy, used.co2),
-                ..Figures::default()
+            flows: AssetFlows {
+                made: EnergyCo2::new(made.energy, made.co2),
+                used: EnergyCo2::new(used.energy, used.co2),
+                ..AssetFlows::default()
             },
             ..Account::default()
         });
         let count = network.order.len();
-        Flows {
+        Accounts {
             network,
             accounts: accounts.collect(),
-            handed: vec![Handed::default(); count],
-            crowds: vec![Crowd::default(); network.crowds.len()],
+            passed: vec![Passed::default(); count],
+            siblings: vec![Siblings::default(); network.siblings.len()],
             arrived: vec![Default::default(); count],
             waiting: BinaryHeap::new(),
             is_waiting: vec![false; count],
@@ -117,23 +117,23 @@ impl<'a> Flows<'a> {
 
     pub(crate) fn of(&self, asset: u32) -> &Account {
         debug_assert!(
-            self.waiting.is_empty() || self.network.lowest[asset as usize],
-            "something may still come from below"
+            self.waiting.is_empty() || self.network.is_leaf[asset as usize],
+            "account read while changes from downstream are pending"
         );
         &self.accounts[asset as usize]
     }
 
-    /// What the asset sold and bought by contracts that aren't firm.
+    /// Returns the energy that the asset sold and bought through non-firm contracts.
     pub(crate) fn traded(&self, asset: u32) -> [i128; 2] {
         let account = &self.accounts[asset as usize];
         [account.sold, account.bought]
     }
 
-    pub(crate) fn crowd(&self, number: u32) -> &Crowd {
-        &self.crowds[number as usize]
+    pub(crate) fn group(&self, number: u32) -> &Siblings {
+        &self.siblings[number as usize]
     }
 
-    /// Whose figures changed since the last time.
+    /// Returns and clears the list of changed assets.
     pub(crate) fn take_changed(&mut self) -> Vec<u32> {
         for asset in &self.changed {
             self.is_changed[*asset as usize] = false;
@@ -141,13 +141,13 @@ impl<'a> Flows<'a> {
         std::mem::take(&mut self.changed)
     }
 
-    /// Changes accounts without handing anything on yet.
+    /// Gives access to an account without propagation; use before [`Self::propagate_all`].
     pub(crate) fn prepare(&mut self, asset: u32) -> &mut Account {
         &mut self.accounts[asset as usize]
     }
 
-    /// Everyone hands on what he has.
-    pub(crate) fn settle(&mut self) {
+    /// Passes every asset's flows upstream, bottom-up.
+    pub(crate) fn propagate_all(&mut self) {
         let network = self.network;
         for asset in &network.order {
             self.change(*asset, |_| {});
@@ -156,37 +156,37 @@ impl<'a> Flows<'a> {
         self.is_waiting.fill(false);
     }
 
-    /// Everyone hands on what has come to him since.
-    pub(crate) fn catch_up(&mut self) {
-        while let Some(Reverse(place)) = self.waiting.pop() {
-            let asset = self.network.order[place as usize];
+    /// Applies the pending changes, bottom-up.
+    pub(crate) fn propagate(&mut self) {
+        while let Some(Reverse(index)) = self.waiting.pop() {
+            let asset = self.network.order[index as usize];
             self.is_waiting[asset as usize] = false;
             self.change(asset, |_| {});
         }
     }
 
-    /// Changes an account. What follows from that above it waits.
+    /// Changes an account and queues the effect on its upstreams.
     pub(crate) fn change(&mut self, asset: u32, change: impl FnOnce(&mut Account)) {
-        let place = asset as usize;
-        let before = self.handed[place];
+        let index = asset as usize;
+        let before = self.passed[index];
         self.count(asset, -1);
-        let (got, gave) = std::mem::take(&mut self.arrived[place]);
-        let account = &mut self.accounts[place];
-        account.figures.got += got;
-        account.figures.gave += gave;
+        let (got, gave) = std::mem::take(&mut self.arrived[index]);
+        let account = &mut self.accounts[index];
+        account.flows.got += got;
+        account.flows.gave += gave;
         change(account);
-        let after = account.hands_on();
-        self.handed[place] = after;
+        let after = account.passes_on();
+        self.passed[index] = after;
         self.count(asset, 1);
-        if !std::mem::replace(&mut self.is_changed[place], true) {
+        if !std::mem::replace(&mut self.is_changed[index], true) {
             self.changed.push(asset);
         }
-        let (to, from) = (self.network.upstream_to[place], self.network.upstream_from[place]);
-        self.arrive(to, after.to - before.to, Mix::default());
-        self.arrive(from, Mix::default(), after.from - before.from);
+        let (to, from) = (self.network.upstream_to[index], self.network.upstream_from[index]);
+        self.arrive(to, after.to - before.to, EnergyCo2::default());
+        self.arrive(from, EnergyCo2::default(), after.from - before.from);
     }
 
-    fn arrive(&mut self, asset: u32, got: Mix, gave: Mix) {
+    fn arrive(&mut self, asset: u32, got: EnergyCo2, gave: EnergyCo2) {
         if asset == ROOT || (got, gave) == Default::default() {
             return;
         }
@@ -198,21 +198,21 @@ impl<'a> Flows<'a> {
         arrived.1 += gave;
     }
 
-    /// Adds the asset to its crowd, or takes it out.
+    /// Adds the asset to its sibling group's sums (`sign` 1) or removes it (−1).
     fn count(&mut self, asset: u32, sign: i128) {
-        // Nobody asks for crowds otherwise.
+        // The sums are only read for contracts with one side above the other.
         if !self.network.has_upper {
             return;
         }
-        let handed = self.handed[asset as usize];
-        let left = self.accounts[asset as usize].left();
-        let crowd = &mut self.crowds[self.network.crowd_of[asset as usize] as usize];
-        let side = match left.signum() {
-            1 => &mut crowd.having,
-            -1 => &mut crowd.lacking,
+        let passed = self.passed[asset as usize];
+        let surplus = self.accounts[asset as usize].surplus();
+        let group = &mut self.siblings[self.network.siblings_of[asset as usize] as usize];
+        let side = match surplus.signum() {
+            1 => &mut group.in_surplus,
+            -1 => &mut group.in_deficit,
             _ => return,
         };
-        side.0 += sign * handed.to.energy;
-        side.1 += sign * handed.from.energy;
+        side.0 += sign * passed.to.energy;
+        side.1 += sign * passed.from.energy;
     }
 }

@@ -1,84 +1,84 @@
-//! A deal in the making: owners take turns, and in his turn each serves his contracts.
+//! The allocation's main loop: owners take turns, and each serves its contracts and pools in merit order.
 
-use crate::community::{Delivered, Delivery, Direction, Reason, Values};
-use crate::demand::Demand;
-use crate::figures::Mix;
-use crate::flows::Flows;
+use crate::accounts::Accounts;
+use crate::apportion::apportion_in;
+use crate::flows::EnergyCo2;
 use crate::network::{Network, Trade};
-use crate::rivals::Without;
-use crate::share::exactly;
-use crate::turns::Turns;
+use crate::precedence::Precedence;
+use crate::resale::ResaleDemand;
+use crate::turn_order::TurnOrder;
+use crate::types::{Delivered, Delivery, Direction, Reason, Values};
 
 /// Shares are given in millionths.
-const WHOLE: i128 = 1_000_000;
+const FULL_SHARE: i128 = 1_000_000;
 
-pub(crate) struct Dealing<'a> {
+pub(crate) struct Allocator<'a> {
     network: &'a Network,
     values: &'a Values,
-    flows: Flows<'a>,
-    demand: Demand,
-    delivered: Vec<Option<Given>>,
-    /// For each pair of a seller and a buyer what was sold so far.
+    accounts: Accounts<'a>,
+    resale: ResaleDemand,
+    delivered: Vec<Option<Served>>,
+    /// Per (seller, buyer) pair, the energy sold so far.
     sold: Vec<i128>,
 }
 
-/// What a contract delivers.
+/// The result for a served contract.
 #[derive(Clone, Copy, Debug, Default)]
-struct Given {
-    mix: Mix,
+struct Served {
+    amount: EnergyCo2,
     counter_co2: i128,
     reason: Option<Reason>,
 }
 
-/// What a contract's sides have at its turn.
-struct Read {
-    /// What the seller can sell.
-    sells: i128,
-    /// What the buyer can use.
-    uses: i128,
+/// The two sides of a contract at the moment it is evaluated.
+struct Position {
+    /// The seller's supply.
+    supply: i128,
+    /// The buyer's demand.
+    demand: i128,
 }
 
-impl<'a> Dealing<'a> {
-    pub(crate) fn new(network: &'a Network, values: &'a Values) -> Dealing<'a> {
-        let mut dealing = Dealing {
+impl<'a> Allocator<'a> {
+    pub(crate) fn new(network: &'a Network, values: &'a Values) -> Allocator<'a> {
+        let mut allocator = Allocator {
             network,
             values,
-            flows: Flows::new(network, values),
-            demand: Demand::new(network, &values.caps),
+            accounts: Accounts::new(network, values),
+            resale: ResaleDemand::new(network, &values.caps),
             delivered: vec![None; network.trades.len()],
             sold: vec![0; network.pairs],
         };
         for (trade, cap) in network.trades.iter().zip(&values.caps) {
             if trade.is_firm() && *cap >= trade.terms.load_min {
-                dealing.foresee(trade, (*cap).into());
+                allocator.book_firm(trade, (*cap).into());
             }
         }
-        dealing.flows.settle();
-        dealing
+        allocator.accounts.propagate_all();
+        allocator
     }
 
     pub(crate) fn run(mut self) -> Vec<Delivered> {
-        let mut turns = Turns::new(self.network, self.values.epoch);
+        let mut turns = TurnOrder::new(self.network, self.values.epoch);
         while let Some(owner) = turns.next() {
             self.turn(owner);
         }
-        let given = self.delivered.into_iter().map(Option::unwrap_or_default);
-        given
-            .map(|given| Delivered {
-                energy: narrow(given.mix.energy),
-                co2: narrow(given.mix.co2),
-                counter_co2: narrow(given.counter_co2),
-                reason: given.reason,
+        let served = self.delivered.into_iter().map(Option::unwrap_or_default);
+        served
+            .map(|served| Delivered {
+                energy: saturate(served.amount.energy),
+                co2: saturate(served.amount.co2),
+                counter_co2: saturate(served.counter_co2),
+                reason: served.reason,
             })
             .collect()
     }
 
-    /// A firm contract is there from the start, with its counter; its CO2 comes with the owner's turn.
-    fn foresee(&mut self, trade: &Trade, energy: i128) {
-        let partner = self.flows.prepare(trade.terms.partner);
-        partner.figures.got.energy += trade.sign() * energy;
+    /// Books a firm contract and its counter before the first turn. Its CO2 is assigned in the owner's turn.
+    fn book_firm(&mut self, trade: &Trade, energy: i128) {
+        let partner = self.accounts.prepare(trade.terms.partner);
+        partner.flows.got.energy += trade.sign() * energy;
         partner.unknown += trade.sign() * energy;
-        let owner = self.flows.prepare(trade.terms.owner);
+        let owner = self.accounts.prepare(trade.terms.owner);
         owner.own -= trade.sign() * energy;
         match trade.terms.direction {
             Direction::To => owner.counters_to.energy += energy,
@@ -88,7 +88,7 @@ impl<'a> Dealing<'a> {
     }
 
     fn turn(&mut self, owner: u32) {
-        self.flows.change(owner, |account| account.out = true);
+        self.accounts.change(owner, |account| account.detached = true);
         let own = self.network.owned.of(owner);
         for (place, number) in own.iter().enumerate() {
             let number = *number as usize;
@@ -100,26 +100,26 @@ impl<'a> Dealing<'a> {
                 _ => self.serve(number, None),
             }
         }
-        self.step_in(owner, own);
+        self.reattach(owner, own);
     }
 
-    /// Serves a contract; one of a pool gets no more than its part.
+    /// Serves a contract. For a contract in a pool, `part` is its apportioned limit.
     fn serve(&mut self, number: usize, part: Option<i128>) {
         let trade = &self.network.trades[number];
         let cap = i128::from(self.values.caps[number]);
         let energy = if trade.is_firm() {
             cap
         } else {
-            let read = self.read_with_both_out(trade);
-            let sells = read.sells.min(cap);
+            let position = self.evaluate_detached(trade);
+            let sells = position.supply.min(cap);
             let takes_all = part.is_none()
                 && trade.terms.delivery == Delivery::AsAvailable
                 && trade.terms.direction == Direction::To
-                && !self.comes_back(trade);
+                && !self.returns_to_owner(trade);
             if takes_all {
                 sells
             } else {
-                sells.min(read.uses).min(part.unwrap_or(cap))
+                sells.min(position.demand).min(part.unwrap_or(cap))
             }
         };
         let reason = if cap == 0 {
@@ -132,44 +132,44 @@ impl<'a> Dealing<'a> {
             None
         };
         let energy = if reason.is_some() { 0 } else { energy };
-        let mix = Mix {
+        let amount = EnergyCo2 {
             energy,
             co2: self.co2(trade, energy),
         };
-        self.book(trade, mix);
-        self.demand.served(number);
-        self.delivered[number] = Some(Given {
-            mix,
+        self.book(trade, amount);
+        self.resale.served(number);
+        self.delivered[number] = Some(Served {
+            amount,
             reason,
-            ..Given::default()
+            ..Served::default()
         });
     }
 
-    /// What the partner gets comes back to the owner, or came from him.
-    fn comes_back(&self, trade: &Trade) -> bool {
+    /// Whether the partner's surplus reaches the owner, or the partner has already sold to the owner.
+    fn returns_to_owner(&self, trade: &Trade) -> bool {
         trade.reaches_owner || trade.reverse.is_some_and(|pair| self.sold[pair as usize] > 0)
     }
 
-    /// Partner and owner get what the contract moves.
-    fn book(&mut self, trade: &Trade, mix: Mix) {
-        let signed = if trade.sign() > 0 { mix } else { -mix };
+    /// Applies a delivery to the accounts of partner and owner.
+    fn book(&mut self, trade: &Trade, amount: EnergyCo2) {
+        let signed = if trade.sign() > 0 { amount } else { -amount };
         let firm = trade.is_firm();
         let (buys, sells) = match trade.terms.direction {
-            Direction::To => (mix.energy, 0),
-            Direction::From => (0, mix.energy),
+            Direction::To => (amount.energy, 0),
+            Direction::From => (0, amount.energy),
         };
-        self.flows.change(trade.terms.partner, |partner| {
-            partner.figures.got.co2 = partner.figures.got.co2.wrapping_add(signed.co2);
+        self.accounts.change(trade.terms.partner, |partner| {
+            partner.flows.got.co2 = partner.flows.got.co2.wrapping_add(signed.co2);
             if firm {
                 partner.unknown -= signed.energy;
             } else {
-                partner.figures.got.energy += signed.energy;
+                partner.flows.got.energy += signed.energy;
                 partner.bought += buys;
                 partner.sold += sells;
             }
         });
-        self.flows.change(trade.terms.owner, |owner| {
-            owner.own_mix -= signed;
+        self.accounts.change(trade.terms.owner, |owner| {
+            owner.own_known -= signed;
             if !firm {
                 owner.own -= signed.energy;
                 owner.sold += buys;
@@ -177,31 +177,32 @@ impl<'a> Dealing<'a> {
             }
         });
         if !firm {
-            self.sold[trade.pair as usize] += mix.energy;
+            self.sold[trade.pair as usize] += amount.energy;
         }
     }
 
-    fn read_with_both_out(&mut self, trade: &Trade) -> Read {
-        if self.is_between_two(trade) {
-            let left = |asset: u32| self.flows.of(asset).left();
-            return Read {
-                sells: left(trade.seller).max(0),
-                uses: (-left(trade.buyer)).max(0),
+    fn evaluate_detached(&mut self, trade: &Trade) -> Position {
+        if self.is_independent(trade) {
+            let surplus = |asset: u32| self.accounts.of(asset).surplus();
+            return Position {
+                supply: surplus(trade.seller).max(0),
+                demand: (-surplus(trade.buyer)).max(0),
             };
         }
-        self.flows
-            .change(trade.terms.partner, |partner| partner.out = true);
-        let read = self.read(trade, Some(trade.seller));
-        self.flows
-            .change(trade.terms.partner, |partner| partner.out = false);
-        read
+        self.accounts
+            .change(trade.terms.partner, |partner| partner.detached = true);
+        let position = self.evaluate(trade, Some(trade.seller));
+        self.accounts
+            .change(trade.terms.partner, |partner| partner.detached = false);
+        position
     }
 
-    /// Whether only what the two sides have left counts: most contracts are between a roof and a flat.
-    fn is_between_two(&self, trade: &Trade) -> bool {
-        let traded = |asset: u32| self.flows.traded(asset);
-        trade.is_lowest
-            && self.demand.is_none(trade.buyer)
+    /// Whether supply and demand are just the two sides' own surplus and deficit. This is the fast path for the common contract
+    /// between a roof and a flat.
+    fn is_independent(&self, trade: &Trade) -> bool {
+        let traded = |asset: u32| self.accounts.traded(asset);
+        trade.between_leaves
+            && self.resale.has_no_customers(trade.buyer)
             && self
                 .network
                 .receivers(trade.seller)
@@ -212,39 +213,39 @@ impl<'a> Dealing<'a> {
                 .all(|asset| traded(asset)[1] == 0)
     }
 
-    /// What the two sides can sell and use; of the buyer's other buyers one is left out.
-    fn read(&mut self, trade: &Trade, except: Option<u32>) -> Read {
-        self.flows.catch_up();
+    /// Returns the seller's supply and the buyer's demand, including resale to the buyer's customers other than `except`.
+    fn evaluate(&mut self, trade: &Trade, except: Option<u32>) -> Position {
+        self.accounts.propagate();
         let network = self.network;
         let (seller, buyer) = (trade.seller, trade.buyer);
-        let without = Without::rivals(network, &self.flows, trade);
-        let left = |asset: u32| without.left(network, &self.flows, asset);
+        let precedence = Precedence::new(network, &self.accounts, trade);
+        let surplus = |asset: u32| precedence.surplus(network, &self.accounts, asset);
         let sold_above = network
             .receivers(seller)
             .take_while(|asset| *asset != buyer)
-            .map(|asset| self.flows.of(asset).sold.min(-left(asset)))
+            .map(|asset| self.accounts.of(asset).sold.min(-surplus(asset)))
             .fold(0, i128::max);
         let bought_above = network
             .suppliers(buyer)
             .take_while(|asset| *asset != seller)
-            .map(|asset| self.flows.of(asset).bought.min(left(asset)))
+            .map(|asset| self.accounts.of(asset).bought.min(surplus(asset)))
             .fold(0, i128::max);
-        let (sells, lacks) = (left(seller) - sold_above, -left(buyer) - bought_above);
-        let others = self.demand.of(
+        let (sells, deficit) = (surplus(seller) - sold_above, -surplus(buyer) - bought_above);
+        let others = self.resale.of(
             network,
-            &mut self.flows,
-            &without,
+            &mut self.accounts,
+            &precedence,
             buyer,
             except,
             trade.terms.price,
         );
-        Read {
-            sells: sells.max(0),
-            uses: (lacks + others).max(0),
+        Position {
+            supply: sells.max(0),
+            demand: (deficit + others).max(0),
         }
     }
 
-    /// Serves all contracts of the pool whose first one is the first of these.
+    /// Serves the whole pool that starts at `own[0]`.
     fn pool(&mut self, own: &[u32]) {
         let trades = &self.network.trades;
         let first = trades[own[0] as usize].terms;
@@ -263,8 +264,8 @@ impl<'a> Dealing<'a> {
         let sells = first.direction == Direction::To;
         let mut avail = 0;
         for number in &pool {
-            let read = self.read(&trades[*number], None);
-            avail = avail.max(if sells { read.sells } else { read.uses });
+            let position = self.evaluate(&trades[*number], None);
+            avail = avail.max(if sells { position.supply } else { position.demand });
         }
         let (total, weights) = if by_key(first.delivery) {
             let share = |number: &usize| match trades[*number].terms.delivery {
@@ -273,84 +274,85 @@ impl<'a> Dealing<'a> {
             };
             let shares: Vec<i128> = pool.iter().map(share).collect();
             let sum: i128 = shares.iter().sum();
-            // Three times 0.333333 is everything.
-            let all = WHOLE - sum < i128::try_from(pool.len()).unwrap_or(WHOLE);
-            (if all { avail } else { avail * sum / WHOLE }, shares)
+            // Shares that miss 1 only by rounding, such as three times 0.333333, count as 1.
+            let all = FULL_SHARE - sum < i128::try_from(pool.len()).unwrap_or(FULL_SHARE);
+            (if all { avail } else { avail * sum / FULL_SHARE }, shares)
         } else {
             let mut needs = Vec::with_capacity(pool.len());
             for number in &pool {
-                let read = self.read_with_both_out(&trades[*number]);
-                let need = if sells { read.uses } else { read.sells };
+                let position = self.evaluate_detached(&trades[*number]);
+                let need = if sells { position.demand } else { position.supply };
                 needs.push(need.min(self.values.caps[*number].into()));
             }
             (avail.min(needs.iter().sum()), needs)
         };
         let mut parts = Vec::new();
-        exactly(total, &weights, self.values.epoch, &mut parts);
+        apportion_in(total, &weights, self.values.epoch, &mut parts);
         for (number, part) in pool.into_iter().zip(parts) {
             self.serve(number, Some(part));
         }
     }
 
-    /// The CO2 of what a contract delivers: first of what the seller got from others, then of what he made; the rest is the buyer's own.
+    /// Returns a delivery's CO2. The energy is taken from the seller's foreign inflow, then from its generation; the rest has the
+    /// intensity of the buyer's `used` and `gave`.
     fn co2(&mut self, trade: &Trade, energy: i128) -> i128 {
-        if !trade.is_lowest {
-            self.flows.catch_up();
+        if !trade.between_leaves {
+            self.accounts.propagate();
         }
-        let seller = self.flows.of(trade.seller);
-        let (mut got, mut made) = (seller.figures.got + seller.own_mix, seller.figures.made);
+        let seller = self.accounts.of(trade.seller);
+        let (mut got, mut made) = (seller.flows.got + seller.own_known, seller.flows.made);
         got.energy -= seller.unknown;
-        if seller.figures.gave.energy < 0 {
-            got -= seller.figures.gave;
+        if seller.flows.gave.energy < 0 {
+            got -= seller.flows.gave;
         }
         if got.energy < 0 {
             made += got;
-            got = Mix::default();
+            got = EnergyCo2::default();
         }
         let from_got = energy.min(got.energy);
         let from_made = (energy - from_got).min(made.energy).max(0);
-        let buyer = self.flows.of(trade.buyer).figures.turned();
-        let empty_handed = buyer.used + buyer.gave;
+        let buyer = self.accounts.of(trade.buyer).flows.normalised();
+        let buyer_demand = buyer.used + buyer.gave;
         [
             got.of(from_got),
             made.of(from_made),
-            empty_handed.of(energy - from_got - from_made),
+            buyer_demand.of(energy - from_got - from_made),
         ]
         .into_iter()
         .fold(0, i128::wrapping_add)
     }
 
-    /// The owner's turn is over: he hands on again, with a counter for each contract that carries what the contract changed in the
-    /// CO2 of his residual.
-    fn step_in(&mut self, owner: u32, own: &[u32]) {
-        if !self.network.lowest[owner as usize] {
-            self.flows.catch_up();
+    /// Ends the owner's turn and reattaches it. Each contract's counter carries the change that the contract makes to the CO2 of
+    /// the owner's residual.
+    fn reattach(&mut self, owner: u32, own: &[u32]) {
+        if !self.network.is_leaf[owner as usize] {
+            self.accounts.propagate();
         }
-        let mut figures = self.flows.of(owner).figures;
-        let mut before = figures.close().co2();
-        let (mut to, mut from) = (Mix::default(), Mix::default());
+        let mut flows = self.accounts.of(owner).flows;
+        let mut before = flows.close().co2();
+        let (mut to, mut from) = (EnergyCo2::default(), EnergyCo2::default());
         for number in own {
             let sign = self.network.trades[*number as usize].sign();
-            let given = self.delivered[*number as usize].get_or_insert_default();
-            figures.got -= if sign > 0 { given.mix } else { -given.mix };
-            let after = figures.close().co2();
-            given.counter_co2 = if sign > 0 {
+            let served = self.delivered[*number as usize].get_or_insert_default();
+            flows.got -= if sign > 0 { served.amount } else { -served.amount };
+            let after = flows.close().co2();
+            served.counter_co2 = if sign > 0 {
                 before.wrapping_sub(after)
             } else {
                 after.wrapping_sub(before)
             };
             before = after;
-            let counter = Mix::new(given.mix.energy, given.counter_co2);
+            let counter = EnergyCo2::new(served.amount.energy, served.counter_co2);
             *(if sign > 0 { &mut to } else { &mut from }) += counter;
         }
-        self.flows.change(owner, |account| {
+        self.accounts.change(owner, |account| {
             (account.counters_to, account.counters_from) = (to, from);
-            account.out = false;
+            account.detached = false;
         });
     }
 }
 
-/// Figures beyond 64 bits stand at their ends: no ledger keeps such.
-fn narrow(figure: i128) -> i64 {
-    i64::try_from(figure).unwrap_or(if figure < 0 { i64::MIN } else { i64::MAX })
+/// Saturates at 64 bits, which is beyond the ledger's limits.
+fn saturate(value: i128) -> i64 {
+    i64::try_from(value).unwrap_or(if value < 0 { i64::MIN } else { i64::MAX })
 }

@@ -1,11 +1,11 @@
-//! How a pool's energy is shared: whole parts by weight, then the units left to the largest remainders.
+//! Largest-remainder apportionment, which divides a pool's energy among its contracts.
 
 use std::cmp::Reverse;
 use std::iter::Sum;
 use std::ops::{Add, Div, Mul, Rem, Sub};
 
-/// Whole numbers of any length.
-pub(crate) trait Whole:
+/// The integer widths that apportionment runs in.
+pub(crate) trait Integer:
     Copy
     + Ord
     + From<bool>
@@ -19,25 +19,26 @@ pub(crate) trait Whole:
 {
 }
 
-impl Whole for i64 {}
-impl Whole for i128 {}
+impl Integer for i64 {}
+impl Integer for i128 {}
 
-/// Apportions `total` by the weights, which are at least 0; with equal remainders the one whose turn it is in this epoch is first.
+/// Divides `total` in proportion to `weights` (each ≥ 0) and writes the result to `parts`. Among equal remainders, index `epoch
+/// mod n` is first and the others follow cyclically.
 pub fn apportion(total: i64, weights: &[i64], epoch: u64, parts: &mut Vec<i64>) {
     let largest = weights.iter().max().copied().unwrap_or(0);
     if total.checked_mul(largest).is_some() {
-        return exactly(total, weights, epoch, parts);
+        return apportion_in(total, weights, epoch, parts);
     }
     let weights: Vec<i128> = weights.iter().copied().map(i128::from).collect();
     let mut wide = Vec::new();
-    exactly(i128::from(total), &weights, epoch, &mut wide);
+    apportion_in(i128::from(total), &weights, epoch, &mut wide);
     parts.clear();
-    // None is larger than the total.
+    // No part exceeds the total.
     parts.extend(wide.into_iter().map(|part| i64::try_from(part).unwrap_or(total)));
 }
 
-/// The same, where the length of the numbers holds every product.
-pub(crate) fn exactly<N: Whole>(total: N, weights: &[N], epoch: u64, parts: &mut Vec<N>) {
+/// [`apportion`] for an integer type that is wide enough for every `total × weight`.
+pub(crate) fn apportion_in<N: Integer>(total: N, weights: &[N], epoch: u64, parts: &mut Vec<N>) {
     let (zero, one) = (N::from(false), N::from(true));
     parts.clear();
     let sum: N = weights.iter().copied().sum();
@@ -74,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_units_left_go_to_the_largest_remainders_and_equals_take_turns() {
+    fn leftover_units_go_to_the_largest_remainders_and_ties_rotate() {
         let parts = |total, weights: &[i64], epoch| {
             let mut parts = Vec::new();
             apportion(total, weights, epoch, &mut parts);

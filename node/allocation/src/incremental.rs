@@ -1,139 +1,144 @@
-//! A community in parts that nothing connects: each is dealt apart, and again only once one of its values has changed.
+//! Incremental allocation: splits a community into connected components and reallocates only those whose values changed.
 
 use std::collections::BTreeSet;
 
-use crate::community::{Delivered, Flow, ROOT, Terms, Values};
-use crate::dealing::Dealing;
-use crate::network::{Fault, Network};
+use crate::allocator::Allocator;
+use crate::network::{InputError, Network};
+use crate::types::{Delivered, Flow, ROOT, Terms, Values};
 
-/// No part.
+/// Marks an asset that is in no component.
 const NONE: u32 = u32::MAX;
 
-/// Assets that contracts and upstreams connect.
+/// Assets connected by contracts and upstreams.
 #[derive(Clone, Debug)]
-struct Part {
+struct Component {
     network: Network,
     values: Values,
-    /// The places of its contracts among all.
+    /// The indexes of its contracts in the whole community.
     contracts: Vec<u32>,
 }
 
-/// A community whose deal is kept while its values change.
+/// An allocation that is cached while metered values change.
 #[derive(Clone, Debug, Default)]
-pub struct Parts {
-    parts: Vec<Part>,
-    /// For each asset its part, and its place there; [`NONE`] where it has nothing to do with any contract.
-    places: Vec<(u32, u32)>,
-    /// Parts that were not dealt since a value of theirs changed.
+pub struct IncrementalAllocation {
+    components: Vec<Component>,
+    /// Per asset, its component and its index there; [`NONE`] if it isn't connected to any contract.
+    locations: Vec<(u32, u32)>,
+    /// Components whose values changed since they were last allocated.
     stale: BTreeSet<u32>,
     delivered: Vec<Delivered>,
 }
 
-impl Parts {
-    /// Takes a community apart.
+impl IncrementalAllocation {
+    /// Splits a community into components. Nothing is allocated before [`Self::refresh`].
     ///
     /// # Errors
-    /// As [`Network::new`] and [`crate::deal`]; a circle is found only where there are contracts.
-    pub fn new(terms: &Terms, values: &Values) -> Result<Parts, Fault> {
+    /// As [`Network::new`] and [`crate::allocate`], except that a cycle is detected only in a component with contracts.
+    pub fn new(terms: &Terms, values: &Values) -> Result<IncrementalAllocation, InputError> {
         terms.check()?;
         let (assets, contracts) = (terms.upstream_from.len(), terms.contracts.len());
         if [values.made.len(), values.used.len()] != [assets; 2] || values.caps.len() != contracts {
-            return Err(Fault::Length);
+            return Err(InputError::Length);
         }
-        let mut heads = Heads::new(assets);
+        let mut sets = UnionFind::new(assets);
         for (asset, (from, to)) in (0..).zip(terms.upstream_from.iter().zip(&terms.upstream_to)) {
             for up in [*from, *to].into_iter().filter(|up| *up != ROOT) {
-                heads.join(asset, up);
+                sets.join(asset, up);
             }
         }
         for contract in &terms.contracts {
-            heads.join(contract.owner, contract.partner);
+            sets.join(contract.owner, contract.partner);
         }
-        // The part of each head.
-        let (mut part_of, mut columns) = (vec![NONE; assets], Vec::<Columns>::new());
-        for (place, contract) in (0..).zip(&terms.contracts) {
-            let part = &mut part_of[heads.of(contract.owner) as usize];
-            if *part == NONE {
-                *part = number(columns.len());
-                columns.push(Columns::default());
+        // The component of each set's representative.
+        let (mut component_of, mut members) = (vec![NONE; assets], Vec::<Members>::new());
+        for (index, contract) in (0..).zip(&terms.contracts) {
+            let component = &mut component_of[sets.of(contract.owner) as usize];
+            if *component == NONE {
+                *component = number(members.len());
+                members.push(Members::default());
             }
-            columns[*part as usize].contracts.push(place);
+            members[*component as usize].contracts.push(index);
         }
-        let mut places = vec![(NONE, NONE); assets];
+        let mut locations = vec![(NONE, NONE); assets];
         for asset in 0..number(assets) {
-            let part = part_of[heads.of(asset) as usize];
-            if part != NONE {
-                let members = &mut columns[part as usize].assets;
-                places[asset as usize] = (part, number(members.len()));
-                members.push(asset);
+            let component = component_of[sets.of(asset) as usize];
+            if component != NONE {
+                let own = &mut members[component as usize].assets;
+                locations[asset as usize] = (component, number(own.len()));
+                own.push(asset);
             }
         }
-        let parts = columns
+        let components = members
             .into_iter()
-            .map(|columns| columns.part(terms, values, &places));
-        let parts: Vec<Part> = parts.collect::<Result<_, Fault>>()?;
-        Ok(Parts {
-            stale: (0..number(parts.len())).collect(),
-            parts,
-            places,
+            .map(|members| members.component(terms, values, &locations));
+        let components: Vec<Component> = components.collect::<Result<_, InputError>>()?;
+        Ok(IncrementalAllocation {
+            stale: (0..number(components.len())).collect(),
+            components,
+            locations,
             delivered: vec![Delivered::default(); contracts],
         })
     }
 
-    /// An asset's meter fed in and drew so much more.
-    pub fn meter(&mut self, asset: u32, made: Flow, used: Flow) {
-        let (part, place) = self.places[asset as usize];
-        let Some(Part { values, .. }) = self.parts.get_mut(part as usize) else {
+    /// Adds to an asset's metered generation and consumption.
+    pub fn add_metered(&mut self, asset: u32, made: Flow, used: Flow) {
+        let (component, index) = self.locations[asset as usize];
+        let Some(Component { values, .. }) = self.components.get_mut(component as usize) else {
             return;
         };
         for (column, more) in [(&mut values.made, made), (&mut values.used, used)] {
-            let flow = &mut column[place as usize];
+            let flow = &mut column[index as usize];
             flow.energy = flow.energy.saturating_add(more.energy);
             flow.co2 = flow.co2.saturating_add(more.co2);
         }
-        self.stale.insert(part);
+        self.stale.insert(component);
     }
 
-    /// Whether all that has changed is dealt.
-    pub fn is_settled(&self) -> bool {
+    /// Whether [`Self::delivered`] reflects every change.
+    pub fn is_current(&self) -> bool {
         self.stale.is_empty()
     }
 
-    /// Deals what has changed.
-    pub fn settle(&mut self) {
-        for part in std::mem::take(&mut self.stale) {
-            let part = &self.parts[part as usize];
-            // `Parts::new` has checked the columns' lengths, so this can't fail.
-            let dealt = Dealing::new(&part.network, &part.values).run();
-            for (place, delivered) in part.contracts.iter().zip(dealt) {
-                self.delivered[*place as usize] = delivered;
+    /// Reallocates the components that changed.
+    pub fn refresh(&mut self) {
+        for component in std::mem::take(&mut self.stale) {
+            let component = &self.components[component as usize];
+            // `new` has checked the lengths, so this can't fail.
+            let allocated = Allocator::new(&component.network, &component.values).run();
+            for (index, delivered) in component.contracts.iter().zip(allocated) {
+                self.delivered[*index as usize] = delivered;
             }
         }
     }
 
-    /// What each contract delivers, as of the last [`Parts::settle`].
+    /// Returns what each contract delivers, as of the last [`Self::refresh`].
     pub fn delivered(&self) -> &[Delivered] {
         &self.delivered
     }
 }
 
-/// Columns are shorter than 2^32: [`Terms::check`] has seen to it.
-fn number(place: usize) -> u32 {
-    u32::try_from(place).unwrap_or(NONE)
+/// Converts an index; [`Terms::check`] ensures that there are fewer than 2^32 assets.
+fn number(index: usize) -> u32 {
+    u32::try_from(index).unwrap_or(NONE)
 }
 
-/// A part in the making: the places of its members among all.
+/// The indexes of a component's assets and contracts in the whole community.
 #[derive(Default)]
-struct Columns {
+struct Members {
     assets: Vec<u32>,
     contracts: Vec<u32>,
 }
 
-impl Columns {
-    fn part(self, terms: &Terms, values: &Values, places: &[(u32, u32)]) -> Result<Part, Fault> {
+impl Members {
+    fn component(
+        self,
+        terms: &Terms,
+        values: &Values,
+        locations: &[(u32, u32)],
+    ) -> Result<Component, InputError> {
         let here = |asset: u32| match asset {
             ROOT => ROOT,
-            asset => places[asset as usize].1,
+            asset => locations[asset as usize].1,
         };
         let column = |all: &[u32]| {
             self.assets
@@ -145,7 +150,7 @@ impl Columns {
         let contracts = self
             .contracts
             .iter()
-            .map(|place| terms.contracts[*place as usize]);
+            .map(|index| terms.contracts[*index as usize]);
         let own = Terms {
             upstream_from: column(&terms.upstream_from),
             upstream_to: column(&terms.upstream_to),
@@ -157,9 +162,9 @@ impl Columns {
                 })
                 .collect(),
         };
-        let network = Network::new(&own).map_err(|fault| match fault {
-            Fault::Circle(asset) => Fault::Circle(self.assets[asset as usize]),
-            fault => fault,
+        let network = Network::new(&own).map_err(|error| match error {
+            InputError::Circle(asset) => InputError::Circle(self.assets[asset as usize]),
+            error => error,
         })?;
         let values = Values {
             epoch: values.epoch,
@@ -168,10 +173,10 @@ impl Columns {
             caps: self
                 .contracts
                 .iter()
-                .map(|place| values.caps[*place as usize])
+                .map(|index| values.caps[*index as usize])
                 .collect(),
         };
-        Ok(Part {
+        Ok(Component {
             network,
             values,
             contracts: self.contracts,
@@ -179,12 +184,12 @@ impl Columns {
     }
 }
 
-/// Which assets are connected: all of a part have one head.
-struct Heads(Vec<u32>);
+/// Disjoint sets of connected assets.
+struct UnionFind(Vec<u32>);
 
-impl Heads {
-    fn new(assets: usize) -> Heads {
-        Heads((0..number(assets)).collect())
+impl UnionFind {
+    fn new(assets: usize) -> UnionFind {
+        UnionFind((0..number(assets)).collect())
     }
 
     fn of(&mut self, mut asset: u32) -> u32 {
@@ -193,7 +198,7 @@ impl Heads {
             if up == asset {
                 return asset;
             }
-            // The way gets shorter each time.
+            // Path compression.
             self.0[asset as usize] = self.0[up as usize];
             asset = up;
         }
@@ -211,7 +216,7 @@ mod tests {
     use crate::{Contract, Delivery, Direction};
 
     /// Pairs of a roof and a flat below one house each, and a house without contracts.
-    fn streets(houses: u32) -> (Terms, Values) {
+    fn street(houses: u32) -> (Terms, Values) {
         let (mut terms, mut values) = (Terms::default(), Values::default());
         for house in 0..=houses {
             let top = 3 * house;
@@ -241,26 +246,26 @@ mod tests {
     }
 
     #[test]
-    fn parts_deliver_what_the_whole_does_and_only_changed_ones_are_dealt() {
-        let (terms, mut values) = streets(5);
-        let network = Network::new(&terms).expect("a community");
-        let mut parts = Parts::new(&terms, &values).expect("the same");
-        parts.settle();
+    fn components_match_the_full_allocation_and_only_changed_ones_are_stale() {
+        let (terms, mut values) = street(5);
+        let network = Network::new(&terms).expect("valid terms");
+        let mut components = IncrementalAllocation::new(&terms, &values).expect("valid terms");
+        components.refresh();
         assert_eq!(
-            parts.delivered(),
-            crate::deal(&network, &values).expect("it fits")
+            components.delivered(),
+            crate::allocate(&network, &values).expect("matching lengths")
         );
 
         let more = Flow { energy: 5, co2: 1 };
-        parts.meter(15, more, more);
-        assert!(parts.is_settled(), "the last house has no contract");
-        parts.meter(8, Flow::default(), more);
-        assert_eq!(parts.stale.len(), 1);
-        parts.settle();
+        components.add_metered(15, more, more);
+        assert!(components.is_current(), "the last house has no contract");
+        components.add_metered(8, Flow::default(), more);
+        assert_eq!(components.stale.len(), 1);
+        components.refresh();
         values.used[8].energy += 5;
         values.used[8].co2 += 1;
-        let dealt = crate::deal(&network, &values).expect("it fits");
-        assert_eq!(dealt[2].energy, 95);
-        assert_eq!(parts.delivered(), dealt);
+        let allocated = crate::allocate(&network, &values).expect("matching lengths");
+        assert_eq!(allocated[2].energy, 95);
+        assert_eq!(components.delivered(), allocated);
     }
 }

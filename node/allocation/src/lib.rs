@@ -1,38 +1,41 @@
-//! The deal: what an epoch's contracts deliver, worked out for the epoch as a whole from its values and terms alone.
+//! The allocation of rules 2 (docs/rules.md, "Allocation"): what each contract delivers in an epoch.
 //!
-//! Numbers go in and numbers come out: [`Terms`] say who stands below whom and who trades with whom, [`Values`] what was metered, and
-//! [`deal`] answers what each contract [`Delivered`]. There are no names, bookings or seals here, no clock and no I/O.
+//! [`allocate`] takes a [`Network`], built from the [`Terms`] (upstreams and contracts), and the metered [`Values`], and returns
+//! one [`Delivered`] per contract. It is a pure function of numbers: no ids, bookings, seals, clock or I/O.
 //!
-//! Owners of contracts take turns ([`turns`]). In his turn an owner serves his contracts one after the other ([`dealing`]); what each
-//! asset has at that moment is kept up to date by differences ([`flows`]). So a deal costs what its contracts and the assets above their
-//! parties count, however many trade with one of them.
+//! Contract owners take turns (`turn_order`). In its turn an owner serves its contracts in merit order (`allocator`), and every
+//! asset's flows are updated incrementally (`accounts`). The cost is therefore roughly proportional to the number of contracts
+//! and of assets above their parties, even if many contracts share one party.
 
-mod community;
-mod dealing;
-mod demand;
-pub mod figures;
-mod flows;
-mod groups;
+mod accounts;
+mod allocator;
+mod apportion;
+mod compat;
+pub mod flows;
+mod incremental;
+mod multimap;
 mod network;
-mod parts;
-mod rivals;
-mod share;
-mod turns;
+mod precedence;
+mod resale;
+mod turn_order;
+mod types;
 
-pub use community::{Contract, Delivered, Delivery, Direction, Flow, ROOT, Reason, Terms, Values};
-pub use network::{Fault, Network};
-pub use parts::Parts;
-pub use share::apportion;
-pub use turns::splitmix64;
+pub use apportion::apportion;
+#[doc(hidden)]
+pub use compat::*;
+pub use incremental::IncrementalAllocation;
+pub use network::{InputError, Network};
+pub use turn_order::splitmix64;
+pub use types::{Contract, Delivered, Delivery, Direction, Flow, ROOT, Reason, Terms, Values};
 
-/// What each contract of the network delivers with these values.
+/// Returns what each contract of the network delivers, in the order of [`Terms::contracts`].
 ///
 /// # Errors
-/// [`Fault::Length`] if a column of the values has not one figure for each asset, or for each contract.
-pub fn deal(network: &Network, values: &Values) -> Result<Vec<Delivered>, Fault> {
+/// [`InputError::Length`] unless `values` has one entry per asset in `made` and `used`, and one per contract in `caps`.
+pub fn allocate(network: &Network, values: &Values) -> Result<Vec<Delivered>, InputError> {
     let (assets, contracts) = (network.order.len(), network.trades.len());
     if [values.made.len(), values.used.len()] != [assets; 2] || values.caps.len() != contracts {
-        return Err(Fault::Length);
+        return Err(InputError::Length);
     }
-    Ok(dealing::Dealing::new(network, values).run())
+    Ok(allocator::Allocator::new(network, values).run())
 }

@@ -1,69 +1,71 @@
-//! What an epoch's terms alone say: who stands below whom, who trades with whom, in which order.
+//! Validates an epoch's terms and precomputes what depends on them alone: bottom-up order, merit orders and each contract's
+//! sides.
 
-use crate::community::{Contract, Delivery, Direction, ROOT, Terms};
-use crate::groups::Groups;
+use crate::multimap::Multimap;
+use crate::types::{Contract, Delivery, Direction, ROOT, Terms};
 
-/// Terms with which something is wrong.
+/// Why terms or values are invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fault {
-    /// The columns of the assets, or of the contracts, differ in length.
+pub enum InputError {
+    /// The per-asset or per-contract vectors differ in length.
     Length,
     /// This asset has an upstream that doesn't exist.
     Upstream(u32),
-    /// This asset stands above itself.
+    /// The upstream relation has a cycle at or below this asset.
     Circle(u32),
-    /// This contract, by its place, has a party that doesn't exist, or the same one twice.
+    /// The contract at this index has an unknown party, or the same party on both sides.
     Party(usize),
 }
 
-impl std::fmt::Display for Fault {
+// These texts must not change: the ledger stores them in the canonical bytes of a `deal_failed` refusal.
+impl std::fmt::Display for InputError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Fault::Length => write!(f, "columns differ in length"),
-            Fault::Upstream(asset) => write!(f, "asset {asset} has an upstream that is no asset"),
-            Fault::Circle(asset) => write!(f, "asset {asset} is its own upstream, through others"),
-            Fault::Party(contract) => write!(f, "contract {contract} needs two assets as its parties"),
+            InputError::Length => write!(f, "columns differ in length"),
+            InputError::Upstream(asset) => write!(f, "asset {asset} has an upstream that is no asset"),
+            InputError::Circle(asset) => write!(f, "asset {asset} is its own upstream, through others"),
+            InputError::Party(contract) => write!(f, "contract {contract} needs two assets as its parties"),
         }
     }
 }
 
-impl std::error::Error for Fault {}
+impl std::error::Error for InputError {}
 
 impl Terms {
-    /// Whether all that they name exists.
-    pub(crate) fn check(&self) -> Result<(), Fault> {
+    /// Checks the lengths, and that every upstream and party exists.
+    pub(crate) fn check(&self) -> Result<(), InputError> {
         let count = self.upstream_from.len();
         if self.upstream_to.len() != count || u32::try_from(count).is_err() {
-            return Err(Fault::Length);
+            return Err(InputError::Length);
         }
         let known = |asset: u32| (asset as usize) < count;
         for (asset, (from, to)) in (0..).zip(self.upstream_from.iter().zip(&self.upstream_to)) {
             if [from, to].into_iter().any(|up| *up != ROOT && !known(*up)) {
-                return Err(Fault::Upstream(asset));
+                return Err(InputError::Upstream(asset));
             }
         }
-        for (place, contract) in self.contracts.iter().enumerate() {
+        for (index, contract) in self.contracts.iter().enumerate() {
             if !known(contract.owner) || !known(contract.partner) || contract.owner == contract.partner {
-                return Err(Fault::Party(place));
+                return Err(InputError::Party(index));
             }
         }
         Ok(())
     }
 }
 
-/// A contract with what its terms say of its two sides.
+/// A contract with precomputed facts about its two sides.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Trade {
     pub(crate) terms: Contract,
     pub(crate) seller: u32,
     pub(crate) buyer: u32,
-    /// Which of its sides lies above the other, on any way up.
+    /// The side that is above the other on some upward path, if any.
     pub(crate) upper: Option<u32>,
-    /// Neither side has anyone below it, so others change what it has only by contracts with it.
-    pub(crate) is_lowest: bool,
-    /// What the partner has left reaches the owner.
+    /// Neither side has downstream assets, so only contracts can change their flows.
+    pub(crate) between_leaves: bool,
+    /// The owner is on the partner's `upstream_to` chain.
     pub(crate) reaches_owner: bool,
-    /// The number of the pair of seller and buyer, and that of the two the other way round.
+    /// The index of the (seller, buyer) pair, and that of the reverse pair if it trades too.
     pub(crate) pair: u32,
     pub(crate) reverse: Option<u32>,
 }
@@ -80,7 +82,7 @@ impl Trade {
         self.terms.delivery == Delivery::Firm
     }
 
-    /// 1 where the partner gets energy, −1 where he gives it.
+    /// Returns 1 if the partner receives the energy, −1 if it supplies it.
     pub(crate) fn sign(&self) -> i128 {
         match self.terms.direction {
             Direction::To => 1,
@@ -89,49 +91,49 @@ impl Trade {
     }
 }
 
-/// The terms of an epoch, made ready for dealing.
+/// An epoch's terms, validated and indexed for [`crate::allocate`].
 #[derive(Clone, Debug)]
 pub struct Network {
     pub(crate) upstream_from: Vec<u32>,
     pub(crate) upstream_to: Vec<u32>,
     /// All assets, from the bottom to the top.
     pub(crate) order: Vec<u32>,
-    /// Each asset's place there.
+    /// Each asset's index in `order`.
     pub(crate) rank: Vec<u32>,
-    /// Whether nobody stands below the asset.
-    pub(crate) lowest: Vec<bool>,
-    /// Whether one side of a contract lies above the other.
+    /// Whether the asset has no downstream assets.
+    pub(crate) is_leaf: Vec<bool>,
+    /// Whether any contract has one side above the other.
     pub(crate) has_upper: bool,
     pub(crate) trades: Vec<Trade>,
-    /// How many pairs of a seller and a buyer there are.
+    /// The number of distinct (seller, buyer) pairs.
     pub(crate) pairs: usize,
-    /// For each owner his contracts, in merit order.
-    pub(crate) owned: Groups,
-    /// The pairs of upstreams that occur, and each asset's.
-    pub(crate) crowds: Vec<Upstreams>,
-    pub(crate) crowd_of: Vec<u32>,
-    /// For each asset the pairs in which it is drawn from, and those in which it is delivered to.
-    pub(crate) draw_from: Groups,
-    pub(crate) deliver_to: Groups,
+    /// Per owner, its contracts in merit order.
+    pub(crate) owned: Multimap,
+    /// The sibling groups (assets with the same two upstreams), and each asset's group.
+    pub(crate) siblings: Vec<Upstreams>,
+    pub(crate) siblings_of: Vec<u32>,
+    /// Per asset, the sibling groups that draw from it, and those that deliver to it.
+    pub(crate) draw_from: Multimap,
+    pub(crate) deliver_to: Multimap,
 }
 
 impl Network {
-    /// Makes terms ready.
+    /// Validates and indexes the terms.
     ///
     /// # Errors
-    /// [`Fault`] if they are no terms.
-    pub fn new(terms: &Terms) -> Result<Network, Fault> {
+    /// [`InputError`] if they are inconsistent or the upstreams form a cycle.
+    pub fn new(terms: &Terms) -> Result<Network, InputError> {
         terms.check()?;
         let count = terms.upstream_from.len();
         let order = bottom_up(terms)?;
         let mut rank = vec![0; count];
-        for (place, asset) in (0..).zip(&order) {
-            rank[*asset as usize] = place;
+        for (index, asset) in (0..).zip(&order) {
+            rank[*asset as usize] = index;
         }
-        let mut lowest = vec![true; count];
+        let mut is_leaf = vec![true; count];
         for up in terms.upstream_from.iter().chain(&terms.upstream_to) {
-            if let Some(lowest) = lowest.get_mut(*up as usize) {
-                *lowest = false;
+            if let Some(is_leaf) = is_leaf.get_mut(*up as usize) {
+                *is_leaf = false;
             }
         }
         let mut network = Network {
@@ -139,39 +141,39 @@ impl Network {
             upstream_to: terms.upstream_to.clone(),
             order,
             rank,
-            lowest,
+            is_leaf,
             has_upper: false,
             trades: Vec::with_capacity(terms.contracts.len()),
             pairs: 0,
-            owned: Groups::default(),
-            crowds: Vec::new(),
-            crowd_of: Vec::new(),
-            draw_from: Groups::default(),
-            deliver_to: Groups::default(),
+            owned: Multimap::default(),
+            siblings: Vec::new(),
+            siblings_of: Vec::new(),
+            draw_from: Multimap::default(),
+            deliver_to: Multimap::default(),
         };
-        let mut above = Above::new(count);
+        let mut above = Ancestors::new(count);
         for contract in &terms.contracts {
             let trade = network.trade(&mut above, contract);
             network.has_upper |= trade.upper.is_some();
             network.trades.push(trade);
         }
-        network.pair_up();
-        network.crowd_up();
+        network.number_pairs();
+        network.group_siblings();
         let mut merit_order: Vec<u32> = (0..).take(terms.contracts.len()).collect();
-        merit_order.sort_by_key(|place| {
-            let contract = &terms.contracts[*place as usize];
+        merit_order.sort_by_key(|index| {
+            let contract = &terms.contracts[*index as usize];
             (contract.direction, contract.priority, contract.age)
         });
-        network.owned = Groups::new(
+        network.owned = Multimap::new(
             count,
             merit_order
                 .into_iter()
-                .map(|place| (terms.contracts[place as usize].owner, place)),
+                .map(|index| (terms.contracts[index as usize].owner, index)),
         );
         Ok(network)
     }
 
-    fn trade(&self, above: &mut Above, contract: &Contract) -> Trade {
+    fn trade(&self, above: &mut Ancestors, contract: &Contract) -> Trade {
         let (owner, partner) = (contract.owner, contract.partner);
         let (seller, buyer) = match contract.direction {
             Direction::To => (owner, partner),
@@ -189,7 +191,7 @@ impl Network {
             seller,
             buyer,
             upper,
-            is_lowest: [owner, partner].iter().all(|side| self.lowest[*side as usize]),
+            between_leaves: [owner, partner].iter().all(|side| self.is_leaf[*side as usize]),
             reaches_owner: upper == Some(owner) && self.receivers(partner).any(|asset| asset == owner),
             pair: 0,
             reverse: None,
@@ -197,7 +199,7 @@ impl Network {
     }
 
     /// Numbers the pairs of seller and buyer.
-    fn pair_up(&mut self) {
+    fn number_pairs(&mut self) {
         let mut pairs: Vec<(u32, u32)> = self
             .trades
             .iter()
@@ -206,8 +208,8 @@ impl Network {
         pairs.sort_unstable();
         pairs.dedup();
         let number = |seller: u32, buyer: u32| {
-            let place = pairs.binary_search(&(seller, buyer)).ok()?;
-            u32::try_from(place).ok()
+            let index = pairs.binary_search(&(seller, buyer)).ok()?;
+            u32::try_from(index).ok()
         };
         for trade in &mut self.trades {
             trade.pair = number(trade.seller, trade.buyer).unwrap_or_default();
@@ -216,35 +218,35 @@ impl Network {
         self.pairs = pairs.len();
     }
 
-    /// Numbers the pairs of upstreams.
-    fn crowd_up(&mut self) {
+    /// Groups the assets by their two upstreams.
+    fn group_siblings(&mut self) {
         let upstreams = |asset: usize| Upstreams {
             from: self.upstream_from[asset],
             to: self.upstream_to[asset],
         };
         let count = self.order.len();
-        let mut crowds: Vec<Upstreams> = (0..count).map(upstreams).collect();
-        crowds.sort_unstable();
-        crowds.dedup();
-        let number = |asset: usize| crowds.partition_point(|crowd| *crowd < upstreams(asset));
-        self.crowd_of = (0..count)
+        let mut siblings: Vec<Upstreams> = (0..count).map(upstreams).collect();
+        siblings.sort_unstable();
+        siblings.dedup();
+        let number = |asset: usize| siblings.partition_point(|group| *group < upstreams(asset));
+        self.siblings_of = (0..count)
             .map(|asset| u32::try_from(number(asset)).unwrap_or(ROOT))
             .collect();
         let by = |side: fn(&Upstreams) -> u32| {
-            let numbered = crowds.iter().map(side).zip(0..).filter(|(up, _)| *up != ROOT);
-            Groups::new(count, numbered)
+            let numbered = siblings.iter().map(side).zip(0..).filter(|(up, _)| *up != ROOT);
+            Multimap::new(count, numbered)
         };
-        self.draw_from = by(|crowd| crowd.from);
-        self.deliver_to = by(|crowd| crowd.to);
-        self.crowds = crowds;
+        self.draw_from = by(|group| group.from);
+        self.deliver_to = by(|group| group.to);
+        self.siblings = siblings;
     }
 
-    /// Whom a surplus of the asset reaches, one after the other.
+    /// Returns the asset's `upstream_to` chain, nearest first.
     pub(crate) fn receivers(&self, asset: u32) -> impl Iterator<Item = u32> {
         chain(&self.upstream_to, asset)
     }
 
-    /// Whom a deficit of the asset is drawn from, one after the other.
+    /// Returns the asset's `upstream_from` chain, nearest first.
     pub(crate) fn suppliers(&self, asset: u32) -> impl Iterator<Item = u32> {
         chain(&self.upstream_from, asset)
     }
@@ -257,33 +259,33 @@ fn chain(upstream: &[u32], asset: u32) -> impl Iterator<Item = u32> {
     .skip(1)
 }
 
-/// Finds everything above an asset.
-pub(crate) struct Above {
-    /// By which search an asset was found last.
+/// A reusable breadth-first search for the assets above an asset.
+pub(crate) struct Ancestors {
+    /// Per asset, the last search that visited it.
     found_by: Vec<u32>,
     search: u32,
     found: Vec<u32>,
 }
 
-impl Above {
-    pub(crate) fn new(assets: usize) -> Above {
-        Above {
+impl Ancestors {
+    pub(crate) fn new(assets: usize) -> Ancestors {
+        Ancestors {
             found_by: vec![0; assets],
             search: 0,
             found: Vec::new(),
         }
     }
 
-    /// What was found last.
+    /// Returns the result of the last search.
     pub(crate) fn last(&self) -> &[u32] {
         &self.found
     }
 
-    /// Everything above the asset, on any way up, each once.
+    /// Returns every asset above this one, through either upstream, once each.
     pub(crate) fn of(&mut self, network: &Network, asset: u32) -> &[u32] {
         self.search += 1;
         self.found.clear();
-        let (mut next, mut place) = (asset, 0);
+        let (mut next, mut index) = (asset, 0);
         loop {
             for up in [
                 network.upstream_from[next as usize],
@@ -294,17 +296,17 @@ impl Above {
                     self.found.push(up);
                 }
             }
-            match self.found.get(place) {
+            match self.found.get(index) {
                 Some(found) => next = *found,
                 None => return &self.found,
             }
-            place += 1;
+            index += 1;
         }
     }
 }
 
-/// All assets, each after everything below it.
-fn bottom_up(terms: &Terms) -> Result<Vec<u32>, Fault> {
+/// Sorts the assets topologically, each after all those below it.
+fn bottom_up(terms: &Terms) -> Result<Vec<u32>, InputError> {
     let upstreams = |asset: u32| {
         [
             terms.upstream_from[asset as usize],
@@ -319,26 +321,26 @@ fn bottom_up(terms: &Terms) -> Result<Vec<u32>, Fault> {
         below[up as usize] += 1;
     }
     let mut order: Vec<u32> = assets().filter(|asset| below[*asset as usize] == 0).collect();
-    let mut place = 0;
-    while let Some(asset) = order.get(place) {
+    let mut index = 0;
+    while let Some(asset) = order.get(index) {
         for up in upstreams(*asset) {
             below[up as usize] -= 1;
             if below[up as usize] == 0 {
                 order.push(up);
             }
         }
-        place += 1;
+        index += 1;
     }
     match below.iter().position(|below| *below > 0) {
         None => Ok(order),
-        Some(asset) => Err(Fault::Circle(u32::try_from(asset).unwrap_or(ROOT))),
+        Some(asset) => Err(InputError::Circle(u32::try_from(asset).unwrap_or(ROOT))),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::community::Values;
+    use crate::types::Values;
 
     fn contract(owner: u32, partner: u32) -> Contract {
         Contract {
@@ -354,30 +356,36 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_community_is_refused_with_its_place() {
+    fn invalid_terms_are_refused_with_the_offending_index() {
         let terms = |upstreams: &[u32], contracts: &[Contract]| Terms {
             upstream_from: upstreams.to_vec(),
             upstream_to: upstreams.to_vec(),
             contracts: contracts.to_vec(),
         };
-        let fault = |terms: &Terms| Network::new(terms).err();
-        assert_eq!(fault(&terms(&[1, ROOT], &[contract(0, 1)])), None);
-        assert_eq!(fault(&terms(&[1, 2, ROOT, 4, 5, 3], &[])), Some(Fault::Circle(3)));
-        assert_eq!(fault(&terms(&[0], &[])), Some(Fault::Circle(0)));
-        assert_eq!(fault(&terms(&[ROOT, 2], &[])), Some(Fault::Upstream(1)));
+        let error = |terms: &Terms| Network::new(terms).err();
+        assert_eq!(error(&terms(&[1, ROOT], &[contract(0, 1)])), None);
         assert_eq!(
-            fault(&terms(&[ROOT; 2], &[contract(0, 1), contract(1, 1)])),
-            Some(Fault::Party(1))
+            error(&terms(&[1, 2, ROOT, 4, 5, 3], &[])),
+            Some(InputError::Circle(3))
+        );
+        assert_eq!(error(&terms(&[0], &[])), Some(InputError::Circle(0)));
+        assert_eq!(error(&terms(&[ROOT, 2], &[])), Some(InputError::Upstream(1)));
+        assert_eq!(
+            error(&terms(&[ROOT; 2], &[contract(0, 1), contract(1, 1)])),
+            Some(InputError::Party(1))
         );
         assert_eq!(
-            fault(&terms(&[ROOT; 2], &[contract(0, ROOT)])),
-            Some(Fault::Party(0))
+            error(&terms(&[ROOT; 2], &[contract(0, ROOT)])),
+            Some(InputError::Party(0))
         );
         let mut uneven = terms(&[ROOT; 2], &[]);
         uneven.upstream_to.pop();
-        assert_eq!(fault(&uneven), Some(Fault::Length));
+        assert_eq!(error(&uneven), Some(InputError::Length));
 
-        let network = Network::new(&terms(&[ROOT; 2], &[])).expect("a community");
-        assert_eq!(crate::deal(&network, &Values::default()), Err(Fault::Length));
+        let network = Network::new(&terms(&[ROOT; 2], &[])).expect("valid terms");
+        assert_eq!(
+            crate::allocate(&network, &Values::default()),
+            Err(InputError::Length)
+        );
     }
 }

@@ -1,83 +1,89 @@
-//! Contracts come before others who only happen to be there: what changes while these hand nothing on.
+//! Contracted parties take precedence over uncontracted ones (step 5 of the allocation).
 
-use crate::community::ROOT;
-use crate::flows::Flows;
+use crate::accounts::Accounts;
 use crate::network::{Network, Trade};
+use crate::types::ROOT;
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 
-/// How much more, or less, assets have while others are out. Energy alone.
+/// The change in each asset's surplus while the competing assets are detached. Energy only; the accounts are not modified.
 #[derive(Debug, Default)]
-pub(crate) struct Without {
-    /// By place from the bottom to the top.
-    more: BTreeMap<u32, i128>,
+pub(crate) struct Precedence {
+    /// Keyed by bottom-up rank.
+    delta: BTreeMap<u32, i128>,
 }
 
-impl Without {
-    /// While a contract is read whose one side lies above the other, those directly below the upper one step out who draw from it and
-    /// lack something, if it sells; who deliver to it and have something left, if it buys.
-    pub(crate) fn rivals(network: &Network, flows: &Flows<'_>, trade: &Trade) -> Without {
-        let mut without = Without::default();
-        let Some(upper) = trade.upper else { return without };
+impl Precedence {
+    /// If one side of the contract is above the other, detaches the competing assets directly below the upper side: those that
+    /// draw from it and have a deficit if it sells, those that deliver to it and have a surplus if it buys.
+    pub(crate) fn new(network: &Network, accounts: &Accounts<'_>, trade: &Trade) -> Precedence {
+        let mut precedence = Precedence::default();
+        let Some(upper) = trade.upper else {
+            return precedence;
+        };
         let upper_sells = trade.seller == upper;
-        let crowds = if upper_sells {
+        let siblings = if upper_sells {
             &network.draw_from
         } else {
             &network.deliver_to
         };
-        for number in crowds.of(upper) {
-            let crowd = flows.crowd(*number);
-            let (to, from) = if upper_sells { crowd.lacking } else { crowd.having };
-            let upstreams = network.crowds[*number as usize];
-            without.add(network, upstreams.to, -to);
-            without.add(network, upstreams.from, from);
+        for number in siblings.of(upper) {
+            let group = accounts.group(*number);
+            let (to, from) = if upper_sells {
+                group.in_deficit
+            } else {
+                group.in_surplus
+            };
+            let upstreams = network.siblings[*number as usize];
+            precedence.add(network, upstreams.to, -to);
+            precedence.add(network, upstreams.from, from);
         }
-        let is_rival = |asset: u32| {
-            let left = flows.of(asset).left();
+        let competes = |asset: u32| {
+            let surplus = accounts.of(asset).surplus();
             match upper_sells {
-                true => network.upstream_from[asset as usize] == upper && left < 0,
-                false => network.upstream_to[asset as usize] == upper && left > 0,
+                true => network.upstream_from[asset as usize] == upper && surplus < 0,
+                false => network.upstream_to[asset as usize] == upper && surplus > 0,
             }
         };
-        let mut place = without
-            .more
+        let mut rank = precedence
+            .delta
             .first_key_value()
-            .map(|(place, more)| (*place, *more));
-        while let Some((at, more)) = place {
+            .map(|(rank, delta)| (*rank, *delta));
+        while let Some((at, delta)) = rank {
             let asset = network.order[at as usize];
-            let account = flows.of(asset);
-            if !account.out && !is_rival(asset) {
-                let (to, from) = account.hands_on_with(more);
-                without.add(network, network.upstream_to[asset as usize], to);
-                without.add(network, network.upstream_from[asset as usize], -from);
+            let account = accounts.of(asset);
+            if !account.detached && !competes(asset) {
+                let (to, from) = account.passes_on_with(delta);
+                precedence.add(network, network.upstream_to[asset as usize], to);
+                precedence.add(network, network.upstream_from[asset as usize], -from);
             }
-            let above = without.more.range((Excluded(at), Unbounded)).next();
-            place = above.map(|(place, more)| (*place, *more));
+            let above = precedence.delta.range((Excluded(at), Unbounded)).next();
+            rank = above.map(|(rank, delta)| (*rank, *delta));
         }
-        without
+        precedence
     }
 
-    fn add(&mut self, network: &Network, asset: u32, more: i128) {
-        if asset != ROOT && more != 0 {
-            *self.more.entry(network.rank[asset as usize]).or_default() += more;
+    fn add(&mut self, network: &Network, asset: u32, delta: i128) {
+        if asset != ROOT && delta != 0 {
+            *self.delta.entry(network.rank[asset as usize]).or_default() += delta;
         }
     }
 
-    /// What the asset has left meanwhile.
-    pub(crate) fn left(&self, network: &Network, flows: &Flows<'_>, asset: u32) -> i128 {
-        let more = if self.more.is_empty() {
+    /// Returns the asset's surplus while the competing assets are detached.
+    pub(crate) fn surplus(&self, network: &Network, accounts: &Accounts<'_>, asset: u32) -> i128 {
+        let delta = if self.delta.is_empty() {
             None
         } else {
-            self.more.get(&network.rank[asset as usize])
+            self.delta.get(&network.rank[asset as usize])
         };
-        flows.of(asset).left() + more.copied().unwrap_or(0)
+        accounts.of(asset).surplus() + delta.copied().unwrap_or(0)
     }
 
-    /// For whom anything differs.
+    /// Returns the assets whose surplus changes.
     pub(crate) fn assets(&self, network: &Network) -> impl Iterator<Item = u32> {
-        self.more
+        self.delta
             .iter()
-            .filter(|(_, more)| **more != 0)
-            .map(|(place, _)| network.order[*place as usize])
+            .filter(|(_, delta)| **delta != 0)
+            .map(|(rank, _)| network.order[*rank as usize])
     }
 }

@@ -1,22 +1,22 @@
-//! What the buyers of a buyer still need: he buys what he can sell on.
+//! Resale demand: a reseller buys up to its customers' unmet demand.
 //!
-//! Few buyers are asked one after the other. For a seller of many, what each of them still takes is kept in sums by price.
+//! A few customers are scanned one by one. For a seller with many, their demand is kept in prefix sums by price.
 
-use crate::flows::Flows;
-use crate::groups::Groups;
+use crate::accounts::Accounts;
+use crate::multimap::Multimap;
 use crate::network::Network;
-use crate::rivals::Without;
+use crate::precedence::Precedence;
 
-/// A seller with more buyers than this has sums.
-const MANY: usize = 16;
+/// A seller with more customers than this gets a [`FenwickTree`].
+const SCAN_LIMIT: usize = 16;
 
-/// The contracts by which one seller serves one buyer.
-struct Buyer {
+/// The contracts between one seller and one customer.
+struct Customer {
     seller: u32,
     buyer: u32,
-    /// Where they stand in `offers`, the dearest first.
+    /// Their range in `offers`, highest price first.
     offers: std::ops::Range<usize>,
-    /// The sums are to be brought up to date for him.
+    /// This customer's entries in the tree are out of date.
     stale: bool,
 }
 
@@ -25,31 +25,31 @@ struct Offer {
     price: i64,
     /// What it may still deliver; 0 once it was served.
     cap: i128,
-    /// Its place among the seller's prices, from 1, the dearest first.
+    /// Its 1-based index in the seller's tree, highest price first.
     place: usize,
-    /// What stands for it in the sums.
+    /// Its current value in the tree.
     counted: i128,
 }
 
-/// Sums by place: a Fenwick tree.
+/// Prefix sums of demand, by descending price.
 #[derive(Default)]
-struct Sums {
+struct FenwickTree {
     prices: Vec<i64>,
     tree: Vec<i128>,
 }
 
-pub(crate) struct Demand {
-    /// By seller, then by buyer.
-    buyers: Vec<Buyer>,
+pub(crate) struct ResaleDemand {
+    /// Sorted by seller, then by buyer.
+    customers: Vec<Customer>,
     offers: Vec<Offer>,
-    /// For each seller where his buyers begin, and end.
+    /// Per seller, the range of its customers.
     of_seller: Vec<(u32, u32)>,
-    /// For each buyer his places among the buyers of sellers of many.
-    bought_by: Groups,
-    /// For each contract its place among the offers, and that of its buyer.
+    /// Per asset, its entries in `customers` whose seller has a tree.
+    bought_by: Multimap,
+    /// Per contract, its index in `offers` and its customer's in `customers`.
     offer_of: Vec<Option<(u32, u32)>>,
-    /// For sellers of many.
-    sums: Vec<Sums>,
+    /// Per seller; empty up to [`SCAN_LIMIT`] customers.
+    trees: Vec<FenwickTree>,
     stale: Vec<u32>,
 }
 
@@ -57,48 +57,48 @@ fn place(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
-impl Demand {
-    pub(crate) fn new(network: &Network, caps: &[i64]) -> Demand {
+impl ResaleDemand {
+    pub(crate) fn new(network: &Network, caps: &[i64]) -> ResaleDemand {
         let count = network.order.len();
         let mut sales: Vec<(u32, u32, i64, u32)> = (0..)
             .zip(&network.trades)
             .filter(|(_, trade)| !trade.is_firm())
-            // Who draws from the seller anyway is no other buyer of his.
+            // An asset that draws from the seller through `upstream_from` doesn't count as its customer.
             .filter(|(_, trade)| !network.suppliers(trade.buyer).any(|asset| asset == trade.seller))
             .map(|(number, trade)| (trade.seller, trade.buyer, trade.terms.price, number))
             .collect();
         sales.sort_unstable_by(|a, b| (a.0, a.1, b.2, a.3).cmp(&(b.0, b.1, a.2, b.3)));
-        let mut demand = Demand {
-            buyers: Vec::new(),
+        let mut demand = ResaleDemand {
+            customers: Vec::new(),
             offers: Vec::with_capacity(sales.len()),
             of_seller: vec![(0, 0); count],
-            bought_by: Groups::default(),
+            bought_by: Multimap::default(),
             offer_of: vec![None; network.trades.len()],
-            sums: Vec::new(),
+            trees: Vec::new(),
             stale: Vec::new(),
         };
         for (seller, buyer, price, trade) in sales {
             let known = demand
-                .buyers
+                .customers
                 .last()
                 .is_some_and(|last| (last.seller, last.buyer) == (seller, buyer));
             if !known {
                 let begin = demand.offers.len();
-                demand.buyers.push(Buyer {
+                demand.customers.push(Customer {
                     seller,
                     buyer,
                     offers: begin..begin,
                     stale: false,
                 });
             }
-            let buyers = demand.buyers.len();
+            let customers = demand.customers.len();
             let range = &mut demand.of_seller[seller as usize];
             if range.1 == 0 {
-                range.0 = place(buyers - 1);
+                range.0 = place(customers - 1);
             }
-            range.1 = place(buyers);
-            demand.offer_of[trade as usize] = Some((place(demand.offers.len()), place(buyers - 1)));
-            demand.buyers[buyers - 1].offers.end += 1;
+            range.1 = place(customers);
+            demand.offer_of[trade as usize] = Some((place(demand.offers.len()), place(customers - 1)));
+            demand.customers[customers - 1].offers.end += 1;
             demand.offers.push(Offer {
                 price,
                 cap: caps[trade as usize].into(),
@@ -106,40 +106,40 @@ impl Demand {
                 counted: 0,
             });
         }
-        demand.sum_up(count);
+        demand.build_trees(count);
         demand
     }
 
-    fn sum_up(&mut self, assets: usize) {
-        self.sums.resize_with(assets, Sums::default);
+    fn build_trees(&mut self, assets: usize) {
+        self.trees.resize_with(assets, FenwickTree::default);
         let mut bought_by = Vec::new();
         for (begin, end) in self
             .of_seller
             .iter()
             .map(|(begin, end)| (*begin as usize, *end as usize))
         {
-            if end - begin <= MANY {
+            if end - begin <= SCAN_LIMIT {
                 continue;
             }
-            let offers = self.buyers[begin].offers.start..self.buyers[end - 1].offers.end;
+            let offers = self.customers[begin].offers.start..self.customers[end - 1].offers.end;
             let mut by_price: Vec<usize> = offers.collect();
             by_price.sort_by_key(|offer| std::cmp::Reverse(self.offers[*offer].price));
-            let sums = &mut self.sums[self.buyers[begin].seller as usize];
+            let sums = &mut self.trees[self.customers[begin].seller as usize];
             sums.tree = vec![0; by_price.len() + 1];
             for (place, offer) in (1..).zip(by_price) {
                 self.offers[offer].place = place;
                 sums.prices.push(self.offers[offer].price);
             }
             for buyer in begin..end {
-                bought_by.push((self.buyers[buyer].buyer, place(buyer)));
-                self.buyers[buyer].stale = true;
+                bought_by.push((self.customers[buyer].buyer, place(buyer)));
+                self.customers[buyer].stale = true;
                 self.stale.push(place(buyer));
             }
         }
-        self.bought_by = Groups::new(assets, bought_by.into_iter());
+        self.bought_by = Multimap::new(assets, bought_by.into_iter());
     }
 
-    /// A contract was served: it takes no more.
+    /// Removes a served contract from the demand.
     pub(crate) fn served(&mut self, trade: usize) {
         if let Some((offer, buyer)) = self.offer_of[trade] {
             self.offers[offer as usize].cap = 0;
@@ -148,83 +148,83 @@ impl Demand {
     }
 
     fn touch(&mut self, buyer: u32) {
-        let of = &mut self.buyers[buyer as usize];
-        if !of.stale && !self.sums[of.seller as usize].tree.is_empty() {
+        let of = &mut self.customers[buyer as usize];
+        if !of.stale && !self.trees[of.seller as usize].tree.is_empty() {
             of.stale = true;
             self.stale.push(buyer);
         }
     }
 
-    /// Whether nobody buys from `seller`, whoever draws from him anyway aside.
-    pub(crate) fn is_none(&self, seller: u32) -> bool {
+    /// Whether `seller` has no customers.
+    pub(crate) fn has_no_customers(&self, seller: u32) -> bool {
         let (begin, end) = self.of_seller[seller as usize];
         begin == end
     }
 
-    /// What the other buyers of `seller` still take at this price or a higher one.
+    /// Returns the unmet demand of `seller`'s customers other than `except`, under contracts priced at `price` or higher.
     pub(crate) fn of(
         &mut self,
         network: &Network,
-        flows: &mut Flows<'_>,
-        without: &Without,
+        accounts: &mut Accounts<'_>,
+        precedence: &Precedence,
         seller: u32,
         except: Option<u32>,
         price: i64,
     ) -> i128 {
         let (begin, end) = self.of_seller[seller as usize];
         let (begin, end) = (begin as usize, end as usize);
-        let takes = |demand: &Demand, buyer: &Buyer, left: i128| -> i128 {
+        let takes = |demand: &ResaleDemand, buyer: &Customer, surplus: i128| -> i128 {
             let offers = demand.offers[buyer.offers.clone()].iter();
             let caps: i128 = offers
                 .take_while(|offer| offer.price >= price)
                 .map(|offer| offer.cap)
                 .sum();
-            caps.min((-left).max(0))
+            caps.min((-surplus).max(0))
         };
-        if self.sums[seller as usize].tree.is_empty() {
-            return self.buyers[begin..end]
+        if self.trees[seller as usize].tree.is_empty() {
+            return self.customers[begin..end]
                 .iter()
                 .filter(|buyer| Some(buyer.buyer) != except)
-                .map(|buyer| takes(self, buyer, without.left(network, flows, buyer.buyer)))
+                .map(|buyer| takes(self, buyer, precedence.surplus(network, accounts, buyer.buyer)))
                 .sum();
         }
-        self.refresh(flows);
-        let mut sum = self.sums[seller as usize].at_least(price);
+        self.refresh(accounts);
+        let mut sum = self.trees[seller as usize].at_least(price);
         let find = |asset: u32| {
-            let buyers = &self.buyers[begin..end];
-            buyers
+            let customers = &self.customers[begin..end];
+            customers
                 .binary_search_by_key(&asset, |buyer| buyer.buyer)
                 .ok()
-                .map(|place| &buyers[place])
+                .map(|place| &customers[place])
         };
         if let Some(buyer) = except.and_then(find) {
-            sum -= takes(self, buyer, flows.of(buyer.buyer).left());
+            sum -= takes(self, buyer, accounts.of(buyer.buyer).surplus());
         }
-        for asset in without.assets(network).filter(|asset| Some(*asset) != except) {
+        for asset in precedence.assets(network).filter(|asset| Some(*asset) != except) {
             if let Some(buyer) = find(asset) {
-                sum += takes(self, buyer, without.left(network, flows, asset));
-                sum -= takes(self, buyer, flows.of(asset).left());
+                sum += takes(self, buyer, precedence.surplus(network, accounts, asset));
+                sum -= takes(self, buyer, accounts.of(asset).surplus());
             }
         }
         sum
     }
 
-    /// Brings the sums up to date with what changed.
-    fn refresh(&mut self, flows: &mut Flows<'_>) {
-        for asset in flows.take_changed() {
+    /// Updates the trees for the customers that changed.
+    fn refresh(&mut self, accounts: &mut Accounts<'_>) {
+        for asset in accounts.take_changed() {
             for place in 0..self.bought_by.of(asset).len() {
                 self.touch(self.bought_by.of(asset)[place]);
             }
         }
         for buyer in std::mem::take(&mut self.stale) {
-            let buyer = &mut self.buyers[buyer as usize];
+            let buyer = &mut self.customers[buyer as usize];
             buyer.stale = false;
-            let lacks = (-flows.of(buyer.buyer).left()).max(0);
-            let (mut caps, sums) = (0, &mut self.sums[buyer.seller as usize]);
+            let deficit = (-accounts.of(buyer.buyer).surplus()).max(0);
+            let (mut caps, sums) = (0, &mut self.trees[buyer.seller as usize]);
             for offer in &mut self.offers[buyer.offers.clone()] {
-                let before = lacks.min(caps);
+                let before = deficit.min(caps);
                 caps += offer.cap;
-                let takes = lacks.min(caps) - before;
+                let takes = deficit.min(caps) - before;
                 sums.add(offer.place, takes - offer.counted);
                 offer.counted = takes;
             }
@@ -232,10 +232,10 @@ impl Demand {
     }
 }
 
-impl Sums {
-    fn add(&mut self, mut place: usize, more: i128) {
-        while more != 0 && place < self.tree.len() {
-            self.tree[place] += more;
+impl FenwickTree {
+    fn add(&mut self, mut place: usize, delta: i128) {
+        while delta != 0 && place < self.tree.len() {
+            self.tree[place] += delta;
             place += place & place.wrapping_neg();
         }
     }

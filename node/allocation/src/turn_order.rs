@@ -1,161 +1,167 @@
-//! In which order owners serve their contracts: energy comes before it is sold on, needs are known before they are served.
+//! The order in which owners serve their contracts (step 3 of the allocation): energy arrives before it is resold, and demand is
+//! known before it is served.
 //!
-//! The questions are asked of all who are still to come whenever one has had his turn. Each answer is kept as a count that only falls,
-//! so that all turns together cost what the contracts and the assets above them count.
+//! Tests (a) to (c) are kept as counters that only decrease, so no turn has to re-evaluate all remaining owners.
 
-use crate::community::{Delivery, Direction, ROOT};
-use crate::groups::Groups;
-use crate::network::{Above, Network, Trade};
+use crate::multimap::Multimap;
+use crate::network::{Ancestors, Network, Trade};
+use crate::types::{Delivery, Direction, ROOT};
 use smallvec::SmallVec;
 use std::collections::BTreeSet;
 
 /// Most owners have a few contracts.
-type Few = SmallVec<[u32; 8]>;
+type SmallList = SmallVec<[u32; 8]>;
 
-/// What decides between owners, the least first.
+/// An owner's sort key; the least goes first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Claim {
-    /// Sellers of his contracts to whom another one to come delivers for certain.
-    surely_fed: u32,
-    /// Sellers of his contracts to whom another one to come may deliver.
-    fed: u32,
-    /// Parties of his contracts below whom strangers trade.
-    unsettled: u32,
+struct Rank {
+    /// Test (a): sellers in its contracts that another remaining owner supplies unconditionally.
+    test_a: u32,
+    /// Test (b): sellers in its contracts that another remaining owner supplies by any contract.
+    test_b: u32,
+    /// Test (c): parties to its contracts that are above an outside party to another remaining owner's contract.
+    test_c: u32,
     priority: i64,
-    lot: u64,
+    tie_break: u64,
 }
 
-impl Claim {
-    /// Yes or no is all that the questions ask.
+impl Rank {
+    /// Returns the queue key; the tests only distinguish zero from non-zero.
     fn key(&self, owner: u32) -> (bool, bool, bool, i64, u64, u32) {
-        let Claim {
-            surely_fed,
-            fed,
-            unsettled,
+        let Rank {
+            test_a,
+            test_b,
+            test_c,
             priority,
-            lot,
+            tie_break,
         } = *self;
-        (surely_fed > 0, fed > 0, unsettled > 0, priority, lot, owner)
+        (test_a > 0, test_b > 0, test_c > 0, priority, tie_break, owner)
     }
 }
 
-/// Who delivers to an asset, of those still to come.
+/// The remaining owners whose contracts deliver to an asset.
 #[derive(Clone, Debug, Default)]
-struct Feeders {
+struct Deliverers {
     /// How many owners.
     owners: u32,
-    /// The sum of their numbers: that of the last one, once one is left.
-    numbers: u64,
+    /// The sum of their indexes, which identifies the owner once only one is left.
+    index_sum: u64,
 }
 
-impl Feeders {
-    /// Whether one other than `owner` delivers.
-    fn feed(&self, owner: u32) -> bool {
-        self.owners > 1 || (self.owners == 1 && self.numbers != u64::from(owner))
+impl Deliverers {
+    /// Whether an owner other than `owner` delivers.
+    fn has_other_than(&self, owner: u32) -> bool {
+        self.owners > 1 || (self.owners == 1 && self.index_sum != u64::from(owner))
     }
 }
 
-pub(crate) struct Turns<'a> {
+pub(crate) struct TurnOrder<'a> {
     network: &'a Network,
-    claims: Vec<Claim>,
+    ranks: Vec<Rank>,
     queue: BTreeSet<(bool, bool, bool, i64, u64, u32)>,
-    /// For each asset: who delivers to it for certain, and who may.
-    feeders: [Vec<Feeders>; 2],
-    /// For each asset the owners with a contract in which it sells.
-    sells_for: Groups,
-    /// For each asset how many owners to come have it as a party.
+    /// Per asset, its deliverers for test (a) and for test (b).
+    deliverers: [Vec<Deliverers>; 2],
+    /// Per asset, the owners of contracts in which it is the seller.
+    sells_for: Multimap,
+    /// Per asset, the number of remaining owners that have it as a party.
     parties: Vec<u32>,
-    /// For each asset how many parties are below it.
+    /// Per asset, the number of parties below it.
     below: Vec<u32>,
-    /// For each asset the owners that have it as a party, and how many parties of theirs are below it; the one with the most is the last.
+    /// Per asset, (number of the owner's own parties below it, owner) for the owners that have it as a party, ascending.
     watched: Vec<Vec<(u32, u32)>>,
-    above: Above,
+    above: Ancestors,
 }
 
-fn surely(trade: &Trade) -> bool {
+fn is_unconditional(trade: &Trade) -> bool {
     let terms = &trade.terms;
     terms.delivery == Delivery::Firm
         || (terms.delivery == Delivery::AsAvailable && terms.direction == Direction::To)
 }
 
-fn distinct(assets: impl Iterator<Item = u32>) -> Few {
-    let mut assets: Few = assets.collect();
+fn distinct(assets: impl Iterator<Item = u32>) -> SmallList {
+    let mut assets: SmallList = assets.collect();
     assets.sort_unstable();
     assets.dedup();
     assets
 }
 
-impl<'a> Turns<'a> {
-    pub(crate) fn new(network: &'a Network, epoch: u64) -> Turns<'a> {
+impl<'a> TurnOrder<'a> {
+    pub(crate) fn new(network: &'a Network, epoch: u64) -> TurnOrder<'a> {
         let count = network.order.len();
         let owners: Vec<u32> = network.owned.keys().collect();
-        let mut turns = Turns {
+        let mut turns = TurnOrder {
             network,
-            claims: vec![Claim::default(); count],
+            ranks: vec![Rank::default(); count],
             queue: BTreeSet::new(),
-            feeders: [vec![Feeders::default(); count], vec![Feeders::default(); count]],
-            sells_for: Groups::default(),
+            deliverers: [
+                vec![Deliverers::default(); count],
+                vec![Deliverers::default(); count],
+            ],
+            sells_for: Multimap::default(),
             parties: vec![0; count],
             below: vec![0; count],
             watched: vec![Vec::new(); count],
-            above: Above::new(count),
+            above: Ancestors::new(count),
         };
         let mut sells_for = Vec::new();
         for owner in &owners {
             sells_for.extend(turns.sellers(*owner).into_iter().map(|seller| (seller, *owner)));
-            for (kind, feeders) in [true, false].into_iter().zip(&mut turns.feeders) {
-                for buyer in fed(network, *owner, kind) {
-                    feeders[buyer as usize].owners += 1;
-                    feeders[buyer as usize].numbers += u64::from(*owner);
+            for (unconditional, deliverers) in [true, false].into_iter().zip(&mut turns.deliverers) {
+                for buyer in buyers(network, *owner, unconditional) {
+                    deliverers[buyer as usize].owners += 1;
+                    deliverers[buyer as usize].index_sum += u64::from(*owner);
                 }
             }
         }
-        turns.sells_for = Groups::new(count, sells_for.into_iter());
+        turns.sells_for = Multimap::new(count, sells_for.into_iter());
         turns.count_parties(&owners);
         for owner in owners {
             let (priority, age) = network
                 .owned
                 .of(owner)
                 .iter()
-                .map(|place| &network.trades[*place as usize].terms)
+                .map(|index| &network.trades[*index as usize].terms)
                 .map(|terms| (terms.priority, terms.age))
                 .min()
                 .unwrap_or_default();
             let sellers = turns.sellers(owner);
-            let fed_by = |feeders: &[Feeders]| {
-                let fed = sellers
+            let supplied_by = |deliverers: &[Deliverers]| {
+                let supplied = sellers
                     .iter()
-                    .filter(|seller| feeders[**seller as usize].feed(owner));
-                u32::try_from(fed.count()).unwrap_or(u32::MAX)
+                    .filter(|seller| deliverers[**seller as usize].has_other_than(owner));
+                u32::try_from(supplied.count()).unwrap_or(u32::MAX)
             };
-            let (surely_fed, fed) = (fed_by(&turns.feeders[0]), fed_by(&turns.feeders[1]));
-            let claim = &mut turns.claims[owner as usize];
-            (claim.surely_fed, claim.fed) = (surely_fed, fed);
-            (claim.priority, claim.lot) = (priority, splitmix64((epoch << 32).wrapping_add(age)));
-            turns.queue.insert(claim.key(owner));
+            let (test_a, test_b) = (
+                supplied_by(&turns.deliverers[0]),
+                supplied_by(&turns.deliverers[1]),
+            );
+            let rank = &mut turns.ranks[owner as usize];
+            (rank.test_a, rank.test_b) = (test_a, test_b);
+            (rank.priority, rank.tie_break) = (priority, splitmix64((epoch << 32).wrapping_add(age)));
+            turns.queue.insert(rank.key(owner));
         }
         turns
     }
 
-    /// Whose turn it is.
+    /// Removes and returns the next owner.
     pub(crate) fn next(&mut self) -> Option<u32> {
         let (.., owner) = self.queue.pop_first()?;
         let network = self.network;
-        for (kind, question) in [(true, 0), (false, 1)] {
-            for buyer in fed(network, owner, kind) {
-                let feeders = &mut self.feeders[question][buyer as usize];
-                let before = feeders.clone();
-                feeders.owners -= 1;
-                feeders.numbers -= u64::from(owner);
-                // Only with the last two does an answer change.
-                if feeders.owners < 2 {
-                    let after = feeders.clone();
-                    for place in 0..self.sells_for.of(buyer).len() {
-                        let fed = self.sells_for.of(buyer)[place];
-                        if before.feed(fed) && !after.feed(fed) {
-                            self.claim(fed, |claim| match question {
-                                0 => claim.surely_fed -= 1,
-                                _ => claim.fed -= 1,
+        for (unconditional, test) in [(true, 0), (false, 1)] {
+            for buyer in buyers(network, owner, unconditional) {
+                let deliverers = &mut self.deliverers[test][buyer as usize];
+                let before = deliverers.clone();
+                deliverers.owners -= 1;
+                deliverers.index_sum -= u64::from(owner);
+                // A test's result can change only when fewer than two deliverers remain.
+                if deliverers.owners < 2 {
+                    let after = deliverers.clone();
+                    for index in 0..self.sells_for.of(buyer).len() {
+                        let supplied = self.sells_for.of(buyer)[index];
+                        if before.has_other_than(supplied) && !after.has_other_than(supplied) {
+                            self.update_rank(supplied, |rank| match test {
+                                0 => rank.test_a -= 1,
+                                _ => rank.test_b -= 1,
                             });
                         }
                     }
@@ -165,8 +171,8 @@ impl<'a> Turns<'a> {
         for party in self.parties_of(owner) {
             self.parties[party as usize] -= 1;
             if self.parties[party as usize] == 0 {
-                for place in 0..self.above.of(network, party).len() {
-                    let upper = self.above.last()[place];
+                for index in 0..self.above.of(network, party).len() {
+                    let upper = self.above.last()[index];
                     self.one_less_below(upper);
                 }
             }
@@ -174,31 +180,31 @@ impl<'a> Turns<'a> {
         Some(owner)
     }
 
-    /// Changes the claim of an owner, who may have had his turn.
-    fn claim(&mut self, owner: u32, change: impl FnOnce(&mut Claim)) {
-        let claim = &mut self.claims[owner as usize];
-        let waits = self.queue.remove(&claim.key(owner));
-        change(claim);
+    /// Updates an owner's rank, and its position in the queue if it is still waiting.
+    fn update_rank(&mut self, owner: u32, change: impl FnOnce(&mut Rank)) {
+        let rank = &mut self.ranks[owner as usize];
+        let waits = self.queue.remove(&rank.key(owner));
+        change(rank);
         if waits {
-            self.queue.insert(claim.key(owner));
+            self.queue.insert(rank.key(owner));
         }
     }
 
-    fn sellers(&self, owner: u32) -> Few {
+    fn sellers(&self, owner: u32) -> SmallList {
         let own = self.network.owned.of(owner).iter();
-        distinct(own.map(|place| self.network.trades[*place as usize].seller))
+        distinct(own.map(|index| self.network.trades[*index as usize].seller))
     }
 
-    fn parties_of(&self, owner: u32) -> Few {
+    fn parties_of(&self, owner: u32) -> SmallList {
         let own = self.network.owned.of(owner).iter();
         distinct(
-            own.map(|place| self.network.trades[*place as usize].terms.partner)
+            own.map(|index| self.network.trades[*index as usize].terms.partner)
                 .chain([owner]),
         )
     }
 
-    // A party of another one's contract, stranger to the owner, is below one of his parties: more parties are below that one than
-    // those of his own, who all are parties as long as he is to come.
+    // Test (c) holds for one of an owner's parties exactly if more parties are below it than the owner's own, all of which count
+    // as parties until the owner's turn.
 
     fn count_parties(&mut self, owners: &[u32]) {
         let network = self.network;
@@ -230,9 +236,9 @@ impl<'a> Turns<'a> {
         for (below, watched) in self.below.iter().zip(&mut self.watched) {
             watched.sort_unstable();
             watched.retain(|(own, owner)| {
-                let unsettled = own < below;
-                self.claims[*owner as usize].unsettled += u32::from(unsettled);
-                unsettled
+                let test_c = own < below;
+                self.ranks[*owner as usize].test_c += u32::from(test_c);
+                test_c
             });
         }
     }
@@ -245,22 +251,22 @@ impl<'a> Turns<'a> {
                 break;
             }
             self.watched[upper as usize].pop();
-            self.claim(owner, |claim| claim.unsettled -= 1);
+            self.update_rank(owner, |rank| rank.test_c -= 1);
         }
     }
 }
 
-/// To whom an owner's contracts deliver: for certain, or at all.
-fn fed(network: &Network, owner: u32, for_certain: bool) -> Few {
+/// Returns the buyers in an owner's contracts; if `unconditional`, only in firm contracts and as-available sales.
+fn buyers(network: &Network, owner: u32, unconditional: bool) -> SmallList {
     let own = network.owned.of(owner).iter();
-    let own = own.map(|place| &network.trades[*place as usize]);
+    let own = own.map(|index| &network.trades[*index as usize]);
     distinct(
-        own.filter(|trade| !for_certain || surely(trade))
+        own.filter(|trade| !unconditional || is_unconditional(trade))
             .map(|trade| trade.buyer),
     )
 }
 
-/// A number that looks drawn, the same for the same one.
+/// The SplitMix64 mixing function, which breaks ties between owners.
 pub fn splitmix64(number: u64) -> u64 {
     let x = number.wrapping_add(0x9E37_79B9_7F4A_7C15);
     let x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);

@@ -1,12 +1,12 @@
-//! What the deal is given and what it gives: columns of numbers.
+//! The allocation's input and output types.
 //!
-//! Assets and contracts are their places in these columns. Results don't depend on the places of assets, and contracts
-//! stand in the order of their age.
+//! Assets and contracts are identified by their index in the vectors. Results don't depend on the order of assets; contracts are
+//! listed oldest first.
 
-/// The root of all upstreams, which is in no column.
+/// The index that stands for the root, which has no entry in the vectors.
 pub const ROOT: u32 = u32::MAX;
 
-/// Energy in watt-hours and the CO2 that belongs to it, in grams.
+/// Metered energy and its CO2.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Flow {
     /// Watt-hours.
@@ -15,7 +15,7 @@ pub struct Flow {
     pub co2: i64,
 }
 
-/// Which way a contract's energy goes.
+/// The direction of a contract's energy, from the owner's point of view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Direction {
     /// The owner buys from the partner.
@@ -24,86 +24,86 @@ pub enum Direction {
     To,
 }
 
-/// How much a contract delivers, its caps aside.
+/// How a contract's quantity is determined, within its cap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Delivery {
-    /// What the seller has; the partner takes what comes.
+    /// A sale delivers the seller's supply regardless of demand; a purchase is like `Matched`.
     AsAvailable,
-    /// What the seller has and the buyer needs.
+    /// The lesser of the seller's supply and the buyer's demand.
     Matched,
-    /// All of its cap.
+    /// The full cap, regardless of supply and demand.
     Firm,
-    /// By need, among the owner's other such contracts.
+    /// A part of the owner's pool, in proportion to the partner's need (dynamic key).
     SharedByNeed,
-    /// This many millionths of what there is.
+    /// A fixed share of the owner's pool, in millionths (fixed key).
     SharedByKey(u32),
 }
 
 /// The terms of a contract that is valid in the epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Contract {
-    /// Whose contract it is.
+    /// The asset that owns the contract.
     pub owner: u32,
     /// The other side.
     pub partner: u32,
-    /// Which way the energy goes.
+    /// Whether the owner buys or sells.
     pub direction: Direction,
-    /// How much.
+    /// How the quantity is determined.
     pub delivery: Delivery,
     /// Lower is served first.
     pub priority: i64,
-    /// Its number in the order in which all contracts were added.
+    /// The sequence number in order of creation; an older contract has a smaller one.
     pub age: u64,
-    /// It books at least so much, or nothing.
+    /// The minimum quantity; a smaller one becomes 0.
     pub load_min: i64,
-    /// Millionths of the currency for a kWh.
+    /// Millionths of the currency per kWh.
     pub price: i64,
 }
 
-/// Who stands below whom, and who trades with whom.
+/// An epoch's upstream relation and valid contracts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Terms {
-    /// For each asset whom a deficit is drawn from.
+    /// Per asset, the upstream it draws a deficit from.
     pub upstream_from: Vec<u32>,
-    /// For each asset whom a surplus is delivered to.
+    /// Per asset, the upstream it delivers a surplus to.
     pub upstream_to: Vec<u32>,
-    /// By age, the oldest first.
+    /// Oldest first.
     pub contracts: Vec<Contract>,
 }
 
-/// What was metered, and what the contracts may still deliver.
+/// An epoch's metered amounts and contract caps.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Values {
-    /// Which epoch: equals take turns by it.
+    /// The epoch's number, which breaks ties in the turn order and in pools.
     pub epoch: u64,
-    /// For each asset what its meter fed in; energy at least 0.
+    /// Per asset, the metered generation; energy ≥ 0.
     pub made: Vec<Flow>,
-    /// For each asset what its meter drew; energy at least 0.
+    /// Per asset, the metered consumption; energy ≥ 0.
     pub used: Vec<Flow>,
-    /// For each contract the most that it may deliver; at least 0.
+    /// Per contract, the most it may deliver; ≥ 0.
     pub caps: Vec<i64>,
 }
 
 /// Why a contract delivers nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
-    /// Its caps leave nothing.
+    /// The cap is 0.
     Fulfilled,
-    /// There is nothing to sell, or nobody who needs it.
+    /// There is no supply or no demand.
     Exhausted,
-    /// It would be less than the least load.
+    /// The quantity would be below `load_min`.
     BelowLoadMin,
 }
 
 /// What a contract delivers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Delivered {
-    /// Watt-hours from seller to buyer, and as many back by the counter between the owner and his upstream.
+    /// Watt-hours from seller to buyer. The counter, between the owner and its upstream, has the same amount.
     pub energy: i64,
-    /// Grams that go with it.
+    /// Grams of CO2 on the contract.
     pub co2: i64,
-    /// Grams that go with the counter.
+    /// Grams of CO2 on the counter.
     pub counter_co2: i64,
-    /// Why nothing, where it is nothing.
+    /// Set if `energy` is 0.
     pub reason: Option<Reason>,
 }

@@ -1,4 +1,4 @@
-//! The deal as its callers see it.
+//! Tests of the allocation's public interface.
 
 mod common;
 mod random;

@@ -2,10 +2,10 @@
 
 use gridseal_deal::{Contract, Delivery, Direction, Flow, ROOT, Terms, Values};
 
-/// Numbers from a seed.
-pub(crate) struct Dice(pub(crate) u64);
+/// A seeded pseudo-random generator.
+pub(crate) struct Rng(pub(crate) u64);
 
-impl Dice {
+impl Rng {
     pub(crate) fn below(&mut self, end: u64) -> u64 {
         self.0 = self
             .0
@@ -14,7 +14,7 @@ impl Dice {
         ((u128::from(self.0 ^ (self.0 >> 29)) * u128::from(end)) >> 64) as u64
     }
 
-    pub(crate) fn figure(&mut self, end: u64) -> i64 {
+    pub(crate) fn amount(&mut self, end: u64) -> i64 {
         i64::try_from(self.below(end)).expect("small")
     }
 
@@ -28,12 +28,12 @@ impl Dice {
 }
 
 /// The same community with its assets in another order.
-pub(crate) fn renamed(seed: u64, terms: &Terms, values: &Values) -> (Terms, Values) {
-    let mut dice = Dice(seed);
+pub(crate) fn shuffled(seed: u64, terms: &Terms, values: &Values) -> (Terms, Values) {
+    let mut rng = Rng(seed);
     let count = terms.upstream_to.len();
     let mut old: Vec<usize> = (0..count).collect();
     for place in 1..count {
-        old.swap(place, dice.below(place as u64 + 1) as usize);
+        old.swap(place, rng.below(place as u64 + 1) as usize);
     }
     let new = |asset: u32| match asset {
         ROOT => ROOT,
@@ -57,69 +57,69 @@ pub(crate) fn renamed(seed: u64, terms: &Terms, values: &Values) -> (Terms, Valu
 
 /// A community with up to so many assets and contracts.
 pub(crate) fn community(seed: u64, assets: u64, contracts: u64) -> (Terms, Values) {
-    let mut dice = Dice(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15));
-    let (assets, contracts) = (2 + dice.below(assets - 1), dice.below(contracts + 1));
+    let mut rng = Rng(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15));
+    let (assets, contracts) = (2 + rng.below(assets - 1), rng.below(contracts + 1));
     let (mut terms, mut values) = (
         Terms::default(),
         Values {
-            epoch: dice.below(1 << 40),
+            epoch: rng.below(1 << 40),
             ..Values::default()
         },
     );
-    let big = dice.one_in(4);
-    let (prices, kinds) = (1 + dice.below(3), 1 + dice.below(4));
+    let big = rng.one_in(4);
+    let (prices, kinds) = (1 + rng.below(3), 1 + rng.below(4));
     // Those with higher numbers stand above.
-    let few_above = dice.one_in(2);
+    let few_above = rng.one_in(2);
     for asset in 0..assets {
-        let up = |dice: &mut Dice| {
+        let up = |rng: &mut Rng| {
             let above = assets - asset - 1;
-            if above == 0 || dice.one_in(6) {
+            if above == 0 || rng.one_in(6) {
                 return ROOT;
             }
             let reach = if few_above { above.min(3) } else { above };
-            u32::try_from(assets - 1 - dice.below(reach)).expect("few")
+            u32::try_from(assets - 1 - rng.below(reach)).expect("few")
         };
-        let (from, to) = (up(&mut dice), up(&mut dice));
-        let (from, to) = if dice.one_in(3) { (from, to) } else { (to, to) };
+        let (from, to) = (up(&mut rng), up(&mut rng));
+        let (from, to) = if rng.one_in(3) { (from, to) } else { (to, to) };
         terms.upstream_from.push(from);
         terms.upstream_to.push(to);
-        let flow = |dice: &mut Dice| {
-            if dice.one_in(3) {
+        let flow = |rng: &mut Rng| {
+            if rng.one_in(3) {
                 return Flow {
                     energy: 0,
-                    co2: dice.pick(&[0, 0, 0, 7, -5]),
+                    co2: rng.pick(&[0, 0, 0, 7, -5]),
                 };
             }
-            let energy = dice.figure(if big { 1 << 40 } else { 60 });
-            let co2 = dice.figure(if big { 1 << 40 } else { 90 });
+            let energy = rng.amount(if big { 1 << 40 } else { 60 });
+            let co2 = rng.amount(if big { 1 << 40 } else { 90 });
             Flow {
                 energy,
-                co2: co2 - dice.pick(&[0, 0, 40]),
+                co2: co2 - rng.pick(&[0, 0, 40]),
             }
         };
-        let (made, used) = (flow(&mut dice), flow(&mut dice));
+        let (made, used) = (flow(&mut rng), flow(&mut rng));
         values
             .made
-            .push(if dice.one_in(2) { made } else { Flow::default() });
+            .push(if rng.one_in(2) { made } else { Flow::default() });
         values
             .used
-            .push(if dice.one_in(2) { used } else { Flow::default() });
+            .push(if rng.one_in(2) { used } else { Flow::default() });
     }
     // In some communities nearly everybody trades with one of them.
-    let hub = if dice.one_in(3) {
-        Some(dice.below(assets))
+    let hub = if rng.one_in(3) {
+        Some(rng.below(assets))
     } else {
         None
     };
     let mut age = 0;
     for _ in 0..contracts {
-        age += 1 + dice.below(3);
-        let owner = hub.filter(|_| dice.one_in(2)).unwrap_or(dice.below(assets)) as u32;
+        age += 1 + rng.below(3);
+        let owner = hub.filter(|_| rng.one_in(2)).unwrap_or(rng.below(assets)) as u32;
         let partner = match hub {
-            Some(hub) if hub as u32 != owner && !dice.one_in(8) => hub as u32,
-            _ => (owner + 1 + dice.below(assets - 1) as u32) % assets as u32,
+            Some(hub) if hub as u32 != owner && !rng.one_in(8) => hub as u32,
+            _ => (owner + 1 + rng.below(assets - 1) as u32) % assets as u32,
         };
-        let share = dice.pick(&[333_333, 500_000, 250_000, 1, 0, 1_000_000]);
+        let share = rng.pick(&[333_333, 500_000, 250_000, 1, 0, 1_000_000]);
         let deliveries = [
             Delivery::Matched,
             Delivery::AsAvailable,
@@ -130,17 +130,17 @@ pub(crate) fn community(seed: u64, assets: u64, contracts: u64) -> (Terms, Value
         terms.contracts.push(Contract {
             owner,
             partner,
-            direction: dice.pick(&[Direction::From, Direction::To]),
-            delivery: deliveries[(dice.below(kinds + 1) + dice.below(2) * 2) as usize % deliveries.len()],
-            priority: dice.figure(3),
+            direction: rng.pick(&[Direction::From, Direction::To]),
+            delivery: deliveries[(rng.below(kinds + 1) + rng.below(2) * 2) as usize % deliveries.len()],
+            priority: rng.amount(3),
             age,
-            load_min: if dice.one_in(4) { dice.figure(30) } else { 0 },
-            price: dice.figure(prices) * 1000,
+            load_min: if rng.one_in(4) { rng.amount(30) } else { 0 },
+            price: rng.amount(prices) * 1000,
         });
-        values.caps.push(match dice.below(6) {
+        values.caps.push(match rng.below(6) {
             0 => 0,
-            1 | 2 => dice.figure(50),
-            3 => dice.figure(1 << 40),
+            1 | 2 => rng.amount(50),
+            3 => rng.amount(1 << 40),
             _ => 1_000_000,
         });
     }

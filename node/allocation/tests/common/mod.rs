@@ -1,5 +1,5 @@
-//! What several tests of the deal use.
+//! Helpers shared by the allocation's tests.
 
-pub(crate) mod drawn;
-pub(crate) mod text;
+pub(crate) mod generate;
+pub(crate) mod oracle;
 pub(crate) mod vectors;

@@ -1,9 +1,9 @@
-//! The same numbers for the oracle, which deals as the specification's text has it.
+//! Runs the same input through the oracle, which follows docs/rules.md literally.
 
 use checkers::oracle::deal::{self as oracle, Community, Mix};
 use gridseal_deal::{Delivered, Delivery, Direction, Flow, ROOT, Reason, Terms, Values};
 
-pub(crate) fn deal(terms: &Terms, values: &Values) -> Vec<Delivered> {
+pub(crate) fn allocate(terms: &Terms, values: &Values) -> Vec<Delivered> {
     let place = |asset: u32| (asset != ROOT).then_some(asset as usize);
     let column = |upstreams: &[u32]| upstreams.iter().map(|asset| place(*asset)).collect();
     let mix = |flow: &Flow| Mix {

@@ -1,4 +1,4 @@
-//! The worked examples, as the deal sees them: terms and values of an epoch at the moment at which it is sealed.
+//! Extracts from the test vectors an epoch's terms and values at the moment it is sealed.
 
 use gridseal_deal::{Contract, Delivery, Direction, Flow, ROOT, Terms, Values};
 use serde_json::Value;
