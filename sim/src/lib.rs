@@ -29,5 +29,3 @@ pub mod mutants;
 pub mod support;
 pub mod tools;
 pub mod workload;
-
-pub use workload::{admin, rogue};
