@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::case::report::Report;
 use crate::case::{self, Case};
-use crate::harness::run::Around;
+use crate::harness::run::OutputArgs;
 use crate::harness::{disaster, raft_only, scenario};
 use crate::mutants;
 pub use crate::support::output::can_write;
@@ -18,7 +18,7 @@ use crate::support::output::named;
 use crate::tools::bench::{self, BenchArgs};
 use crate::tools::explore::{self, ExploreArgs};
 use crate::tools::shrink::ShrinkArgs;
-use crate::tools::{html, story};
+use crate::tools::{html, text_report};
 use server::say;
 
 /// What a seed runs.
@@ -41,7 +41,7 @@ pub struct SeedArgs {
     pub lying_disks: bool,
     /// What is written beside it.
     #[command(flatten)]
-    pub around: Around,
+    pub output: OutputArgs,
 }
 
 impl SeedArgs {
@@ -90,7 +90,7 @@ pub struct DisasterArgs {
     pub virtual_s: u64,
     /// The output.
     #[command(flatten)]
-    pub around: Around,
+    pub output: OutputArgs,
 }
 
 /// Runs a case again.
@@ -106,7 +106,7 @@ pub struct ReplayArgs {
     pub html: Option<PathBuf>,
     /// What is written beside it.
     #[command(flatten)]
-    pub around: Around,
+    pub output: OutputArgs,
 }
 
 /// Runs scenario files.
@@ -124,9 +124,9 @@ pub struct ScenarioArgs {
 }
 
 /// Runs a case, and draws it where that is wanted.
-fn run_case(case: &Case, awaited: &[&str], around: &Around, html: Option<&Path>) -> io::Result<Report> {
+fn run_case(case: &Case, awaited: &[&str], output: &OutputArgs, html: Option<&Path>) -> io::Result<Report> {
     can_write(html)?;
-    let report = around.run(case.seed, || scenario::run(case, awaited))?;
+    let report = output.run(case.seed, || scenario::run(case, awaited))?;
     if let Some(path) = html {
         std::fs::write(path, html::page(case, &report)).map_err(|e| named(path, &e))?;
     }
@@ -137,7 +137,7 @@ fn run_case(case: &Case, awaited: &[&str], around: &Around, html: Option<&Path>)
 fn print(report: &Report, json: bool) -> bool {
     match json {
         true => say!("{}", json!(report)),
-        false => say!("{}", report.tell()),
+        false => say!("{}", report.to_text()),
     }
     report.ok
 }
@@ -164,22 +164,22 @@ pub fn run(args: &RunArgs) -> io::Result<bool> {
         case.steps = plan.steps;
     }
     let awaited = plant(args.plant.as_ref())?;
-    let around = &args.seed.around;
-    let report = run_case(&case, awaited, around, args.html.as_deref())?;
-    Ok(print(&report, around.json))
+    let output = &args.seed.output;
+    let report = run_case(&case, awaited, output, args.html.as_deref())?;
+    Ok(print(&report, output.json))
 }
 
 /// `sim raft`.
 pub fn raft(args: &SeedArgs) -> io::Result<bool> {
     let case = args.case();
-    let report = args.around.run(case.seed, || raft_only::run(&case))?;
-    Ok(print(&report, args.around.json))
+    let report = args.output.run(case.seed, || raft_only::run(&case))?;
+    Ok(print(&report, args.output.json))
 }
 
 /// `sim disaster`.
 pub fn disaster(args: &DisasterArgs) -> io::Result<bool> {
     let run = || disaster::run(args.seed, args.nodes, args.virtual_s * 1_000);
-    Ok(print(&args.around.run(args.seed, run)?, args.around.json))
+    Ok(print(&args.output.run(args.seed, run)?, args.output.json))
 }
 
 /// `sim mutants`: its verdicts are told as they come, which may take an hour.
@@ -222,8 +222,8 @@ pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
         say!("every promise holds: there is nothing to shrink (expectations of a scenario don't count)");
         return Ok(true);
     };
-    let report = Around::default().run(small.seed, || small.run())?;
-    say!("{}", story::tell(&small, &report));
+    let report = OutputArgs::default().run(small.seed, || small.run())?;
+    say!("{}", text_report::render(&small, &report));
     say!("\nwritten to {0}: `sim replay {0}` runs it again", out.display());
     Ok(report.ok)
 }
@@ -232,16 +232,16 @@ pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
 pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
     let case = load(&args.file)?;
     plant(args.plant.as_ref())?;
-    let report = run_case(&case, &[], &args.around, args.html.as_deref())?;
+    let report = run_case(&case, &[], &args.output, args.html.as_deref())?;
     let unmet = case.unmet(&report);
     let ok = report.ok && unmet.is_empty();
-    if args.around.json {
+    if args.output.json {
         let mut report = json!(report);
         report["ok"] = json!(ok);
         report["unmet"] = json!(unmet);
         say!("{report}");
     } else {
-        say!("{}", story::tell(&case, &report));
+        say!("{}", text_report::render(&case, &report));
     }
     Ok(ok)
 }
@@ -288,7 +288,7 @@ pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
 }
 
 fn one_scenario(file: &Path, case: &Case, args: &ScenarioArgs) -> io::Result<bool> {
-    let report = run_case(case, &[], &Around::telling(args.json), args.html.as_deref())?;
+    let report = run_case(case, &[], &OutputArgs::with_json(args.json), args.html.as_deref())?;
     let verdicts = case.judge(&report);
     let ok = verdicts.iter().all(|(_, met)| met.is_ok());
     if args.json {
@@ -317,7 +317,7 @@ fn one_scenario(file: &Path, case: &Case, args: &ScenarioArgs) -> io::Result<boo
         }
     }
     if !ok {
-        say!("\n{}", story::tell(case, &report));
+        say!("\n{}", text_report::render(case, &report));
     }
     Ok(ok)
 }

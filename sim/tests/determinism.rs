@@ -6,7 +6,7 @@ use std::process::Command;
 
 use sim::case::Case;
 use sim::harness::raft_only;
-use sim::harness::run::Around;
+use sim::harness::run::OutputArgs;
 use sim::support::child;
 
 /// The simulator that was built with the tests.
@@ -25,15 +25,15 @@ fn trace(sim: &str, command: &str, seed: u64) -> String {
 #[ignore = "slow: .ci/run runs it"]
 fn one_seed_is_one_run_in_one_process() {
     let _alone = crate::SIMULATING.lock();
-    let around = Around::default();
+    let output = OutputArgs::default();
     for seed in [1, 2] {
         let case = Case::of_seed(seed, 5, 12_000);
-        let [first, second] = [(); 2].map(|()| around.run(seed, || raft_only::run(&case)).expect("a run"));
+        let [first, second] = [(); 2].map(|()| output.run(seed, || raft_only::run(&case)).expect("a run"));
         assert!(first.events > 1_000, "only {} events", first.events);
         assert_eq!(first.trace, second.trace, "replicas, seed {seed}");
     }
     let case = Case::of_seed(3, 5, 6_000);
-    let [first, second] = [(); 2].map(|()| around.run(3, || case.run()).expect("a run"));
+    let [first, second] = [(); 2].map(|()| output.run(3, || case.run()).expect("a run"));
     assert!(first.events > 1_000, "only {} events", first.events);
     assert_eq!(
         (first.events, first.trace),

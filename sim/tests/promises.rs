@@ -4,7 +4,7 @@ use sim::case::Case;
 use sim::case::report::Report;
 use sim::faults::Plan;
 use sim::harness::raft_only;
-use sim::harness::run::Around;
+use sim::harness::run::OutputArgs;
 
 fn replicas(seed: u64, lying_disks: bool) -> Report {
     let case = Case {
@@ -12,7 +12,7 @@ fn replicas(seed: u64, lying_disks: bool) -> Report {
         ..Case::of_seed(seed, 5, 15_000)
     };
     let _alone = crate::SIMULATING.lock();
-    let run = Around::default().run(seed, || raft_only::run(&case));
+    let run = OutputArgs::default().run(seed, || raft_only::run(&case));
     run.expect("a run")
 }
 
@@ -28,7 +28,7 @@ fn blackout(seed: u64, lying_disks: bool) -> Report {
         ..Case::default()
     };
     let _alone = crate::SIMULATING.lock();
-    let run = Around::default().run(seed, || case.run());
+    let run = OutputArgs::default().run(seed, || case.run());
     run.expect("a run")
 }
 
@@ -45,7 +45,7 @@ fn noticed_by(report: &Report) -> Vec<&'static str> {
 fn replicas_keep_their_promises() {
     for seed in 1..=4 {
         let report = replicas(seed, false);
-        assert!(report.ok, "{}", report.tell());
+        assert!(report.ok, "{}", report.to_text());
         assert!(report.counts["acknowledged"] > 500, "{:?}", report.counts);
     }
 }
@@ -67,7 +67,7 @@ fn replicas_on_lying_disks_are_noticed() {
 #[ignore = "slow: .ci/run runs it"]
 fn the_product_survives_a_blackout_and_lying_disks_are_noticed() {
     let honest = blackout(1, false);
-    assert!(honest.ok, "{}", honest.tell());
+    assert!(honest.ok, "{}", honest.to_text());
     assert!(honest.counts["done"] > 100, "{:?}", honest.counts);
     let lied = blackout(1, true);
     assert!(!lied.ok, "nobody noticed that all disks lied");

@@ -86,7 +86,7 @@ impl Case {
     }
 
     /// How many of so many nodes may be wrong: `b` of SPEC §7, and one of three, where the other two are a quorum.
-    pub(crate) fn bearable(nodes: u64) -> usize {
+    pub(crate) fn tolerated_faulty(nodes: u64) -> usize {
         match nodes {
             ..3 => 0,
             3..7 => 1,
@@ -104,7 +104,7 @@ impl Case {
         };
         let left = nodes.saturating_sub(plan.orders().iter().filter(leaves).count() as u64);
         let drawn = rng.chance(PerMillion::percent(40)) && plan.at_risk().is_empty();
-        let many = if drawn { Self::bearable(left) } else { 0 };
+        let many = if drawn { Self::tolerated_faulty(left) } else { 0 };
         let mut corrupt = BTreeMap::new();
         while corrupt.len() < many {
             let (node, from) = (rng.within(1..=nodes), rng.within(20..=200));

@@ -9,8 +9,8 @@ use server::byzantine::{Falsify, Wrong};
 use toml::Spanned;
 
 use super::{Case, Expect};
-use crate::faults::duration::{Written, duration, read_duration};
-use crate::faults::words::{self, Step};
+use crate::faults::duration::{DurationText, duration, read_duration};
+use crate::faults::syntax::{self, Step};
 use crate::workload::Mix;
 
 /// What is wrong with a file.
@@ -46,7 +46,7 @@ struct Raw {
     seed: u64,
     nodes: Option<Spanned<u64>>,
     clients: Option<Spanned<u64>>,
-    duration: Option<Spanned<Written>>,
+    duration: Option<Spanned<DurationText>>,
     #[serde(default)]
     rough: bool,
     #[serde(default)]
@@ -145,7 +145,7 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         return Err(wrong(key.span().start, what));
     }
     let known = |node: u64| (1..=nodes).contains(&node) || joiners.contains(&node);
-    let mut struck = Vec::new();
+    let mut timed = Vec::new();
     for step in &raw.faults {
         let here = |what| wrong(step.span().start, what);
         for fault in step.get_ref().read(nodes, &joiners).map_err(here)? {
@@ -160,10 +160,10 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
                     return Err(here(what));
                 }
             }
-            struck.push(fault);
+            timed.push(fault);
         }
     }
-    let steps = words::steps(&struck);
+    let steps = syntax::steps(&timed);
     let mut expect = Vec::new();
     for sentence in &raw.expect {
         let here = |what| wrong(sentence.span().start, what);

@@ -84,11 +84,14 @@ impl Report {
             let there = world.cut_short().iter().filter(|path| path.starts_with(dir));
             report.count(state, there.count() as u64);
         }
-        for toll in world.nodes().iter().map(|host| host.disk().toll()) {
-            let beside = toll.unsynced.iter().filter(|path| !path.starts_with("log"));
+        for fault_stats in world.nodes().iter().map(|host| host.disk().fault_stats()) {
+            let beside = fault_stats
+                .unsynced
+                .iter()
+                .filter(|path| !path.starts_with("log"));
             report.count("a sync beside the log failed", beside.count() as u64);
-            report.count("a full disk had no room", toll.full);
-            report.count("a write went astray", toll.astray);
+            report.count("a full disk had no room", fault_stats.full);
+            report.count("a write went astray", fault_stats.astray);
         }
         report
     }
@@ -109,7 +112,7 @@ impl Report {
     }
 
     /// What happened, for a person: the faults, the last events, the promise that broke.
-    pub fn tell(&self) -> String {
+    pub fn to_text(&self) -> String {
         let mut out = String::new();
         let mut line = |args: std::fmt::Arguments<'_>| {
             // Writing to a string can't fail.

@@ -24,10 +24,10 @@ use tokio::time::Instant;
 use crate::env::clock::{Time, WallClock};
 use crate::env::disk::{Loss, Mount, SimDisk};
 use crate::env::entropy::SimEntropy;
-use crate::env::network::{Attached, SimNet};
-use crate::faults::timeline::{self, What};
+use crate::env::network::{NetHandle, SimNet};
+use crate::faults::timeline::{self, EventKind};
 use crate::support::rng::Rng;
-use crate::support::trace::{self, Who};
+use crate::support::trace::{self, Origin};
 use crate::support::watchdog;
 
 /// How finely time moves.
@@ -42,7 +42,7 @@ pub struct Machine {
     /// The drive, as this process sees it.
     pub disk: Mount,
     /// The network, as this process sees it.
-    pub network: Attached,
+    pub network: NetHandle,
     /// The machine's clock.
     pub clock: WallClock,
     /// Randomness for this start.
@@ -59,7 +59,7 @@ pub type Program = Rc<dyn Fn(Machine) -> LocalBoxFuture<'static, Result<(), Stri
 /// A machine.
 pub struct Host {
     id: u64,
-    who: Who,
+    who: Origin,
     seed: u64,
     ip: IpAddr,
     disk: SimDisk,
@@ -90,7 +90,7 @@ struct Process {
     ran_to_ms: u64,
     paused_until_ms: u64,
     stop: watch::Sender<bool>,
-    work: Arc<Work>,
+    work: Arc<PollCounter>,
 }
 
 /// Task polls that a millisecond may take; usual ones take some hundreds. Beyond, tasks keep each other busy, and time
@@ -101,13 +101,13 @@ pub const SPINS: &str = "it spins";
 
 /// Counts what a process does, so that one which never comes to rest is noticed.
 #[derive(Default)]
-struct Work {
+struct PollCounter {
     polls: AtomicU64,
     /// Of whoever waits for the process to come to rest.
     waker: Mutex<Option<Waker>>,
 }
 
-impl Work {
+impl PollCounter {
     fn count(&self) {
         if self.polls.fetch_add(1, Ordering::Relaxed) >= POLLS_A_TICK
             && let Some(waker) = self.waker.lock().take()
@@ -117,7 +117,7 @@ impl Work {
     }
 
     /// Whether there was too much of it; `waker` hears as soon as there is.
-    fn is_too_much(&self, waker: &Waker) -> bool {
+    fn is_over_limit(&self, waker: &Waker) -> bool {
         let mut known = self.waker.lock();
         if !known.as_ref().is_some_and(|known| known.will_wake(waker)) {
             *known = Some(waker.clone());
@@ -137,7 +137,7 @@ impl Host {
     /// A machine that is off, with an empty drive.
     pub fn new(
         seed: u64,
-        who: Who,
+        who: Origin,
         id: u64,
         net: SimNet,
         time: Time,
@@ -224,7 +224,7 @@ impl Host {
         }
         trace::enter(self.time.now_ms(), self.who);
         let label = |what: &str| format!("{what} of {} start {}", self.who, self.boots);
-        let work = Arc::new(Work::default());
+        let work = Arc::new(PollCounter::default());
         let counted = Arc::clone(&work);
         let runtime = Builder::new_current_thread()
             .enable_time()
@@ -246,7 +246,7 @@ impl Host {
             stop: stopping,
         };
         self.boots += 1;
-        timeline::note(What::Up);
+        timeline::note(EventKind::Up);
         let local = LocalSet::new();
         let (main, began) = {
             let _entered = runtime.enter();
@@ -292,8 +292,8 @@ impl Host {
         if let Some(result) = exited {
             trace::record(format_args!("process exits: {result:?}"));
             timeline::note(match &result {
-                Ok(()) if asked => What::Down,
-                _ => What::Stopped(result.as_ref().err().cloned().unwrap_or_default()),
+                Ok(()) if asked => EventKind::Down,
+                _ => EventKind::Stopped(result.as_ref().err().cloned().unwrap_or_default()),
             });
             self.disk.unmount();
             self.net.crash(self.ip, false);
@@ -314,7 +314,7 @@ impl Host {
             None => self.disk.unmount(),
         }
         self.net.crash(self.ip, silent);
-        timeline::note(What::Down);
+        timeline::note(EventKind::Down);
         self.end(State::Off);
     }
 
@@ -338,7 +338,7 @@ impl Host {
         if let State::Running(process) = &mut self.state {
             process.paused_until_ms = self.time.now_ms() + ms;
             trace::enter(self.time.now_ms(), self.who);
-            timeline::note(What::Paused(process.paused_until_ms));
+            timeline::note(EventKind::Paused(process.paused_until_ms));
         }
     }
 }
@@ -356,7 +356,7 @@ async fn until(
     present: Instant,
     missed_ms: u64,
     main: &mut JoinHandle<Result<(), String>>,
-    work: &Work,
+    work: &PollCounter,
 ) -> Option<Result<(), String>> {
     if missed_ms > 0 {
         // It was paused. Everything that was due in between is late, and due at once.
@@ -367,7 +367,7 @@ async fn until(
         if let Poll::Ready(joined) = Pin::new(&mut *main).poll(cx) {
             return Poll::Ready(Some(joined.unwrap_or_else(|e| Err(e.to_string()))));
         }
-        if work.is_too_much(cx.waker()) {
+        if work.is_over_limit(cx.waker()) {
             let why = format!("{SPINS}: {POLLS_A_TICK} polls of tasks in {TICK:?}");
             return Poll::Ready(Some(Err(why)));
         }

@@ -14,7 +14,7 @@ const FEWEST: usize = 3;
 const MOST: usize = 7;
 
 /// Adds what this seed has of them to a plan.
-pub(super) fn more(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
+pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
     if nodes < 3 {
         return;
     }

@@ -6,20 +6,20 @@ use serde::{Deserialize, Deserializer, de};
 
 /// A time as it is written; [`read_duration`] reads it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Written(pub String);
+pub struct DurationText(pub String);
 
-impl<'de> Deserialize<'de> for Written {
+impl<'de> Deserialize<'de> for DurationText {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Text;
         impl de::Visitor<'_> for Text {
-            type Value = Written;
+            type Value = DurationText;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a time, as \"5s\" or \"300ms\"")
             }
 
-            fn visit_str<E: de::Error>(self, text: &str) -> Result<Written, E> {
-                Ok(Written(text.to_owned()))
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<DurationText, E> {
+                Ok(DurationText(text.to_owned()))
             }
         }
         deserializer.deserialize_str(Text)

@@ -1,11 +1,11 @@
 //! What goes wrong, and when: a schedule that a seed draws before the run begins, so that it can be read, told and
 //! shrunk.
 
+mod admin_orders;
 pub mod duration;
-mod operations;
-mod swarm;
+mod rare;
+pub mod syntax;
 pub mod timeline;
-pub mod words;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -96,7 +96,7 @@ pub enum Fault {
     /// Two halves, and this node between them: no one else reaches both.
     Bridge(u64),
     /// The way from the first to the second is so from here on.
-    Link(u64, u64, Way),
+    Link(u64, u64, LinkKind),
     /// A process runs only every ten milliseconds, and then does all that is due; or all the time again.
     SlowNode(u64, bool),
     /// Nothing more fits on a disk, or there is room again.
@@ -212,7 +212,7 @@ pub const STRAND_HEALS_MS: u64 = 1_000;
 
 /// How one direction of a link is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Way {
+pub enum LinkKind {
     /// As on a good local network.
     Good,
     /// Every segment takes 50 to 300 ms.
@@ -422,7 +422,7 @@ impl Plan {
             }
         }
         plan.small_faults(rng, swarm, nodes, span);
-        swarm::more(&mut plan, seed, nodes, start, end_ms);
+        rare::add_to(&mut plan, seed, nodes, start, end_ms);
         plan.finish(nodes);
         plan
     }
@@ -503,7 +503,7 @@ impl Plan {
     /// processes restarted.
     pub fn draw_with_operations(seed: u64, nodes: u64, end_ms: u64) -> Self {
         let mut plan = Plan::draw(seed, nodes, end_ms);
-        operations::more(&mut plan, seed, nodes, end_ms);
+        admin_orders::add_to(&mut plan, seed, nodes, end_ms);
         plan.finish(nodes);
         plan
     }
@@ -511,7 +511,7 @@ impl Plan {
     /// Adds a node that joins, is given its vote, and then a key that it does not use before it is started anew; not
     /// in every seed as far as that.
     pub fn add_joiner(&mut self, seed: u64, nodes: u64) {
-        operations::joiner(self, seed, nodes);
+        admin_orders::joiner(self, seed, nodes);
         self.finish(nodes);
     }
 

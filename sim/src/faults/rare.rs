@@ -2,12 +2,12 @@
 
 use std::ops::RangeInclusive;
 
-use super::{Fault, Plan, Way};
+use super::{Fault, LinkKind, Plan};
 use crate::faults::Loss;
 use crate::support::rng::{PerMillion, Rng};
 
 /// Adds what this seed has of them to a plan.
-pub(super) fn more(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_ms: u64) {
+pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_ms: u64) {
     if nodes < 3 {
         return;
     }
@@ -60,7 +60,7 @@ pub(super) fn more(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_ms
     });
     draw("stranded leaders", 50, &mut |rng| {
         let first = start_ms..=start_ms + (last - start_ms) / 3;
-        again(rng, first, 2..=8, STRANDED_MS, 1_500..=4_000, end_ms, |at, ms| {
+        repeated(rng, first, 2..=8, STRANDED_MS, 1_500..=4_000, end_ms, |at, ms| {
             steps.push((at, Fault::StrandLeader(ms)));
         });
     });
@@ -84,10 +84,10 @@ pub(super) fn more(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_ms
     draw("bad ways", 50, &mut |rng| {
         for _ in 0..rng.within(1..=3) {
             let (from, to) = two(rng, nodes);
-            let way = *rng.pick(&[Way::Slow, Way::Lossy, Way::Breaking]);
+            let way = *rng.pick(&[LinkKind::Slow, LinkKind::Lossy, LinkKind::Breaking]);
             let at = rng.within(start_ms..=last);
             steps.push((at, Fault::Link(from, to, way)));
-            steps.push((rng.within(at..=end_ms), Fault::Link(from, to, Way::Good)));
+            steps.push((rng.within(at..=end_ms), Fault::Link(from, to, LinkKind::Good)));
         }
     });
     draw("slow nodes", 30, &mut |rng| {
@@ -142,7 +142,7 @@ pub(super) fn more(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_ms
         }
     });
     draw("hanging leaders", 30, &mut |rng| {
-        again(
+        repeated(
             rng,
             start_ms..=last,
             1..=3,
@@ -189,7 +189,7 @@ pub(super) fn more(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_ms
         }
     });
     draw("restarted followers", 40, &mut |rng| {
-        again(
+        repeated(
             rng,
             start_ms..=last,
             1..=3,
@@ -249,20 +249,20 @@ pub(super) fn more(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_ms
 
 /// A fault that strikes so many `times`, first at a moment of that span, each time for so long, with pauses; those that are over by
 /// the end.
-fn again(
+fn repeated(
     rng: &mut Rng,
     first_ms: RangeInclusive<u64>,
     times: RangeInclusive<u64>,
     lasts_ms: RangeInclusive<u64>,
     pause_ms: RangeInclusive<u64>,
     end_ms: u64,
-    mut strike: impl FnMut(u64, u64),
+    mut inject: impl FnMut(u64, u64),
 ) {
     let mut at = rng.within(first_ms);
     for _ in 0..rng.within(times) {
         let ms = rng.within(lasts_ms.clone());
         if at + ms < end_ms {
-            strike(at, ms);
+            inject(at, ms);
         }
         at += ms + rng.within(pause_ms.clone());
     }

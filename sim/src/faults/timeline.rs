@@ -10,14 +10,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use crate::faults::Fault;
-use crate::support::trace::{self, Who};
+use crate::support::trace::{self, Origin};
 
 /// Syncs that take less are no trouble.
 const SLOW_SYNC_MS: u64 = 20;
 
 /// Something worth telling.
 #[derive(Clone, Debug, PartialEq)]
-pub enum What {
+pub enum EventKind {
     /// A fault struck.
     Fault(Fault),
     /// Whom a fault aimed at the leader has met.
@@ -90,12 +90,12 @@ pub struct Attempt {
     /// Virtual milliseconds when it was asked.
     pub asked_ms: u64,
     /// What was heard.
-    pub heard: Heard,
+    pub heard: AttemptResult,
 }
 
 /// What a client heard.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Heard {
+pub enum AttemptResult {
     /// It is done.
     Done,
     /// It is refused: HTTP's number and the code.
@@ -103,7 +103,7 @@ pub enum Heard {
     /// The node can't say: HTTP's number.
     Unsure(u16),
     /// Nothing at all.
-    Silence,
+    NoResponse,
 }
 
 /// An event: virtual milliseconds, whose, what.
@@ -112,9 +112,9 @@ pub struct Event {
     /// When, in virtual milliseconds.
     pub at_ms: u64,
     /// On whose behalf.
-    pub who: Who,
+    pub who: Origin,
     /// What.
-    pub what: What,
+    pub what: EventKind,
 }
 
 /// All events of a run, in the order in which they happened.
@@ -131,7 +131,7 @@ impl Timeline {
     pub fn faults(&self) -> BTreeMap<&'static str, u64> {
         let mut counts = BTreeMap::new();
         for event in &self.events {
-            if let What::Fault(fault) = &event.what {
+            if let EventKind::Fault(fault) = &event.what {
                 *counts.entry(fault.name()).or_default() += 1;
             }
         }
@@ -142,28 +142,28 @@ impl Timeline {
     pub fn nodes(&self, founders: u64) -> Vec<u64> {
         let mut nodes: BTreeSet<u64> = (1..=founders).collect();
         nodes.extend(self.events.iter().filter_map(|event| match event.what {
-            What::Fault(Fault::Join(node)) => Some(node),
+            EventKind::Fault(Fault::Join(node)) => Some(node),
             _ => None,
         }));
         nodes.into_iter().collect()
     }
 
     /// What a node was until the end, and from when to when, in order. A process that has just begun is nothing yet.
-    pub fn life(&self, node: u64, end_ms: u64) -> Vec<(Range<u64>, Spell)> {
+    pub fn life(&self, node: u64, end_ms: u64) -> Vec<(Range<u64>, NodePhase)> {
         let mut life = Vec::new();
-        let mut now = Some((0, Spell::Off("not started yet".into())));
+        let mut now = Some((0, NodePhase::Off("not started yet".into())));
         for event in self.of(node) {
             let next = match &event.what {
-                What::Up => None,
-                What::Down => Some(Spell::Off("killed, or without power".into())),
-                What::Stopped(why) => Some(Spell::Off(format!("it stopped by itself: {why}"))),
-                What::Role { role, term } => Some(Spell::Is(*role, *term)),
+                EventKind::Up => None,
+                EventKind::Down => Some(NodePhase::Off("killed, or without power".into())),
+                EventKind::Stopped(why) => Some(NodePhase::Off(format!("it stopped by itself: {why}"))),
+                EventKind::Role { role, term } => Some(NodePhase::Is(*role, *term)),
                 _ => continue,
             };
             let before = std::mem::replace(&mut now, next.map(|next| (event.at_ms, next)));
-            life.extend(before.map(|(since, spell)| (since..event.at_ms, spell)));
+            life.extend(before.map(|(since, phase)| (since..event.at_ms, phase)));
         }
-        life.extend(now.map(|(since, spell)| (since..end_ms, spell)));
+        life.extend(now.map(|(since, phase)| (since..end_ms, phase)));
         life
     }
 
@@ -171,13 +171,13 @@ impl Timeline {
     pub fn of(&self, node: u64) -> impl Iterator<Item = &Event> {
         self.events
             .iter()
-            .filter(move |event| event.who == Who::Node(node))
+            .filter(move |event| event.who == Origin::Node(node))
     }
 }
 
 /// What a node is for a while.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Spell {
+pub enum NodePhase {
     /// No process runs, and why.
     Off(String),
     /// It takes itself for this, in this term.
@@ -200,8 +200,8 @@ pub fn cuts(events: &[Event]) -> Vec<Cut> {
     let (mut open, mut over): (Vec<Cut>, Vec<Cut>) = Default::default();
     for event in events {
         let ended = open.extract_if(.., |cut| match &event.what {
-            What::Quiet | What::Fault(Fault::Heal) => true,
-            What::Fault(Fault::Ends(ended)) => cut.fault == **ended,
+            EventKind::Quiet | EventKind::Fault(Fault::Heal) => true,
+            EventKind::Fault(Fault::Ends(ended)) => cut.fault == **ended,
             _ => false,
         });
         over.extend(ended.map(|cut| Cut {
@@ -209,8 +209,8 @@ pub fn cuts(events: &[Event]) -> Vec<Cut> {
             ..cut
         }));
         let (fault, leader) = match &event.what {
-            What::Aimed(leader) => (Fault::IsolateLeader, Some(*leader)),
-            What::Fault(fault) if fault.cuts() => (fault.clone(), None),
+            EventKind::Aimed(leader) => (Fault::IsolateLeader, Some(*leader)),
+            EventKind::Fault(fault) if fault.cuts() => (fault.clone(), None),
             _ => continue,
         };
         open.push(Cut {
@@ -240,11 +240,11 @@ pub fn end() -> Timeline {
 }
 
 /// Adds an event, here and now as the trace has it.
-pub fn note(what: What) {
+pub fn note(what: EventKind) {
     let (at_ms, who) = trace::current();
     CURRENT.with(|current| {
         if let Some(timeline) = &mut *current.borrow_mut() {
-            if let (Who::Node(node), What::Up) = (who, &what) {
+            if let (Origin::Node(node), EventKind::Up) = (who, &what) {
                 timeline.begun.push((node, at_ms));
             }
             timeline.events.push(Event { at_ms, who, what });
@@ -270,7 +270,7 @@ pub fn started(place: &mut usize) -> Vec<(u64, u64)> {
 /// Notes a sync, if it was trouble.
 pub fn sync(ms: u64, failed: bool) {
     if failed || ms >= SLOW_SYNC_MS {
-        note(What::Sync { ms, failed });
+        note(EventKind::Sync { ms, failed });
     }
 }
 
@@ -280,15 +280,15 @@ mod tests {
 
     #[test]
     fn notes_go_to_the_timeline_of_their_thread_in_order() {
-        note(What::Up);
+        note(EventKind::Up);
         begin();
         trace::begin(None);
-        trace::enter(7, Who::Node(2));
-        note(What::Up);
+        trace::enter(7, Origin::Node(2));
+        note(EventKind::Up);
         sync(SLOW_SYNC_MS - 1, false);
         sync(1, true);
-        trace::enter(9, Who::World);
-        note(What::Fault(Fault::Heal));
+        trace::enter(9, Origin::World);
+        note(EventKind::Fault(Fault::Heal));
         trace::end();
         let timeline = end();
         assert_eq!(timeline.events.len(), 3);

@@ -19,7 +19,7 @@ use server::start::{NodeConfig, start};
 use crate::case::Case;
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::{Machine, Program, ip};
-use crate::faults::timeline::{self, Role, What};
+use crate::faults::timeline::{self, EventKind, Role};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use crate::workload::genesis::EPOCH_LENGTH_MS;
@@ -36,7 +36,7 @@ const LOOK: Duration = Duration::from_millis(20);
 
 /// What is seen of the nodes from within.
 #[derive(Default)]
-pub struct Seen {
+pub struct ClusterView {
     /// The ledger's running digest at each log index at which some node was seen, and by whom.
     states: BTreeMap<u64, (u64, String)>,
     /// Who leads, as each node last said, and in which term.
@@ -47,14 +47,14 @@ pub struct Seen {
     /// With the life that each is of.
     gateways: BTreeMap<u64, (u64, Gateway)>,
     /// What each ledger that computes wrongly led to.
-    wrong: BTreeMap<u64, Wrong>,
+    wrong: BTreeMap<u64, Divergence>,
     /// What broke a promise.
     pub violations: Vec<Violation>,
 }
 
 /// Whether a node whose ledger computes wrongly knows it.
 #[derive(Default)]
-struct Wrong {
+struct Divergence {
     /// Since when its state is another than the others', and it has raised no alarm.
     since_ms: Option<u64>,
     /// For how long it has heard of entries since.
@@ -68,9 +68,9 @@ struct Wrong {
 }
 
 /// Shared by the nodes' processes and the world.
-pub type Shared = Arc<Mutex<Seen>>;
+pub type Shared = Arc<Mutex<ClusterView>>;
 
-impl Seen {
+impl ClusterView {
     fn violate(&mut self, checker: &'static str, what: String) {
         let (at_ms, _) = trace::current();
         trace::record(format_args!("VIOLATION {checker}: {what}"));
@@ -97,7 +97,7 @@ impl Seen {
     }
 
     /// A node whose ledger computes wrongly says so before long.
-    fn look_at_wrong(&mut self, node: u64, applied: Option<u64>, state: &str, alarmed: bool) {
+    fn observe_corrupt(&mut self, node: u64, applied: Option<u64>, state: &str, alarmed: bool) {
         let (at_ms, _) = trace::current();
         let wrong = self.wrong.entry(node).or_default();
         let passed_ms = at_ms - std::mem::replace(&mut wrong.looked_ms, at_ms);
@@ -181,7 +181,7 @@ const SMALL_BODY: usize = 8 << 10;
 
 /// What all nodes of a run have in common.
 #[derive(Clone)]
-pub struct Common {
+pub struct ClusterSetup {
     seed: u64,
     /// How it is configured.
     pub cluster: Cluster,
@@ -193,7 +193,7 @@ pub struct Common {
     seen: Shared,
 }
 
-impl Common {
+impl ClusterSetup {
     /// A cluster as the case's seed draws it, of its founders and of others that may join.
     pub fn new(case: &Case, joiners: &BTreeSet<u64>, seen: Shared) -> Result<Self, String> {
         let (seed, founders) = (case.seed, case.nodes);
@@ -251,7 +251,7 @@ impl Common {
             gateways: vec![public(&key(seed, "gateway", 0))],
             development: true,
         };
-        Ok(Common {
+        Ok(ClusterSetup {
             seed,
             cluster,
             genesis,
@@ -299,13 +299,13 @@ impl Common {
 
 /// What was last noted of a node for the timeline.
 #[derive(Default)]
-struct Drawn {
+struct LastRecorded {
     role: Option<(Role, u64)>,
     certified: Option<(u64, u64)>,
     alarms: usize,
 }
 
-impl Drawn {
+impl LastRecorded {
     /// Notes what has changed.
     fn look(&mut self, id: u64, status: &NodeStatus, certified: Option<(u64, u64)>) {
         let role = match status.leader {
@@ -314,7 +314,7 @@ impl Drawn {
             None => Role::Seeks,
         };
         if self.role.replace((role, status.term)) != Some((role, status.term)) {
-            timeline::note(What::Role {
+            timeline::note(EventKind::Role {
                 role,
                 term: status.term,
             });
@@ -322,16 +322,16 @@ impl Drawn {
         if let Some((index, head)) = certified
             && std::mem::replace(&mut self.certified, certified) != certified
         {
-            timeline::note(What::Certified(index, head));
+            timeline::note(EventKind::Certified(index, head));
         }
         for alarm in status.alarms.iter().skip(self.alarms) {
-            timeline::note(What::Alarm(alarm.clone()));
+            timeline::note(EventKind::Alarm(alarm.clone()));
         }
         self.alarms = status.alarms.len();
     }
 }
 
-async fn node(common: Common, machine: Machine) -> Result<(), String> {
+async fn node(common: ClusterSetup, machine: Machine) -> Result<(), String> {
     let (id, life) = (machine.id, machine.boot);
     let (config, seen) = (common.config(id), common.seen);
     let wrong = config.falsify.is_some_and(|how| how.is_of_ledger());
@@ -353,7 +353,7 @@ async fn node(common: Common, machine: Machine) -> Result<(), String> {
     let node = start(config, seams).await.map_err(|e| e.to_string())?;
     let gateway = node.gateway().clone();
     seen.lock().gateways.insert(id, (life, gateway.clone()));
-    let mut drawn = Drawn::default();
+    let mut drawn = LastRecorded::default();
     let look = async {
         loop {
             let status = gateway.status();
@@ -369,7 +369,7 @@ async fn node(common: Common, machine: Machine) -> Result<(), String> {
             {
                 let mut seen = seen.lock();
                 if wrong {
-                    seen.look_at_wrong(id, applied, &state, !status.alarms.is_empty());
+                    seen.observe_corrupt(id, applied, &state, !status.alarms.is_empty());
                 } else {
                     seen.look(id, applied, state);
                 }
@@ -396,18 +396,18 @@ async fn node(common: Common, machine: Machine) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::support::trace::Who;
+    use crate::support::trace::Origin;
 
     /// When the complaint came, if a node with a wrong ledger is looked at every 20 ms until then, and applies an entry
     /// every so often, from a moment on.
     fn told_ms(from_ms: u64, every_ms: u64, until_ms: u64) -> Option<u64> {
         trace::begin(None);
-        let mut seen = Seen::default();
+        let mut seen = ClusterView::default();
         for at_ms in (1_000..until_ms).step_by(20) {
-            trace::enter(at_ms, Who::Node(2));
+            trace::enter(at_ms, Origin::Node(2));
             let applied = at_ms.saturating_sub(from_ms).div_ceil(every_ms);
             seen.look(1, Some(applied), "right".into());
-            seen.look_at_wrong(2, Some(applied), "wrong", false);
+            seen.observe_corrupt(2, Some(applied), "wrong", false);
         }
         trace::end();
         assert!(seen.violations.len() <= 1, "told once");

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use crate::env::disk::Loss;
 use crate::env::world::World;
 use crate::faults::Fault;
-use crate::harness::cluster::Seen;
+use crate::harness::cluster::ClusterView;
 use crate::support::rng::{PerMillion, Rng};
 use crate::workload::roster;
 
@@ -28,29 +28,29 @@ const SENT_WITHIN_MS: u64 = 3_000;
 const OFF_MS: RangeInclusive<u64> = 1..=4_000;
 
 /// What a seed has of it.
-pub(crate) struct Aftermath {
+pub(crate) struct FinalPhaseFaults {
     /// Who is off, until the roster says that it is missed no more.
     away: Option<u64>,
     /// Who is back, and until when a snapshot that is sent to it breaks off.
     back: Option<(u64, u64)>,
     rng: Rng,
     roster: roster::Shared,
-    seen: Arc<Mutex<Seen>>,
+    seen: Arc<Mutex<ClusterView>>,
 }
 
-impl Aftermath {
+impl FinalPhaseFaults {
     /// `all_well` says whether everybody can be done without for a while: all founders vote, nothing is damaged, no ledger is wrong.
     pub(crate) fn draw(
         seed: u64,
         nodes: u64,
         all_well: bool,
         roster: roster::Shared,
-        seen: Arc<Mutex<Seen>>,
+        seen: Arc<Mutex<ClusterView>>,
     ) -> Self {
         let mut absence = Rng::fork(seed, "absence");
         let away = (all_well && absence.chance(PerMillion::percent(50))).then(|| absence.within(1..=nodes));
         roster.lock().away = away;
-        Aftermath {
+        FinalPhaseFaults {
             away,
             back: None,
             rng: Rng::fork(seed, "a leader loses power in the end"),
@@ -69,10 +69,10 @@ impl Aftermath {
         let now = world.now_ms();
         if let Some(node) = self.away {
             if now == world.quiet_from_ms() {
-                world.befall(now, power_loss(node));
+                world.schedule(now, power_loss(node));
             }
             if self.roster.lock().away.is_none() {
-                world.befall(now, Fault::Start(node));
+                world.schedule(now, Fault::Start(node));
                 self.away = None;
                 self.back = Some((node, now + SENT_WITHIN_MS));
             }
@@ -82,7 +82,7 @@ impl Aftermath {
                 self.back = None;
                 let others = self.roster.lock().members.clone();
                 for other in others.into_iter().filter(|other| *other != node) {
-                    world.befall(now, Fault::Reset(node, other));
+                    world.schedule(now, Fault::Reset(node, other));
                 }
                 return Some("a snapshot that was sent broke off");
             }
@@ -98,8 +98,8 @@ impl Aftermath {
         let members = self.roster.lock().members.clone();
         let falls = |node: &u64| *node == leader || (all && self.away != Some(*node));
         for node in members.into_iter().filter(falls) {
-            world.befall(dies, power_loss(node));
-            world.befall(dies + self.rng.within(OFF_MS), Fault::Start(node));
+            world.schedule(dies, power_loss(node));
+            world.schedule(dies + self.rng.within(OFF_MS), Fault::Start(node));
         }
         Some(match all {
             true => "all lost power behind their last block",

@@ -12,7 +12,7 @@ use tracing_subscriber::layer::SubscriberExt;
 
 use crate::case::report::Report;
 use crate::faults::timeline;
-use crate::support::trace::{self, Who};
+use crate::support::trace::{self, Origin};
 use crate::support::watchdog;
 
 /// What of the code under test is traced: all of ours, and of openraft what it warns of. Its other lines cost
@@ -25,7 +25,7 @@ thread_local! {
 
 /// What is written of a run.
 #[derive(Args, Clone, Debug, Default)]
-pub struct Around {
+pub struct OutputArgs {
     /// Prints one JSON object.
     #[arg(long)]
     pub json: bool,
@@ -37,12 +37,12 @@ pub struct Around {
     pub traced: Option<String>,
 }
 
-impl Around {
+impl OutputArgs {
     /// A report alone, as JSON or in words.
-    pub fn telling(json: bool) -> Self {
-        Around {
+    pub fn with_json(json: bool) -> Self {
+        OutputArgs {
             json,
-            ..Around::default()
+            ..OutputArgs::default()
         }
     }
 
@@ -108,7 +108,7 @@ fn catch_panics() {
             });
             trace::record(format_args!("PANIC {what}"));
             // A panic of the simulator itself ends the run without a report: it must be seen.
-            if noted.is_none() || who == Who::World {
+            if noted.is_none() || who == Origin::World {
                 before(info);
             }
         }));

@@ -15,12 +15,12 @@ use crate::case::report::Report;
 use crate::env::world::{Setup, World};
 use crate::faults::Fault;
 use crate::faults::timeline;
-use crate::harness::cluster::{Common, Seen};
-use crate::harness::final_phase_faults::Aftermath;
+use crate::harness::cluster::{ClusterSetup, ClusterView};
+use crate::harness::final_phase_faults::FinalPhaseFaults;
 use crate::harness::ledger_fuzz;
 use crate::harness::observer::Observer;
 use crate::support::rng::{PerMillion, Rng};
-use crate::support::trace::{self, Who};
+use crate::support::trace::{self, Origin};
 use crate::workload;
 use crate::workload::roster::Roster;
 
@@ -56,7 +56,7 @@ impl Case {
 /// planted bug it counts who notices. If none is awaited the first complaint ends it.
 pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
     let (seed, nodes) = (case.seed, case.nodes);
-    let seen: Arc<Mutex<Seen>> = Arc::default();
+    let seen: Arc<Mutex<ClusterView>> = Arc::default();
     let history: Arc<Mutex<History>> = Arc::default();
     let plan = case.plan();
     let damaged = plan.damaged();
@@ -69,7 +69,7 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
     for node in liars {
         observer.watch.distrust_signer(node);
     }
-    let common = Common::new(case, &plan.joiners(), Arc::clone(&seen)).map_err(io::Error::other)?;
+    let common = ClusterSetup::new(case, &plan.joiners(), Arc::clone(&seen)).map_err(io::Error::other)?;
     let still = |(_, fault): &(u64, Fault)| !matches!(fault, Fault::Clock(..));
     let idle = plan.steps.iter().all(still) && Rng::fork(seed, "idle").chance(PerMillion::percent(20));
     // With one node off the others are a majority, as long as all founders vote, and nothing else keeps one from working.
@@ -77,7 +77,8 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
     let whole = plan.at_risk().is_empty() && nodes >= 3;
     let unmoved = whole && plan.orders().iter().all(moves_nobody);
     let all_well = unmoved && corrupt.is_empty();
-    let mut aftermath = Aftermath::draw(seed, nodes, all_well, Arc::clone(&roster), Arc::clone(&seen));
+    let mut final_faults =
+        FinalPhaseFaults::draw(seed, nodes, all_well, Arc::clone(&roster), Arc::clone(&seen));
     let load = workload::Options {
         seed,
         cluster: common.id(),
@@ -117,12 +118,12 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
     let (mut broken_at, mut left_alone) = (None, false);
     let mut healed_ms = HEALED_MS;
     healed_ms += u64::from(idle) * IDLE_MS;
-    healed_ms += u64::from(aftermath.is_one_away()) * AWAY_MS;
+    healed_ms += u64::from(final_faults.is_one_away()) * AWAY_MS;
     healed_ms += u64::from(whole) * ORPHANS_MS;
     healed_ms += u64::from(common.seals_after().is_some()) * HELD_MS;
     while !world.clients_done() && world.now_ms() < world.quiet_from_ms() + healed_ms {
         world.step()?;
-        if let Some(lost) = aftermath.look(&mut world) {
+        if let Some(lost) = final_faults.look(&mut world) {
             observer.watch.count(lost, 1);
         }
         observer.look(&world);
@@ -148,7 +149,7 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
     let failed = world.clients_failed();
     let at_ms = world.now_ms();
     let done = world.clients_done();
-    let felt = world.stops().iter().filter(|stop| stop.felt_disk).count();
+    let felt = world.stops().iter().filter(|stop| stop.disk_fault).count();
     observer
         .watch
         .count("a node stopped by a disk fault", felt as u64);
@@ -158,7 +159,7 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
     let mut history = history.lock();
     history.began = timeline::started(&mut 0);
     // The ledger applies logs once more here. If it panics over one, the panic is noted, and the other is judged all the same.
-    trace::enter(at_ms, Who::World);
+    trace::enter(at_ms, Origin::World);
     let concluded = catch_unwind(AssertUnwindSafe(|| observer.conclude(at_ms, &history)));
     let alone = catch_unwind(|| ledger_fuzz::judge(seed))
         .unwrap_or_default()

@@ -24,7 +24,7 @@ thread_local! {
 struct Trace {
     hash: Sha256,
     now_ms: u64,
-    who: Who,
+    who: Origin,
     /// Both in words, once there was something to tell.
     stamp: String,
     line: String,
@@ -35,7 +35,7 @@ struct Trace {
 
 /// On whose behalf something happens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Who {
+pub enum Origin {
     /// The simulated world itself.
     World,
     /// A node, by its number.
@@ -44,12 +44,12 @@ pub enum Who {
     Clients,
 }
 
-impl fmt::Display for Who {
+impl fmt::Display for Origin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Who::World => f.write_str("world"),
-            Who::Node(id) => write!(f, "n{id}"),
-            Who::Clients => f.write_str("client"),
+            Origin::World => f.write_str("world"),
+            Origin::Node(id) => write!(f, "n{id}"),
+            Origin::Clients => f.write_str("client"),
         }
     }
 }
@@ -71,7 +71,7 @@ pub fn begin(log: Option<Box<dyn std::io::Write>>) {
         *current.borrow_mut() = Some(Trace {
             hash: Sha256::new(),
             now_ms: 0,
-            who: Who::World,
+            who: Origin::World,
             stamp: String::new(),
             line: String::new(),
             recent: VecDeque::with_capacity(KEPT),
@@ -95,7 +95,7 @@ pub fn end() -> Option<Summary> {
 }
 
 /// From here on, what happens happens at this time and on this behalf.
-pub fn enter(now_ms: u64, who: Who) {
+pub fn enter(now_ms: u64, who: Origin) {
     CURRENT.with(|current| {
         if let Some(trace) = &mut *current.borrow_mut()
             && (trace.now_ms, trace.who) != (now_ms, who)
@@ -107,12 +107,12 @@ pub fn enter(now_ms: u64, who: Who) {
 }
 
 /// Virtual time in milliseconds, and on whose behalf this thread acts.
-pub fn current() -> (u64, Who) {
+pub fn current() -> (u64, Origin) {
     CURRENT.with(|current| {
         current
             .borrow()
             .as_ref()
-            .map_or((0, Who::World), |trace| (trace.now_ms, trace.who))
+            .map_or((0, Origin::World), |trace| (trace.now_ms, trace.who))
     })
 }
 
@@ -191,9 +191,9 @@ mod tests {
 
     fn sample(last: &str) -> Summary {
         begin(None);
-        enter(1_234, Who::Node(2));
+        enter(1_234, Origin::Node(2));
         record(format_args!("one"));
-        enter(1_235, Who::World);
+        enter(1_235, Origin::World);
         record(format_args!("{last}"));
         end().unwrap()
     }

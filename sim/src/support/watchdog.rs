@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::support::trace::Who;
+use crate::support::trace::Origin;
 
 /// The promise that such code breaks: runs end.
 pub const CHECKER: &str = "the run";
@@ -26,13 +26,13 @@ static WHOSE: AtomicU64 = AtomicU64::new(NOBODY);
 const NOBODY: u64 = u64::MAX;
 
 /// A machine's turn begins.
-pub fn turn(now_ms: u64, who: Who) {
+pub fn turn(now_ms: u64, who: Origin) {
     TURNS.fetch_add(1, Ordering::Relaxed);
     NOW_MS.store(now_ms, Ordering::Relaxed);
     let whose = match who {
-        Who::Node(node) => node,
-        Who::Clients => 0,
-        Who::World => NOBODY,
+        Origin::Node(node) => node,
+        Origin::Clients => 0,
+        Origin::World => NOBODY,
     };
     WHOSE.store(whose, Ordering::Relaxed);
 }
@@ -74,9 +74,9 @@ pub fn begin(seed: u64, json: bool) -> Watchdog {
 
 fn report(seed: u64, at_ms: u64, whose: u64, json: bool) -> String {
     let who = if whose == 0 {
-        Who::Clients
+        Origin::Clients
     } else {
-        Who::Node(whose)
+        Origin::Node(whose)
     };
     let what = format!(
         "{who} has kept the thread for {} s without awaiting anything, and time stands still",

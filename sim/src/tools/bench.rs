@@ -7,7 +7,7 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::case::Case;
-use crate::harness::run::Around;
+use crate::harness::run::OutputArgs;
 
 /// What is asked of five nodes under client load.
 pub const TARGET: f64 = 20.0;
@@ -74,7 +74,7 @@ pub fn run(args: &BenchArgs, clients: u64) -> io::Result<Speed> {
         ..Case::default()
     };
     let before_s = cpu_s();
-    let report = Around::telling(args.json).run(args.seed, || case.run())?;
+    let report = OutputArgs::with_json(args.json).run(args.seed, || case.run())?;
     let cpu_s = cpu_s().zip(before_s).map(|(after, before)| after - before);
     #[expect(
         clippy::cast_precision_loss,

@@ -10,7 +10,7 @@ use clap::Args;
 use parking_lot::Mutex;
 use serde::Serialize;
 
-use crate::faults::words;
+use crate::faults::syntax;
 use crate::support::child::{self, Outcome};
 use crate::support::watchdog;
 
@@ -56,7 +56,7 @@ fn read_range(text: &str) -> Result<Range<u64>, String> {
 
 /// A seed that failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Failed {
+pub struct FailedSeed {
     /// Which.
     pub seed: u64,
     /// The first promise that broke.
@@ -67,9 +67,9 @@ pub struct Failed {
     pub what: String,
 }
 
-impl fmt::Display for Failed {
+impl fmt::Display for FailedSeed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Failed {
+        let FailedSeed {
             seed,
             checker,
             at_ms,
@@ -84,7 +84,7 @@ impl fmt::Display for Failed {
 
 /// What the seeds found together.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Found {
+pub struct Exploration {
     /// Whether no seed failed, and all was reached that should be.
     pub ok: bool,
     /// Seeds that ran.
@@ -94,7 +94,7 @@ pub struct Found {
     /// Virtual seconds that passed in all of them.
     pub virtual_s: f64,
     /// Failing seeds, in order.
-    pub failed: Vec<Failed>,
+    pub failed: Vec<FailedSeed>,
     /// How many seeds each kind of fault struck in.
     pub faults: BTreeMap<String, u64>,
     /// How many seeds reached each state.
@@ -106,7 +106,7 @@ pub struct Found {
     disasters: bool,
 }
 
-impl Found {
+impl Exploration {
     fn add(&mut self, seed: u64, outcome: Outcome) {
         self.seeds += 1;
         self.virtual_s += outcome.virtual_s;
@@ -120,7 +120,7 @@ impl Found {
         }
         if let Some(first) = outcome.violations.into_iter().next() {
             let child::Violation { at_ms, checker, what } = first;
-            self.failed.push(Failed {
+            self.failed.push(FailedSeed {
                 seed,
                 checker,
                 at_ms,
@@ -137,7 +137,7 @@ impl Found {
         )]
         let seeds = self.seeds as f64;
         self.seeds_per_s = seeds / wall_s.max(0.001);
-        let faults = words::names().filter(|name| !self.disasters && !self.faults.contains_key(*name));
+        let faults = syntax::names().filter(|name| !self.disasters && !self.faults.contains_key(*name));
         let states = states.iter().filter(|state| !self.states.contains_key(**state));
         let states = states.map(|state| (*state).to_owned());
         self.unreached = faults.map(str::to_owned).chain(states).collect();
@@ -145,7 +145,7 @@ impl Found {
     }
 }
 
-impl fmt::Display for Found {
+impl fmt::Display for Exploration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let list = |counts: &BTreeMap<String, u64>| {
             let list: Vec<String> = counts.iter().map(|(what, n)| format!("{what} {n}")).collect();
@@ -196,15 +196,15 @@ impl fmt::Display for Found {
 }
 
 /// Explores. Progress goes to standard error.
-pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Found> {
+pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Exploration> {
     #[expect(clippy::disallowed_methods, reason = "wall time is reported, never acted on")]
     let began = std::time::Instant::now();
     let seeds = args.seeds.clone().count();
     let limit = Duration::from_secs(args.limit_s);
     let me = std::env::current_exe()?;
-    let found = Mutex::new(Found {
+    let found = Mutex::new(Exploration {
         disasters: args.disasters,
-        ..Found::default()
+        ..Exploration::default()
     });
     let command = if args.disasters { "disaster" } else { "run" };
     let done = child::each(
@@ -240,7 +240,7 @@ pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Found> {
     clippy::cast_precision_loss,
     reason = "shown to people; nothing is computed from it"
 )]
-fn progress(found: &Found, of: usize, wall_s: f64) {
+fn progress(found: &Exploration, of: usize, wall_s: f64) {
     let mut err = io::stderr().lock();
     // Progress that no one can see is no reason to stop.
     let _ = write!(
@@ -250,7 +250,7 @@ fn progress(found: &Found, of: usize, wall_s: f64) {
         found.seeds as f64 / wall_s.max(0.001),
         found.failed.len(),
         found.faults.len(),
-        words::names().count()
+        syntax::names().count()
     );
     let _ = err.flush();
 }
@@ -283,9 +283,9 @@ mod tests {
 
     #[test]
     fn what_many_seeds_never_reach_is_a_failure() {
-        let all = words::names;
+        let all = syntax::names;
         let explore = |seeds: u64, faults: &dyn Fn() -> Outcome, states: &[&str]| {
-            let mut found = Found::default();
+            let mut found = Exploration::default();
             (0..seeds).for_each(|seed| found.add(seed, faults()));
             found.finish(states, 1.0);
             found
@@ -305,7 +305,7 @@ mod tests {
 
     #[test]
     fn failing_seeds_are_listed_in_order_with_what_broke_first() {
-        let mut found = Found::default();
+        let mut found = Exploration::default();
         found.add(9, outcome([].into_iter(), &["durability", "agreement"]));
         found.add(3, outcome([].into_iter(), &["liveness"]));
         found.add(4, outcome([].into_iter(), &[]));
@@ -322,7 +322,7 @@ mod tests {
                 .to_string()
                 .contains("2 seeds FAILED: `sim shrink --seed 3`")
         );
-        let mut late = Found::default();
+        let mut late = Exploration::default();
         late.add(5, outcome([].into_iter(), &[watchdog::CHECKER]));
         late.finish(&[], 1.0);
         let told = late.to_string();

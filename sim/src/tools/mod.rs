@@ -4,4 +4,4 @@ pub mod bench;
 pub mod explore;
 pub mod html;
 pub mod shrink;
-pub mod story;
+pub mod text_report;

@@ -250,9 +250,12 @@ impl Shrink<'_> {
                     case.nodes = nodes;
                     let joiners = case.joiners();
                     case.steps.retain_mut(|(_, fault)| fits(fault, nodes, &joiners));
-                    let bearable = Case::bearable(nodes);
+                    let tolerated_faulty = Case::tolerated_faulty(nodes);
                     let wrong = std::mem::take(&mut case.corrupt).into_iter();
-                    case.corrupt = wrong.filter(|(node, _)| *node <= nodes).take(bearable).collect();
+                    case.corrupt = wrong
+                        .filter(|(node, _)| *node <= nodes)
+                        .take(tolerated_faulty)
+                        .collect();
                 })
             {
                 return;

@@ -8,8 +8,8 @@ use server::byzantine::{Falsify, Wrong};
 use crate::case::Case;
 use crate::case::report::Report;
 use crate::faults::Fault;
-use crate::faults::timeline::{Event, Heard, Role, Spell, What};
-use crate::support::trace::Who;
+use crate::faults::timeline::{AttemptResult, Event, EventKind, NodePhase, Role};
+use crate::support::trace::Origin;
 
 /// Requests told one by one before the first broken promise; the others are only counted.
 const REQUESTS: usize = 12;
@@ -17,7 +17,7 @@ const REQUESTS: usize = 12;
 const TRACE: usize = 25;
 
 /// Tells it.
-pub fn tell(case: &Case, report: &Report) -> String {
+pub fn render(case: &Case, report: &Report) -> String {
     let mut out = String::new();
     let mut line = |text: String| {
         out.push_str(text.trim_end());
@@ -99,12 +99,12 @@ fn setting(case: &Case) -> String {
 fn told(report: &Report, broken_ms: Option<u64>) -> Vec<(u64, String, String)> {
     let events = &report.timeline.events;
     let asked_by = |event: &&Event| {
-        matches!(event.what, What::Attempt(_)) && broken_ms.is_some_and(|ms| event.at_ms <= ms)
+        matches!(event.what, EventKind::Attempt(_)) && broken_ms.is_some_and(|ms| event.at_ms <= ms)
     };
     let first_told = events.iter().filter(asked_by).count().saturating_sub(REQUESTS);
     let quiet_ms = events
         .iter()
-        .find(|event| event.what == What::Quiet)
+        .find(|event| event.what == EventKind::Quiet)
         .map(|event| event.at_ms);
     let mut asked = 0;
     let mut terms: BTreeMap<u64, u64> = BTreeMap::new();
@@ -113,25 +113,25 @@ fn told(report: &Report, broken_ms: Option<u64>) -> Vec<(u64, String, String)> {
         let mut tell = |what: String| lines.push((event.at_ms, name(event.who), what));
         match &event.what {
             // What makes everything well at the end is told once.
-            What::Fault(_) if quiet_ms == Some(event.at_ms) => {}
-            What::Fault(fault) => tell(fault.to_string()),
-            What::Aimed(node) | What::Removes(node) => tell(format!("that is n{node}")),
-            What::Quiet => {
+            EventKind::Fault(_) if quiet_ms == Some(event.at_ms) => {}
+            EventKind::Fault(fault) => tell(fault.to_string()),
+            EventKind::Aimed(node) | EventKind::Removes(node) => tell(format!("that is n{node}")),
+            EventKind::Quiet => {
                 tell(
                     "the planned faults are over; in the final checks nodes may be off and power may fail"
                         .into(),
                 );
             }
-            What::Up if event.at_ms > 0 => tell("starts".into()),
-            What::Stopped(why) if matches!(event.who, Who::Node(_)) => {
+            EventKind::Up if event.at_ms > 0 => tell("starts".into()),
+            EventKind::Stopped(why) if matches!(event.who, Origin::Node(_)) => {
                 tell(format!("stops by itself: {}", shortened(why, 160)))
             }
-            What::Role {
+            EventKind::Role {
                 role: Role::Leads,
                 term,
             } => {
                 // The same one is told once. With openraft a vote is for a term and a node, and the higher number wins.
-                let Who::Node(node) = event.who else { continue };
+                let Origin::Node(node) = event.who else { continue };
                 match terms.insert(*term, node) {
                     Some(before) if before == node => {}
                     Some(before) => tell(format!(
@@ -140,16 +140,16 @@ fn told(report: &Report, broken_ms: Option<u64>) -> Vec<(u64, String, String)> {
                     None => tell(format!("leads in term {term}")),
                 }
             }
-            What::Sync { failed: true, .. } => tell("a sync fails".into()),
-            What::Alarm(why) => tell(format!("raises an alarm: {}", shortened(why, 160))),
-            What::Attempt(attempt) if broken_ms.is_some_and(|ms| event.at_ms <= ms) => {
+            EventKind::Sync { failed: true, .. } => tell("a sync fails".into()),
+            EventKind::Alarm(why) => tell(format!("raises an alarm: {}", shortened(why, 160))),
+            EventKind::Attempt(attempt) if broken_ms.is_some_and(|ms| event.at_ms <= ms) => {
                 asked += 1;
                 if asked > first_told {
                     let heard = match &attempt.heard {
-                        Heard::Done => "it is done".into(),
-                        Heard::Refused(status, code) => format!("no: {status} {code}"),
-                        Heard::Unsure(status) => format!("it can't say: {status}"),
-                        Heard::Silence => "nothing".into(),
+                        AttemptResult::Done => "it is done".into(),
+                        AttemptResult::Refused(status, code) => format!("no: {status} {code}"),
+                        AttemptResult::Unsure(status) => format!("it can't say: {status}"),
+                        AttemptResult::NoResponse => "nothing".into(),
                     };
                     tell(format!(
                         "{} asked n{} {}, and hears: {heard}",
@@ -182,22 +182,22 @@ fn life(report: &Report, node: u64) -> String {
     let (mut failed, mut slow, mut certified) = (0_u64, 0_u64, None);
     for event in report.timeline.of(node) {
         match &event.what {
-            What::Up => starts += 1,
-            What::Down => kills += 1,
-            What::Stopped(_) => stops += 1,
-            What::Paused(until) => paused_ms += until - event.at_ms,
-            What::Sync { failed: true, .. } => failed += 1,
-            What::Sync { .. } => slow += 1,
-            What::Certified(index, head) => certified = Some((*index, *head)),
+            EventKind::Up => starts += 1,
+            EventKind::Down => kills += 1,
+            EventKind::Stopped(_) => stops += 1,
+            EventKind::Paused(until) => paused_ms += until - event.at_ms,
+            EventKind::Sync { failed: true, .. } => failed += 1,
+            EventKind::Sync { .. } => slow += 1,
+            EventKind::Certified(index, head) => certified = Some((*index, *head)),
             _ => {}
         }
     }
     let end_ms = report.timeline.events.last().map_or(0, |event| event.at_ms);
     let (mut led_ms, mut down_ms) = (0, 0);
-    for (lasts, spell) in report.timeline.life(node, end_ms) {
-        match spell {
-            Spell::Is(Role::Leads, _) => led_ms += lasts.end - lasts.start,
-            Spell::Off(_) if lasts.start > 0 => down_ms += lasts.end - lasts.start,
+    for (lasts, phase) in report.timeline.life(node, end_ms) {
+        match phase {
+            NodePhase::Is(Role::Leads, _) => led_ms += lasts.end - lasts.start,
+            NodePhase::Off(_) if lasts.start > 0 => down_ms += lasts.end - lasts.start,
             _ => {}
         }
     }
@@ -229,12 +229,12 @@ fn life(report: &Report, node: u64) -> String {
 fn heard(events: &[Event]) -> String {
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     for event in events {
-        if let What::Attempt(attempt) = &event.what {
+        if let EventKind::Attempt(attempt) = &event.what {
             let heard = match attempt.heard {
-                Heard::Done => "done",
-                Heard::Refused(..) => "refused",
-                Heard::Unsure(_) => "unsure",
-                Heard::Silence => "never answered",
+                AttemptResult::Done => "done",
+                AttemptResult::Refused(..) => "refused",
+                AttemptResult::Unsure(_) => "unsure",
+                AttemptResult::NoResponse => "never answered",
             };
             *counts.entry(heard).or_default() += 1;
         }
@@ -244,11 +244,11 @@ fn heard(events: &[Event]) -> String {
     format!("{total} requests: {}", parts.join(", "))
 }
 
-fn name(who: Who) -> String {
+fn name(who: Origin) -> String {
     match who {
-        Who::World => String::new(),
-        Who::Node(id) => format!("n{id}"),
-        Who::Clients => "client".into(),
+        Origin::World => String::new(),
+        Origin::Node(id) => format!("n{id}"),
+        Origin::Clients => "client".into(),
     }
 }
 
@@ -286,15 +286,15 @@ mod tests {
     use crate::faults::timeline::{Attempt, Timeline};
     use checkers::Violation;
 
-    fn event(at_ms: u64, who: Who, what: What) -> Event {
+    fn event(at_ms: u64, who: Origin, what: EventKind) -> Event {
         Event { at_ms, who, what }
     }
 
     #[test]
     fn a_story_says_what_happened_to_whom_and_what_broke() {
-        let n1 = Who::Node(1);
+        let n1 = Origin::Node(1);
         let attempt = |key: &str, heard| {
-            What::Attempt(Attempt {
+            EventKind::Attempt(Attempt {
                 key: key.into(),
                 node: 1,
                 action: "balancing.seal".into(),
@@ -303,20 +303,20 @@ mod tests {
             })
         };
         let events = vec![
-            event(0, n1, What::Up),
+            event(0, n1, EventKind::Up),
             event(
                 700,
                 n1,
-                What::Role {
+                EventKind::Role {
                     role: Role::Leads,
                     term: 1,
                 },
             ),
-            event(4_100, Who::Clients, attempt("c1-7", Heard::Done)),
-            event(5_000, Who::World, What::Fault(Fault::crash(1, None))),
-            event(5_000, n1, What::Down),
-            event(7_500, n1, What::Up),
-            event(9_000, Who::Clients, attempt("c1-8", Heard::Silence)),
+            event(4_100, Origin::Clients, attempt("c1-7", AttemptResult::Done)),
+            event(5_000, Origin::World, EventKind::Fault(Fault::crash(1, None))),
+            event(5_000, n1, EventKind::Down),
+            event(7_500, n1, EventKind::Up),
+            event(9_000, Origin::Clients, attempt("c1-8", AttemptResult::NoResponse)),
         ];
         let report = Report {
             seed: 9,
@@ -369,6 +369,6 @@ Which promise broke
 The last of the trace
      8.000 n1 the last
 ";
-        assert_eq!(tell(&case, &report), expected);
+        assert_eq!(render(&case, &report), expected);
     }
 }

@@ -19,11 +19,11 @@ use server::runtime::admin_command::{self, Order, Task};
 use super::Options;
 use crate::env::clock::{EPOCH_MS, Time};
 use crate::faults::Fault;
-use crate::faults::timeline::{self, What};
+use crate::faults::timeline::{self, EventKind};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use crate::workload::genesis::{node_key, peer, public};
-use crate::workload::http::{Answer, Http};
+use crate::workload::http::{Http, Response};
 use checkers::history::History;
 
 /// An envelope's life, in milliseconds.
@@ -60,7 +60,7 @@ pub struct Admin {
 impl Admin {
     /// Carries out all orders.
     pub async fn work(&mut self) {
-        let (mut renewed, mut in_vain) = (BTreeMap::new(), false);
+        let (mut renewed, mut failed) = (BTreeMap::new(), false);
         let mut orders = std::mem::take(&mut self.orders);
         while !orders.is_empty() {
             // A snapshot waits until blocks are certified: perhaps for the very key or vote that is overdue behind it.
@@ -72,12 +72,12 @@ impl Admin {
                 Fault::Join(node) => self.join(node).await,
                 Fault::Promote(node) => {
                     let action = Action::PromoteNode { node };
-                    self.say(action, "a learner was promoted").await;
+                    self.submit(action, "a learner was promoted").await;
                 }
                 Fault::Remove(node) => self.remove(node, "a node was removed").await,
                 Fault::RemoveLeader => {
                     let leader = self.leader().await;
-                    timeline::note(What::Removes(leader));
+                    timeline::note(EventKind::Removes(leader));
                     self.remove(leader, "the leader was removed").await;
                 }
                 Fault::RotateKey(node) => {
@@ -89,15 +89,15 @@ impl Admin {
                         key,
                         peer: None,
                     };
-                    self.say(action, "a key was replaced").await;
+                    self.submit(action, "a key was replaced").await;
                 }
                 Fault::Transfer(to) => self.transfer(to).await,
                 // Blocks may stay uncertified until something is sealed again: when a wrong node and two whose keys were
                 // taken away were to sign one. (Seed 46006.)
-                Fault::Snapshot(_) if in_vain && at < now => {}
+                Fault::Snapshot(_) if failed && at < now => {}
                 Fault::Snapshot(node) => {
                     let order = self.order(node, Task::Snapshot {}, "a snapshot was ordered");
-                    in_vain = !order.await;
+                    failed = !order.await;
                 }
                 // All else is no order.
                 _ => {}
@@ -105,7 +105,7 @@ impl Admin {
             self.load.roster.lock().open -= 1;
         }
         for (action, what) in self.wrong_orders(&renewed) {
-            if self.say(action, "an order that had to be refused").await {
+            if self.submit(action, "an order that had to be refused").await {
                 self.history.lock().oddities.push((self.time.now_ms(), what));
             }
         }
@@ -118,7 +118,7 @@ impl Admin {
         }
         let node = self.any_member();
         if self
-            .say(Action::RevokeNode { node }, "an order that had to be refused")
+            .submit(Action::RevokeNode { node }, "an order that had to be refused")
             .await
         {
             let what = format!("n{node} was removed while another one of three was off");
@@ -133,7 +133,7 @@ impl Admin {
             key: public(&node_key(self.load.seed, GUEST, 0)),
             peer: Some(peer(GUEST)),
         };
-        if self.say(action, "a node was registered that never came").await {
+        if self.submit(action, "a node was registered that never came").await {
             self.load.roster.lock().members.insert(GUEST);
         }
     }
@@ -215,17 +215,17 @@ impl Admin {
             peer: Some(peer),
         };
         if self.rng.chance(PerMillion::percent(25)) {
-            self.say(at(peer(STRANGER)), "a node was registered where it isn't")
+            self.submit(at(peer(STRANGER)), "a node was registered where it isn't")
                 .await;
             self.pause(0..=3_000).await;
         }
-        if self.say(at(peer(node)), "a node joined").await {
+        if self.submit(at(peer(node)), "a node joined").await {
             self.load.roster.lock().members.insert(node);
         }
     }
 
     async fn remove(&mut self, node: u64, counted: &'static str) {
-        if self.say(Action::RevokeNode { node }, counted).await {
+        if self.submit(Action::RevokeNode { node }, counted).await {
             let mut roster = self.load.roster.lock();
             roster.members.remove(&node);
             roster.left.insert(node);
@@ -279,7 +279,7 @@ impl Admin {
     }
 
     /// Has an action done through the log, however long it takes; says whether it was not refused, and counts it then.
-    async fn say(&mut self, action: Action, counted: &'static str) -> bool {
+    async fn submit(&mut self, action: Action, counted: &'static str) -> bool {
         trace::record(format_args!("the admin says {action:?}"));
         let mut nonce = [0; 16];
         self.rng.fill(&mut nonce);
@@ -291,12 +291,12 @@ impl Admin {
             let node = self.any_member();
             // A refusal is an answer too; the checkers know whether it is the right one.
             match self.ask(node, "envelope.submit", &body).await {
-                Some(Answer { status: 200, .. }) => {
+                Some(Response { status: 200, .. }) => {
                     self.count(counted);
                     return true;
                 }
                 // A majority's clocks are wrong, and the ledger's time with them.
-                Some(Answer {
+                Some(Response {
                     body,
                     now: Some(ledger_ms),
                     ..
@@ -307,12 +307,12 @@ impl Admin {
                 {
                     now = Timestamp::ZERO.plus(ledger_ms);
                 }
-                Some(Answer { body, .. }) if body["error"]["code"] == "no_majority_left" => {
+                Some(Response { body, .. }) if body["error"]["code"] == "no_majority_left" => {
                     self.count("a change was refused that would have stopped the cluster");
                     return false;
                 }
                 // A node that lost its disk knows of no cluster; another one does.
-                Some(Answer {
+                Some(Response {
                     status: 403..=409,
                     body,
                     ..
@@ -344,7 +344,7 @@ impl Admin {
             }
             let starts = timeline::starts(node);
             match self.ask(node, "cluster.order", &body).await {
-                Some(Answer {
+                Some(Response {
                     status: 200,
                     body: done,
                     ..
@@ -359,7 +359,7 @@ impl Admin {
                     }
                     return true;
                 }
-                Some(Answer {
+                Some(Response {
                     status: 403..=422, ..
                 }) => return false,
                 _ => self.pause(50..=500).await,
@@ -440,7 +440,7 @@ impl Admin {
         }
     }
 
-    async fn ask(&mut self, node: u64, action: &str, body: &Value) -> Option<Answer> {
+    async fn ask(&mut self, node: u64, action: &str, body: &Value) -> Option<Response> {
         let answer = self.http.call(node, action, None, body, PATIENCE).await.ok();
         trace::record(format_args!("the admin hears {answer:?}"));
         answer

@@ -21,7 +21,7 @@ use server::gateway::sign_envelope;
 use super::Options;
 use crate::env::clock::{EPOCH_MS, Time};
 use crate::support::rng::{PerMillion, Rng};
-use crate::workload::http::{Answer, Http};
+use crate::workload::http::{Http, Response};
 
 /// How long an answer may take.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -35,7 +35,7 @@ const SHORT_LIFE_MS: u64 = 3_000;
 const FAR_MS: u64 = 3 * 24 * 3_600_000;
 
 /// The rogue.
-pub struct Rogue {
+pub struct Adversary {
     /// Decides what it tries.
     pub rng: Rng,
     /// How it asks.
@@ -52,7 +52,7 @@ pub struct Rogue {
     pub history: Arc<Mutex<History>>,
 }
 
-impl Rogue {
+impl Adversary {
     /// Tries until the time has come.
     pub async fn work(mut self, until_ms: u64) {
         let mut tried = 0;
@@ -90,7 +90,7 @@ impl Rogue {
         }
     }
 
-    async fn submit(&mut self, envelope: &Envelope) -> (u64, Option<Answer>) {
+    async fn submit(&mut self, envelope: &Envelope) -> (u64, Option<Response>) {
         let node = self.rng.within(1..=self.load.nodes);
         let body = json!({"envelope": jws::base64url(&envelope.to_bytes())});
         let answer = self

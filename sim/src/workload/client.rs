@@ -11,10 +11,10 @@ use serde_json::{Value, json};
 use super::community::Community;
 use super::{EPOCH_EVERY_MS, FIRST_EPOCH, Options};
 use crate::env::clock::Time;
-use crate::faults::timeline::{self, Attempt, Heard, What};
+use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
-use crate::workload::http::{Answer, Http, Silence};
+use crate::workload::http::{Http, NoResponse, Response};
 use checkers::history::{History, Moment, Operation, Outcome, Repeat, Reported, SealSeen, Wait};
 use checkers::told;
 
@@ -28,7 +28,7 @@ pub(super) struct Client {
     /// Connections of their own, for what is sent twice at once.
     pub(super) second: Http,
     /// Connections of those who settle at once.
-    pub(super) crowd: Vec<Http>,
+    pub(super) pool: Vec<Http>,
     pub(super) time: Time,
     pub(super) load: Arc<Options>,
     /// Whom nobody asks anything.
@@ -104,7 +104,7 @@ impl Client {
             let twin = self.rng.chance(PerMillion::percent(4)).then(|| self.any_node());
             let call = async {
                 let answer = self.http.call(node, action, Some(&key), &body, patience).await;
-                draw_attempt(&key, node, action, sent_ms, &answer);
+                record_attempt(&key, node, action, sent_ms, &answer);
                 (answer, self.time.now_ms())
             };
             let ((answer, heard_ms), twin) = match twin {
@@ -124,10 +124,8 @@ impl Client {
                     until_ms: heard_ms,
                 });
             }
-            let had_no_effect = |answer: &Result<Answer, Silence>| {
-                answer
-                    .as_ref()
-                    .is_ok_and(|answer| turned_away_by(answer).is_some())
+            let had_no_effect = |answer: &Result<Response, NoResponse>| {
+                answer.as_ref().is_ok_and(|answer| rejection(answer).is_some())
             };
             let in_vain =
                 had_no_effect(&answer) && twin.as_ref().is_none_or(|(_, again)| had_no_effect(again));
@@ -135,7 +133,7 @@ impl Client {
                 .into_iter()
                 .flatten()
             {
-                match heard.as_ref().ok().and_then(turned_away_by) {
+                match heard.as_ref().ok().and_then(rejection) {
                     Some(why) => turned_away = why,
                     None => uncertain = true,
                 }
@@ -148,7 +146,7 @@ impl Client {
                 Ok(answer) => {
                     trace::record(format_args!("{key} hears {answer}"));
                     self.note_odd(action, node, &answer);
-                    outcome = judge(&answer);
+                    outcome = outcome_of(&answer);
                     if outcome != Outcome::Unknown {
                         told = (outcome == Outcome::Done).then(|| told::told(action, &body, &answer.body));
                         self.note_seals(node, &answer.body);
@@ -179,7 +177,7 @@ impl Client {
                 }
                 Err(silence) => {
                     trace::record(format_args!("{key} hears nothing: {silence:?}"));
-                    if silence == Silence::Deadline {
+                    if silence == NoResponse::Deadline {
                         self.history.lock().count("requests without an answer");
                     }
                 }
@@ -216,7 +214,7 @@ impl Client {
     }
 
     /// Sends an answered operation again, elsewhere: nothing may happen, and the answer must be the same.
-    async fn repeat(&mut self, action: &str, key: &str, body: &Value, first: &Answer) {
+    async fn repeat(&mut self, action: &str, key: &str, body: &Value, first: &Response) {
         let node = self.any_node();
         let Ok(again) = self
             .http
@@ -225,7 +223,7 @@ impl Client {
         else {
             return;
         };
-        if judge(&again) != Outcome::Unknown {
+        if outcome_of(&again) != Outcome::Unknown {
             self.history.lock().count("repeated");
         }
         self.same(action, key, first, node, &again);
@@ -242,7 +240,7 @@ impl Client {
             .await;
         let Ok(answer) = answer else { return };
         self.note_odd(action, node, &answer);
-        let told = judge(&answer);
+        let told = outcome_of(&answer);
         trace::record(format_args!("{key}, used for something else, hears {answer}"));
         match told {
             Outcome::Unknown => {}
@@ -264,7 +262,7 @@ impl Client {
         key: &str,
         node: u64,
         waited: Range<u64>,
-        answer: &Result<Answer, Silence>,
+        answer: &Result<Response, NoResponse>,
     ) {
         let waited_ms = waited.end - waited.start;
         let gives_up = answer.as_ref().is_ok_and(lacks_leader);
@@ -278,7 +276,7 @@ impl Client {
     }
 
     /// Notes an answer to a single settlement that shows another's statement.
-    pub(super) fn note_other(&self, node: u64, settled: &Reported, answer: &Answer) {
+    pub(super) fn note_other(&self, node: u64, settled: &Reported, answer: &Response) {
         let statement = &answer.body["statement"];
         if answer.status == 200 && !statement.is_null() && statement["label"] != *settled.label {
             let what = format!("n{node} answers {settled:?} with {statement}");
@@ -287,9 +285,9 @@ impl Client {
     }
 
     /// Notes two answers to one operation: they must be the same, as far as they say what became of it.
-    fn same(&self, action: &str, key: &str, first: &Answer, node: u64, again: &Answer) {
+    fn same(&self, action: &str, key: &str, first: &Response, node: u64, again: &Response) {
         self.note_odd(action, node, again);
-        if judge(first) == Outcome::Unknown || judge(again) == Outcome::Unknown {
+        if outcome_of(first) == Outcome::Unknown || outcome_of(again) == Outcome::Unknown {
             return;
         }
         self.history.lock().repeats.push(Repeat {
@@ -302,7 +300,7 @@ impl Client {
     }
 
     /// Notes answers that no node should give.
-    pub(super) fn note_odd(&self, action: &str, node: u64, answer: &Answer) {
+    pub(super) fn note_odd(&self, action: &str, node: u64, answer: &Response) {
         note_odd(&self.history, self.time.now_ms(), action, node, answer);
     }
 
@@ -319,7 +317,7 @@ impl Client {
                 digest: seal["digest"].as_str()?.to_owned(),
                 token: block.filter(|_| seal["seal"].is_string()),
             };
-            timeline::note(What::Sealed {
+            timeline::note(EventKind::Sealed {
                 asset: seen.asset.clone(),
                 epoch: seen.epoch,
                 version: seen.version,
@@ -338,7 +336,7 @@ impl Client {
 }
 
 /// Notes answers that no node should give.
-pub(super) fn note_odd(history: &Mutex<History>, now_ms: u64, action: &str, node: u64, answer: &Answer) {
+pub(super) fn note_odd(history: &Mutex<History>, now_ms: u64, action: &str, node: u64, answer: &Response) {
     let allowed = match answer.status {
         200 => true,
         503 | 504 => !answer.body["error"]["code"].is_null(),
@@ -363,22 +361,22 @@ pub(super) fn note_odd(history: &Mutex<History>, now_ms: u64, action: &str, node
 }
 
 /// Notes a request for the timeline.
-pub(super) fn draw_attempt(
+pub(super) fn record_attempt(
     key: &str,
     node: u64,
     action: &str,
     asked_ms: u64,
-    answer: &Result<Answer, Silence>,
+    answer: &Result<Response, NoResponse>,
 ) {
     let heard = match answer {
-        Err(_) => Heard::Silence,
-        Ok(answer) => match judge(answer) {
-            Outcome::Done => Heard::Done,
-            Outcome::Refused(status, code) => Heard::Refused(status, code),
-            Outcome::Unknown => Heard::Unsure(answer.status),
+        Err(_) => AttemptResult::NoResponse,
+        Ok(answer) => match outcome_of(answer) {
+            Outcome::Done => AttemptResult::Done,
+            Outcome::Refused(status, code) => AttemptResult::Refused(status, code),
+            Outcome::Unknown => AttemptResult::Unsure(answer.status),
         },
     };
-    timeline::note(What::Attempt(Attempt {
+    timeline::note(EventKind::Attempt(Attempt {
         key: key.to_owned(),
         node,
         action: action.to_owned(),
@@ -388,13 +386,13 @@ pub(super) fn draw_attempt(
 }
 
 /// Whether a node gave up waiting for a leader. A removed node answers with the same code, and at once.
-pub(super) fn lacks_leader(answer: &Answer) -> bool {
+pub(super) fn lacks_leader(answer: &Response) -> bool {
     let error = &answer.body["error"];
     error["code"] == "no_leader" && error["message"] != server::backend::Unanswered::Removed.to_string()
 }
 
 /// What an answer says that means: this attempt had no effect, and never will have.
-pub(super) fn turned_away_by(answer: &Answer) -> Option<Outcome> {
+pub(super) fn rejection(answer: &Response) -> Option<Outcome> {
     let code = answer.body["error"]["code"].as_str()?;
     matches!(
         (answer.status, code),
@@ -404,7 +402,7 @@ pub(super) fn turned_away_by(answer: &Answer) -> Option<Outcome> {
 }
 
 /// What an answer says of the outcome. Silence and its likes say nothing.
-pub(super) fn judge(answer: &Answer) -> Outcome {
+pub(super) fn outcome_of(answer: &Response) -> Outcome {
     match answer.status {
         200 => Outcome::Done,
         // Too much under way: this attempt did nothing, but an earlier one may have.

@@ -29,7 +29,7 @@ const SHOWN: usize = 200;
 
 /// An answer.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Answer {
+pub struct Response {
     /// HTTP's number.
     pub status: u16,
     /// The body; null if it was empty.
@@ -42,7 +42,7 @@ pub struct Answer {
     pub lacks: Option<&'static str>,
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for Response {
     /// In short: how it begins, and what tells it from all others.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let begins = &self.bytes[..self.bytes.len().min(SHOWN)];
@@ -61,7 +61,7 @@ impl fmt::Display for Answer {
 
 /// No answer: whatever was asked may have been done, or may yet be.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Silence {
+pub enum NoResponse {
     /// The connection could not be made: certainly nothing was asked.
     NotSent(String),
     /// The deadline passed.
@@ -94,7 +94,7 @@ impl Http {
         key: Option<&str>,
         body: &Value,
         deadline: Duration,
-    ) -> Result<Answer, Silence> {
+    ) -> Result<Response, NoResponse> {
         let (kind, content) = encode(action, body);
         let mut request = Request::post(format!("/api/{}", action.replace('.', "/")))
             .header("host", "node")
@@ -106,12 +106,16 @@ impl Http {
     }
 
     /// Whether a node says that it is ready for work, as whoever spreads it asks.
-    pub async fn is_ready(&mut self, node: u64, deadline: Duration) -> Result<bool, Silence> {
+    pub async fn is_ready(&mut self, node: u64, deadline: Duration) -> Result<bool, NoResponse> {
         Ok(self.get(node, "/readyz", deadline).await?.status == 200)
     }
 
     /// What a node tells whoever watches it: figures by their names.
-    pub async fn metrics(&mut self, node: u64, deadline: Duration) -> Result<BTreeMap<String, u64>, Silence> {
+    pub async fn metrics(
+        &mut self,
+        node: u64,
+        deadline: Duration,
+    ) -> Result<BTreeMap<String, u64>, NoResponse> {
         let answer = self.get(node, "/metrics", deadline).await?;
         let figure = |line: &str| {
             let (name, figure) = line.strip_prefix("gridseal_")?.split_once(' ')?;
@@ -121,7 +125,7 @@ impl Http {
         Ok(text.lines().filter_map(figure).collect())
     }
 
-    async fn get(&mut self, node: u64, path: &str, deadline: Duration) -> Result<Answer, Silence> {
+    async fn get(&mut self, node: u64, path: &str, deadline: Duration) -> Result<Response, NoResponse> {
         let request = Request::get(path).header("host", "node");
         self.send(node, request.body(Full::default()), deadline).await
     }
@@ -131,8 +135,8 @@ impl Http {
         node: u64,
         request: hyper::http::Result<Request<Full<Bytes>>>,
         deadline: Duration,
-    ) -> Result<Answer, Silence> {
-        let request = request.map_err(|e| Silence::NotSent(e.to_string()))?;
+    ) -> Result<Response, NoResponse> {
+        let request = request.map_err(|e| NoResponse::NotSent(e.to_string()))?;
         // Taken out: a connection whose call is given up half-way is never used again.
         let open = self.open.remove(&node);
         let asked = async {
@@ -140,7 +144,7 @@ impl Http {
                 Some(sender) if !sender.is_closed() => sender,
                 _ => self.connect(node).await?,
             };
-            let broken = |e: hyper::Error| Silence::Broken(e.to_string());
+            let broken = |e: hyper::Error| NoResponse::Broken(e.to_string());
             sender.ready().await.map_err(broken)?;
             let response = sender.send_request(request).await.map_err(broken)?;
             let status = response.status();
@@ -156,11 +160,11 @@ impl Http {
             Ok((sender, status, bytes, now, lacks))
         };
         match tokio::time::timeout(deadline, asked).await {
-            Err(_) => Err(Silence::Deadline),
+            Err(_) => Err(NoResponse::Deadline),
             Ok(Err(silence)) => Err(silence),
             Ok(Ok((sender, status, bytes, now, lacks))) => {
                 self.open.insert(node, sender);
-                Ok(Answer {
+                Ok(Response {
                     status: StatusCode::as_u16(&status),
                     body: serde_json::from_slice(&bytes).unwrap_or(Value::Null),
                     bytes,
@@ -174,25 +178,25 @@ impl Http {
     /// Begins a binary stream to a node.
     ///
     /// # Errors
-    /// See [`Silence`]; nothing was asked.
-    pub async fn stream(&self, node: u64, deadline: Duration) -> Result<StreamClient, Silence> {
+    /// See [`NoResponse`]; nothing was asked.
+    pub async fn stream(&self, node: u64, deadline: Duration) -> Result<StreamClient, NoResponse> {
         let addr = SocketAddr::new(ip(node), API_PORT).to_string();
         let begun = async { StreamClient::over(self.network.dial(&addr).await?, &addr).await };
         let begun = tokio::time::timeout(deadline, begun).await;
-        let begun = begun.map_err(|_| Silence::NotSent("it takes too long".to_owned()))?;
-        begun.map_err(|error| Silence::NotSent(error.to_string()))
+        let begun = begun.map_err(|_| NoResponse::NotSent("it takes too long".to_owned()))?;
+        begun.map_err(|error| NoResponse::NotSent(error.to_string()))
     }
 
-    async fn connect(&self, node: u64) -> Result<SendRequest<Full<Bytes>>, Silence> {
+    async fn connect(&self, node: u64) -> Result<SendRequest<Full<Bytes>>, NoResponse> {
         let addr = SocketAddr::new(ip(node), API_PORT).to_string();
         let stream = self
             .network
             .dial(&addr)
             .await
-            .map_err(|e| Silence::NotSent(e.to_string()))?;
+            .map_err(|e| NoResponse::NotSent(e.to_string()))?;
         let (sender, connection) = handshake(TokioIo::new(stream))
             .await
-            .map_err(|e| Silence::NotSent(e.to_string()))?;
+            .map_err(|e| NoResponse::NotSent(e.to_string()))?;
         // Its error is also the sender's, who tells it.
         tokio::spawn(async move { drop(connection.await) });
         Ok(sender)

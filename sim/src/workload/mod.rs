@@ -11,25 +11,19 @@
 //! writes, that everything can be sealed, that every block is certified; and notes what each node then shows.
 
 pub mod admin;
-mod blunder;
-mod chase;
+pub mod adversary;
 mod client;
 mod community;
-mod crowd;
+mod final_checks;
 pub(crate) mod genesis;
 pub mod http;
-mod look;
 mod mix;
-mod newer;
-mod questions;
-pub mod rogue;
+mod operations;
+mod readiness;
 pub mod roster;
 mod stream;
-mod tardy;
 mod trade;
 mod week;
-mod welcome;
-mod work;
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -40,10 +34,11 @@ use checkers::history::History;
 use parking_lot::Mutex;
 
 use self::admin::Admin;
+use self::adversary::Adversary;
 use self::client::Client;
 use self::community::Community;
 pub use self::mix::Mix;
-use self::rogue::Rogue;
+use self::operations as work;
 use crate::env::clock::Time;
 use crate::env::host::{Machine, Program};
 use crate::faults::Fault;
@@ -70,7 +65,7 @@ pub const AT_REST: &str = "every node shows the same";
 pub const IDLE: Duration = Duration::from_secs(45);
 
 /// How many may settle at once in the name of one client.
-const CROWD: usize = 8;
+const POOL_SIZE: usize = 8;
 
 /// How the clients behave.
 #[derive(Clone, Debug, Default)]
@@ -149,7 +144,7 @@ pub async fn run(
         rng: Rng::fork(load.seed, &format!("client {name}")),
         http: http(),
         second: http(),
-        crowd: (0..CROWD).map(|_| http()).collect(),
+        pool: (0..POOL_SIZE).map(|_| http()).collect(),
         time: time.clone(),
         load: Arc::clone(&load),
         distrusted: load.distrusted.clone(),
@@ -164,13 +159,13 @@ pub async fn run(
     phase("found the community");
     let mut founder = client("founder");
     if load.mix.begins_with_newer_rules() {
-        founder.begin_with_newer_rules().await;
+        founder.start_with_rules_v2().await;
     }
     founder.found().await;
     phase("work");
     let working = (1..=load.clients).map(|n| client(&format!("c{n}")).work(load.until_ms));
     let meter = community.meters[0].id.as_str();
-    let rogue = Rogue {
+    let adversary = Adversary {
         rng: Rng::fork(load.seed, "rogue"),
         http: http(),
         time: time.clone(),
@@ -195,8 +190,8 @@ pub async fn run(
     };
     futures::join!(
         futures::future::join_all(working),
-        rogue.work(load.until_ms),
-        client("balancer").welcome(load.until_ms),
+        adversary.work(load.until_ms),
+        client("balancer").probe_readiness(load.until_ms),
         administrating
     );
 
@@ -256,7 +251,7 @@ pub async fn run(
     // does nothing change any more, and nodes that are looked at one after the other can be compared.
     tokio::time::sleep(PATIENCE).await;
     phase(AT_REST);
-    judge.look_everywhere().await?;
+    judge.collect_state().await?;
     if load.idle {
         phase("time goes on while nobody asks for anything");
         judge.await_time().await?;

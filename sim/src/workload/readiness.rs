@@ -10,7 +10,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::client::Client;
-use super::work::journal;
+use super::operations::journal;
 use crate::faults::timeline;
 use checkers::history::Moment;
 
@@ -21,7 +21,7 @@ const METERS: usize = 3;
 
 impl Client {
     /// Watches for nodes that begin, until the time has come.
-    pub(super) async fn welcome(mut self, until_ms: u64) {
+    pub(super) async fn probe_readiness(mut self, until_ms: u64) {
         let (mut seen, mut new) = (0, BTreeMap::new());
         while self.time.now_ms() < until_ms {
             self.pause(2..=20).await;

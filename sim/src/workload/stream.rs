@@ -11,14 +11,19 @@ use server::client::stream::StreamClient;
 
 use super::client::Client;
 use crate::support::trace;
-use crate::workload::http::{Answer, Http, Silence};
+use crate::workload::http::{Http, NoResponse, Response};
 
 /// How long the stream and its answer may take, each.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 impl Client {
     /// Sends a settlement that was done once more, on a stream: nothing may happen, and it must be the same statement.
-    pub(super) async fn repeat_on_stream(&mut self, key: &str, settled: (&Reported, &Value), first: &Answer) {
+    pub(super) async fn repeat_on_stream(
+        &mut self,
+        key: &str,
+        settled: (&Reported, &Value),
+        first: &Response,
+    ) {
         let node = self.any_node();
         let Ok(stream) = self.http.stream(node, PATIENCE).await else {
             return;
@@ -59,8 +64,8 @@ async fn settle(
     (settled, body): (&Reported, &Value),
     nonce: Option<Nonce>,
     patience: Duration,
-) -> Result<Reply, Silence> {
-    let wrong = |error: &dyn std::fmt::Display| Silence::NotSent(error.to_string());
+) -> Result<Reply, NoResponse> {
+    let wrong = |error: &dyn std::fmt::Display| NoResponse::NotSent(error.to_string());
     let settlement = Settlement {
         meter: settled.meter.as_str().try_into().map_err(|error| wrong(&error))?,
         epoch: Epoch::new(settled.epoch).map_err(|error| wrong(&error))?,
@@ -70,8 +75,8 @@ async fn settle(
         autoseal: body["autoseal"].as_u64(),
     };
     let reply = tokio::time::timeout(patience, stream.settle(vec![settlement], nonce)).await;
-    let reply = reply.map_err(|_| Silence::Deadline)?;
-    reply.map_err(|error| Silence::Broken(error.to_string()))
+    let reply = reply.map_err(|_| NoResponse::Deadline)?;
+    reply.map_err(|error| NoResponse::Broken(error.to_string()))
 }
 
 /// The same, answered as over HTTP. A stream names the statement only, so that it is looked up in the meter's journal.
@@ -81,8 +86,8 @@ pub(super) async fn settle_on(
     http: &mut Http,
     node: u64,
     patience: Duration,
-) -> Result<Answer, Silence> {
-    let answer = |status, body: Value, now: Timestamp| Answer {
+) -> Result<Response, NoResponse> {
+    let answer = |status, body: Value, now: Timestamp| Response {
         status,
         bytes: body.to_string().into(),
         body,

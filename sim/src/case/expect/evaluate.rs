@@ -7,8 +7,8 @@ use server::byzantine::Falsify;
 use crate::case::Case;
 use crate::faults::Fault;
 use crate::faults::duration::duration;
-use crate::faults::timeline::{Attempt, Cut, Event, Heard, Role, What, cuts};
-use crate::support::trace::Who;
+use crate::faults::timeline::{Attempt, AttemptResult, Cut, Event, EventKind, Role, cuts};
+use crate::support::trace::Origin;
 
 /// After a cut, how long a node may still acknowledge what had been agreed before, in milliseconds.
 const GRACE_MS: u64 = 1_000;
@@ -24,7 +24,7 @@ fn is_write(action: &str) -> bool {
 /// The writes that were asked of a node, each with the time at which its client stopped waiting.
 fn writes(events: &[Event], node: u64) -> impl Iterator<Item = (u64, &Attempt)> {
     events.iter().filter_map(move |event| match &event.what {
-        What::Attempt(attempt) if attempt.node == node && is_write(&attempt.action) => {
+        EventKind::Attempt(attempt) if attempt.node == node && is_write(&attempt.action) => {
             Some((event.at_ms, attempt))
         }
         _ => None,
@@ -36,7 +36,7 @@ pub(super) fn acknowledged(events: &[Event], node: u64, from_ms: u64, to_ms: u64
     let mut within = writes(events, node)
         .filter(|(at_ms, attempt)| attempt.asked_ms >= from_ms && *at_ms <= to_ms)
         .map(|(_, attempt)| attempt);
-    within.find(|attempt| attempt.heard == Heard::Done)
+    within.find(|attempt| attempt.heard == AttemptResult::Done)
 }
 
 /// Whether no client waited longer than these milliseconds for a node's answer to a write, of those whose time was over by the end:
@@ -59,23 +59,23 @@ pub(super) fn answers(events: &[Event], node: u64, within_ms: u64, end_ms: u64) 
 pub(super) fn caught_up(events: &[Event], node: u64, within_ms: u64, end_ms: u64) -> Result<(), String> {
     // Behind the end it may lose power once more.
     let starts = events.iter().filter(|event| event.at_ms <= end_ms);
-    let starts = starts.filter(|event| (event.who, &event.what) == (Who::Node(node), &What::Up));
+    let starts = starts.filter(|event| (event.who, &event.what) == (Origin::Node(node), &EventKind::Up));
     let up_ms = starts.map(|event| event.at_ms).next_back().unwrap_or(0);
     let until_ms = up_ms + within_ms;
     let certified = |event: &Event| match event.what {
-        What::Certified(index, _) => Some(index),
+        EventKind::Certified(index, _) => Some(index),
         _ => None,
     };
     let newest = events
         .iter()
         .take_while(|event| event.at_ms + GRACE_MS <= until_ms)
-        .filter(|event| event.who != Who::Node(node))
+        .filter(|event| event.who != Origin::Node(node))
         .filter_map(certified)
         .max();
     let own = events
         .iter()
         .take_while(|event| event.at_ms <= until_ms)
-        .filter(|event| event.who == Who::Node(node) && event.at_ms >= up_ms)
+        .filter(|event| event.who == Origin::Node(node) && event.at_ms >= up_ms)
         .filter_map(certified)
         .last();
     match newest {
@@ -96,10 +96,10 @@ pub(super) fn led_at(case: &Case, events: &[Event], at_ms: u64) -> Result<u64, S
     let mut roles = std::collections::BTreeMap::new();
     for event in events.iter().take_while(|event| event.at_ms <= at_ms) {
         match (&event.what, event.who) {
-            (What::Role { role, term }, Who::Node(id)) => {
+            (EventKind::Role { role, term }, Origin::Node(id)) => {
                 roles.insert(id, (*term, *role));
             }
-            (What::Down | What::Stopped(_), Who::Node(id)) => {
+            (EventKind::Down | EventKind::Stopped(_), Origin::Node(id)) => {
                 roles.remove(&id);
             }
             _ => {}
@@ -123,12 +123,12 @@ pub(super) fn led_at(case: &Case, events: &[Event], at_ms: u64) -> Result<u64, S
 pub(super) fn led_after_heal(case: &Case, events: &[Event], ms: u64) -> Result<(), String> {
     // What makes everything well at the end is no heal of the scenario's; and behind that nodes lose power again.
     let of_case = events.iter().take_while(|event| event.at_ms < case.duration_ms);
-    let heals = of_case.filter(|event| matches!(event.what, What::Fault(Fault::Heal | Fault::Ends(_))));
+    let heals = of_case.filter(|event| matches!(event.what, EventKind::Fault(Fault::Heal | Fault::Ends(_))));
     let healed_ms = heals.map(|event| event.at_ms).last().unwrap_or(case.duration_ms);
     let last_ms = healed_ms + ms;
     let changes = events
         .iter()
-        .filter(|event| matches!(event.what, What::Role { .. }))
+        .filter(|event| matches!(event.what, EventKind::Role { .. }))
         .map(|event| event.at_ms)
         .filter(|at_ms| (healed_ms..last_ms).contains(at_ms));
     let mut moments = std::iter::once(healed_ms).chain(changes);
@@ -146,7 +146,7 @@ pub(super) fn certified(case: &Case, events: &[Event]) -> Result<(), String> {
         .filter(|node| !excused.contains(node) && !is_wrong(node))
     {
         let last = events.iter().rev().find_map(|event| match event.what {
-            What::Certified(index, head) if event.who == Who::Node(node) => Some((index, head)),
+            EventKind::Certified(index, head) if event.who == Origin::Node(node) => Some((index, head)),
             _ => None,
         });
         match last {
@@ -167,10 +167,10 @@ fn members(case: &Case, events: &[Event], at_ms: u64) -> BTreeSet<u64> {
     let mut members: BTreeSet<u64> = (1..=case.nodes).collect();
     for event in events.iter().take_while(|event| event.at_ms <= at_ms) {
         match event.what {
-            What::Fault(Fault::Join(node)) => {
+            EventKind::Fault(Fault::Join(node)) => {
                 members.insert(node);
             }
-            What::Fault(Fault::Remove(node)) | What::Removes(node) => {
+            EventKind::Fault(Fault::Remove(node)) | EventKind::Removes(node) => {
                 members.remove(&node);
             }
             _ => {}
@@ -210,11 +210,11 @@ pub(super) fn minority(case: &Case, events: &[Event]) -> Result<(), String> {
 mod tests {
     use super::*;
 
-    fn event(at_ms: u64, who: Who, what: What) -> Event {
+    fn event(at_ms: u64, who: Origin, what: EventKind) -> Event {
         Event { at_ms, who, what }
     }
 
-    fn attempt(at_ms: u64, node: u64, asked_ms: u64, heard: Heard) -> Event {
+    fn attempt(at_ms: u64, node: u64, asked_ms: u64, heard: AttemptResult) -> Event {
         let attempt = Attempt {
             key: "c1-1".into(),
             node,
@@ -222,15 +222,15 @@ mod tests {
             asked_ms,
             heard,
         };
-        event(at_ms, Who::Clients, What::Attempt(attempt))
+        event(at_ms, Origin::Clients, EventKind::Attempt(attempt))
     }
 
     #[test]
     fn whoever_waits_too_long_is_found() {
         let asked = [
-            attempt(1_900, 2, 1_000, Heard::Done),
-            attempt(5_001, 2, 3_000, Heard::Unsure(503)),
-            attempt(9_000, 3, 1_000, Heard::Silence),
+            attempt(1_900, 2, 1_000, AttemptResult::Done),
+            attempt(5_001, 2, 3_000, AttemptResult::Unsure(503)),
+            attempt(9_000, 3, 1_000, AttemptResult::NoResponse),
         ];
         assert_eq!(answers(&asked, 2, 2_001, 9_000), Ok(()));
         assert_eq!(answers(&asked, 2, 2_000, 4_999), Ok(()), "the end came first");
@@ -241,11 +241,11 @@ mod tests {
 
     #[test]
     fn whoever_is_cut_off_has_not_caught_up() {
-        let shows = |at, node, index| event(at, Who::Node(node), What::Certified(index, index));
+        let shows = |at, node, index| event(at, Origin::Node(node), EventKind::Certified(index, index));
         let events = [
             shows(4_000, 1, 7),
             shows(4_000, 2, 7),
-            event(5_000, Who::Node(2), What::Up),
+            event(5_000, Origin::Node(2), EventKind::Up),
             shows(5_100, 2, 7),
             shows(5_500, 1, 9),
             shows(7_000, 2, 9),
@@ -265,23 +265,27 @@ mod tests {
     #[test]
     fn a_minority_that_acknowledges_is_found_and_only_that() {
         let case = Case::default();
-        let cut = event(5_000, Who::World, What::Fault(Fault::Partition([1, 2].into())));
-        let heal = event(9_000, Who::World, What::Fault(Fault::Heal));
+        let cut = event(
+            5_000,
+            Origin::World,
+            EventKind::Fault(Fault::Partition([1, 2].into())),
+        );
+        let heal = event(9_000, Origin::World, EventKind::Fault(Fault::Heal));
         let judge = |asked: Event| minority(&case, &[cut.clone(), asked, heal.clone()]);
-        assert!(judge(attempt(7_500, 1, 7_000, Heard::Done)).is_err());
+        assert!(judge(attempt(7_500, 1, 7_000, AttemptResult::Done)).is_err());
         assert!(
-            judge(attempt(7_500, 3, 7_000, Heard::Done)).is_ok(),
+            judge(attempt(7_500, 3, 7_000, AttemptResult::Done)).is_ok(),
             "the majority may"
         );
         assert!(
-            judge(attempt(7_500, 1, 5_100, Heard::Done)).is_ok(),
+            judge(attempt(7_500, 1, 5_100, AttemptResult::Done)).is_ok(),
             "it was agreed before the cut"
         );
         assert!(
-            judge(attempt(9_500, 1, 7_000, Heard::Done)).is_ok(),
+            judge(attempt(9_500, 1, 7_000, AttemptResult::Done)).is_ok(),
             "it was agreed after the heal"
         );
-        assert!(judge(attempt(7_500, 1, 7_000, Heard::Silence)).is_ok());
+        assert!(judge(attempt(7_500, 1, 7_000, AttemptResult::NoResponse)).is_ok());
         assert!(minority(&case, &[heal]).is_err(), "no cut shows nothing");
     }
 
@@ -291,7 +295,7 @@ mod tests {
             nodes: 3,
             ..Case::default()
         };
-        let role = |at, node, role, term| event(at, Who::Node(node), What::Role { role, term });
+        let role = |at, node, role, term| event(at, Origin::Node(node), EventKind::Role { role, term });
         let good = [
             role(1, 1, Role::Leads, 2),
             role(2, 2, Role::Follows, 2),
@@ -304,7 +308,7 @@ mod tests {
         let dead = [
             good[0].clone(),
             good[1].clone(),
-            event(3, Who::Node(1), What::Down),
+            event(3, Origin::Node(1), EventKind::Down),
         ];
         assert!(led_at(&case, &dead, 3).is_err(), "the leader is dead");
     }
@@ -316,14 +320,14 @@ mod tests {
             duration_ms: 10_000,
             ..Case::default()
         };
-        let role = |at, node, role| event(at, Who::Node(node), What::Role { role, term: 2 });
-        let heal = |at| event(at, Who::World, What::Fault(Fault::Heal));
+        let role = |at, node, role| event(at, Origin::Node(node), EventKind::Role { role, term: 2 });
+        let heal = |at| event(at, Origin::World, EventKind::Fault(Fault::Heal));
         let events = [
             heal(5_000),
             role(6_000, 1, Role::Leads),
             role(6_000, 2, Role::Follows),
             heal(10_000),
-            event(10_000, Who::Node(1), What::Down),
+            event(10_000, Origin::Node(1), EventKind::Down),
         ];
         assert_eq!(led_after_heal(&case, &events, 1_000), Ok(()));
         assert!(led_after_heal(&case, &events, 999).is_err(), "not yet");

@@ -1,14 +1,14 @@
 //! What a scenario is expected to show, as sentences that a file and a person read alike.
 
-mod seen;
+mod evaluate;
 
 use std::fmt;
 
-use self::seen::{acknowledged, answers, caught_up, certified, led_after_heal, led_at, minority};
+use self::evaluate::{acknowledged, answers, caught_up, certified, led_after_heal, led_at, minority};
 use super::Case;
 use crate::case::report::Report;
 use crate::faults::duration::{duration, read_duration};
-use crate::faults::timeline::What;
+use crate::faults::timeline::EventKind;
 use crate::mutants;
 
 /// All sentences, with their gaps.
@@ -241,14 +241,14 @@ impl Expect {
                 let raised = report
                     .timeline
                     .of(*node)
-                    .any(|event| matches!(event.what, What::Alarm(_)));
+                    .any(|event| matches!(event.what, EventKind::Alarm(_)));
                 met(raised, "it raised none")
             }
             Expect::Stops(node) => {
                 let stopped = report
                     .timeline
                     .of(*node)
-                    .any(|event| matches!(event.what, What::Stopped(_)));
+                    .any(|event| matches!(event.what, EventKind::Stopped(_)));
                 met(stopped, "it never did")
             }
             Expect::CatchesUp(node, ms) => caught_up(events, *node, *ms, case.duration_ms),

@@ -9,7 +9,7 @@ use crate::support::rng::{PerMillion, Rng};
 pub(super) type FileId = u64;
 
 #[derive(Clone, Debug)]
-enum Change {
+enum DirChange {
     Link(String, FileId),
     Unlink(String),
     /// Both names change in one step, or neither.
@@ -20,16 +20,16 @@ enum Change {
     },
 }
 
-impl Change {
+impl DirChange {
     fn apply(&self, names: &mut BTreeMap<String, FileId>) {
         match self {
-            Change::Link(name, file) => {
+            DirChange::Link(name, file) => {
                 names.insert(name.clone(), *file);
             }
-            Change::Unlink(name) => {
+            DirChange::Unlink(name) => {
                 names.remove(name);
             }
-            Change::Move { from, to, file } => {
+            DirChange::Move { from, to, file } => {
                 // When the creation of `from` was lost, its move may still have been kept.
                 if names.get(from) == Some(file) {
                     names.remove(from);
@@ -42,14 +42,14 @@ impl Change {
 
 /// A directory.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Names {
+pub(super) struct Directory {
     live: BTreeMap<String, FileId>,
     durable: BTreeMap<String, FileId>,
-    pending: Vec<(u64, Change)>,
+    pending: Vec<(u64, DirChange)>,
     next: u64,
 }
 
-impl Names {
+impl Directory {
     pub(super) fn get(&self, name: &str) -> Option<FileId> {
         self.live.get(name).copied()
     }
@@ -64,15 +64,15 @@ impl Names {
     }
 
     pub(super) fn link(&mut self, name: &str, file: FileId) {
-        self.change(Change::Link(name.to_owned(), file));
+        self.change(DirChange::Link(name.to_owned(), file));
     }
 
     pub(super) fn unlink(&mut self, name: &str) {
-        self.change(Change::Unlink(name.to_owned()));
+        self.change(DirChange::Unlink(name.to_owned()));
     }
 
     pub(super) fn rename(&mut self, from: &str, to: &str, file: FileId) {
-        self.change(Change::Move {
+        self.change(DirChange::Move {
             from: from.to_owned(),
             to: to.to_owned(),
             file,
@@ -85,7 +85,7 @@ impl Names {
         self.durable.remove(name);
     }
 
-    fn change(&mut self, change: Change) {
+    fn change(&mut self, change: DirChange) {
         change.apply(&mut self.live);
         self.pending.push((self.next, change));
         self.next += 1;
@@ -134,8 +134,8 @@ impl Names {
     /// Every file that has a name here, or may have one after a crash.
     pub(super) fn referenced(&self) -> impl Iterator<Item = FileId> {
         let pending = self.pending.iter().filter_map(|(_, change)| match change {
-            Change::Link(_, file) | Change::Move { file, .. } => Some(*file),
-            Change::Unlink(_) => None,
+            DirChange::Link(_, file) | DirChange::Move { file, .. } => Some(*file),
+            DirChange::Unlink(_) => None,
         });
         self.live
             .values()

@@ -13,22 +13,22 @@ const SECTOR: usize = 512;
 
 /// A change that was asked for and not yet synced.
 #[derive(Clone, Debug)]
-enum Change {
+enum FileChange {
     Write { offset: u64, data: Bytes },
     Length(u64),
 }
 
-impl Change {
+impl FileChange {
     fn apply(&self, to: &mut Pages) {
         match self {
-            Change::Write { offset, data } => to.write(*offset, data),
-            Change::Length(len) => to.set_len(*len),
+            FileChange::Write { offset, data } => to.write(*offset, data),
+            FileChange::Length(len) => to.set_len(*len),
         }
     }
 
     /// Applies part of it: a prefix that ends at any byte, or any of its sectors.
     fn apply_torn(&self, to: &mut Pages, rng: &mut Rng) {
-        let Change::Write { offset, data } = self else {
+        let FileChange::Write { offset, data } = self else {
             // A length is one number in one inode: all of it or nothing.
             return self.apply(to);
         };
@@ -62,7 +62,7 @@ pub(super) struct File {
     /// What is on the platter.
     durable: Pages,
     /// Between the two, in the order asked, each with its number.
-    pending: Vec<(u64, Change)>,
+    pending: Vec<(u64, FileChange)>,
     next: u64,
     /// Pages whose sectors can't be read.
     unreadable: BTreeSet<u64>,
@@ -96,14 +96,14 @@ impl File {
             // A page that is overwritten whole is mapped to a good sector.
             !(offset <= page * PAGE && (page + 1) * PAGE <= offset + data.len() as u64)
         });
-        self.change(Change::Write { offset, data });
+        self.change(FileChange::Write { offset, data });
     }
 
     pub(super) fn set_len(&mut self, len: u64) {
-        self.change(Change::Length(len));
+        self.change(FileChange::Length(len));
     }
 
-    fn change(&mut self, change: Change) {
+    fn change(&mut self, change: FileChange) {
         change.apply(&mut self.live);
         self.pending.push((self.next, change));
         self.next += 1;
@@ -116,9 +116,9 @@ impl File {
 
     /// Bytes of changes not yet synced, below the mark.
     pub(super) fn dirty_bytes(&self, mark: u64) -> u64 {
-        let size = |change: &Change| match change {
-            Change::Write { data, .. } => data.len() as u64,
-            Change::Length(_) => 0,
+        let size = |change: &FileChange| match change {
+            FileChange::Write { data, .. } => data.len() as u64,
+            FileChange::Length(_) => 0,
         };
         self.pending
             .iter()
@@ -174,7 +174,7 @@ impl File {
     }
 }
 
-fn settle(change: &Change, loss: Loss, durable: &mut Pages, rng: &mut Rng) {
+fn settle(change: &FileChange, loss: Loss, durable: &mut Pages, rng: &mut Rng) {
     match loss {
         Loss::Nothing => change.apply(durable),
         Loss::Everything => {}

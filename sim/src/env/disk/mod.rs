@@ -14,11 +14,11 @@
 //! Absent on purpose: permissions, more than one level of directories, and the promise of some file systems that
 //! a synced file has a synced name: `raft::Disk` does not make it.
 
+mod directory;
+mod durable_view;
 mod file;
 mod mount;
-mod names;
 mod pages;
-mod platter;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -29,9 +29,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
+use self::directory::{Directory, FileId};
 use self::file::File;
 pub use self::mount::Mount;
-use self::names::{FileId, Names};
 pub use crate::faults::Loss;
 use crate::support::rng::{PerMillion, Rng};
 
@@ -77,7 +77,7 @@ impl Default for DiskFaults {
 
 /// What a disk's faults have done so far: most wait for something that a process does.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Toll {
+pub struct FaultStats {
     /// The files and directories of which a sync failed, in order.
     pub unsynced: Vec<Box<str>>,
     /// How often there was no room.
@@ -91,12 +91,12 @@ const FAILS_AFTER_MS: [RangeInclusive<u64>; 2] = [0..=0, 10..=1_000];
 
 /// A machine's drive.
 #[derive(Clone)]
-pub struct SimDisk(Arc<Mutex<Core>>);
+pub struct SimDisk(Arc<Mutex<DiskState>>);
 
-struct Core {
+struct DiskState {
     rng: Rng,
     faults: DiskFaults,
-    dirs: BTreeMap<String, Names>,
+    dirs: BTreeMap<String, Directory>,
     files: BTreeMap<FileId, File>,
     next_file: FileId,
     /// Which process may use the disk; those before it are dead.
@@ -112,7 +112,7 @@ struct Core {
     felt: bool,
     /// Files that a fault took away, and that are not there again.
     lost: BTreeSet<String>,
-    toll: Toll,
+    fault_stats: FaultStats,
     syncs: u64,
     synced_bytes: u64,
     /// Changes with what is on the platter.
@@ -121,7 +121,7 @@ struct Core {
 
 /// What becomes of a file, on the platter and in the cache.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Harm {
+pub enum Damage {
     /// A bit of this byte flips.
     Flip {
         /// Which byte.
@@ -138,12 +138,12 @@ pub enum Harm {
     Lose,
 }
 
-impl fmt::Display for Harm {
+impl fmt::Display for Damage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Harm::Flip { at, bit } => write!(f, "bit {bit} of byte {at} flips"),
-            Harm::Cut { at } => write!(f, "only {at} bytes are left"),
-            Harm::Lose => f.write_str("it is gone"),
+            Damage::Flip { at, bit } => write!(f, "bit {bit} of byte {at} flips"),
+            Damage::Cut { at } => write!(f, "only {at} bytes are left"),
+            Damage::Lose => f.write_str("it is gone"),
         }
     }
 }
@@ -179,10 +179,10 @@ const STEPS: [u64; 3] = [3, 12, 40];
 impl SimDisk {
     /// An empty drive, whose faults this stream decides.
     pub fn new(rng: Rng) -> Self {
-        SimDisk(Arc::new(Mutex::new(Core {
+        SimDisk(Arc::new(Mutex::new(DiskState {
             rng,
             faults: DiskFaults::default(),
-            dirs: BTreeMap::from([(String::new(), Names::default())]),
+            dirs: BTreeMap::from([(String::new(), Directory::default())]),
             files: BTreeMap::new(),
             next_file: 1,
             mounts: 0,
@@ -193,7 +193,7 @@ impl SimDisk {
             failed_mount: None,
             felt: false,
             lost: BTreeSet::new(),
-            toll: Toll::default(),
+            fault_stats: FaultStats::default(),
             syncs: 0,
             synced_bytes: 0,
             durable_version: 0,
@@ -245,7 +245,7 @@ impl SimDisk {
         core.locked = false;
         core.files.clear();
         core.lost.clear();
-        core.dirs = BTreeMap::from([(String::new(), Names::default())]);
+        core.dirs = BTreeMap::from([(String::new(), Directory::default())]);
     }
 
     /// Puts a copy of what a reader of another drive sees in its place, all of it synced.
@@ -321,7 +321,7 @@ impl SimDisk {
     }
 
     /// No sync fails any more that was still to come, and no trap waits.
-    pub fn spare(&self) {
+    pub fn disarm_faults(&self) {
         let mut core = self.0.lock();
         core.fail_next_sync = None;
         core.trap = None;
@@ -335,13 +335,13 @@ impl SimDisk {
 
     /// Whether the last process that used it was refused anything by a fault, a sync or room, or came upon what was
     /// [harmed](SimDisk::harm).
-    pub fn was_felt(&self) -> bool {
+    pub fn fault_was_hit(&self) -> bool {
         self.0.lock().felt
     }
 
     /// What its faults have done so far.
-    pub fn toll(&self) -> Toll {
-        self.0.lock().toll.clone()
+    pub fn fault_stats(&self) -> FaultStats {
+        self.0.lock().fault_stats.clone()
     }
 
     /// Flips a bit of a file on the platter. False if there is no such byte.
@@ -355,13 +355,13 @@ impl SimDisk {
     }
 
     /// Does this to a file on the platter; whoever comes upon it from here on has felt a fault. False if there is no such byte.
-    pub fn harm(&self, path: &str, harm: Harm) -> bool {
-        let (Harm::Flip { at, .. } | Harm::Cut { at }) = harm else {
+    pub fn harm(&self, path: &str, harm: Damage) -> bool {
+        let (Damage::Flip { at, .. } | Damage::Cut { at }) = harm else {
             return self.lose(path);
         };
         self.damage(path, at, |file| {
             match harm {
-                Harm::Flip { bit, .. } => file.rot(at, bit),
+                Damage::Flip { bit, .. } => file.rot(at, bit),
                 _ => file.lose_end(at),
             }
             file.harmed = true;
@@ -439,13 +439,13 @@ fn split(path: &str) -> (&str, &str) {
     path.rsplit_once('/').unwrap_or(("", path))
 }
 
-impl Core {
+impl DiskState {
     fn find(&self, path: &str) -> Option<FileId> {
         let (dir, name) = split(path);
         self.dirs.get(dir)?.get(name)
     }
 
-    fn dir(&mut self, dir: &str) -> io::Result<&mut Names> {
+    fn dir(&mut self, dir: &str) -> io::Result<&mut Directory> {
         self.dirs.get_mut(dir).ok_or_else(|| not_found(dir))
     }
 
@@ -460,7 +460,7 @@ impl Core {
         match self.faults.capacity {
             Some(capacity) if self.files.values().map(File::len).sum::<u64>() + grow > capacity => {
                 self.felt = true;
-                self.toll.full += 1;
+                self.fault_stats.full += 1;
                 let full = "no space left on the simulated disk";
                 Err(io::Error::new(io::ErrorKind::StorageFull, full))
             }
@@ -469,7 +469,7 @@ impl Core {
     }
 
     fn forget_unnamed(&mut self) {
-        let named: BTreeSet<FileId> = self.dirs.values().flat_map(Names::referenced).collect();
+        let named: BTreeSet<FileId> = self.dirs.values().flat_map(Directory::referenced).collect();
         self.files
             .retain(|id, file| file.handles > 0 || named.contains(id));
     }

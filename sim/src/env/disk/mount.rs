@@ -8,22 +8,22 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use raft::{BoxFuture, Disk, DiskFile, DiskLock};
 
+use super::directory::FileId;
 use super::file::File;
-use super::names::FileId;
-use super::{Core, not_found, split};
+use super::{DiskState, not_found, split};
 use crate::faults::timeline;
 use crate::support::trace;
 
 /// The disk as one process sees it.
 #[derive(Clone)]
 pub struct Mount {
-    pub(super) core: Arc<Mutex<Core>>,
+    pub(super) core: Arc<Mutex<DiskState>>,
     pub(super) id: u64,
 }
 
 impl Mount {
     /// Does something to the disk at once, unless the process is dead.
-    fn with<T>(&self, op: impl FnOnce(&mut Core) -> io::Result<T>) -> io::Result<T> {
+    fn with<T>(&self, op: impl FnOnce(&mut DiskState) -> io::Result<T>) -> io::Result<T> {
         let mut core = self.core.lock();
         if core.mounts != self.id {
             return Err(dead());
@@ -36,7 +36,7 @@ impl Mount {
     async fn step<T>(
         &self,
         path: &str,
-        change: Change,
+        change: StepKind,
         op: impl Future<Output = io::Result<T>>,
     ) -> io::Result<T> {
         self.pass(path, change).await;
@@ -45,8 +45,8 @@ impl Mount {
         done
     }
 
-    async fn pass(&self, path: &str, change: Change) {
-        if self.core.lock().springs(self.id, path, change == Change::Names) {
+    async fn pass(&self, path: &str, change: StepKind) {
+        if self.core.lock().springs(self.id, path, change == StepKind::Names) {
             // Only whoever does this step waits: others may go on for the rest of the millisecond, as threads do.
             std::future::pending().await
         }
@@ -57,8 +57,8 @@ impl Mount {
     async fn sync<M>(
         &self,
         what: &str,
-        begin: impl FnOnce(&mut Core) -> io::Result<M>,
-        done: impl FnOnce(&mut Core, M, bool) -> io::Result<()>,
+        begin: impl FnOnce(&mut DiskState) -> io::Result<M>,
+        done: impl FnOnce(&mut DiskState, M, bool) -> io::Result<()>,
     ) -> io::Result<()> {
         let (mark, ms, fails) = self.with(|core| {
             let mark = begin(core)?;
@@ -82,7 +82,7 @@ impl Mount {
             if fails {
                 core.failed_mount = Some(self.id);
                 core.felt = true;
-                core.toll.unsynced.push(what.into());
+                core.fault_stats.unsynced.push(what.into());
                 return Err(io_error(what));
             }
             Ok(())
@@ -92,7 +92,7 @@ impl Mount {
 
 /// What a step changes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Change {
+enum StepKind {
     Names,
     Content,
 }
@@ -143,7 +143,7 @@ impl Disk for Mount {
             }) as Arc<dyn DiskFile>)
         };
         match create {
-            true => Box::pin(self.step(path, Change::Names, open)),
+            true => Box::pin(self.step(path, StepKind::Names, open)),
             false => Box::pin(open),
         }
     }
@@ -162,7 +162,7 @@ impl Disk for Mount {
     }
 
     fn rename<'a>(&'a self, from: &'a str, to: &'a str) -> BoxFuture<'a, io::Result<()>> {
-        Box::pin(self.step(to, Change::Names, async move {
+        Box::pin(self.step(to, StepKind::Names, async move {
             self.with(|core| {
                 let id = core.find(from).ok_or_else(|| not_found(from))?;
                 let ((from_dir, from_name), (to_dir, to_name)) = (split(from), split(to));
@@ -181,7 +181,7 @@ impl Disk for Mount {
     }
 
     fn remove<'a>(&'a self, path: &'a str) -> BoxFuture<'a, io::Result<()>> {
-        Box::pin(self.step(path, Change::Names, async move {
+        Box::pin(self.step(path, StepKind::Names, async move {
             self.with(|core| {
                 core.find(path).ok_or_else(|| not_found(path))?;
                 let (dir, name) = split(path);
@@ -207,7 +207,7 @@ impl Disk for Mount {
                 Ok(())
             },
         );
-        Box::pin(self.step(dir, Change::Names, sync))
+        Box::pin(self.step(dir, StepKind::Names, sync))
     }
 }
 
@@ -268,7 +268,7 @@ impl DiskFile for OpenFile {
     }
 
     fn write_at(&self, offset: u64, data: Bytes) -> BoxFuture<'_, io::Result<()>> {
-        Box::pin(self.mount.step(&self.path, Change::Content, async move {
+        Box::pin(self.mount.step(&self.path, StepKind::Content, async move {
             self.mount.with(|core| {
                 let len = core.file(self.id)?.len();
                 core.reserve((offset + data.len() as u64).saturating_sub(len))?;
@@ -277,7 +277,7 @@ impl DiskFile for OpenFile {
                 } else {
                     offset
                 };
-                core.toll.astray += u64::from(place != offset);
+                core.fault_stats.astray += u64::from(place != offset);
                 core.file(self.id)?.write(place, data);
                 Ok(())
             })
@@ -302,7 +302,7 @@ impl DiskFile for OpenFile {
                 Ok(())
             },
         );
-        Box::pin(self.mount.step(&self.path, Change::Content, sync))
+        Box::pin(self.mount.step(&self.path, StepKind::Content, sync))
     }
 
     fn allocate(&self, len: u64) -> BoxFuture<'_, io::Result<()>> {

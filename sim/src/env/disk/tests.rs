@@ -148,7 +148,7 @@ fn a_sync_beside_the_log_fails_and_none_of_the_log() {
         mount.sync_dir("archive").await.unwrap_err();
         assert!(disk.sync_failed());
         disk.fail_next_sync_beside("log");
-        disk.spare();
+        disk.disarm_faults();
         file.sync().await.unwrap();
     });
 }
@@ -160,19 +160,19 @@ fn a_fault_counts_once_it_has_met_someone() {
         let mount = disk.mount();
         let file = create(&mount, "a").await;
         disk.fail_next_sync();
-        assert_eq!(disk.toll(), Toll::default());
+        assert_eq!(disk.fault_stats(), FaultStats::default());
         file.sync().await.unwrap_err();
         file.write_at(0, Bytes::from_static(b"0123456789")).await.unwrap();
         disk.change(|faults| (faults.capacity, faults.misdirected) = (Some(20), PerMillion::ALWAYS));
         // It lands before its place, so that the file is no longer than it was.
         file.write_at(10, Bytes::from_static(b"x")).await.unwrap();
         file.write_at(20, Bytes::from_static(b"x")).await.unwrap_err();
-        let met = Toll {
+        let met = FaultStats {
             unsynced: vec!["a".into()],
             full: 1,
             astray: 1,
         };
-        assert_eq!(disk.toll(), met);
+        assert_eq!(disk.fault_stats(), met);
     });
 }
 
@@ -336,10 +336,10 @@ fn what_is_damaged_or_taken_away_is_felt_by_whoever_comes_upon_it() {
             file.sync().await.unwrap();
             assert_eq!(disk.settled(name), Some(Bytes::from_static(b"0123456789")));
         }
-        let short = Harm::Cut { at: 4 };
-        assert!(disk.harm("d/rotten", Harm::Flip { at: 3, bit: 0 }));
-        assert!(disk.harm("d/short", short) && disk.harm("d/gone", Harm::Lose));
-        let again = disk.harm("d/short", short) || disk.harm("d/gone", Harm::Lose);
+        let short = Damage::Cut { at: 4 };
+        assert!(disk.harm("d/rotten", Damage::Flip { at: 3, bit: 0 }));
+        assert!(disk.harm("d/short", short) && disk.harm("d/gone", Damage::Lose));
+        let again = disk.harm("d/short", short) || disk.harm("d/gone", Damage::Lose);
         assert!(!again, "it is so already");
         disk.crash(Loss::Everything);
         for (name, shown) in [
@@ -349,10 +349,10 @@ fn what_is_damaged_or_taken_away_is_felt_by_whoever_comes_upon_it() {
             ("d/gone", None),
         ] {
             let mount = disk.mount();
-            assert!(!disk.was_felt());
+            assert!(!disk.fault_was_hit());
             let content = contents(&mount, name).await.ok();
             assert_eq!(content.as_deref(), shown, "{name}");
-            assert_eq!(disk.was_felt(), name != "d/whole", "{name}");
+            assert_eq!(disk.fault_was_hit(), name != "d/whole", "{name}");
         }
         // What is put in its place is like any other.
         let mount = disk.mount();
@@ -363,7 +363,7 @@ fn what_is_damaged_or_taken_away_is_felt_by_whoever_comes_upon_it() {
             assert_eq!(contents(&mount, name).await.unwrap(), b"new");
         }
         mount.remove("d/gone").await.unwrap();
-        assert!(contents(&mount, "d/gone").await.is_err() && !disk.was_felt());
+        assert!(contents(&mount, "d/gone").await.is_err() && !disk.fault_was_hit());
     });
 }
 

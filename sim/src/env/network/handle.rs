@@ -6,11 +6,11 @@ use std::net::{IpAddr, SocketAddr};
 use raft::{BoxFuture, BoxStream, Listener, Network};
 
 use super::stream::{Dialing, SimStream};
-use super::{ACCEPTER, Backlog, Conn, DIALER, End, SimNet, What};
+use super::{ACCEPTER, Backlog, Conn, DIALER, End, PacketKind, SimNet};
 
 /// The network as one process sees it.
 #[derive(Clone)]
-pub struct Attached {
+pub struct NetHandle {
     pub(super) net: SimNet,
     pub(super) ip: IpAddr,
     pub(super) boot: u64,
@@ -24,7 +24,7 @@ fn parse(addr: &str) -> io::Result<SocketAddr> {
 /// The first of the ports that a listener on port 0 and a dialer may be given.
 const EPHEMERAL: u16 = 49_152;
 
-impl Network for Attached {
+impl Network for NetHandle {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
             let to = parse(addr)?;
@@ -46,7 +46,7 @@ impl Network for Attached {
                         lost: false,
                     },
                 );
-                core.send(id, ACCEPTER, What::Syn);
+                core.send(id, ACCEPTER, PacketKind::Syn);
                 Ok(id)
             })?;
             let stream = Dialing(Some(SimStream::new(self.net.clone(), id, DIALER))).await?;

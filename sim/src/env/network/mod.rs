@@ -13,10 +13,10 @@
 //!
 //! Absent on purpose: bandwidth, names (an address is `ip:port`, and a machine has one), half-closed reading.
 
-mod attached;
+mod handle;
 mod link;
-mod newer;
 mod stream;
+mod version_skew;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -27,7 +27,7 @@ use std::task::Waker;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-pub use self::attached::Attached;
+pub use self::handle::NetHandle;
 use self::link::Link;
 pub use self::link::{Quality, draw_quality};
 use crate::support::rng::Rng;
@@ -36,11 +36,11 @@ use crate::support::trace;
 /// Bytes that may be under way in one direction of a connection before the writer waits for the reader.
 const WINDOW: usize = 256 << 10;
 /// A machine that is down is asked again after this long.
-const KNOCK_MS: u64 = 1_000;
+const RETRY_MS: u64 = 1_000;
 
 /// The network and all that is under way in it.
 #[derive(Clone)]
-pub struct SimNet(Arc<Mutex<Core>>);
+pub struct SimNet(Arc<Mutex<NetState>>);
 
 type ConnId = u64;
 
@@ -48,20 +48,20 @@ type ConnId = u64;
 const DIALER: usize = 0;
 const ACCEPTER: usize = 1;
 
-struct Core {
+struct NetState {
     now: u64,
     rng: Rng,
-    machines: BTreeMap<IpAddr, Machine>,
+    machines: BTreeMap<IpAddr, HostState>,
     links: BTreeMap<(IpAddr, IpAddr), Link>,
     conns: BTreeMap<ConnId, Conn>,
     next_conn: ConnId,
     /// By when they are due, then by when they were sent.
-    queue: BTreeMap<(u64, u64), Parcel>,
+    queue: BTreeMap<(u64, u64), Packet>,
     /// How often links were cut and healed.
     cuts: u64,
     /// Sent into a cut link: when, and what. In order.
-    held: BTreeMap<(IpAddr, IpAddr), Vec<(u64, Parcel)>>,
-    next_parcel: u64,
+    held: BTreeMap<(IpAddr, IpAddr), Vec<(u64, Packet)>>,
+    next_packet: u64,
     /// To be woken when the core is no longer borrowed.
     wake: Vec<Waker>,
     segments: u64,
@@ -69,7 +69,7 @@ struct Core {
 }
 
 #[derive(Default)]
-struct Machine {
+struct HostState {
     /// Which process runs there; those before it are dead.
     boots: u64,
     /// False while it has no power: it answers nothing, not even no.
@@ -144,13 +144,13 @@ impl End {
 }
 
 /// Something under way to one end of a connection.
-struct Parcel {
+struct Packet {
     conn: ConnId,
     to: usize,
-    what: What,
+    what: PacketKind,
 }
 
-enum What {
+enum PacketKind {
     Syn,
     SynAck,
     Data(Bytes),
@@ -163,7 +163,7 @@ enum What {
 impl SimNet {
     /// An empty network, whose delays this stream decides.
     pub fn new(rng: Rng) -> Self {
-        SimNet(Arc::new(Mutex::new(Core {
+        SimNet(Arc::new(Mutex::new(NetState {
             now: 0,
             rng,
             machines: BTreeMap::new(),
@@ -173,7 +173,7 @@ impl SimNet {
             queue: BTreeMap::new(),
             cuts: 0,
             held: BTreeMap::new(),
-            next_parcel: 0,
+            next_packet: 0,
             wake: Vec::new(),
             segments: 0,
             bytes: 0,
@@ -181,7 +181,7 @@ impl SimNet {
     }
 
     /// Borrows the core, and wakes whom it wants woken afterwards.
-    fn with<T>(&self, op: impl FnOnce(&mut Core) -> T) -> T {
+    fn with<T>(&self, op: impl FnOnce(&mut NetState) -> T) -> T {
         let (result, wake) = {
             let mut core = self.0.lock();
             let result = op(&mut core);
@@ -194,12 +194,12 @@ impl SimNet {
     }
 
     /// The network as a new process on this machine sees it, perhaps one of a [`newer`] build. Those before it are dead.
-    pub fn attach(&self, ip: IpAddr, newer: bool) -> Attached {
+    pub fn attach(&self, ip: IpAddr, newer: bool) -> NetHandle {
         self.with(|core| {
             let machine = core.machines.entry(ip).or_default();
             machine.boots += 1;
             (machine.powered, machine.newer) = (true, newer);
-            Attached {
+            NetHandle {
                 net: self.clone(),
                 ip,
                 boot: machine.boots,
@@ -222,8 +222,8 @@ impl SimNet {
                 if entry.key().0 > now {
                     break;
                 }
-                let parcel = entry.remove();
-                core.deliver(parcel);
+                let packet = entry.remove();
+                core.deliver(packet);
             }
         });
     }
@@ -268,15 +268,15 @@ impl SimNet {
             let healed = core.held.extract_if(.., |(from, to), _| heals(*from, *to));
             let healed: Vec<_> = healed.collect();
             for (_, waiting) in healed {
-                for (since, parcel) in waiting {
-                    core.send_at(link::retransmit_ms(since, now), parcel);
+                for (since, packet) in waiting {
+                    core.send_at(link::retransmit_ms(since, now), packet);
                 }
             }
         });
     }
 
     /// Makes every link a good one.
-    pub fn soothe(&self) {
+    pub fn restore_quality(&self) {
         self.with(|core| {
             for link in core.links.values_mut() {
                 link.quality = Quality::default();
@@ -316,7 +316,7 @@ impl SimNet {
     }
 }
 
-impl Core {
+impl NetState {
     fn link(&mut self, from: IpAddr, to: IpAddr) -> &mut Link {
         self.links.entry((from, to)).or_default()
     }
@@ -338,23 +338,23 @@ impl Core {
     }
 
     /// Sends something to one end of a connection, from the other.
-    fn send(&mut self, conn: ConnId, to: usize, what: What) {
-        self.send_at(self.now, Parcel { conn, to, what });
+    fn send(&mut self, conn: ConnId, to: usize, what: PacketKind) {
+        self.send_at(self.now, Packet { conn, to, what });
     }
 
-    /// As [`Core::send`], leaving at a later time.
-    fn send_at(&mut self, leaves: u64, parcel: Parcel) {
-        let Parcel { conn: id, to, .. } = parcel;
+    /// As [`NetState::send`], leaving at a later time.
+    fn send_at(&mut self, leaves: u64, packet: Packet) {
+        let Packet { conn: id, to, .. } = packet;
         let Some(conn) = self.conns.get(&id).filter(|conn| !conn.lost) else {
             return;
         };
         let way = (conn.ends[1 - to].addr.ip(), conn.ends[to].addr.ip());
         let link = self.links.entry(way).or_default();
         if link.cut {
-            self.held.entry(way).or_default().push((leaves, parcel));
+            self.held.entry(way).or_default().push((leaves, packet));
             return;
         }
-        let is_data = matches!(parcel.what, What::Data(_));
+        let is_data = matches!(packet.what, PacketKind::Data(_));
         let breaks = is_data && self.rng.chance(link.quality.reset);
         let due = if breaks {
             self.now + 1
@@ -362,20 +362,20 @@ impl Core {
             leaves + link.draw_ms(&mut self.rng)
         };
         let split = link.quality.split;
-        match parcel.what {
+        match packet.what {
             // Part of it arrives, then both ends learn that the connection is gone.
-            What::Data(bytes) if breaks => {
+            PacketKind::Data(bytes) if breaks => {
                 let part = bytes.slice(..self.rng.index(bytes.len()));
                 if !part.is_empty() {
-                    self.put(due, id, to, What::Data(part));
+                    self.put(due, id, to, PacketKind::Data(part));
                 }
                 self.break_both(id);
             }
-            What::Data(bytes) if bytes.len() > 1 && self.rng.chance(split) => {
+            PacketKind::Data(bytes) if bytes.len() > 1 && self.rng.chance(split) => {
                 let at = 1 + self.rng.index(bytes.len() - 1);
-                self.put(due, id, to, What::Data(bytes.slice(..at)));
+                self.put(due, id, to, PacketKind::Data(bytes.slice(..at)));
                 let later = self.rng.within(0..=3);
-                self.put(due + later, id, to, What::Data(bytes.slice(at..)));
+                self.put(due + later, id, to, PacketKind::Data(bytes.slice(at..)));
             }
             what => self.put(due, id, to, what),
         }
@@ -384,12 +384,12 @@ impl Core {
     fn break_both(&mut self, conn: ConnId) {
         for to in [DIALER, ACCEPTER] {
             let due = self.now + self.rng.within(1..=4);
-            self.put(due, conn, to, What::Reset(io::ErrorKind::ConnectionReset));
+            self.put(due, conn, to, PacketKind::Reset(io::ErrorKind::ConnectionReset));
         }
     }
 
     /// Queues something, behind all that goes to the same end.
-    fn put(&mut self, due: u64, conn: ConnId, to: usize, what: What) {
+    fn put(&mut self, due: u64, conn: ConnId, to: usize, what: PacketKind) {
         let Some(between) = self.conns.get_mut(&conn) else {
             return;
         };
@@ -397,12 +397,12 @@ impl Core {
         let due = due.max(end.last_due);
         end.last_due = due;
         self.queue
-            .insert((due, self.next_parcel), Parcel { conn, to, what });
-        self.next_parcel += 1;
+            .insert((due, self.next_packet), Packet { conn, to, what });
+        self.next_packet += 1;
     }
 
-    fn deliver(&mut self, parcel: Parcel) {
-        let Parcel { conn: id, to, what } = parcel;
+    fn deliver(&mut self, packet: Packet) {
+        let Packet { conn: id, to, what } = packet;
         let Some(conn) = self.conns.get_mut(&id) else {
             return;
         };
@@ -413,13 +413,13 @@ impl Core {
             .is_some_and(|machine| machine.powered);
         if !powered {
             // Nobody is there to say no. The sender tries again, and its own deadlines decide.
-            if !matches!(what, What::Reset(_) | What::Credit(_)) {
-                self.put(self.now + KNOCK_MS, id, to, what);
+            if !matches!(what, PacketKind::Reset(_) | PacketKind::Credit(_)) {
+                self.put(self.now + RETRY_MS, id, to, what);
             }
             return;
         }
-        if let What::Syn = what {
-            return self.knock(id, addr);
+        if let PacketKind::Syn = what {
+            return self.accept_syn(id, addr);
         }
         let alive = self
             .machines
@@ -428,19 +428,19 @@ impl Core {
         let end = &mut conn.ends[to];
         if end.gone || !alive {
             end.gone = true;
-            if !matches!(what, What::Reset(_) | What::Credit(_)) {
-                self.send(id, 1 - to, What::Reset(io::ErrorKind::ConnectionReset));
+            if !matches!(what, PacketKind::Reset(_) | PacketKind::Credit(_)) {
+                self.send(id, 1 - to, PacketKind::Reset(io::ErrorKind::ConnectionReset));
             }
             self.forget(id);
             return;
         }
         match what {
-            What::Syn => {}
-            What::SynAck => {
+            PacketKind::Syn => {}
+            PacketKind::SynAck => {
                 conn.established = true;
                 self.wake.extend(end.reader.take());
             }
-            What::Data(bytes) => {
+            PacketKind::Data(bytes) => {
                 self.segments += 1;
                 self.bytes += bytes.len() as u64;
                 trace::record(format_args!(
@@ -455,11 +455,11 @@ impl Core {
                     self.wake.extend(end.reader.take());
                 }
             }
-            What::Fin => {
+            PacketKind::Fin => {
                 end.finished = true;
                 self.wake.extend(end.reader.take());
             }
-            What::Reset(kind) => {
+            PacketKind::Reset(kind) => {
                 trace::record(format_args!("net {} > {} {kind}", conn.ends[1 - to].addr, addr));
                 let end = &mut conn.ends[to];
                 end.broken.get_or_insert(kind);
@@ -468,7 +468,7 @@ impl Core {
                 self.wake.extend(end.reader.take());
                 self.wake.extend(end.writer.take());
             }
-            What::Credit(n) => {
+            PacketKind::Credit(n) => {
                 end.credit += n;
                 self.wake.extend(end.writer.take());
             }
@@ -476,7 +476,7 @@ impl Core {
     }
 
     /// A connection asks to be let in.
-    fn knock(&mut self, id: ConnId, addr: SocketAddr) {
+    fn accept_syn(&mut self, id: ConnId, addr: SocketAddr) {
         let listener = self.machines.get_mut(&addr.ip()).and_then(|machine| {
             let boot = machine.boots;
             machine
@@ -492,11 +492,11 @@ impl Core {
                 conn.ends[ACCEPTER].boot = boot;
                 backlog.arrived.push_back(id);
                 self.wake.extend(backlog.waker.take());
-                self.send(id, DIALER, What::SynAck);
+                self.send(id, DIALER, PacketKind::SynAck);
             }
             _ => {
                 conn.ends[ACCEPTER].gone = true;
-                self.send(id, DIALER, What::Reset(io::ErrorKind::ConnectionRefused));
+                self.send(id, DIALER, PacketKind::Reset(io::ErrorKind::ConnectionRefused));
             }
         }
     }
@@ -522,7 +522,7 @@ impl Core {
         }
         for (conn, to) in orphans {
             if !power_cut {
-                self.send(conn, to, What::Reset(io::ErrorKind::ConnectionReset));
+                self.send(conn, to, PacketKind::Reset(io::ErrorKind::ConnectionReset));
             }
             self.forget(conn);
         }
@@ -552,11 +552,11 @@ impl Core {
         let (ip, boot, unread, shut) = (end.addr.ip(), end.boot, !end.inbox.is_empty(), end.shut);
         if self.alive(ip, boot) {
             let what = if unread {
-                What::Reset(io::ErrorKind::ConnectionReset)
+                PacketKind::Reset(io::ErrorKind::ConnectionReset)
             } else if shut {
                 return self.forget(id);
             } else {
-                What::Fin
+                PacketKind::Fin
             };
             self.send(id, 1 - side, what);
         }

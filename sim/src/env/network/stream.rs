@@ -7,7 +7,7 @@ use std::task::{Context, Poll, ready};
 use bytes::{Buf, BufMut, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::{ConnId, Core, End, SimNet, WINDOW, What, newer};
+use super::{ConnId, End, NetState, PacketKind, SimNet, WINDOW, version_skew};
 
 /// A segment is at most so long: larger writes are cut, as a kernel would.
 const SEGMENT: usize = 64 << 10;
@@ -27,7 +27,7 @@ impl SimStream {
     /// Works on this end, if the process that holds it still lives.
     fn poll<T>(
         &self,
-        op: impl FnOnce(&mut Core, ConnId, usize) -> Poll<io::Result<T>>,
+        op: impl FnOnce(&mut NetState, ConnId, usize) -> Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
         self.net.with(|core| {
             let owner = core.conns.get(&self.conn).map(|conn| &conn.ends[self.side]);
@@ -41,7 +41,7 @@ impl SimStream {
     }
 }
 
-fn end(core: &mut Core, conn: ConnId, side: usize) -> io::Result<&mut End> {
+fn end(core: &mut NetState, conn: ConnId, side: usize) -> io::Result<&mut End> {
     let conn = core.conns.get_mut(&conn).ok_or(io::ErrorKind::ConnectionReset)?;
     Ok(&mut conn.ends[side])
 }
@@ -72,7 +72,7 @@ impl AsyncRead for SimStream {
             this.owed += n;
             if this.owed >= WINDOW / 4 {
                 let n = std::mem::take(&mut this.owed);
-                core.send(conn, 1 - side, What::Credit(n));
+                core.send(conn, 1 - side, PacketKind::Credit(n));
             }
             Poll::Ready(Ok(()))
         })
@@ -110,9 +110,9 @@ impl AsyncWrite for SimStream {
                     data.put_slice(&piece[..piece.len().min(n - data.len())]);
                 }
                 if core.is_newer(conn) {
-                    newer::raise(&mut data);
+                    version_skew::raise(&mut data);
                 }
-                core.send(conn, 1 - side, What::Data(data.freeze()));
+                core.send(conn, 1 - side, PacketKind::Data(data.freeze()));
             }
             Poll::Ready(Ok(n))
         })
@@ -132,7 +132,7 @@ impl AsyncWrite for SimStream {
             let this = end(core, conn, side)?;
             if !this.shut && this.broken.is_none() {
                 this.shut = true;
-                core.send(conn, 1 - side, What::Fin);
+                core.send(conn, 1 - side, PacketKind::Fin);
             }
             Poll::Ready(Ok(()))
         })

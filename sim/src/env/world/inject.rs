@@ -7,14 +7,14 @@ use bytes::Bytes;
 use checkers::upkeep;
 use checkers::wal::Platter;
 
-use super::{Marred, World, both_ways};
-use crate::env::disk::{DiskFaults, Harm, Loss, SimDisk};
+use super::{Corruption, World, both_ways};
+use crate::env::disk::{Damage, DiskFaults, Loss, SimDisk};
 use crate::env::host::{Host, ip};
 use crate::env::network::Quality;
-use crate::faults::timeline::{self, What};
-use crate::faults::{BLINK_MS, Fault, HANG_CUT_MS, STALLED_MS, STRAND_HEALS_MS, STRAND_MS, Way};
+use crate::faults::timeline::{self, EventKind};
+use crate::faults::{BLINK_MS, Fault, HANG_CUT_MS, LinkKind, STALLED_MS, STRAND_HEALS_MS, STRAND_MS};
 use crate::support::rng::PerMillion;
-use crate::support::trace::{self, Who};
+use crate::support::trace::{self, Origin};
 
 /// On how many other disks, of those that nothing else is wrong with, a file must be whole to be damaged on one. One of these
 /// nodes may leave the cluster, and then gives nobody anything any more.
@@ -49,7 +49,7 @@ impl World {
     }
 
     /// Does what the fault says.
-    pub(super) fn strike(&mut self, fault: &Fault) -> io::Result<()> {
+    pub(super) fn inject(&mut self, fault: &Fault) -> io::Result<()> {
         let now = self.time.now_ms();
         if let Fault::Crash {
             node,
@@ -61,14 +61,14 @@ impl World {
         {
             // Its process is gone already, and what that had not synced still in the machine's memory.
             host.disk().crash(*loss);
-            self.tell(format!("n{node}, where nothing runs, loses power"));
+            self.record(format!("n{node}, where nothing runs, loses power"));
             return Ok(());
         }
         if self.is_idle(fault) {
             return Ok(());
         }
-        self.tell(fault.to_string());
-        timeline::note(What::Fault(fault.clone()));
+        self.record(fault.to_string());
+        timeline::note(EventKind::Fault(fault.clone()));
         if let Fault::Crash { node, .. } | Fault::EmptyDisk(node) | Fault::WrongDisk(node, _) = fault {
             // It does not come back before it is started.
             self.ending.remove(node);
@@ -80,21 +80,21 @@ impl World {
                 }
             }
             Fault::NewerBuild(node, _) => self.replace(*node)?,
-            other => self.befalls(other),
+            other => self.apply(other),
         }
-        trace::enter(now, Who::World);
+        trace::enter(now, Origin::World);
         Ok(())
     }
 
-    fn befalls(&mut self, fault: &Fault) {
+    fn apply(&mut self, fault: &Fault) {
         match fault {
             Fault::Partition(side) => self.cut_off(fault, side),
             Fault::OneWay(from, to) => self.cut(fault, [(ip(*from), ip(*to))]),
             Fault::Cut(a, b) => self.cut(fault, both_ways((ip(*a), ip(*b)))),
             Fault::IsolateLeader => {
                 if let Some(leader) = (self.leader)() {
-                    self.tell(format!("that is n{leader}"));
-                    timeline::note(What::Aimed(leader));
+                    self.record(format!("that is n{leader}"));
+                    timeline::note(EventKind::Aimed(leader));
                     self.cut_off(fault, &BTreeSet::from([leader]));
                 }
             }
@@ -195,7 +195,7 @@ impl World {
     /// See [`Fault::StallFollowers`].
     fn stall_followers(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
-        self.tell(format!("n{leader} leads"));
+        self.record(format!("n{leader} leads"));
         let followers = self.nodes.iter_mut().filter(|host| host.id() != leader);
         followers.for_each(|host| host.pause(ms));
     }
@@ -212,7 +212,7 @@ impl World {
             return;
         }
         let one = *self.restart.pick(&followers);
-        self.tell(format!("n{leader} leads, and n{one} is asked to end"));
+        self.record(format!("n{leader} leads, and n{one} is asked to end"));
         let paused = self
             .nodes
             .iter_mut()
@@ -225,7 +225,7 @@ impl World {
     /// See [`Fault::StrandLeader`]. Nothing of it is left when the faults are over.
     fn strand_leader(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
-        self.tell(format!("that is n{leader}"));
+        self.record(format!("that is n{leader}"));
         let (now, quiet) = (self.time.now_ms(), self.quiet_from_ms);
         let deaf = (now + ms).min(quiet);
         let others = self.nodes.iter().map(Host::id).filter(|id| *id != leader);
@@ -254,7 +254,7 @@ impl World {
         if beyond.len() < 2 {
             return;
         }
-        self.tell(format!("n{leader} leads, and reaches n{friend}"));
+        self.record(format!("n{leader} leads, and reaches n{friend}"));
         let now = self.time.now_ms();
         let well = (now + ms).min(self.quiet_from_ms);
         let from_leader = beyond.iter().map(|other| (leader, *other));
@@ -271,7 +271,7 @@ impl World {
     /// See [`Fault::HangLeader`]. Nothing of it is left when the faults are over.
     fn hang_leader(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
-        self.tell(format!("that is n{leader}"));
+        self.record(format!("that is n{leader}"));
         let (now, quiet) = (self.time.now_ms(), self.quiet_from_ms);
         let well = (now + ms).min(quiet);
         self.on_disk(leader, |faults| faults.hangs_ms = well.saturating_sub(now));
@@ -289,7 +289,7 @@ impl World {
     /// See [`Fault::BlinkLeader`]. Nothing of it is left when the faults are over.
     fn blink_leader(&mut self, down_ms: u64) {
         let Some(leader) = (self.leader)() else { return };
-        self.tell(format!("that is n{leader}"));
+        self.record(format!("that is n{leader}"));
         self.on_disk(leader, |faults| {
             (faults.slow_sync, faults.slow_sync_ms) = (PerMillion::ALWAYS, 2 * BLINK_MS..=2 * BLINK_MS);
         });
@@ -349,12 +349,16 @@ impl World {
             .collect();
         let rng = &mut self.archives;
         let lasts = rng.chance(LASTING) && !lasting.is_empty();
-        let marred = |name: &str| {
-            self.marred
+        let is_corrupted = |name: &str| {
+            self.corruptions
                 .iter()
-                .any(|marred| marred.node != node && marred.name == name)
+                .any(|other| other.node != node && other.name == name)
         };
-        let also: Vec<_> = files.iter().filter(|(name, _)| marred(name)).cloned().collect();
+        let also: Vec<_> = files
+            .iter()
+            .filter(|(name, _)| is_corrupted(name))
+            .cloned()
+            .collect();
         let choice = if !also.is_empty() {
             &also
         } else if lasts {
@@ -365,13 +369,13 @@ impl World {
         let (name, content) = rng.pick(choice).clone();
         let at = rng.below(content.len() as u64);
         let bit = u8::try_from(rng.below(8)).unwrap_or(0);
-        let harm = *rng.pick(&[Harm::Flip { at, bit }, Harm::Cut { at }, Harm::Lose]);
+        let harm = *rng.pick(&[Damage::Flip { at, bit }, Damage::Cut { at }, Damage::Lose]);
         let path = format!("archive/{name}");
-        self.tell(format!("that is {path}: {harm}"));
+        self.record(format!("that is {path}: {harm}"));
         self.on(node, |host| {
             host.disk().harm(&path, harm);
         });
-        self.marred.push(Marred { node, name, content });
+        self.corruptions.push(Corruption { node, name, content });
     }
 
     /// Cuts all pairs of nodes, by their places, but these.
@@ -422,19 +426,19 @@ impl World {
     }
 }
 
-fn quality(way: Way) -> Quality {
+fn quality(way: LinkKind) -> Quality {
     let good = Quality::default();
     match way {
-        Way::Good => good,
-        Way::Slow => Quality {
+        LinkKind::Good => good,
+        LinkKind::Slow => Quality {
             latency_ms: 50..=300,
             ..good
         },
-        Way::Lossy => Quality {
+        LinkKind::Lossy => Quality {
             loss: PerMillion::percent(20),
             ..good
         },
-        Way::Breaking => Quality {
+        LinkKind::Breaking => Quality {
             reset: PerMillion::percent(1),
             split: PerMillion::percent(30),
             ..good

@@ -1,6 +1,6 @@
 //! The loop: time moves a millisecond, faults strike, the network delivers, every machine runs.
 
-mod strike;
+mod inject;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -13,10 +13,10 @@ use crate::env::clock::{Time, WallClock};
 use crate::env::disk::Loss;
 use crate::env::host::{Host, Program, ip};
 use crate::env::network::{SimNet, draw_quality};
-use crate::faults::timeline::{self, What};
+use crate::faults::timeline::{self, EventKind};
 use crate::faults::{Fault, Plan};
 use crate::support::rng::{PerMillion, Rng};
-use crate::support::trace::{self, Who};
+use crate::support::trace::{self, Origin};
 use crate::support::watchdog;
 
 /// How long a process that is asked to end may take before it is killed, in milliseconds.
@@ -62,12 +62,12 @@ pub struct World {
     archives: Rng,
     /// Nodes that are beyond repair, or may come to be.
     unsound: BTreeSet<u64>,
-    marred: Vec<Marred>,
+    corruptions: Vec<Corruption>,
 }
 
 /// A file of an archive that was whole and was damaged on purpose.
 #[derive(Clone, Debug)]
-pub struct Marred {
+pub struct Corruption {
     /// On whose disk.
     pub node: u64,
     /// Its name in the archive.
@@ -86,7 +86,7 @@ pub struct Stop {
     /// What it said.
     pub why: String,
     /// Whether its disk had refused it something.
-    pub felt_disk: bool,
+    pub disk_fault: bool,
 }
 
 /// How to build a world.
@@ -140,7 +140,7 @@ impl World {
             clients: None,
             archives: Rng::fork(seed, "damaged archives"),
             unsound: plan.damaged(),
-            marred: Vec::new(),
+            corruptions: Vec::new(),
             plan: plan.steps.into_iter().peekable(),
             quiet_from_ms: plan.quiet_from_ms,
             leader,
@@ -164,7 +164,9 @@ impl World {
                 false => (0, 0),
             };
             let clock = WallClock::new(time.clone(), ahead, drift);
-            world.nodes.push(host(Who::Node(id), id, clock, Rc::clone(&node)));
+            world
+                .nodes
+                .push(host(Origin::Node(id), id, clock, Rc::clone(&node)));
         }
         let bad_links = rough && rng.chance(PerMillion::percent(50));
         if bad_links {
@@ -190,7 +192,7 @@ impl World {
         }
         if let Some(program) = clients {
             let clock = WallClock::new(time.clone(), 0, 0);
-            let mut clients = host(Who::Clients, CLIENTS, clock, program);
+            let mut clients = host(Origin::Clients, CLIENTS, clock, program);
             clients.start()?;
             world.clients = Some(clients);
         }
@@ -228,8 +230,8 @@ impl World {
     }
 
     /// Files of archives that were damaged, in order.
-    pub fn marred(&self) -> &[Marred] {
-        &self.marred
+    pub fn corruptions(&self) -> &[Corruption] {
+        &self.corruptions
     }
 
     /// How many processes ended when they were asked to.
@@ -243,7 +245,7 @@ impl World {
     }
 
     /// Something more goes wrong than was planned, when that time has come.
-    pub fn befall(&mut self, at_ms: u64, fault: Fault) {
+    pub fn schedule(&mut self, at_ms: u64, fault: Fault) {
         self.later.push((at_ms, fault));
     }
 
@@ -266,21 +268,21 @@ impl World {
     pub fn step(&mut self) -> io::Result<()> {
         let now = self.time.now_ms() + 1;
         self.time.set(now);
-        trace::enter(now, Who::World);
+        trace::enter(now, Origin::World);
         while let Some((_, fault)) = self.plan.next_if(|(at, _)| *at <= now) {
-            self.strike(&fault)?;
+            self.inject(&fault)?;
         }
         if now == self.quiet_from_ms {
-            self.tell("the faults are over".into());
-            timeline::note(What::Quiet);
-            self.net.soothe();
+            self.record("the faults are over".into());
+            timeline::note(EventKind::Quiet);
+            self.net.restore_quality();
             self.cut_changes = 0;
             // Of files that are seldom synced, the next sync might come when nothing is to go wrong any more.
-            self.nodes.iter().for_each(|host| host.disk().spare());
+            self.nodes.iter().for_each(|host| host.disk().disarm_faults());
         }
         let due: Vec<_> = self.later.extract_if(.., |(at, _)| *at <= now).collect();
         for (_, fault) in due {
-            self.strike(&fault)?;
+            self.inject(&fault)?;
         }
         if self.cut_changes > 0
             && let Some(leader) = (self.leader_of_change)()
@@ -289,8 +291,8 @@ impl World {
             self.cut_short.push(AMID_CHANGE.into());
             self.crash_for_a_while(leader)?;
         }
-        self.end_patience(now)?;
-        trace::enter(now, Who::World);
+        self.finish_restarts(now)?;
+        trace::enter(now, Origin::World);
         self.net.advance(now);
         for i in 0..self.nodes.len() {
             if !now.is_multiple_of(10) && self.slow.contains(&self.nodes[i].id()) {
@@ -311,12 +313,12 @@ impl World {
                     .cloned()
                     .unwrap_or_else(|| "it just ended".into());
                 let id = self.nodes[i].id();
-                self.tell(format!("n{id} stops by itself: {why}"));
+                self.record(format!("n{id} stops by itself: {why}"));
                 self.stops.push(Stop {
                     at_ms: now,
                     node: id,
                     why,
-                    felt_disk: self.nodes[i].disk().was_felt(),
+                    disk_fault: self.nodes[i].disk().fault_was_hit(),
                 });
                 // Whoever watches over processes starts it again, a little later.
                 let pause = self.restart.within(500..=3_000);
@@ -332,7 +334,7 @@ impl World {
 
     /// See [`Fault::CrashAtFile`].
     fn crash_at(&mut self, node: u64, path: Box<str>) -> io::Result<()> {
-        self.tell(format!("n{node} got as far as {path}"));
+        self.record(format!("n{node} got as far as {path}"));
         self.cut_short.push(path);
         self.crash_for_a_while(node)
     }
@@ -342,14 +344,14 @@ impl World {
         let loss = *self
             .restart
             .pick(&[None, Some(Loss::Everything), Some(Loss::Some), Some(Loss::Some)]);
-        self.strike(&Fault::crash(node, loss))?;
+        self.inject(&Fault::crash(node, loss))?;
         let up = self.time.now_ms() + self.restart.within(1..=3_000);
         self.later.push((up.min(self.quiet_from_ms), Fault::Start(node)));
         Ok(())
     }
 
     /// Those who were asked to end and have are started anew; those who take too long are killed first.
-    fn end_patience(&mut self, now: u64) -> io::Result<()> {
+    fn finish_restarts(&mut self, now: u64) -> io::Result<()> {
         let ended: Vec<u64> = self
             .ending
             .iter()
@@ -380,9 +382,9 @@ impl World {
         host.start()
     }
 
-    fn tell(&mut self, what: String) {
+    fn record(&mut self, what: String) {
         let now = self.time.now_ms();
-        trace::enter(now, Who::World);
+        trace::enter(now, Origin::World);
         trace::record(format_args!("{what}"));
         self.story.push((now, what));
     }

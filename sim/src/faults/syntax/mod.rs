@@ -4,13 +4,13 @@ mod step;
 
 use std::fmt::Write as _;
 
-use self::Takes::{Alone, Back, Jumps, Late, Loses, Node, Nodes, Pair, Side, Time, Way};
-pub use self::step::{MOST, Step, Struck, steps};
+use self::Arguments::{Alone, Back, Jumps, Late, Loses, Node, Nodes, Pair, Side, Time, Way};
+pub use self::step::{MOST, Step, TimedFault, steps};
 use super::duration::duration;
-use super::{Fault, Way as Quality};
+use super::{Fault, LinkKind};
 
 /// Which fields a fault takes, and what it is with them.
-enum Takes {
+enum Arguments {
     Alone(Fault),
     Time(fn(u64) -> Fault),
     Node(fn(u64) -> Fault),
@@ -31,7 +31,7 @@ enum Takes {
 }
 
 /// All names, but for the ends of single cuts.
-static NAMES: [(&str, Takes); 52] = [
+static NAMES: [(&str, Arguments); 52] = [
     ("partition", Side),
     ("one-way", Way(Fault::OneWay)),
     ("isolate-leader", Alone(Fault::IsolateLeader)),
@@ -48,10 +48,10 @@ static NAMES: [(&str, Takes); 52] = [
     ("heal", Alone(Fault::Heal)),
     ("reset", Pair(Fault::Reset)),
     ("lose-connections", Pair(Fault::Lose)),
-    ("good-link", Way(|a, b| Fault::Link(a, b, Quality::Good))),
-    ("slow-link", Way(|a, b| Fault::Link(a, b, Quality::Slow))),
-    ("lossy-link", Way(|a, b| Fault::Link(a, b, Quality::Lossy))),
-    ("breaking-link", Way(|a, b| Fault::Link(a, b, Quality::Breaking))),
+    ("good-link", Way(|a, b| Fault::Link(a, b, LinkKind::Good))),
+    ("slow-link", Way(|a, b| Fault::Link(a, b, LinkKind::Slow))),
+    ("lossy-link", Way(|a, b| Fault::Link(a, b, LinkKind::Lossy))),
+    ("breaking-link", Way(|a, b| Fault::Link(a, b, LinkKind::Breaking))),
     ("kill", Nodes(|node| Fault::crash(node, None))),
     ("crash", Loses(false)),
     ("power-cut", Loses(true)),
@@ -94,7 +94,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     NAMES.iter().map(|(name, _)| *name)
 }
 
-impl Takes {
+impl Arguments {
     fn fields(&self) -> &'static str {
         match self {
             Alone(_) => "",
@@ -241,7 +241,7 @@ impl Fault {
             | Fault::Ring
             | Fault::Shatter
             | Fault::Bridge(_) => Some(self.clone().ends()),
-            Fault::Link(from, to, _) => Some(Fault::Link(*from, *to, Quality::Good)),
+            Fault::Link(from, to, _) => Some(Fault::Link(*from, *to, LinkKind::Good)),
             Fault::Crash { node, .. } | Fault::EmptyDisk(node) | Fault::WrongDisk(node, _) => {
                 Some(Fault::Start(*node))
             }

@@ -4,18 +4,18 @@ use std::collections::BTreeSet;
 
 use serde::Deserialize;
 
-use super::Takes::{Alone, Back, Jumps, Late, Loses, Node, Nodes, Pair, Side, Time, Way};
+use super::Arguments::{Alone, Back, Jumps, Late, Loses, Node, Nodes, Pair, Side, Time, Way};
 use super::{END, NAMES, names};
 use crate::faults::Fault;
 use crate::faults::Loss;
-use crate::faults::duration::{Written, duration, read_duration};
+use crate::faults::duration::{DurationText, duration, read_duration};
 
 /// A step of a scenario file, as written.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Step {
     /// When, as `5s` or `300ms`.
-    pub at: Written,
+    pub at: DurationText,
     /// Which fault.
     #[serde(rename = "do")]
     pub name: String,
@@ -31,7 +31,7 @@ pub struct Step {
     pub to: Option<u64>,
     /// How long until it is undone.
     #[serde(rename = "for")]
-    pub lasts: Option<Written>,
+    pub lasts: Option<DurationText>,
     /// By how much, for a clock: `1h` or `-300ms`; how long a sync takes at most, for a disk.
     pub by: Option<String>,
     /// What becomes of unsynced writes: `everything`, `some` or `nothing` is lost.
@@ -49,7 +49,7 @@ impl Step {
     ///
     /// # Errors
     /// What is wrong with it, and what was expected.
-    pub fn read(&self, nodes: u64, joiners: &BTreeSet<u64>) -> Result<Vec<Struck>, String> {
+    pub fn read(&self, nodes: u64, joiners: &BTreeSet<u64>) -> Result<Vec<TimedFault>, String> {
         let at_ms = read_duration(&self.at.0).map_err(|e| format!("`at`: {e}"))?;
         if let Some(founder) = self
             .joiners()
@@ -65,7 +65,7 @@ impl Step {
             nodes,
             joiners,
         };
-        let mut struck = Vec::new();
+        let mut timed = Vec::new();
         for fault in fields.faults()? {
             let until_ms = match &self.lasts {
                 Some(lasts) if fault.lasts().is_none() => {
@@ -80,19 +80,19 @@ impl Step {
                 }
                 _ => None,
             };
-            struck.push(Struck {
+            timed.push(TimedFault {
                 at_ms,
                 fault,
                 until_ms,
             });
         }
-        Ok(struck)
+        Ok(timed)
     }
 }
 
 /// A fault of a scenario file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Struck {
+pub struct TimedFault {
     /// When, in virtual milliseconds.
     pub at_ms: u64,
     /// What.
@@ -103,9 +103,9 @@ pub struct Struck {
 
 /// The steps of a plan, in order of time: the faults, and what undoes them. What two faults have done to the same node or line is undone
 /// when the later of them ends.
-pub fn steps(struck: &[Struck]) -> Vec<(u64, Fault)> {
-    let undone = |struck: &Struck| Some((struck.at_ms, struck.until_ms?, struck.fault.undone_by()?));
-    let ends: Vec<(u64, u64, Fault)> = struck.iter().filter_map(undone).collect();
+pub fn steps(timed: &[TimedFault]) -> Vec<(u64, Fault)> {
+    let undone = |timed: &TimedFault| Some((timed.at_ms, timed.until_ms?, timed.fault.undone_by()?));
+    let ends: Vec<(u64, u64, Fault)> = timed.iter().filter_map(undone).collect();
     let outlasted = |until: u64, undone: &Fault| {
         let by = |(at, later, other): &(u64, u64, Fault)| other == undone && *at <= until && *later > until;
         // Clocks add up, and each cut ends by itself.
@@ -114,9 +114,9 @@ pub fn steps(struck: &[Struck]) -> Vec<(u64, Fault)> {
     let last = ends
         .iter()
         .filter(|(_, until, undone)| !outlasted(*until, undone));
-    let mut steps: Vec<(u64, Fault)> = struck
+    let mut steps: Vec<(u64, Fault)> = timed
         .iter()
-        .map(|struck| (struck.at_ms, struck.fault.clone()))
+        .map(|timed| (timed.at_ms, timed.fault.clone()))
         .chain(last.map(|(_, until, undone)| (*until, undone.clone())))
         .collect();
     steps.sort_by_key(|(at, _)| *at);
@@ -335,15 +335,15 @@ mod tests {
 
     #[test]
     fn what_lasts_longer_is_not_undone_by_what_ends_before() {
-        let lasting = |at_ms, fault, until_ms| Struck {
+        let lasting = |at_ms, fault, until_ms| TimedFault {
             at_ms,
             fault,
             until_ms: Some(until_ms),
         };
         let kill = |node| Fault::crash(node, None);
         let kills = [lasting(2_000, kill(3), 8_000), lasting(3_000, kill(3), 5_000)];
-        let starts = |struck: &[Struck]| {
-            let steps = steps(struck).into_iter();
+        let starts = |timed: &[TimedFault]| {
+            let steps = steps(timed).into_iter();
             let starts = steps.filter(|(_, fault)| matches!(fault, Fault::Start(_)));
             starts.map(|(at, _)| at).collect::<Vec<_>>()
         };

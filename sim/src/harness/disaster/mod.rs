@@ -26,7 +26,7 @@ use crate::case::report::Report;
 use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
 use crate::faults::{Fault, Plan};
-use crate::harness::cluster::Common;
+use crate::harness::cluster::ClusterSetup;
 use crate::support::rng::{PerMillion, Rng};
 use crate::workload::http::Http;
 
@@ -65,7 +65,7 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
         nodes,
         ..Case::default()
     };
-    let common = Common::new(&case, &BTreeSet::new(), Arc::default()).map_err(io::Error::other)?;
+    let common = ClusterSetup::new(&case, &BTreeSet::new(), Arc::default()).map_err(io::Error::other)?;
     let site = Rc::new(RefCell::new(Site::new(seed, nodes, common)));
     let (for_nodes, for_clients, for_leader) = (Rc::clone(&site), Rc::clone(&site), Rc::clone(&site));
     let mut world = World::new(Setup {
@@ -88,7 +88,7 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
         .collect();
     while !world.clients_done() && world.now_ms() < duration_ms + LIMIT_MS {
         for fault in std::mem::take(&mut site.borrow_mut().requested) {
-            world.befall(world.now_ms(), fault);
+            world.schedule(world.now_ms(), fault);
         }
         world.step()?;
     }

@@ -17,7 +17,7 @@ use super::certificates::{Certificates, Certified};
 use crate::env::disk::SimDisk;
 use crate::env::host::Machine;
 use crate::faults::Fault;
-use crate::harness::cluster::Common;
+use crate::harness::cluster::ClusterSetup;
 use crate::support::rng::Rng;
 
 /// The one meter that has values.
@@ -30,7 +30,7 @@ pub(super) type SharedSite = Rc<RefCell<Site>>;
 pub(super) struct Site {
     pub(super) seed: u64,
     pub(super) nodes: u64,
-    pub(super) common: Common,
+    pub(super) common: ClusterSetup,
     pub(super) disks: BTreeMap<NodeId, SimDisk>,
     /// The directories of the nodes' keys.
     pub(super) homes: BTreeMap<NodeId, SimDisk>,
@@ -49,7 +49,7 @@ pub(super) struct Site {
 }
 
 impl Site {
-    pub(super) fn new(seed: u64, nodes: u64, common: Common) -> Site {
+    pub(super) fn new(seed: u64, nodes: u64, common: ClusterSetup) -> Site {
         let home = |node| (node, SimDisk::new(Rng::fork(seed, &format!("home of {node}"))));
         Site {
             seed,

@@ -8,16 +8,16 @@ use crate::env::world::World;
 
 /// Which nodes run, and which links are cut: who can be heard by whom changes only with it.
 #[derive(Default, PartialEq, Eq)]
-pub(super) struct Reach {
+pub(super) struct Connectivity {
     awake: Vec<u64>,
     cuts_version: u64,
 }
 
-impl Reach {
+impl Connectivity {
     pub(super) fn of(world: &World) -> Self {
         let now = world.now_ms();
         let awake = world.nodes().iter().filter(|host| host.is_awake(now));
-        Reach {
+        Connectivity {
             awake: awake.map(Host::id).collect(),
             cuts_version: world.net().cuts_version(),
         }

@@ -1,6 +1,6 @@
 //! What the checkers are shown of a simulated cluster: its disks whenever they change, its nodes every millisecond.
 
-mod reach;
+mod connectivity;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,12 +24,12 @@ use server::gateway::{Backend as _, Gateway};
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::{Host, SPINS};
 use crate::env::world::World;
-use crate::harness::cluster::{Seen, Shared};
+use crate::harness::cluster::{ClusterView, Shared};
 use crate::harness::product::Product;
 use crate::support::trace;
 use crate::workload::roster;
 
-use self::reach::{Reach, connected, largest_majority};
+use self::connectivity::{Connectivity, connected, largest_majority};
 
 /// How long Raft may take to get where the ledger wants it once faults and orders are over, in milliseconds.
 const SETTLED_WITHIN_MS: u64 = 15_000;
@@ -66,7 +66,7 @@ pub struct Observer {
     /// Who votes, as was last seen.
     configs: Vec<BTreeSet<u64>>,
     /// Who ran and could be heard by whom, at the last look.
-    reach: Reach,
+    reach: Connectivity,
     /// Since when faults and orders are over and the membership is still not what admins said.
     unsettled_ms: Option<u64>,
     /// Stops of processes that were looked at.
@@ -74,7 +74,7 @@ pub struct Observer {
     /// What the nodes' archives had at the last look.
     archives: BTreeMap<u64, ArchiveStatus>,
     /// Damages to archives that were looked at.
-    marred: usize,
+    corruptions: usize,
     strangers: Strangers,
 }
 
@@ -100,11 +100,11 @@ impl Observer {
             roster,
             applied: BTreeMap::new(),
             configs: Vec::new(),
-            reach: Reach::default(),
+            reach: Connectivity::default(),
             unsettled_ms: None,
             stops: 0,
             archives: BTreeMap::new(),
-            marred: 0,
+            corruptions: 0,
             strangers: Strangers::default(),
         }
     }
@@ -112,15 +112,15 @@ impl Observer {
     /// Looks at everything that may have changed.
     pub fn look(&mut self, world: &World) {
         let now = world.now_ms();
-        for marred in &world.marred()[self.marred..] {
-            let (node, name) = (marred.node, marred.name.as_str());
-            self.watch.was_durable(node, name, marred.content.clone());
+        for corruption in &world.corruptions()[self.corruptions..] {
+            let (node, name) = (corruption.node, corruption.name.as_str());
+            self.watch.was_durable(node, name, corruption.content.clone());
             // A copy of its disk lacks the file as well.
             for of in self.excused.iter().chain([&node]) {
                 self.upkeep.taken(*of, name);
             }
         }
-        self.marred = world.marred().len();
+        self.corruptions = world.corruptions().len();
         let disks = world.nodes().iter().map(|host| {
             (
                 host.id(),
@@ -141,7 +141,7 @@ impl Observer {
                 let what = format!("n{node} {}", stop.why);
                 self.watch.complain(stop.at_ms, "liveness", Some(what));
             } else if !self.excused.contains(&node) {
-                let found = failstop::stopped(node, stop.felt_disk, &stop.why);
+                let found = failstop::stopped(node, stop.disk_fault, &stop.why);
                 self.watch.complain(stop.at_ms, "fail-stop", found);
             }
         }
@@ -223,13 +223,13 @@ impl Observer {
             self.look_at_all(world, &seen, &statuses);
             self.look_at_time(world, &seen, &statuses, newest);
         }
-        let reach = Reach::of(world);
+        let reach = Connectivity::of(world);
         if reach != self.reach {
             let isolated = reach.isolated(world, &self.configs);
             self.watch.isolation.look(now, &isolated);
             self.reach = reach;
         }
-        self.tell(self.watch.violations());
+        self.trace_violations(self.watch.violations());
         self.told = self.watch.violations().len();
     }
 
@@ -303,9 +303,9 @@ impl Observer {
     /// Whether a file of a node's archive was damaged that no other has as it was: it can't be mended.
     fn is_nowhere(&self, world: &World, node: u64, name: &str) -> bool {
         let damage = world
-            .marred()
+            .corruptions()
             .iter()
-            .find(|marred| (marred.node, &*marred.name) == (node, name));
+            .find(|corruption| (corruption.node, &*corruption.name) == (node, name));
         let Some(damage) = damage else { return false };
         let path = format!("archive/{name}");
         let left = self.roster.lock().left.clone();
@@ -332,19 +332,19 @@ impl Observer {
     pub fn conclude(mut self, at_ms: u64, history: &History) -> Conclusion {
         let watch = std::mem::take(&mut self.watch);
         let conclusion = watch.conclude::<Product>(at_ms, history);
-        self.tell(&conclusion.violations);
+        self.trace_violations(&conclusion.violations);
         conclusion
     }
 
     /// Complaints stand in the trace where they are made.
-    fn tell(&self, violations: &[Violation]) {
+    fn trace_violations(&self, violations: &[Violation]) {
         for Violation { checker, what, .. } in violations.iter().skip(self.told) {
             trace::record(format_args!("VIOLATION {checker}: {what}"));
         }
     }
 
     /// Looks at the cluster, by the status of every node that runs.
-    fn look_at_all(&mut self, world: &World, seen: &Seen, statuses: &[(&Gateway, NodeStatus)]) {
+    fn look_at_all(&mut self, world: &World, seen: &ClusterView, statuses: &[(&Gateway, NodeStatus)]) {
         let now = world.now_ms();
         let running = || world.nodes().iter().filter(|host| host.is_running());
         // Whoever knows most knows who the members are; one that was removed learns no more.
@@ -358,7 +358,7 @@ impl Observer {
             self.watch.stability.end(now);
             self.watch.serving.end(now);
             self.watch.isolation.forget();
-            self.reach = Reach::default();
+            self.reach = Connectivity::default();
             self.configs.clone_from(&status.configs);
         }
         let majority = |nodes: &[&Host]| {
@@ -430,7 +430,7 @@ impl Observer {
     fn look_at_time(
         &mut self,
         world: &World,
-        seen: &Seen,
+        seen: &ClusterView,
         statuses: &[(&Gateway, NodeStatus)],
         (ledger_ms, node): (u64, u64),
     ) {
@@ -449,7 +449,7 @@ impl Observer {
     /// Whoever leads a majority that runs and can talk to each other, and computes rightly.
     fn leading(
         &self,
-        seen: &Seen,
+        seen: &ClusterView,
         statuses: &[(&Gateway, NodeStatus)],
         mut clocks: BTreeMap<u64, u64>,
     ) -> Option<Leading> {
@@ -474,7 +474,7 @@ impl Observer {
     }
 
     /// Counts nodes that were removed and don't know it: they ask for votes, in vain.
-    fn count_strays(&mut self, seen: &Seen, status: &NodeStatus, running: impl Iterator<Item = u64>) {
+    fn count_strays(&mut self, seen: &ClusterView, status: &NodeStatus, running: impl Iterator<Item = u64>) {
         let left = self.roster.lock().left.clone();
         for node in running.filter(|node| left.contains(node) && !status.voters.contains(node)) {
             let stray = seen.gateway(node).map(|gateway| gateway.status());

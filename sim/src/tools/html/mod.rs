@@ -3,11 +3,11 @@
 //! The picture ([`picture`]) is plain SVG with a lane a node; what a mark means is said by its `title`, so that a
 //! pointer over it is all one needs. No script, no font, no address outside the file.
 
-mod picture;
+mod svg;
 
 use crate::case::Case;
 use crate::case::report::Report;
-use crate::tools::story;
+use crate::tools::text_report;
 
 /// How it looks. Colours are told apart by those who see fewer of them, too.
 const STYLE: &str = include_str!("style.css");
@@ -60,7 +60,7 @@ pub fn page(case: &Case, report: &Report) -> String {
         add("</ol>");
     }
     add("<h2>The run</h2>");
-    add(&picture::draw(case, report));
+    add(&svg::draw(case, report));
     add(LEGEND);
     add("<h2>What was expected</h2>\n<ul class=\"expected\">");
     for (what, met) in case.judge(report) {
@@ -88,7 +88,7 @@ pub fn page(case: &Case, report: &Report) -> String {
     add("</table>\n<h2>The story</h2>");
     add(&format!(
         "<details><summary>as text</summary><pre>{}</pre></details>",
-        escaped(&story::tell(case, report))
+        escaped(&text_report::render(case, report))
     ));
     add("<details><summary>as a case that replays</summary>");
     add(&format!(

@@ -11,8 +11,8 @@ use super::{escaped, seconds};
 use crate::case::Case;
 use crate::case::report::Report;
 use crate::faults::Fault;
-use crate::faults::timeline::{Attempt, Cut, Heard, Role, Spell, Timeline, What, cuts};
-use crate::tools::story::{label, shortened};
+use crate::faults::timeline::{Attempt, AttemptResult, Cut, EventKind, NodePhase, Role, Timeline, cuts};
+use crate::tools::text_report::{label, shortened};
 
 /// Room for the lanes' names.
 const LEFT: f64 = 76.0;
@@ -47,7 +47,7 @@ pub(super) fn draw(case: &Case, report: &Report) -> String {
     let lanes_at = 34.0 + ROW * number(ROWS as u64);
     let nodes = timeline.nodes(case.nodes);
     let seals_at = lanes_at + number(nodes.len() as u64) * (LANE + GAP);
-    let mut picture = Picture {
+    let mut picture = Canvas {
         out: String::new(),
         scenario: if quiet_ms < end_ms { scenario } else { width },
         width,
@@ -98,7 +98,7 @@ pub(super) fn draw(case: &Case, report: &Report) -> String {
 const PATTERNS: &str = "<defs><pattern id=\"paused\" width=\"6\" height=\"6\" patternTransform=\"rotate(45)\" \
     patternUnits=\"userSpaceOnUse\"><rect width=\"3\" height=\"6\" fill=\"#cc79a7\"/></pattern></defs>";
 
-struct Picture {
+struct Canvas {
     out: String,
     /// Pixels from the beginning to the end, and to where the faults are over and the final checks begin.
     width: f64,
@@ -123,7 +123,7 @@ fn titled(text: &str) -> String {
     format!("<title>{}</title>", escaped(text))
 }
 
-impl Picture {
+impl Canvas {
     fn add(&mut self, text: &str) {
         self.out.push_str(text);
         self.out.push('\n');
@@ -193,8 +193,8 @@ impl Picture {
             y + 40.0
         ));
         self.bar(0, self.end_ms, y, 22.0, "#eef0f3", "");
-        for (lasts, spell) in timeline.life(node, self.end_ms) {
-            self.spell(lasts, &spell, y, node);
+        for (lasts, phase) in timeline.life(node, self.end_ms) {
+            self.phase(lasts, &phase, y, node);
         }
         let mut chain: Option<(u64, bool, String)> = None;
         let mut marks = Vec::new();
@@ -202,8 +202,8 @@ impl Picture {
         for event in timeline.of(node) {
             let at = event.at_ms;
             match &event.what {
-                What::Down => self.chain(chain.take(), at, y),
-                What::Stopped(why) => {
+                EventKind::Down => self.chain(chain.take(), at, y),
+                EventKind::Stopped(why) => {
                     self.chain(chain.take(), at, y);
                     let title = format!(
                         "{} n{node}: it stopped by itself: {}",
@@ -212,22 +212,22 @@ impl Picture {
                     );
                     marks.push((at, "#c1121f", title));
                 }
-                What::Certified(index, head) => {
+                EventKind::Certified(index, head) => {
                     self.chain(chain.take(), at, y);
                     chain = Some((at, index == head, format!("block {index} of {head} certified")));
                 }
-                What::Paused(until) => {
+                EventKind::Paused(until) => {
                     let title = format!("{} n{node} does nothing until {}", seconds(at), seconds(*until));
                     pauses.push((at, *until, title));
                 }
-                What::Sync { ms, failed } => {
+                EventKind::Sync { ms, failed } => {
                     let (colour, what) = match failed {
                         true => ("#c1121f", "a sync fails".to_owned()),
                         false => ("#e69f00", format!("a sync takes {ms} ms")),
                     };
                     marks.push((at, colour, format!("{} n{node}: {what}", seconds(at))));
                 }
-                What::Alarm(why) => {
+                EventKind::Alarm(why) => {
                     marks.push((
                         at,
                         "#c1121f",
@@ -252,23 +252,23 @@ impl Picture {
     }
 
     /// What a node was for a while.
-    fn spell(&mut self, lasts: Range<u64>, spell: &Spell, y: f64, node: u64) {
-        let (colour, what) = match spell {
-            Spell::Off(_) if lasts.is_empty() => return,
-            Spell::Off(_) => ("#3b424b", "is down"),
-            Spell::Is(Role::Leads, _) => ("#0072b2", "leads"),
-            Spell::Is(Role::Follows, _) => ("#bcd9ee", "follows"),
-            Spell::Is(Role::Seeks, _) => ("#f6d58a", "knows no leader"),
+    fn phase(&mut self, lasts: Range<u64>, phase: &NodePhase, y: f64, node: u64) {
+        let (colour, what) = match phase {
+            NodePhase::Off(_) if lasts.is_empty() => return,
+            NodePhase::Off(_) => ("#3b424b", "is down"),
+            NodePhase::Is(Role::Leads, _) => ("#0072b2", "leads"),
+            NodePhase::Is(Role::Follows, _) => ("#bcd9ee", "follows"),
+            NodePhase::Is(Role::Seeks, _) => ("#f6d58a", "knows no leader"),
         };
-        let more = match spell {
-            Spell::Off(why) => shortened(why, 300),
-            Spell::Is(_, term) => format!("term {term}"),
+        let more = match phase {
+            NodePhase::Off(why) => shortened(why, 300),
+            NodePhase::Is(_, term) => format!("term {term}"),
         };
         let (since, until) = (seconds(lasts.start), seconds(lasts.end));
         let title = format!("n{node} {what}, {since} to {until}: {more}");
         self.bar(lasts.start, lasts.end, y, 22.0, colour, &title);
         let x = self.x(lasts.start);
-        if matches!(spell, Spell::Is(Role::Leads, _)) && self.x(lasts.end) - x > 62.0 {
+        if matches!(phase, NodePhase::Is(Role::Leads, _)) && self.x(lasts.end) - x > 62.0 {
             self.add(&format!(
                 "<text x=\"{:.1}\" y=\"{:.1}\" fill=\"#fff\" pointer-events=\"none\">leads, {more}</text>",
                 x + 5.0,
@@ -288,7 +288,7 @@ impl Picture {
     fn requests(&mut self, timeline: &Timeline, node: u64) {
         let y = self.lane_y(node) + 32.0;
         for event in &timeline.events {
-            let What::Attempt(attempt) = &event.what else {
+            let EventKind::Attempt(attempt) = &event.what else {
                 continue;
             };
             if attempt.node != node {
@@ -302,10 +302,10 @@ impl Picture {
                 ..
             } = attempt;
             let (colour, row, what) = match heard {
-                Heard::Done => ("#009e73", 0.0, "done".to_owned()),
-                Heard::Refused(status, code) => ("#8a8f98", 5.0, format!("refused, {status} {code}")),
-                Heard::Unsure(status) => ("#d55e00", 10.0, format!("unknown, {status}")),
-                Heard::Silence => ("#d55e00", 10.0, "unknown, no answer".to_owned()),
+                AttemptResult::Done => ("#009e73", 0.0, "done".to_owned()),
+                AttemptResult::Refused(status, code) => ("#8a8f98", 5.0, format!("refused, {status} {code}")),
+                AttemptResult::Unsure(status) => ("#d55e00", 10.0, format!("unknown, {status}")),
+                AttemptResult::NoResponse => ("#d55e00", 10.0, "unknown, no answer".to_owned()),
             };
             let title = format!(
                 "{key} {action}, asked {}, {what} at {}",
@@ -349,12 +349,12 @@ impl Picture {
         // When any node first showed a block this far certified.
         let mut certified: BTreeMap<u64, u64> = BTreeMap::new();
         for event in &timeline.events {
-            if let What::Certified(index, _) = event.what {
+            if let EventKind::Certified(index, _) = event.what {
                 certified.entry(index).or_insert(event.at_ms);
             }
         }
         for event in &timeline.events {
-            let What::Sealed {
+            let EventKind::Sealed {
                 asset,
                 epoch,
                 version,
@@ -398,13 +398,13 @@ impl Picture {
         for event in &timeline.events {
             let (text, title) = match &event.what {
                 // What makes everything well at the end is told once.
-                What::Fault(_) if event.at_ms == quiet => continue,
-                What::Quiet => (
+                EventKind::Fault(_) if event.at_ms == quiet => continue,
+                EventKind::Quiet => (
                     "final checks".to_owned(),
                     "the planned faults are over; a node may still be off, and power fail".to_owned(),
                 ),
-                What::Fault(fault) if before.as_ref() == Some(&(event.at_ms, fault.clone())) => continue,
-                What::Fault(fault) => {
+                EventKind::Fault(fault) if before.as_ref() == Some(&(event.at_ms, fault.clone())) => continue,
+                EventKind::Fault(fault) => {
                     before = Some((event.at_ms, fault.clone()));
                     (label(fault), fault.to_string())
                 }
@@ -414,7 +414,7 @@ impl Picture {
             // About six pixels a letter.
             let width = 6.0 * number(text.chars().count() as u64) + 10.0;
             // What undoes something needs no label: the picture shows it.
-            let undoes = matches!(&event.what, What::Fault(fault) if undoes(fault));
+            let undoes = matches!(&event.what, EventKind::Fault(fault) if undoes(fault));
             let row = (0..ROWS).find(|row| self.rows[*row] < x).filter(|_| !undoes);
             let title = titled(&format!("{} {title}", seconds(event.at_ms)));
             let y = 36.0 + ROW * number(row.unwrap_or(ROWS - 1) as u64);
@@ -449,6 +449,6 @@ fn undoes(fault: &Fault) -> bool {
             | Fault::FullDisk(_, false)
             | Fault::SlowNode(_, false)
             | Fault::NewerBuild(_, false)
-            | Fault::Link(.., crate::faults::Way::Good)
+            | Fault::Link(.., crate::faults::LinkKind::Good)
     )
 }

@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::client::{Client, judge};
-use super::questions::{HEALTHY, LATE};
-use super::{FIRST_EPOCH, LATE_EPOCHS, ROOT};
+use super::{HEALTHY, LATE};
 use crate::support::rng::PerMillion;
+use crate::workload::client::{Client, outcome_of};
+use crate::workload::{FIRST_EPOCH, LATE_EPOCHS, ROOT};
 use checkers::history::{Asked, Outcome, Shown};
 
 impl Client {
     /// Notes all that every node shows.
-    pub(super) async fn look_everywhere(&mut self) -> Result<(), String> {
+    pub(in crate::workload) async fn collect_state(&mut self) -> Result<(), String> {
         let community = Arc::clone(&self.community);
         let sealed: BTreeSet<(String, u64, u64)> = self
             .history
@@ -48,11 +48,18 @@ impl Client {
         let healthy = self.healthy();
         for node in healthy {
             let mut shown = Shown {
-                status: self.insist(node, "cluster.status", &json!({}), None).await?.body,
+                status: self
+                    .call_with_retry(node, "cluster.status", &json!({}), None)
+                    .await?
+                    .body,
                 blocks: self.blocks(node).await?,
                 ..Shown::default()
             };
-            if let Value::Array(all) = self.insist(node, "contract.list", &json!({}), None).await?.body {
+            if let Value::Array(all) = self
+                .call_with_retry(node, "contract.list", &json!({}), None)
+                .await?
+                .body
+            {
                 shown.contracts = all;
             }
             // Whoever watches asks again and again.
@@ -65,7 +72,7 @@ impl Client {
                 .iter()
                 .map(|(asset, epoch)| json!({"assetId": asset, "epoch": epoch}));
             let answers = self
-                .insist_on_all(node, "balancing.journal?consistency=local", asked.collect())
+                .call_many(node, "balancing.journal?consistency=local", asked.collect())
                 .await?;
             shown.journals.extend(journals.iter().cloned().zip(answers));
             // Every node has proofs of some of the seals to show; all of them would take most of the run.
@@ -76,7 +83,7 @@ impl Client {
             let asked = own()
                 .map(|(asset, epoch, version)| json!({"assetId": asset, "epoch": epoch, "version": version}));
             let answers = self
-                .insist_on_all(node, "balancing.proof?consistency=local", asked.collect())
+                .call_many(node, "balancing.proof?consistency=local", asked.collect())
                 .await?;
             shown.proofs.extend(own().cloned().zip(answers));
             let share = |n: u64| n % nodes == place;
@@ -91,7 +98,7 @@ impl Client {
                 .extend(some);
             for (action, bodies) in questions {
                 let local = format!("{action}?consistency=local");
-                let answers = self.insist_on_all(node, &local, bodies.clone()).await?;
+                let answers = self.call_many(node, &local, bodies.clone()).await?;
                 let asked = bodies.into_iter().zip(answers);
                 shown.asked.extend(asked.map(|(params, body)| Asked {
                     action: action.to_owned(),
@@ -201,25 +208,20 @@ impl Client {
 
     /// Asks a healthy node for many things, some at a time: there may be tens of thousands. They come epoch by epoch, because an
     /// archived one is fetched back for whoever reads it, and the next may drive it out.
-    async fn insist_on_all(
-        &mut self,
-        node: u64,
-        action: &str,
-        bodies: Vec<Value>,
-    ) -> Result<Vec<Value>, String> {
+    async fn call_many(&mut self, node: u64, action: &str, bodies: Vec<Value>) -> Result<Vec<Value>, String> {
         let mut order: Vec<usize> = (0..bodies.len()).collect();
         order.sort_by_key(|place| bodies[*place]["epoch"].as_u64());
         let mut shown = vec![Value::Null; bodies.len()];
-        for places in order.chunks(self.crowd.len()) {
-            let calls = self.crowd.iter_mut().zip(places);
+        for places in order.chunks(self.pool.len()) {
+            let calls = self.pool.iter_mut().zip(places);
             let calls = calls.map(|(http, place)| http.call(node, action, None, &bodies[*place], HEALTHY));
             for (answer, place) in futures::future::join_all(calls).await.into_iter().zip(places) {
                 let answer = match answer {
-                    Ok(answer) if judge(&answer) != Outcome::Unknown => {
+                    Ok(answer) if outcome_of(&answer) != Outcome::Unknown => {
                         self.note_odd(action, node, &answer);
                         answer
                     }
-                    _ => self.insist(node, action, &bodies[*place], None).await?,
+                    _ => self.call_with_retry(node, action, &bodies[*place], None).await?,
                 };
                 shown[*place] = answer.body;
             }
@@ -239,7 +241,7 @@ impl Client {
             let healthy = self.healthy();
             let node = *self.rng.pick(&healthy);
             let said = self
-                .insist(node, ACTION, &json!({"seal": token}), None)
+                .call_with_retry(node, ACTION, &json!({"seal": token}), None)
                 .await?
                 .body;
             if (&said["node"], &said["verified"]) != (&by, &json!(!by.is_null())) {

@@ -1,16 +1,18 @@
 //! The final questions: what the specification promises of a healthy cluster, asked when the faults are over.
 
+mod collect_state;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::client::{Client, judge};
+use super::client::{Client, outcome_of};
 use super::trade::IDLE_AUDITOR;
 use super::{FIRST_EPOCH, IDLE, LATE_EPOCHS};
 use crate::workload::genesis::EPOCH_LENGTH_MS;
-use crate::workload::http::Answer;
+use crate::workload::http::Response;
 use checkers::history::{Operation, Outcome, Reported};
 
 /// What a healthy cluster may take for one of the final questions.
@@ -46,18 +48,18 @@ const AUDITS: usize = 6;
 
 impl Client {
     /// Asks a healthy node, again if it is not quite healthy yet.
-    pub(super) async fn insist(
+    pub(super) async fn call_with_retry(
         &mut self,
         node: u64,
         action: &str,
         body: &Value,
         key: Option<&str>,
-    ) -> Result<Answer, String> {
+    ) -> Result<Response, String> {
         let give_up = tokio::time::Instant::now() + 2 * HEALTHY;
         loop {
             let answer = self.http.call(node, action, key, body, HEALTHY).await;
             match answer {
-                Ok(answer) if judge(&answer) != Outcome::Unknown => {
+                Ok(answer) if outcome_of(&answer) != Outcome::Unknown => {
                     self.note_odd(action, node, &answer);
                     return Ok(answer);
                 }
@@ -130,7 +132,7 @@ impl Client {
             let mut own = self.own_settlement(meter, self.epoch());
             own.keyed = false;
             let answer = self.http.call(node, SETTLE, None, &own.body, HEALTHY).await;
-            let outcome = answer.as_ref().map_or(Outcome::Unknown, judge);
+            let outcome = answer.as_ref().map_or(Outcome::Unknown, outcome_of);
             let answered = outcome != Outcome::Unknown;
             self.note_own(own, outcome);
             if answered {
@@ -146,8 +148,10 @@ impl Client {
     /// A settlement of the judge's own.
     async fn settle_once(&mut self, node: u64, meter: &str, epoch: u64) -> Result<(), String> {
         let own = self.own_settlement(meter, epoch);
-        let answer = self.insist(node, SETTLE, &own.body, Some(&own.key)).await?;
-        self.note_own(own, judge(&answer));
+        let answer = self
+            .call_with_retry(node, SETTLE, &own.body, Some(&own.key))
+            .await?;
+        self.note_own(own, outcome_of(&answer));
         Ok(())
     }
 
@@ -195,9 +199,9 @@ impl Client {
             self.settle_anywhere(asset, self.epoch()).await?;
             let auditors = [&self.auditor, IDLE_AUDITOR];
             let both = json!({"assetId": asset, "approvals": 2, "auditors": auditors});
-            self.insist_once("audit.setRule", &both).await?;
+            self.call_any_node("audit.setRule", &both).await?;
             for action in ["audit.approve", "balancing.seal", "balancing.correct"] {
-                self.insist_once(action, &place).await?;
+                self.call_any_node(action, &place).await?;
             }
             // One approval is, and it stays when the asset becomes an upstream.
             let below = json!({"assetId": BELOW_AUDITED, "balancerule": {"from": asset, "to": asset}});
@@ -207,23 +211,23 @@ impl Client {
                 ("audit.setRule", &one),
                 ("balancing.seal", &place),
             ] {
-                self.insist_once(action, body).await?;
+                self.call_any_node(action, body).await?;
             }
         }
         for asset in &community.audited {
             // Whoever was to approve meanwhile: from here on it is the judge.
             let body = json!({"assetId": asset, "approvals": 1});
-            self.insist_once("audit.setRule", &body).await?;
+            self.call_any_node("audit.setRule", &body).await?;
         }
         for epoch in FIRST_EPOCH - LATE_EPOCHS..=self.epoch() {
             let mut rounds = 0..AUDITS;
             loop {
                 for asset in &community.audited {
                     let body = json!({"assetId": asset, "epoch": epoch});
-                    self.insist_once("audit.approve", &body).await?;
+                    self.call_any_node("audit.approve", &body).await?;
                 }
                 let answer = self
-                    .insist_once("balancing.sealEpoch", &json!({"epoch": epoch}))
+                    .call_any_node("balancing.sealEpoch", &json!({"epoch": epoch}))
                     .await?;
                 let held = answer.body["held"].as_array().map_or(0, Vec::len);
                 if answer.status == 200 && held == 0 {
@@ -243,11 +247,11 @@ impl Client {
     }
 
     /// An operation of the judge's own, at any healthy node.
-    async fn insist_once(&mut self, action: &str, body: &Value) -> Result<Answer, String> {
+    async fn call_any_node(&mut self, action: &str, body: &Value) -> Result<Response, String> {
         let key = self.next_key();
         let healthy = self.healthy();
         let node = *self.rng.pick(&healthy);
-        let answer = self.insist(node, action, body, Some(&key)).await?;
+        let answer = self.call_with_retry(node, action, body, Some(&key)).await?;
         self.note_seals(node, &answer.body);
         Ok(answer)
     }
@@ -258,7 +262,7 @@ impl Client {
         if let Some(contract) = community.contracts.first() {
             let body = json!({"contractId": contract["contractId"]});
             for change in ["contract.cancel", "contract.activate", "contract.confirm"] {
-                self.insist_once(change, &body).await?;
+                self.call_any_node(change, &body).await?;
             }
         }
         Ok(())
@@ -297,7 +301,7 @@ impl Client {
         self.settle_anywhere(&asset, ORPHANED_EPOCH).await?;
         self.load.roster.lock().doomed = true;
         let place = json!({"assetId": asset, "epoch": ORPHANED_EPOCH});
-        self.insist_once("balancing.seal", &place).await?;
+        self.call_any_node("balancing.seal", &place).await?;
         Ok(())
     }
 
@@ -310,7 +314,9 @@ impl Client {
             .filter(|other| *other != node)
             .collect();
         let other = *self.rng.pick(&others);
-        let committed = self.insist(other, "cluster.status", &json!({}), None).await?;
+        let committed = self
+            .call_with_retry(other, "cluster.status", &json!({}), None)
+            .await?;
         let committed = committed.body["committed"].as_u64();
         let local = "cluster.status?consistency=local";
         loop {
@@ -337,7 +343,7 @@ impl Client {
                 .as_ref()
                 .map_or(0, |block| block["index"].as_u64().unwrap_or(0));
             let body = json!({"from": from, "limit": PAGE});
-            let page = self.insist(node, "cluster.blocks", &body, None).await?;
+            let page = self.call_with_retry(node, "cluster.blocks", &body, None).await?;
             let Value::Array(page) = page.body else {
                 return Err(format!("n{node} shows no blocks"));
             };
@@ -372,15 +378,15 @@ impl Client {
         }
         // What is held keeps nothing older from being sealed, and is tried again.
         let (audited, held, older) = ("sealed-when-approved", OWN_EPOCH + 3, OWN_EPOCH + 2);
-        self.insist_once("asset.upsert", &json!({"assetId": audited}))
+        self.call_any_node("asset.upsert", &json!({"assetId": audited}))
             .await?;
         let rule = json!({"assetId": audited, "approvals": 1});
-        self.insist_once("audit.setRule", &rule).await?;
+        self.call_any_node("audit.setRule", &rule).await?;
         self.settle_anywhere(audited, held).await?;
         self.settle_anywhere(meter, older).await?;
         self.await_own_seal(meter, older, OWN_SEAL).await?;
         let place = json!({"assetId": audited, "epoch": held});
-        self.insist_once("audit.approve", &place).await?;
+        self.call_any_node("audit.approve", &place).await?;
         self.await_own_seal(audited, held, OWN_HELD).await?;
         for epoch in not_over {
             let (_, journal) = self.sealed_of(waits, epoch).await?;
@@ -399,7 +405,9 @@ impl Client {
     async fn ledger_ms(&mut self) -> Result<u64, String> {
         let healthy = self.healthy();
         let node = *self.rng.pick(&healthy);
-        let status = self.insist(node, "cluster.status", &json!({}), None).await?;
+        let status = self
+            .call_with_retry(node, "cluster.status", &json!({}), None)
+            .await?;
         status
             .now
             .ok_or_else(|| format!("n{node} doesn't say what time it is"))
@@ -416,7 +424,10 @@ impl Client {
         let healthy = self.healthy();
         let node = *self.rng.pick(&healthy);
         let place = json!({"assetId": meter, "epoch": epoch});
-        let journal = self.insist(node, "balancing.journal", &place, None).await?.body;
+        let journal = self
+            .call_with_retry(node, "balancing.journal", &place, None)
+            .await?
+            .body;
         let statements = journal["statements"].as_array().map_or(0, Vec::len);
         Ok((statements > 0 && journal["watermark"] == statements, journal))
     }
@@ -448,7 +459,7 @@ impl Client {
             let give_up = tokio::time::Instant::now() + HEALTHY;
             loop {
                 let status = "cluster.status?consistency=local";
-                let status = self.insist(node, status, &json!({}), None).await?.body;
+                let status = self.call_with_retry(node, status, &json!({}), None).await?.body;
                 let alarmed = status["alarms"]
                     .as_array()
                     .is_some_and(|alarms| !alarms.is_empty());
@@ -491,11 +502,14 @@ impl Client {
         let (healthy, local) = (self.healthy(), "cluster.status?consistency=local");
         let mut before = BTreeMap::new();
         for node in &healthy {
-            before.insert(*node, self.insist(*node, local, &json!({}), None).await?.now);
+            before.insert(
+                *node,
+                self.call_with_retry(*node, local, &json!({}), None).await?.now,
+            );
         }
         tokio::time::sleep(IDLE).await;
         for node in healthy {
-            let now = self.insist(node, local, &json!({}), None).await?.now;
+            let now = self.call_with_retry(node, local, &json!({}), None).await?.now;
             let then = before.get(&node).copied().flatten();
             let grew = now.zip(then).map(|(now, then)| now.saturating_sub(then));
             if grew.is_none_or(|grew| grew < AT_LEAST_MS) {

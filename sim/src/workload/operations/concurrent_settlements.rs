@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::LATE_EPOCHS;
-use super::client::{Client, draw_attempt, judge, turned_away_by};
-use super::community::Member;
-use super::stream::settle_on;
-use super::work::{MOST, amount, settlement};
+use super::{MOST, amount, settlement};
 use crate::support::rng::PerMillion;
 use crate::support::trace;
-use crate::workload::http::Answer;
+use crate::workload::LATE_EPOCHS;
+use crate::workload::client::{Client, outcome_of, record_attempt, rejection};
+use crate::workload::community::Member;
+use crate::workload::http::Response;
+use crate::workload::stream::settle_on;
 use checkers::history::{Operation, Outcome, Reported};
 use checkers::told;
 
@@ -33,7 +33,7 @@ const TWIN: PerMillion = PerMillion::percent(10);
 
 impl Client {
     /// Some of the crowd settle a little each, all at the same node.
-    pub(super) async fn settle_in_a_crowd(&mut self) {
+    pub(super) async fn settle_concurrently(&mut self) {
         let community = Arc::clone(&self.community);
         let node = self.any_node();
         // The longest hears even a node that finds no leader: that nothing was done, if it says so.
@@ -57,7 +57,7 @@ impl Client {
             deal.as_ref().is_none_or(is_party)
         };
         let meters: Vec<&Member> = community.meters.iter().filter(reports).collect();
-        for _ in 0..self.rng.within(2..=self.crowd.len() as u64) {
+        for _ in 0..self.rng.within(2..=self.pool.len() as u64) {
             self.made += 1;
             let key = format!("{}-{}", self.name, self.made);
             if self.load.mute.contains(&key) {
@@ -85,7 +85,7 @@ impl Client {
             let after = Duration::from_millis(self.rng.within(0..=apart_ms));
             asked.push((key, settled, body, after));
         }
-        let calls = self.crowd.iter_mut().zip(&asked);
+        let calls = self.pool.iter_mut().zip(&asked);
         let (history, time) = (&self.history, &self.time);
         // Some share a binary stream, on which answers come in whatever order.
         let stream = match self.rng.chance(PerMillion::percent(30)) {
@@ -111,8 +111,8 @@ impl Client {
         };
         let (answers, dealt) = futures::join!(futures::future::join_all(calls), dealing);
         if let Some((body, (answer, asked, ended))) = deal.zip(dealt) {
-            draw_attempt(&key, node, DEAL, asked.ms, &answer);
-            let outcome = answer.as_ref().map_or(Outcome::Unknown, judge);
+            record_attempt(&key, node, DEAL, asked.ms, &answer);
+            let outcome = answer.as_ref().map_or(Outcome::Unknown, outcome_of);
             let answer = answer.ok().inspect(|answer| self.note_odd(DEAL, node, answer));
             let done = answer.filter(|_| outcome == Outcome::Done);
             let mut history = self.history.lock();
@@ -130,7 +130,7 @@ impl Client {
             });
         }
         for ((key, settled, body, _), (answer, when, ended)) in asked.into_iter().zip(answers) {
-            draw_attempt(&key, node, ACTION, when.ms, &answer);
+            record_attempt(&key, node, ACTION, when.ms, &answer);
             self.note_early(&key, node, when.ms..ended.ms, &answer);
             let outcome = match &answer {
                 Ok(answer) => {
@@ -138,7 +138,7 @@ impl Client {
                     self.note_odd(ACTION, node, answer);
                     self.note_other(node, &settled, answer);
                     self.note_unfair(node, &settled, answer);
-                    turned_away_by(answer).unwrap_or_else(|| judge(answer))
+                    rejection(answer).unwrap_or_else(|| outcome_of(answer))
                 }
                 Err(silence) => {
                     trace::record(format_args!("{key} hears nothing: {silence:?}"));
@@ -165,7 +165,7 @@ impl Client {
     }
 
     /// Notes a settlement that was refused for its figures, and there is nothing wrong with them, or the other way round.
-    fn note_unfair(&self, node: u64, settled: &Reported, answer: &Answer) {
+    fn note_unfair(&self, node: u64, settled: &Reported, answer: &Response) {
         let beyond = settled.consumption.unsigned_abs() > MOST;
         let refused = answer.body["error"]["code"] == "out_of_range";
         if (refused && !beyond) || (answer.status == 200 && beyond) {

@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::client::Client;
-use super::{LATE_EPOCHS, ROOT};
+use crate::workload::client::Client;
+use crate::workload::{LATE_EPOCHS, ROOT};
 
 /// More than an asset may have said of itself.
 const TOO_LONG: usize = 4_200;
 
 impl Client {
     /// Asks for one of these, of which nothing may come.
-    pub(super) async fn blunder(&mut self) {
+    pub(super) async fn send_invalid_request(&mut self) {
         let community = Arc::clone(&self.community);
         let epoch = self.epoch().saturating_sub(self.rng.below(LATE_EPOCHS + 1));
         let asset = self.rng.pick(&community.assets).clone();

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::client::Client;
-use super::community::{Community, Member};
-use super::work::{amount, read, settlement};
-use super::{FIRST_EPOCH, LATE_EPOCHS};
+use super::{amount, read, settlement};
 use crate::support::rng::PerMillion;
+use crate::workload::client::Client;
+use crate::workload::community::{Community, Member};
+use crate::workload::{FIRST_EPOCH, LATE_EPOCHS};
 use checkers::history::{Outcome, Reported};
 
 /// How long a block's certificate and then the files may take, in milliseconds.
@@ -27,9 +27,9 @@ const PAUSE: Duration = Duration::from_millis(1);
 impl Client {
     /// Seals one epoch of the past a few times, and each time settles a little more in it, and in the one before, a moment later;
     /// meanwhile others read both, out of whatever files they are in.
-    pub(super) async fn come_late(&mut self) {
+    pub(super) async fn settle_after_seal(&mut self) {
         let community = Arc::clone(&self.community);
-        let mut readers = std::mem::take(&mut self.crowd);
+        let mut readers = std::mem::take(&mut self.pool);
         let (history, time) = (Arc::clone(&self.history), self.time.clone());
         let now = || time.now_ms();
         let nodes: Vec<u64> = (0..READERS).map(|_| self.any_node()).collect();
@@ -54,7 +54,7 @@ impl Client {
             over.set(true);
         };
         futures::join!(futures::future::join_all(reading), writing);
-        self.crowd = readers;
+        self.pool = readers;
     }
 
     async fn settle_late(&mut self, community: &Community, epoch: u64, read: &Member) {

@@ -1,6 +1,12 @@
 //! What clients do all day: settle, seal, correct and read. How they trade is in [`super::trade`], how many of them
-//! settle at once in [`super::crowd`], how what was settled is read back at once in [`super::chase`],
-//! what comes just after its epoch was sealed in [`super::tardy`], what must be refused in [`super::blunder`].
+//! settle at once in [`super::operations::concurrent_settlements`], how what was settled is read back at once in [`super::operations::read_after_write`],
+//! what comes just after its epoch was sealed in [`super::operations::late_settlements`], what must be refused in [`super::operations::invalid_requests`].
+
+mod concurrent_settlements;
+mod invalid_requests;
+mod late_settlements;
+mod read_after_write;
+mod rules_v2;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -56,11 +62,11 @@ impl Client {
                 "large" => self.settle_many().await,
                 "week" => self.settle_week().await,
                 "approve" => self.approve().await,
-                "crowd" => self.settle_in_a_crowd().await,
-                "chase" => self.chase().await,
-                "tardy" => self.come_late().await,
-                "blunder" => self.blunder().await,
-                "newer" => self.use_newer().await,
+                "crowd" => self.settle_concurrently().await,
+                "chase" => self.read_after_write().await,
+                "tardy" => self.settle_after_seal().await,
+                "blunder" => self.send_invalid_request().await,
+                "newer" => self.use_rules_v2().await,
                 "adopt" => drop(self.adopt().await),
                 _ => self.settle().await,
             }

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::client::Client;
-use super::work::{amount, read};
+use super::{amount, read};
+use crate::workload::client::Client;
 use checkers::history::{Outcome, Reported};
 
 /// Readers of a journal that is chased, at its node, and one more elsewhere.
@@ -36,7 +36,7 @@ impl Client {
 
     /// Some settlements of one meter, one after the other, each read back at once, while others read the same journal
     /// at the same node all the time.
-    pub(super) async fn chase(&mut self) {
+    pub(super) async fn read_after_write(&mut self) {
         let community = Arc::clone(&self.community);
         let meter = self.rng.pick(&community.meters);
         let epoch = self.epoch();
@@ -44,7 +44,7 @@ impl Client {
         let place = (meter.id.as_str(), epoch);
         let (history, time) = (Arc::clone(&self.history), self.time.clone());
         let now = || time.now_ms();
-        let mut readers = std::mem::take(&mut self.crowd);
+        let mut readers = std::mem::take(&mut self.pool);
         let (reading, last) = readers.split_at_mut(READERS);
         let over = Cell::new(false);
         let nodes = [node, node, other];
@@ -75,6 +75,6 @@ impl Client {
             over.set(true);
         };
         futures::join!(futures::future::join_all(reading), writing);
-        self.crowd = readers;
+        self.pool = readers;
     }
 }

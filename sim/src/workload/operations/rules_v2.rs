@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::LATE_EPOCHS;
-use super::client::Client;
-use super::work::amount;
+use super::amount;
 use crate::support::rng::PerMillion;
+use crate::workload::LATE_EPOCHS;
+use crate::workload::client::Client;
 use checkers::history::{Outcome, Reported};
 
 /// What meters can be below of.
@@ -16,7 +16,7 @@ const GROUPS: [&str; 3] = ["east", "west", "district"];
 
 impl Client {
     /// Adopts rules 2 before anything else is asked for. Nodes say first that they know them.
-    pub(super) async fn begin_with_newer_rules(&mut self) {
+    pub(in crate::workload) async fn start_with_rules_v2(&mut self) {
         while self.time.now_ms() < self.load.until_ms / 2 && self.adopt().await != Outcome::Done {
             self.pause(100..=500).await;
         }
@@ -31,7 +31,7 @@ impl Client {
         outcome
     }
 
-    pub(super) async fn use_newer(&mut self) {
+    pub(super) async fn use_rules_v2(&mut self) {
         match self.rng.below(10) {
             0..6 => self.set_totals().await,
             6 | 7 => self.share().await,
