@@ -1,4 +1,4 @@
-//! What the commands of `sim` do, where that is more than a call.
+//! The subcommands of `sim` and their arguments.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -21,25 +21,25 @@ use crate::tools::shrink::ShrinkArgs;
 use crate::tools::{html, text_report};
 use server::say;
 
-/// What a seed runs.
+/// Arguments that select a seeded run.
 #[derive(Args, Clone, Debug)]
 pub struct SeedArgs {
-    /// Decides everything that happens.
+    /// The seed, which determines the whole run.
     #[arg(long)]
     pub seed: u64,
-    /// How many nodes; by default 3 to 7, as the seed draws.
+    /// Number of nodes; by default 3 to 7, chosen by the seed.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9))]
     pub nodes: Option<u64>,
     /// Virtual seconds until the last fault ends.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub virtual_s: u64,
-    /// Nothing goes wrong until the end, where with the ledger power is cut once, as in most runs.
+    /// Injects no faults during the workload. The final checks of `sim run` still cut power, as in most runs.
     #[arg(long)]
     pub calm: bool,
-    /// Plants a bug: every disk says that it synced, and did not.
+    /// Makes every disk acknowledge syncs without performing them, which the checkers should detect.
     #[arg(long)]
     pub lying_disks: bool,
-    /// What is written beside it.
+    /// Output options.
     #[command(flatten)]
     pub output: OutputArgs,
 }
@@ -58,72 +58,71 @@ impl SeedArgs {
     }
 }
 
-/// Runs the product.
+/// Arguments of `sim run`.
 #[derive(Args, Clone, Debug)]
 pub struct RunArgs {
-    /// What is run.
+    /// The seed and its options.
     #[command(flatten)]
     pub seed: SeedArgs,
-    /// One more node joins while clients work, 3 to 9 s from the beginning, is given a vote, and has its key replaced.
+    /// Adds a node that joins 3 to 9 s into the workload; in most seeds it is then promoted and its key is rotated.
     #[arg(long)]
     pub joiner: bool,
-    /// Plants a bug of the list, and goes on after the first broken promise. Only in the build that
-    /// `sim mutants` makes.
+    /// Enables the named planted bug and continues after the first violation. Needs the build that `sim mutants` makes.
     #[arg(long)]
     pub plant: Option<String>,
-    /// Writes a report with a picture of the run to this file.
+    /// Writes an HTML report with a timeline to this file.
     #[arg(long)]
     pub html: Option<PathBuf>,
 }
 
-/// Runs a seed's disasters.
+/// Arguments of `sim disaster`.
 #[derive(Args, Clone, Debug)]
 pub struct DisasterArgs {
-    /// Decides everything that happens.
+    /// The seed, which determines the whole run.
     #[arg(long)]
     pub seed: u64,
-    /// How many nodes; by default 3 to 5, as the seed draws.
+    /// Number of nodes; by default 3 to 5, chosen by the seed.
     #[arg(long, value_parser = clap::value_parser!(u64).range(3..=9))]
     pub nodes: Option<u64>,
     /// Virtual seconds until partitions and crashes end.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub virtual_s: u64,
-    /// The output.
+    /// Output options.
     #[command(flatten)]
     pub output: OutputArgs,
 }
 
-/// Runs a case again.
+/// Arguments of `sim replay`.
 #[derive(Args, Clone, Debug)]
 pub struct ReplayArgs {
-    /// The case.
+    /// The case file.
     pub file: PathBuf,
-    /// Plants a bug of the list. Only in the build that `sim mutants` makes.
+    /// Enables the named planted bug. Needs the build that `sim mutants` makes.
     #[arg(long)]
     pub plant: Option<String>,
-    /// Writes a report with a picture of the run to this file.
+    /// Writes an HTML report with a timeline to this file.
     #[arg(long)]
     pub html: Option<PathBuf>,
-    /// What is written beside it.
+    /// Output options.
     #[command(flatten)]
     pub output: OutputArgs,
 }
 
-/// Runs scenario files.
+/// Arguments of `sim scenario`.
 #[derive(Args, Clone, Debug)]
 pub struct ScenarioArgs {
-    /// The files; see `sim/scenarios` for some to start from.
+    /// The scenario files; `sim/scenarios` has examples.
     #[arg(required = true)]
     pub files: Vec<PathBuf>,
-    /// Prints one JSON object a file.
+    /// Prints one JSON object per file.
     #[arg(long)]
     pub json: bool,
-    /// Writes a report with a picture of the run to this file; with one scenario only.
+    /// Writes an HTML report with a timeline to this file; needs a single scenario.
     #[arg(long)]
     pub html: Option<PathBuf>,
 }
 
-/// Runs a case, and draws it where that is wanted.
+/// Runs a case and writes the HTML report if requested.
 fn run_case(case: &Case, awaited: &[&str], output: &OutputArgs, html: Option<&Path>) -> io::Result<Report> {
     can_write(html)?;
     let report = output.run(case.seed, || scenario::run(case, awaited))?;
@@ -133,7 +132,7 @@ fn run_case(case: &Case, awaited: &[&str], output: &OutputArgs, html: Option<&Pa
     Ok(report)
 }
 
-/// Prints a report; says whether every promise held.
+/// Prints a report and returns whether all checks passed.
 fn print(report: &Report, json: bool) -> bool {
     match json {
         true => say!("{}", json!(report)),
@@ -158,7 +157,7 @@ pub fn run(args: &RunArgs) -> io::Result<bool> {
         if plan.joiners() == case.joiners() {
             let seed = case.seed;
             let what =
-                format!("--joiner: with seed {seed} it would join too late; expected a larger --virtual-s");
+                format!("--joiner: with seed {seed} the node would join after the end; increase --virtual-s");
             return Err(io::Error::other(what));
         }
         case.steps = plan.steps;
@@ -219,12 +218,15 @@ pub fn explore(args: &ExploreArgs) -> io::Result<bool> {
 /// `sim shrink`: fails if it does what it is for, as the promise is still broken.
 pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
     let Some((small, out)) = args.run()? else {
-        say!("every promise holds: there is nothing to shrink (expectations of a scenario don't count)");
+        say!("all checks passed: nothing to shrink (a scenario's expectations are ignored)");
         return Ok(true);
     };
     let report = OutputArgs::default().run(small.seed, || small.run())?;
     say!("{}", text_report::render(&small, &report));
-    say!("\nwritten to {0}: `sim replay {0}` runs it again", out.display());
+    say!(
+        "\nwritten to {0}; run it again with `sim replay {0}`",
+        out.display()
+    );
     Ok(report.ok)
 }
 
@@ -259,7 +261,7 @@ pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
     if args.html.is_some() {
         return Err(io::Error::new(
             io::ErrorKind::InvalidInput,
-            "--html takes one scenario",
+            "--html needs exactly one scenario",
         ));
     }
     let mut failed = Vec::new();
@@ -276,7 +278,7 @@ pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
     }
     if !args.json {
         match failed.len() {
-            0 => say!("all {} scenarios showed what they should", args.files.len()),
+            0 => say!("all {} scenarios passed", args.files.len()),
             n => say!(
                 "{n} of {} scenarios FAILED: {}",
                 args.files.len(),

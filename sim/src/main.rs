@@ -1,4 +1,4 @@
-//! `sim`: runs clusters in virtual time, from the command line.
+//! The `sim` command line.
 
 use std::process::ExitCode;
 
@@ -23,7 +23,7 @@ fn keep_memory() {
     unsafe { libmimalloc_sys::mi_option_set(PURGE_DELAY, -1) }
 }
 
-/// Runs the very same node code under faults, in virtual time, and checks what it promises.
+/// Runs the production node code under faults, in virtual time, and checks its guarantees.
 #[derive(Parser)]
 struct Cli {
     #[command(subcommand)]
@@ -32,24 +32,24 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Runs the product: nodes and clients, faults, and all checkers at the end.
+    /// Runs one seed on the full product: nodes, clients, faults and all checkers.
     Run(commands::RunArgs),
-    /// Runs replicas alone, without the ledger.
+    /// Runs one seed on the Raft replicas only, without the ledger.
     Raft(commands::SeedArgs),
     /// Runs the product through lost disks, restored copies and recoveries, and checks that its history doesn't fork.
     Disaster(commands::DisasterArgs),
-    /// Runs many seeds, one child process each, and says which fail and what they reached together.
+    /// Runs many seeds, one child process each, and reports failures and coverage.
     Explore(explore::ExploreArgs),
-    /// Makes a failing seed or case as small as it gets, writes it to a file, and tells its story.
+    /// Minimizes a failing seed or case, writes it to a file and prints its timeline.
     Shrink(shrink::ShrinkArgs),
-    /// Runs a case again and tells its story.
+    /// Runs a case file and prints its timeline.
     Replay(commands::ReplayArgs),
-    /// Runs scenario files and says which expectations are met.
+    /// Runs scenario files and reports which expectations are met.
     Scenario(commands::ScenarioArgs),
-    /// Measures how fast the simulation is.
+    /// Measures the speed of the simulation.
     Bench(bench::BenchArgs),
     Chaos(chaos::Options),
-    /// Plants known bugs, one after the other, and hunts for each: the proof that the checkers notice.
+    /// Plants known bugs one at a time and checks that a checker detects each.
     Mutants(mutants::Options),
 }
 

@@ -1,5 +1,4 @@
-//! One seed, one run: byte-identical traces in one process and in two. Without this nothing that the simulator finds
-//! could be found again.
+//! Two runs of a seed give byte-identical traces, in one process and in two, so every failure can be reproduced.
 
 use std::collections::BTreeSet;
 use std::process::Command;

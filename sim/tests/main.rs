@@ -1,4 +1,4 @@
-//! The simulator, through its library and as a program.
+//! Integration tests of the simulator, as a library and as a program.
 
 mod determinism;
 mod promises;

@@ -1,4 +1,4 @@
-//! A few seeds hold every promise, and a disk that lies is noticed: the first by the second would prove nothing.
+//! A few seeds pass all checks, and disks that skip syncs are detected, which shows that the checks can fail.
 
 use sim::case::Case;
 use sim::case::report::Report;
@@ -70,5 +70,5 @@ fn the_product_survives_a_blackout_and_lying_disks_are_noticed() {
     assert!(honest.ok, "{}", honest.to_text());
     assert!(honest.counts["done"] > 100, "{:?}", honest.counts);
     let lied = blackout(1, true);
-    assert!(!lied.ok, "nobody noticed that all disks lied");
+    assert!(!lied.ok, "no checker detected the skipped syncs");
 }

@@ -1,5 +1,4 @@
-//! The tools around a run do what they say: each through the built binary, one process a run. That the scenarios that ship show what they
-//! say takes minutes, and is for `.ci/run`.
+//! Tests the subcommands through the built binary. The bundled scenarios take minutes and run in `.ci/run`.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -57,12 +56,7 @@ fn a_failing_run_is_shrunk_replayed_and_drawn() {
     let out = sim(&["shrink", &all_lie, "--out", &small, "--tries", "12"]);
     let told = text(&out.stdout) + &text(&out.stderr);
     assert_eq!(out.status.code(), Some(1), "{told}");
-    for part in [
-        "What happened",
-        "Node by node",
-        "Which promise broke",
-        "loses power",
-    ] {
+    for part in ["Timeline", "\nNodes\n", "Violations", "loses power"] {
         assert!(told.contains(part), "`{part}` in {told}");
     }
     let case = sim::case::load(Path::new(&small)).expect("what was written reads back");
@@ -87,13 +81,7 @@ fn a_failing_run_is_shrunk_replayed_and_drawn() {
     );
 
     let page = std::fs::read_to_string(&html).expect("the report");
-    for part in [
-        "a promise was broken",
-        "<svg",
-        ">n1</text>",
-        "is down",
-        "Which promise broke",
-    ] {
+    for part in ["a check failed", "<svg", ">n1</text>", "is down", "Violations"] {
         assert!(page.contains(part), "`{part}` in the report");
     }
     let outside = page.replace("http://www.w3.org/2000/svg", "");
@@ -114,9 +102,12 @@ fn what_is_not_as_expected_is_said_by_whatever_runs_it() {
     let out = sim(&["replay", &file, "--html", &html]);
     let told = text(&out.stdout);
     assert_eq!(out.status.code(), Some(1), "{told}");
-    assert!(told.contains("✗ alarm on node 1: it raised none"), "{told}");
+    assert!(
+        told.contains("✗ alarm on node 1: the node raised no alarm"),
+        "{told}"
+    );
     let page = std::fs::read_to_string(&html).expect("the report");
-    assert!(page.contains("every promise held, but not all is as expected"));
+    assert!(page.contains("all checks passed, but an expectation is not met"));
 
     // A promise is what shrinking is about, and a file that there is no use for is not left behind.
     let small = path("small.toml");

@@ -1,8 +1,6 @@
-//! A case: one run as a file that a person can write and read, with all that decides it and what it is expected to
-//! show.
+//! A case: the complete input of one run and its expectations, as a TOML file with one `[[fault]]` per step.
 //!
-//! Scenarios that ship, seeds that once failed and what is left of one after shrinking are all such files: TOML, one
-//! `[[fault]]` a step, expectations as sentences ([`expect`]). What a file says decides the run to the byte.
+//! Scenarios, regression seeds and shrunk failures are all cases. The file determines the run exactly. See also [`expect`].
 
 pub mod expect;
 mod read;
@@ -85,7 +83,7 @@ impl Case {
         }
     }
 
-    /// How many of so many nodes may be wrong: `b` of SPEC §7, and one of three, where the other two are a quorum.
+    /// How many of `nodes` may be Byzantine: `b` in docs/rules.md, section 7, and one of three, where two are a quorum.
     pub(crate) fn tolerated_faulty(nodes: u64) -> usize {
         match nodes {
             ..3 => 0,

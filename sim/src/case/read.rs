@@ -1,4 +1,4 @@
-//! Reads a case from TOML. A mistake is said with file, line, and what was expected.
+//! Parses a case from TOML. Errors give the file, the line and the expected value.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -82,7 +82,7 @@ pub fn load(path: &Path) -> Result<Case, CaseError> {
         Err(e) => Err(CaseError {
             file,
             line: 0,
-            what: format!("can't be read: {e}"),
+            what: format!("can't read the file: {e}"),
         }),
     }
 }
@@ -139,7 +139,7 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         .collect();
     if let Some(key) = raw.mute.iter().find(|key| !is_key(key.get_ref())) {
         let what = format!(
-            "`{}` is no operation's key; expected one as `c1-17`",
+            "invalid operation key `{}`; expected the form `c1-17`",
             key.get_ref()
         );
         return Err(wrong(key.span().start, what));
@@ -170,7 +170,7 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         let read = Expect::read(sentence.get_ref(), nodes, &known).map_err(here)?;
         if read.begins_ms() >= duration_ms {
             let what = format!(
-                "`{read}` is about {}, after the end; expected a time before `duration`, {}",
+                "`{read}` refers to {}, after the end; expected a time before `duration`, {}",
                 duration(read.begins_ms()),
                 duration(duration_ms)
             );
@@ -251,8 +251,12 @@ mod tests {
                 2,
                 "expected a time before `duration`, 30s",
             ),
-            ("title = \"x\"\nmute = [\"first\"]", 2, "expected one as `c1-17`"),
-            ("title = \"x\"\nduration = 30", 2, "expected a time, as"),
+            (
+                "title = \"x\"\nmute = [\"first\"]",
+                2,
+                "expected the form `c1-17`",
+            ),
+            ("title = \"x\"\nduration = 30", 2, "expected a duration such as"),
             (
                 "title = \"x\"\n[workload]\nsettle = 0",
                 2,

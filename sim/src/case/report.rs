@@ -1,4 +1,4 @@
-//! What a run found: for a machine to read, and told for a person.
+//! The result of a run, as JSON and as a short text.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -111,7 +111,7 @@ impl Report {
         self.ok = self.violations.is_empty();
     }
 
-    /// What happened, for a person: the faults, the last events, the promise that broke.
+    /// Formats the summary; after a failure also the faults, the last events and the violations.
     pub fn to_text(&self) -> String {
         let mut out = String::new();
         let mut line = |args: std::fmt::Arguments<'_>| {
@@ -120,9 +120,9 @@ impl Report {
         };
         let speed = self.virtual_s / self.wall_s.max(0.001);
         let verdict = if self.ok {
-            "every promise held"
+            "all checks passed"
         } else {
-            "A PROMISE WAS BROKEN"
+            "CHECK FAILED"
         };
         line(format_args!("seed {}: {verdict}", self.seed));
         line(format_args!(
@@ -138,15 +138,15 @@ impl Report {
         if self.ok {
             return out;
         }
-        line(format_args!("\nWhat struck:"));
+        line(format_args!("\nInjected faults:"));
         for (at, what) in &self.story {
             line(format_args!("{:>8.3} s  {what}", seconds(*at)));
         }
-        line(format_args!("\nThe last events:"));
+        line(format_args!("\nLast events:"));
         for event in self.recent.iter().rev().take(60).rev() {
             line(format_args!("{event}"));
         }
-        line(format_args!("\nWhich promise broke:"));
+        line(format_args!("\nViolations:"));
         for Violation { at_ms, checker, what } in &self.violations {
             line(format_args!("{:>8.3} s  {checker}: {what}", seconds(*at_ms)));
         }
@@ -154,10 +154,7 @@ impl Report {
     }
 }
 
-#[expect(
-    clippy::cast_precision_loss,
-    reason = "shown to people; nothing is computed from it"
-)]
+#[expect(clippy::cast_precision_loss, reason = "display only")]
 fn seconds(ms: u64) -> f64 {
     ms as f64 / 1_000.0
 }

@@ -1,4 +1,4 @@
-//! Writes a case as TOML that [`super::parse`] reads back as the same case.
+//! Serializes a case to TOML that [`super::parse`] reads back unchanged.
 
 use std::fmt::Write as _;
 

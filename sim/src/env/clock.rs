@@ -1,4 +1,4 @@
-//! Wall clocks: one for each node, none of them right.
+//! Virtual time, and per-node wall clocks with offset, drift and jumps.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};

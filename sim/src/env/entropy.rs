@@ -1,4 +1,4 @@
-//! What a node takes for randomness: a stream that the seed, the node and the number of its start decide.
+//! A node's random source, derived from the seed, the node id and its boot count.
 
 use parking_lot::Mutex;
 

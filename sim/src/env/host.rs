@@ -1,10 +1,8 @@
-//! A machine: a drive and a clock that last, and at most one process, which may end at any moment.
+//! A simulated machine: a persistent disk and clock, and at most one process, which can crash at any time.
 //!
-//! Each process has a tokio runtime of its own on the one thread of the simulation, with paused time. The world
-//! lets it run a millisecond at a time ([`Host::run`]); whatever it awaits that is due by then happens, in the
-//! order that its seeded scheduler decides. A crash ends the mount and the sockets first and then drops
-//! the runtime with all its tasks, wherever they were: destructors run, as they must in one address space, but
-//! there is nothing left that they could change. A process whose tasks never come to rest is ended ([`SPINS`]).
+//! Each process has its own tokio runtime with paused time and a seeded scheduler, on the simulation's only thread. [`Host::run`]
+//! advances it by one millisecond. A crash invalidates the mount and the sockets first and then drops the runtime, so the destructors
+//! that run have no effect. A process that livelocks is terminated ([`SPINS`]).
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::pin::Pin;
@@ -96,10 +94,10 @@ struct Process {
 /// Task polls that a millisecond may take; usual ones take some hundreds. Beyond, tasks keep each other busy, and time
 /// would stand still for ever.
 const POLLS_A_TICK: u64 = 1_000_000;
-/// How the reason begins for which a process that spins is ended.
-pub const SPINS: &str = "it spins";
+/// Prefix of the exit reason of a livelocked process.
+pub const SPINS: &str = "livelocked";
 
-/// Counts what a process does, so that one which never comes to rest is noticed.
+/// Counts task polls to detect a livelock.
 #[derive(Default)]
 struct PollCounter {
     polls: AtomicU64,
@@ -116,7 +114,7 @@ impl PollCounter {
         }
     }
 
-    /// Whether there was too much of it; `waker` hears as soon as there is.
+    /// Whether the poll limit is exceeded. Registers `waker` to be woken when it is.
     fn is_over_limit(&self, waker: &Waker) -> bool {
         let mut known = self.waker.lock();
         if !known.as_ref().is_some_and(|known| known.will_wake(waker)) {
@@ -368,7 +366,7 @@ async fn until(
             return Poll::Ready(Some(joined.unwrap_or_else(|e| Err(e.to_string()))));
         }
         if work.is_over_limit(cx.waker()) {
-            let why = format!("{SPINS}: {POLLS_A_TICK} polls of tasks in {TICK:?}");
+            let why = format!("{SPINS}: {POLLS_A_TICK} task polls in {TICK:?}");
             return Poll::Ready(Some(Err(why)));
         }
         sleep.as_mut().poll(cx).map(|()| None)

@@ -1,5 +1,5 @@
-//! What admins do while clients work and faults strike: members come and go, leaders hand over, snapshots are taken by
-//! hand, keys are replaced, processes restarted, a build is tried that is too new. Each with its own stream of chance.
+//! Generates the admin's part of a plan: membership changes, leader transfers, snapshots, key rotations, restarts and incompatible
+//! upgrades. Each class has its own random stream.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -13,7 +13,7 @@ const FEWEST: usize = 3;
 /// and at most so many.
 const MOST: usize = 7;
 
-/// Adds what this seed has of them to a plan.
+/// Adds this seed's admin operations to a plan.
 pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
     if nodes < 3 {
         return;

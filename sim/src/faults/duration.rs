@@ -1,10 +1,10 @@
-//! Times as scenario files have them.
+//! Parses and formats the durations in scenario files.
 
 use std::fmt;
 
 use serde::{Deserialize, Deserializer, de};
 
-/// A time as it is written; [`read_duration`] reads it.
+/// An unparsed duration; see [`read_duration`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DurationText(pub String);
 
@@ -15,7 +15,7 @@ impl<'de> Deserialize<'de> for DurationText {
             type Value = DurationText;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a time, as \"5s\" or \"300ms\"")
+                f.write_str("a duration such as \"5s\" or \"300ms\"")
             }
 
             fn visit_str<E: de::Error>(self, text: &str) -> Result<DurationText, E> {
@@ -28,8 +28,11 @@ impl<'de> Deserialize<'de> for DurationText {
 
 /// Reads `300ms`, `5s`, `2m` or `1h`; a fraction is allowed where it comes to whole milliseconds.
 pub fn read_duration(text: &str) -> Result<u64, String> {
-    let expected =
-        || format!("`{text}` is no time; expected a number and its unit, as `5s`, `300ms`, `2m` or `1h`");
+    let expected = || {
+        format!(
+            "invalid duration `{text}`; expected a number and a unit, such as `5s`, `300ms`, `2m` or `1h`"
+        )
+    };
     let unit_at = text
         .find(|c: char| !c.is_ascii_digit() && c != '.')
         .ok_or_else(expected)?;

@@ -1,5 +1,4 @@
-//! What goes wrong, and when: a schedule that a seed draws before the run begins, so that it can be read, told and
-//! shrunk.
+//! Fault kinds and the fault plan. The seed generates the plan before the run starts, so that it can be printed and shrunk.
 
 mod admin_orders;
 pub mod duration;
@@ -210,7 +209,7 @@ pub const STRAND_MS: u64 = 150;
 /// How long it hears only what was said to it before it was cut off: TCP sends that again within so long.
 pub const STRAND_HEALS_MS: u64 = 1_000;
 
-/// How one direction of a link is.
+/// The condition of one direction of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkKind {
     /// As on a good local network.
@@ -227,38 +226,38 @@ impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Fault::Partition(side) => write!(f, "partition: {} | the rest", list(side)),
-            Fault::OneWay(from, to) => write!(f, "cut one way: n{from} > n{to}"),
-            Fault::IsolateLeader => f.write_str("the leader is cut off"),
+            Fault::OneWay(from, to) => write!(f, "one-way partition: n{from} > n{to}"),
+            Fault::IsolateLeader => f.write_str("the leader is isolated"),
             Fault::BlinkLeader(ms) => write!(
                 f,
-                "the disk of the leader stalls; in {BLINK_MS} ms it loses power, and is back {ms} ms later"
+                "the leader's disk stalls; after {BLINK_MS} ms it loses power and restarts {ms} ms later"
             ),
             Fault::HangLeader(ms) => write!(
                 f,
-                "the leader is cut off for {HANG_CUT_MS} ms, and its disk hangs for {ms} ms"
+                "the leader is isolated for {HANG_CUT_MS} ms and its disk hangs for {ms} ms"
             ),
-            Fault::StallFollowers(ms) => write!(f, "all but the leader pause for {ms} ms"),
+            Fault::StallFollowers(ms) => write!(f, "all followers pause for {ms} ms"),
             Fault::RestartFollower(ms) => write!(
                 f,
-                "all but the leader and a follower pause for {ms} ms, and that one is asked to end"
+                "all followers but one pause for {ms} ms, and that one is shut down"
             ),
             Fault::StrandLeader(ms) => write!(
                 f,
-                "the leader hears no one, then no one hears it; in {ms} ms it hears what was said before"
+                "the leader's inbound links are cut, then its outbound links; delayed messages arrive after {ms} ms"
             ),
             Fault::CornerLeader(ms) => write!(
                 f,
-                "the leader reaches only one node for {ms} ms, without which the others are no majority"
+                "for {ms} ms the leader reaches only one node, which the others need for a majority"
             ),
-            Fault::Heal => f.write_str("all cuts heal"),
-            Fault::Ends(cut) => write!(f, "that is over: {cut}"),
+            Fault::Heal => f.write_str("all partitions heal"),
+            Fault::Ends(cut) => write!(f, "ends: {cut}"),
             Fault::Reset(a, b) => write!(f, "connections reset: n{a}, n{b}"),
-            Fault::Lose(a, b) => write!(f, "connections lost, and nobody is told: n{a}, n{b}"),
+            Fault::Lose(a, b) => write!(f, "connections dropped silently: n{a}, n{b}"),
             Fault::Crash { node, silent, loss } => {
                 let how = if *silent { "loses power" } else { "is killed" };
                 match loss {
                     Some(loss) => write!(f, "n{node} {how}; unsynced writes lost: {loss:?}"),
-                    None => write!(f, "n{node} {how}; the page cache stays"),
+                    None => write!(f, "n{node} {how}; the page cache survives"),
                 }
             }
             Fault::Start(node) => write!(f, "n{node} is started"),
@@ -266,48 +265,48 @@ impl fmt::Display for Fault {
             Fault::FailSync(node) => write!(f, "the next sync of n{node} will fail"),
             Fault::FailFileSync(node) => write!(
                 f,
-                "the next sync of one kind of files of n{node} beside its log will fail"
+                "the next sync of one kind of non-log file on n{node} will fail"
             ),
-            Fault::CrashAtFile(node) => write!(
-                f,
-                "n{node} will crash in the middle of a change to one kind of its files"
-            ),
-            Fault::CrashAtChange => f.write_str("whoever leads the next change of voters will crash amid it"),
+            Fault::CrashAtFile(node) => write!(f, "n{node} will crash during an upcoming file operation"),
+            Fault::CrashAtChange => f.write_str("the leader will crash during the next membership change"),
             Fault::SlowDisk(node, true) => write!(f, "the disk of n{node} becomes slow"),
-            Fault::SlowDisk(node, false) => write!(f, "the disk of n{node} is well again"),
+            Fault::SlowDisk(node, false) => write!(f, "the disk of n{node} is back to normal speed"),
             Fault::LateDisk(node, ms) => write!(f, "every sync of n{node} takes up to {ms} ms"),
             Fault::Clock(node, ms) => write!(f, "the clock of n{node} jumps by {ms} ms"),
-            Fault::Cut(a, b) => write!(f, "nothing passes between n{a} and n{b}"),
-            Fault::Shatter => f.write_str("connections between nodes are reset, and none reaches another"),
+            Fault::Cut(a, b) => write!(f, "the link between n{a} and n{b} is cut"),
+            Fault::Shatter => f.write_str("all peer connections are reset and all peer links are cut"),
             Fault::Ring => f.write_str("each node reaches only its neighbours in a ring"),
             Fault::Bridge(node) => write!(f, "only n{node} reaches both halves"),
             Fault::Link(from, to, way) => write!(
                 f,
-                "the way n{from} > n{to} is {}",
+                "the link n{from} > n{to} is {}",
                 format!("{way:?}").to_lowercase()
             ),
             Fault::SlowNode(node, true) => write!(f, "n{node} runs only every ten milliseconds"),
-            Fault::SlowNode(node, false) => write!(f, "n{node} runs all the time again"),
+            Fault::SlowNode(node, false) => write!(f, "n{node} runs at normal speed again"),
             Fault::FullDisk(node, true) => write!(f, "the disk of n{node} is full"),
-            Fault::FullDisk(node, false) => write!(f, "there is room on the disk of n{node} again"),
+            Fault::FullDisk(node, false) => write!(f, "the disk of n{node} has free space again"),
             Fault::Rot(node) => write!(f, "a bit flips on the disk of n{node}"),
-            Fault::Latent(node) => write!(f, "a sector on the disk of n{node} can't be read any more"),
-            Fault::Misdirect(node) => write!(f, "the disk of n{node} writes to wrong places"),
-            Fault::DamageArchive(node) => write!(f, "a file of the archive of n{node} is damaged"),
+            Fault::Latent(node) => write!(f, "a sector on the disk of n{node} becomes unreadable"),
+            Fault::Misdirect(node) => write!(f, "the disk of n{node} misdirects writes"),
+            Fault::DamageArchive(node) => write!(f, "an archive file of n{node} is corrupted"),
             Fault::EmptyDisk(node) => write!(f, "n{node} is killed and gets an empty disk"),
             Fault::WrongDisk(node, other) => {
                 write!(f, "n{node} is killed and gets a copy of n{other}'s disk")
             }
-            Fault::Restart(node) => write!(f, "n{node} is asked to end, and started anew"),
+            Fault::Restart(node) => write!(f, "n{node} is shut down and restarted"),
             Fault::NewerBuild(node, true) => write!(f, "n{node} is replaced by a newer build"),
             Fault::NewerBuild(node, false) => write!(f, "n{node} is replaced by the current build"),
-            Fault::Join(node) => write!(f, "n{node} is started, and to join without a vote"),
-            Fault::Promote(node) => write!(f, "n{node} is to be given a vote"),
-            Fault::Remove(node) => write!(f, "n{node} is to be removed"),
-            Fault::RemoveLeader => f.write_str("the leader is to be removed"),
-            Fault::RotateKey(node) => write!(f, "n{node} gets a new key, which is to be registered"),
-            Fault::Transfer(node) => write!(f, "n{node} is to lead"),
-            Fault::Snapshot(node) => write!(f, "n{node} is to take a snapshot and drop its log"),
+            Fault::Join(node) => write!(f, "n{node} is started; the admin is to add it as a learner"),
+            Fault::Promote(node) => write!(f, "the admin is to promote n{node} to voter"),
+            Fault::Remove(node) => write!(f, "the admin is to remove n{node}"),
+            Fault::RemoveLeader => f.write_str("the admin is to remove the leader"),
+            Fault::RotateKey(node) => write!(f, "n{node} gets a new key; the admin is to register it"),
+            Fault::Transfer(node) => write!(f, "the admin is to transfer leadership to n{node}"),
+            Fault::Snapshot(node) => write!(
+                f,
+                "the admin is to have n{node} take a snapshot and purge its log"
+            ),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The rarer classes of faults, each with its own stream of chance, so that adding one here changes no other.
+//! Generates the rarer fault classes. Each has its own random stream, so adding a class doesn't change the others.
 
 use std::ops::RangeInclusive;
 
@@ -6,7 +6,7 @@ use super::{Fault, LinkKind, Plan};
 use crate::faults::Loss;
 use crate::support::rng::{PerMillion, Rng};
 
-/// Adds what this seed has of them to a plan.
+/// Adds this seed's rare faults to a plan.
 pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_ms: u64) {
     if nodes < 3 {
         return;
@@ -247,8 +247,7 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
     });
 }
 
-/// A fault that strikes so many `times`, first at a moment of that span, each time for so long, with pauses; those that are over by
-/// the end.
+/// Repeats a fault `times` times, starting within `first_ms`. Skips repetitions that would last beyond `end_ms`.
 fn repeated(
     rng: &mut Rng,
     first_ms: RangeInclusive<u64>,

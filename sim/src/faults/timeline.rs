@@ -1,9 +1,7 @@
-//! What is worth drawing and telling of a run: who lived, who led, which disks were in trouble, what clients asked,
-//! how far the certificates reached.
+//! Structured events of a run: process lifetimes, roles, disk faults, client requests and certification progress.
 //!
-//! Kept beside the [`crate::support::trace`], which has everything but as text: this is the part that a report, a story and the
-//! expectations of a scenario are made of. One timeline at a time belongs to a thread; without one, noting does
-//! nothing. It never reaches the code under test, and takes time and author from the trace.
+//! Reports and scenario expectations use it; [`crate::support::trace`] has every event, but only as text, and supplies the time and
+//! origin. The timeline is thread-local, invisible to the code under test, and records nothing until it is started.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,7 +13,7 @@ use crate::support::trace::{self, Origin};
 /// Syncs that take less are no trouble.
 const SLOW_SYNC_MS: u64 = 20;
 
-/// Something worth telling.
+/// The content of an event.
 #[derive(Clone, Debug, PartialEq)]
 pub enum EventKind {
     /// A fault struck.
@@ -93,7 +91,7 @@ pub struct Attempt {
     pub heard: AttemptResult,
 }
 
-/// What a client heard.
+/// The result of one request, as the client saw it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AttemptResult {
     /// It is done.
@@ -102,7 +100,7 @@ pub enum AttemptResult {
     Refused(u16, String),
     /// The node can't say: HTTP's number.
     Unsure(u16),
-    /// Nothing at all.
+    /// No response arrived.
     NoResponse,
 }
 
@@ -155,8 +153,8 @@ impl Timeline {
         for event in self.of(node) {
             let next = match &event.what {
                 EventKind::Up => None,
-                EventKind::Down => Some(NodePhase::Off("killed, or without power".into())),
-                EventKind::Stopped(why) => Some(NodePhase::Off(format!("it stopped by itself: {why}"))),
+                EventKind::Down => Some(NodePhase::Off("killed or powered off".into())),
+                EventKind::Stopped(why) => Some(NodePhase::Off(format!("exited: {why}"))),
                 EventKind::Role { role, term } => Some(NodePhase::Is(*role, *term)),
                 _ => continue,
             };
@@ -175,7 +173,7 @@ impl Timeline {
     }
 }
 
-/// What a node is for a while.
+/// A node's state during an interval.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NodePhase {
     /// No process runs, and why.

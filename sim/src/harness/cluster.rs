@@ -1,4 +1,4 @@
-//! The product in the simulation: the very same `start`, on simulated seams.
+//! Runs the production node (`start`) on the simulated disk, network and clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -34,7 +34,7 @@ const HEARS_MS: u64 = 1_000;
 /// How often what a node says of itself is looked at, in milliseconds.
 const LOOK: Duration = Duration::from_millis(20);
 
-/// What is seen of the nodes from within.
+/// The internal state of the nodes, as sampled so far.
 #[derive(Default)]
 pub struct ClusterView {
     /// The ledger's running digest at each log index at which some node was seen, and by whom.
@@ -52,7 +52,7 @@ pub struct ClusterView {
     pub violations: Vec<Violation>,
 }
 
-/// Whether a node whose ledger computes wrongly knows it.
+/// Tracks whether a node with a corrupt ledger has detected that.
 #[derive(Default)]
 struct Divergence {
     /// Since when its state is another than the others', and it has raised no alarm.
@@ -84,19 +84,22 @@ impl ClusterView {
             .insert(node, applied)
             .is_some_and(|before| before > applied)
         {
-            self.violate("monotonic", format!("n{node} went back to {applied}"));
+            self.violate(
+                "monotonic",
+                format!("the applied index of n{node} went back to {applied}"),
+            );
         }
         let (first, known) = self
             .states
             .entry(applied)
             .or_insert_with(|| (node, state.clone()));
         if *known != state {
-            let what = format!("at {applied} the state of n{node} is {state}, that of n{first} {known}");
+            let what = format!("at index {applied} n{node} has state {state}, but n{first} has {known}");
             self.violate("agreement", what);
         }
     }
 
-    /// A node whose ledger computes wrongly says so before long.
+    /// Checks that a node with a corrupt ledger raises an alarm in time.
     fn observe_corrupt(&mut self, node: u64, applied: Option<u64>, state: &str, alarmed: bool) {
         let (at_ms, _) = trace::current();
         let wrong = self.wrong.entry(node).or_default();
@@ -125,8 +128,7 @@ impl ClusterView {
         if wrong.heard_ms > NOTICED_WITHIN_MS && !wrong.told {
             wrong.told = true;
             let since = wrong.since_ms.unwrap_or(at_ms);
-            let what =
-                format!("the ledger of n{node} computes wrongly since {since}, and it raises no alarm");
+            let what = format!("the ledger of n{node} diverged at {since} ms and the node raised no alarm");
             self.violate("alarm", what);
         }
     }
@@ -179,7 +181,7 @@ impl ClusterView {
 /// The largest request of those who send no large ones, in bytes.
 const SMALL_BODY: usize = 8 << 10;
 
-/// What all nodes of a run have in common.
+/// The configuration, genesis and keys shared by all nodes of a run.
 #[derive(Clone)]
 pub struct ClusterSetup {
     seed: u64,
@@ -297,7 +299,7 @@ impl ClusterSetup {
     }
 }
 
-/// What was last noted of a node for the timeline.
+/// The values last recorded in the timeline for a node.
 #[derive(Default)]
 struct LastRecorded {
     role: Option<(Role, u64)>,
@@ -375,7 +377,7 @@ async fn node(common: ClusterSetup, machine: Machine) -> Result<(), String> {
                 }
                 seen.leaders.insert(id, (status.term, status.leader));
                 if alarmed {
-                    seen.violate("alarm", format!("n{id} raises {:?}", status.alarms));
+                    seen.violate("alarm", format!("n{id} raised alarms: {:?}", status.alarms));
                 }
             }
             if alarmed {

@@ -1,9 +1,9 @@
-//! What still befalls nodes when the planned faults are over, at moments that only the final questions know.
+//! Faults injected during the final checks, after the planned faults have ended.
 //!
-//! - One founder is off until the others have sealed and certified everything without it. The snapshot that it is then sent breaks
-//!   off once.
-//! - Whoever leads loses power when the last block is signed and not yet certified: what it was told of signatures is lost,
-//!   and no later block covers for them. In half of the seeds all lose power with it, so that what they signed is in no log.
+//! - One founding node stays down until the others have sealed and certified everything. The snapshot transfer to it is then
+//!   interrupted once.
+//! - The leader loses power when the last block is signed but not yet certified, so the signatures it collected are lost and no
+//!   later block covers it. In half of the cases all nodes lose power, so the signatures are in no log.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ const SENT_WITHIN_MS: u64 = 3_000;
 /// For how long it is off.
 const OFF_MS: RangeInclusive<u64> = 1..=4_000;
 
-/// What a seed has of it.
+/// The final-phase faults of one seed.
 pub(crate) struct FinalPhaseFaults {
     /// Who is off, until the roster says that it is missed no more.
     away: Option<u64>,
@@ -64,7 +64,7 @@ impl FinalPhaseFaults {
         self.away.is_some()
     }
 
-    /// Has happen what is due now, and says what is rare of it.
+    /// Injects the faults due now; returns a coverage label for a rare one.
     pub(crate) fn look(&mut self, world: &mut World) -> Option<&'static str> {
         let now = world.now_ms();
         if let Some(node) = self.away {

@@ -1,10 +1,8 @@
-//! Replicas alone: the log, the wire and openraft under faults, with the simplest machine that can show a wrong
-//! order. What fails here is no fault of the ledger's.
+//! `sim raft`: the log, the transport and openraft under faults, with a trivial state machine instead of the ledger.
 //!
-//! Every node proposes numbered payloads while it leads, and an oracle that sees every machine checks as they
-//! apply: one index, one payload, everywhere and for ever; no index skipped or repeated; what was acknowledged
-//! is on every tape at the end; a read barrier is never behind an acknowledged write. When the faults are over
-//! the group must lead, agree and accept again.
+//! The leader proposes numbered payloads. An oracle checks that each index holds the same payload on every node, that no index is
+//! skipped or repeated, that acknowledged payloads survive, and that a read barrier is never behind an acknowledged write. After the
+//! faults the group must elect a leader, converge and accept writes again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -73,7 +71,10 @@ impl Oracle {
             Payload::App(bytes) => match read_payload(bytes) {
                 Some(id) => Some(id),
                 None => {
-                    return self.violate("integrity", format!("n{node} applied foreign bytes at {index}"));
+                    return self.violate(
+                        "integrity",
+                        format!("n{node} applied a corrupt payload at index {index}"),
+                    );
                 }
             },
             Payload::Blank | Payload::Membership(_) => None,
@@ -81,7 +82,7 @@ impl Oracle {
         let tape = self.tapes.entry(node).or_default();
         if *index != tape.next {
             let next = tape.next;
-            self.violate("dense", format!("n{node} applied {index} where {next} was next"));
+            self.violate("dense", format!("n{node} applied index {index}; expected {next}"));
         }
         let tape = self.tapes.entry(node).or_default();
         tape.next = index + 1;
@@ -91,7 +92,7 @@ impl Oracle {
         if known != this {
             self.violate(
                 "agreement",
-                format!("n{node} applied {this:?} at {index}, another {known:?}"),
+                format!("n{node} applied {this:?} at index {index}, another node {known:?}"),
             );
         }
     }
@@ -148,7 +149,10 @@ impl StateMachine for Recorder {
         let mut oracle = self.oracle.lock();
         let mut tape = Tape::default();
         if snapshot.len() % 16 != 8 {
-            return Err(RestoreError(format!("a snapshot of {} bytes", snapshot.len())));
+            return Err(RestoreError(format!(
+                "invalid snapshot length: {} bytes",
+                snapshot.len()
+            )));
         }
         tape.next = snapshot.get_u64();
         while snapshot.has_remaining() {
@@ -159,7 +163,7 @@ impl StateMachine for Recorder {
             let (node, next) = (self.node, tape.next);
             oracle.violate(
                 "snapshot",
-                format!("n{node} restores {index} from a snapshot up to {next}"),
+                format!("n{node} restored index {index} from a snapshot whose next index is {next}"),
             );
         }
         let wrong = tape
@@ -167,7 +171,10 @@ impl StateMachine for Recorder {
             .iter()
             .find(|(index, id)| oracle.log.get(*index).is_none_or(|known| known.2 != Some(**id)));
         if let Some((index, id)) = wrong {
-            let what = format!("the snapshot of n{} holds payload {id} at {index}", self.node);
+            let what = format!(
+                "the snapshot of n{} has the wrong payload {id} at index {index}",
+                self.node
+            );
             oracle.violate("agreement", what);
         }
         oracle.tapes.insert(self.node, tape);
@@ -248,7 +255,10 @@ async fn work(replica: Replica, rng: &mut Rng, oracle: &Shared) {
                     if acked.is_some_and(|acked| acked > index) {
                         oracle.violate(
                             "linearizable",
-                            format!("n{} reads at {index}, {acked:?} was acknowledged", status.id),
+                            format!(
+                                "n{} read at index {index} after {acked:?} was acknowledged",
+                                status.id
+                            ),
                         );
                     }
                 }
@@ -313,20 +323,22 @@ fn unwell(oracle: &Oracle, nodes: u64, excused: &BTreeSet<u64>, acked_when_quiet
     let (node, slowest) = healthy
         .map(|(node, tape)| (node, tape.next))
         .min_by_key(|(_, next)| *next)?;
-    (slowest + 200 < acked).then(|| format!("n{node} is at {slowest}, {acked} is acknowledged"))
+    (slowest + 200 < acked).then(|| format!("n{node} lags at index {slowest}; {acked} is acknowledged"))
 }
 
 fn check_durability(oracle: &mut Oracle) {
     let mut lost = Vec::new();
     let reached = oracle.tapes.values().map(|tape| tape.next).max().unwrap_or(0);
     if let Some((index, id)) = oracle.acked.range(reached..).next() {
-        lost.push(format!("no node has {index}, where {id} was acknowledged"));
+        lost.push(format!(
+            "no node has index {index}, where payload {id} was acknowledged"
+        ));
     }
     for (node, tape) in &oracle.tapes {
         for (index, id) in oracle.acked.range(..tape.next) {
             if tape.ids.get(index) != Some(id) {
                 lost.push(format!(
-                    "n{node} has {:?} at {index}, where {id} was acknowledged",
+                    "n{node} has {:?} at index {index}, where payload {id} was acknowledged",
                     tape.ids.get(index)
                 ));
             }

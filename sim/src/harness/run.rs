@@ -1,4 +1,4 @@
-//! One run around a scenario: trace, log lines, panics, wall time.
+//! Wraps a run: sets up the trace and log capture, catches panics, measures wall time.
 
 use std::cell::RefCell;
 use std::io;
@@ -23,7 +23,7 @@ thread_local! {
     static PANICS: RefCell<Option<Vec<Violation>>> = const { RefCell::new(None) };
 }
 
-/// What is written of a run.
+/// Output options of a run.
 #[derive(Args, Clone, Debug, Default)]
 pub struct OutputArgs {
     /// Prints one JSON object.
@@ -32,13 +32,13 @@ pub struct OutputArgs {
     /// Writes every event to this file.
     #[arg(long)]
     pub log: Option<PathBuf>,
-    /// Which log lines go into the trace, as `target=level,…`; its hash is another one then.
+    /// Log filter for the trace, as `target=level,…`; changes the trace hash.
     #[arg(long)]
     pub traced: Option<String>,
 }
 
 impl OutputArgs {
-    /// A report alone, as JSON or in words.
+    /// Options that only select JSON or text.
     pub fn with_json(json: bool) -> Self {
         OutputArgs {
             json,
@@ -52,12 +52,10 @@ impl OutputArgs {
     /// The scenario can't be run at all: a bad filter, a log that can't be written, no runtime.
     pub fn run(&self, seed: u64, scenario: impl FnOnce() -> io::Result<Report>) -> io::Result<Report> {
         catch_panics();
-        let filter: Targets = self
-            .traced
-            .as_deref()
-            .unwrap_or(TRACED)
-            .parse()
-            .map_err(|e| io::Error::new(io::ErrorKind::InvalidInput, format!("trace filter: {e}")))?;
+        let filter: Targets =
+            self.traced.as_deref().unwrap_or(TRACED).parse().map_err(|e| {
+                io::Error::new(io::ErrorKind::InvalidInput, format!("invalid trace filter: {e}"))
+            })?;
         let log: Option<Box<dyn io::Write>> = match &self.log {
             Some(path) => Some(Box::new(io::LineWriter::new(std::fs::File::create(path)?))),
             None => None,

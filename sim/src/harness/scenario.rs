@@ -1,4 +1,4 @@
-//! The product under faults and load: nodes, clients, a plan, and the checkers over what was seen.
+//! Runs a case on the full product: nodes, clients, the fault plan and all checkers.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -171,14 +171,14 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
     }
     let phase = &history.phase;
     if let Some(why) = failed {
-        let what = format!("after the faults, while \"{phase}\" was to be shown: {why}");
+        let what = format!("the final check \"{phase}\" failed: {why}");
         report.violations.push(Violation {
             at_ms,
             checker: "liveness",
             what,
         });
     } else if !done && broken_at.is_none() {
-        let what = format!("{healed_ms} ms after the faults it is not shown that \"{phase}\"");
+        let what = format!("\"{phase}\" did not complete within {healed_ms} ms after the last fault");
         report.violations.push(Violation {
             at_ms,
             checker: "liveness",

@@ -1,4 +1,4 @@
-//! What the simulator has cargo build: itself with bugs in it, and the product for real processes.
+//! Runs `cargo build`, for the simulator with planted bugs and for the product binary.
 
 use std::io;
 use std::path::Path;

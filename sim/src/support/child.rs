@@ -1,5 +1,5 @@
-//! Runs in child processes: one a run, since only a fresh process is sure to repeat a seed to the byte, and a run that
-//! hangs or dies must not take the others with it.
+//! Runs the simulator in child processes, one per run: only a fresh process is sure to reproduce a seed exactly, and a hang or crash
+//! must not affect other runs.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -108,8 +108,8 @@ pub fn run(program: &Path, args: &[OsString], limit: Duration) -> io::Result<Out
         return Ok(outcome);
     }
     let what = match ended {
-        None => format!("it did not end within {} s", limit.as_secs()),
-        Some(status) => format!("it ended with {status} and without a report: {}", stderr.trim()),
+        None => format!("timed out after {} s", limit.as_secs()),
+        Some(status) => format!("exited with {status} and no report: {}", stderr.trim()),
     };
     // A case that can't be read is no run that failed.
     let unread = ended.is_some_and(|status| status.code() == Some(2));

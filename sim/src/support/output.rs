@@ -1,4 +1,4 @@
-//! Files that a command is asked to write.
+//! Checks output files before a run, and names them in errors.
 
 use std::fs::File;
 use std::io;
@@ -17,5 +17,5 @@ pub fn can_write(path: Option<&Path>) -> io::Result<()> {
 
 /// An error that says which file.
 pub(crate) fn named(path: &Path, e: &io::Error) -> io::Error {
-    io::Error::new(e.kind(), format!("{} can't be written: {e}", path.display()))
+    io::Error::new(e.kind(), format!("can't write {}: {e}", path.display()))
 }

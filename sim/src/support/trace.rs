@@ -1,8 +1,7 @@
-//! What happened, event by event, in virtual time: hashed, so that two runs can be compared to the byte, and
-//! the newest part kept, so that a failure can be told.
+//! The trace: every event of a run in virtual time. It is hashed to compare runs, and its tail is kept for failure reports.
 //!
-//! Every log line of every node goes in (through [`Layer`]), and so does all that the simulated network and
-//! disks do. One trace at a time belongs to a thread; without one, recording does nothing.
+//! It receives all log lines of the nodes (through [`Layer`]) and all network and disk activity. It is thread-local and records
+//! nothing until it is started.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -33,7 +32,7 @@ struct Trace {
     log: Option<Box<dyn std::io::Write>>,
 }
 
-/// On whose behalf something happens.
+/// The source of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Origin {
     /// The simulated world itself.

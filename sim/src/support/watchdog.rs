@@ -1,5 +1,4 @@
-//! Virtual time that stands still: code under test that loops without ever awaiting anything keeps the one thread of the
-//! simulation for itself, and nothing in it could say so. A second thread looks at the wall clock instead.
+//! Detects code that loops without awaiting, which would block the simulation's only thread. A second thread watches the wall clock.
 
 use std::io::{self, Write as _};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -79,7 +78,7 @@ fn report(seed: u64, at_ms: u64, whose: u64, json: bool) -> String {
         Origin::Node(whose)
     };
     let what = format!(
-        "{who} has kept the thread for {} s without awaiting anything, and time stands still",
+        "{who} has blocked the thread for {} s without awaiting; virtual time can't advance",
         STANDS_STILL.as_secs()
     );
     let virtual_s = Duration::from_millis(at_ms).as_secs_f64();
@@ -91,7 +90,7 @@ fn report(seed: u64, at_ms: u64, whose: u64, json: bool) -> String {
         })
         .to_string()
     } else {
-        format!("seed {seed} BROKE A PROMISE\n  {virtual_s:.3} {CHECKER}: {what}")
+        format!("seed {seed}: CHECK FAILED\n  {virtual_s:.3} {CHECKER}: {what}")
     }
 }
 
@@ -106,7 +105,7 @@ mod tests {
             (said.violations[0].checker.as_str(), said.virtual_s),
             (CHECKER, 1.5)
         );
-        assert!(said.violations[0].what.starts_with("n3 has kept the thread"));
-        assert!(report(7, 1_500, 0, false).contains("client has kept the thread"));
+        assert!(said.violations[0].what.starts_with("n3 has blocked the thread"));
+        assert!(report(7, 1_500, 0, false).contains("client has blocked the thread"));
     }
 }

@@ -1,4 +1,4 @@
-//! How fast the simulation is: virtual seconds a real second, and what a virtual second costs.
+//! `sim bench`: measures virtual seconds per real second, and the work per virtual second.
 
 use std::fmt;
 use std::io;
@@ -18,19 +18,19 @@ pub struct BenchArgs {
     /// Virtual seconds of load.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub virtual_s: u64,
-    /// How many nodes.
+    /// Number of nodes.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=9))]
     pub nodes: u64,
-    /// How many clients work at once; a run for each number.
+    /// Numbers of concurrent clients; one run for each.
     #[arg(long, value_delimiter = ',', default_values_t = [1, 2, 4], value_parser = clap::value_parser!(u64).range(1..=64))]
     pub clients: Vec<u64>,
     /// The seed.
     #[arg(long, default_value_t = 0)]
     pub seed: u64,
-    /// Also draws faults.
+    /// Also injects faults.
     #[arg(long)]
     pub faults: bool,
-    /// Prints a JSON list, an object a run.
+    /// Prints a JSON array with one object per run.
     #[arg(long)]
     pub json: bool,
 }
@@ -76,10 +76,7 @@ pub fn run(args: &BenchArgs, clients: u64) -> io::Result<Speed> {
     let before_s = cpu_s();
     let report = OutputArgs::with_json(args.json).run(args.seed, || case.run())?;
     let cpu_s = cpu_s().zip(before_s).map(|(after, before)| after - before);
-    #[expect(
-        clippy::cast_precision_loss,
-        reason = "shown to people; nothing is computed from it"
-    )]
+    #[expect(clippy::cast_precision_loss, reason = "display only")]
     let each = |n: u64| n as f64 / report.virtual_s.max(0.001);
     let counted = |what: &str| each(report.counts.get(what).copied().unwrap_or(0));
     Ok(Speed {
@@ -108,7 +105,7 @@ impl fmt::Display for Speed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(
             f,
-            "{} client{}: {:.1} virtual seconds a second ({:.1} in {:.1} s)",
+            "{} client{}: {:.1} virtual seconds per second ({:.1} in {:.1} s)",
             self.clients,
             if self.clients == 1 { "" } else { "s" },
             self.speed,
@@ -118,20 +115,20 @@ impl fmt::Display for Speed {
         if let (Some(cpu_s), Some(cpu_speed)) = (self.cpu_s, self.cpu_speed) {
             writeln!(
                 f,
-                "{cpu_speed:.1} virtual seconds a processor second ({cpu_s:.1} s of one core)"
+                "{cpu_speed:.1} virtual seconds per CPU second ({cpu_s:.1} s of one core)"
             )?;
         }
         writeln!(
             f,
-            "a virtual second has {:.0} operations of clients, {:.0} segments, {:.0} syncs, {:.0} events",
+            "per virtual second: {:.0} client operations, {:.0} segments, {:.0} syncs, {:.0} events",
             self.operations_per_s, self.segments_per_s, self.syncs_per_s, self.events_per_s
         )?;
         let speed = self.cpu_speed.unwrap_or(self.speed);
         let verdict = if speed >= TARGET { "reached" } else { "missed" };
         let held = if self.ok {
-            "every promise held"
+            "all checks passed"
         } else {
-            "A PROMISE WAS BROKEN"
+            "CHECK FAILED"
         };
         writeln!(f, "the target of {TARGET:.0} is {verdict}; {held}")
     }

@@ -1,4 +1,4 @@
-//! Many seeds, one child process each: which fail and how, and whether together they reached all that they should.
+//! `sim explore`: runs many seeds, one child process each, and reports failures and coverage.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -20,19 +20,19 @@ const ENOUGH: u64 = 200;
 /// Explores seeds.
 #[derive(Args, Clone, Debug)]
 pub struct ExploreArgs {
-    /// Which seeds: `0..200` is 0 to 199.
+    /// The seed range: `0..200` is 0 to 199.
     #[arg(long, value_parser = read_range)]
     pub seeds: Range<u64>,
-    /// Runs at a time.
+    /// Number of parallel runs.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=256))]
     pub jobs: u64,
-    /// How many nodes; by default 3 to 7, as each seed draws.
+    /// Number of nodes; by default 3 to 7, chosen by each seed.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9))]
     pub nodes: Option<u64>,
     /// Virtual seconds until the last fault ends.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub virtual_s: u64,
-    /// Real seconds that one run may take.
+    /// Timeout of one run, in real seconds.
     #[arg(long, default_value_t = 600)]
     pub limit_s: u64,
     /// Runs the seeds as `sim disaster` does.
@@ -44,7 +44,7 @@ pub struct ExploreArgs {
 }
 
 fn read_range(text: &str) -> Result<Range<u64>, String> {
-    let expected = || format!("`{text}`: expected two numbers as `0..200`, the second above the first");
+    let expected = || format!("invalid range `{text}`; expected a non-empty range such as `0..200`");
     let (from, to) = text.split_once("..").ok_or_else(expected)?;
     let range = from.parse().map_err(|_| expected())?..to.parse().map_err(|_| expected())?;
     if range.is_empty() {
@@ -76,13 +76,13 @@ impl fmt::Display for FailedSeed {
             what,
         } = self;
         match checker == watchdog::CHECKER {
-            true => write!(f, "seed {seed} did not come to its end: {what}"),
-            false => write!(f, "seed {seed} broke a promise at {at_ms} ms, {checker}: {what}"),
+            true => write!(f, "seed {seed} did not finish: {what}"),
+            false => write!(f, "seed {seed} failed at {at_ms} ms, {checker}: {what}"),
         }
     }
 }
 
-/// What the seeds found together.
+/// The combined result of all seeds.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Exploration {
     /// Whether no seed failed, and all was reached that should be.
@@ -131,10 +131,7 @@ impl Exploration {
 
     fn finish(&mut self, states: &[&str], wall_s: f64) {
         self.failed.sort_by_key(|failed| failed.seed);
-        #[expect(
-            clippy::cast_precision_loss,
-            reason = "shown to people; nothing is computed from it"
-        )]
+        #[expect(clippy::cast_precision_loss, reason = "display only")]
         let seeds = self.seeds as f64;
         self.seeds_per_s = seeds / wall_s.max(0.001);
         let faults = syntax::names().filter(|name| !self.disasters && !self.faults.contains_key(*name));
@@ -153,11 +150,11 @@ impl fmt::Display for Exploration {
         };
         writeln!(
             f,
-            "{} seeds, {:.2} a second; seeds in which",
+            "{} seeds, {:.2} per second; number of seeds",
             self.seeds, self.seeds_per_s
         )?;
-        writeln!(f, "  these faults struck: {}", list(&self.faults))?;
-        writeln!(f, "  these states were reached: {}", list(&self.states))?;
+        writeln!(f, "  per injected fault: {}", list(&self.faults))?;
+        writeln!(f, "  per state reached: {}", list(&self.states))?;
         if !self.unreached.is_empty() {
             let weight = if self.seeds < ENOUGH {
                 "not yet reached"
@@ -183,13 +180,10 @@ impl fmt::Display for Exploration {
             ),
             Some(broken) => writeln!(
                 f,
-                "{n} seeds FAILED: `sim shrink --seed {}` (and --virtual-s, and --nodes if it was given, as here) makes the first as small as it gets",
+                "{n} seeds FAILED: `sim shrink --seed {}` (with the same --virtual-s and --nodes) minimizes the first",
                 broken.seed
             ),
-            None if n > 0 => writeln!(
-                f,
-                "{n} seeds did not come to their end; `--limit-s` says how long they may take"
-            ),
+            None if n > 0 => writeln!(f, "{n} seeds did not finish; `--limit-s` sets the timeout"),
             None => writeln!(f, "no seed failed"),
         }
     }
@@ -236,16 +230,13 @@ pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Exploration> {
     Ok(found)
 }
 
-#[expect(
-    clippy::cast_precision_loss,
-    reason = "shown to people; nothing is computed from it"
-)]
+#[expect(clippy::cast_precision_loss, reason = "display only")]
 fn progress(found: &Exploration, of: usize, wall_s: f64) {
     let mut err = io::stderr().lock();
     // Progress that no one can see is no reason to stop.
     let _ = write!(
         err,
-        "\r{} of {of} seeds, {:.2} a second, {} failed, {} of {} kinds of fault seen ",
+        "\r{} of {of} seeds, {:.2} per second, {} failed, {} of {} fault kinds seen ",
         found.seeds,
         found.seeds as f64 / wall_s.max(0.001),
         found.failed.len(),
@@ -326,10 +317,7 @@ mod tests {
         late.add(5, outcome([].into_iter(), &[watchdog::CHECKER]));
         late.finish(&[], 1.0);
         let told = late.to_string();
-        assert!(
-            !late.ok && told.contains("1 seeds did not come to their end"),
-            "{told}"
-        );
+        assert!(!late.ok && told.contains("1 seeds did not finish"), "{told}");
         assert!(!told.contains("shrink"), "that would take many runs more: {told}");
     }
 }

@@ -1,9 +1,7 @@
-//! A failing case, made as small as it gets: every step, node, client and operation that the failure does without is
-//! taken away.
+//! `sim shrink`: minimizes a failing case by removing every step, node, client and operation that the failure doesn't need.
 //!
-//! Delta debugging: chunks are left out, large ones first, as long as the same checker still finds something. Whether
-//! it does is asked of a child process a candidate, so that each is run as a replay will run it; and the time is
-//! bounded, since a smaller case is worth some minutes, the smallest is not worth hours.
+//! It uses delta debugging: chunks are removed, largest first, as long as the same checker still reports a violation. Each candidate
+//! runs in a child process, exactly as a replay would. The search has a time budget.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -19,31 +17,31 @@ use crate::support::child::{self, Outcome};
 use crate::support::output;
 use crate::workload::Mix;
 
-/// Makes a failing seed or case as small as it gets.
+/// Minimizes a failing seed or case.
 #[derive(Args, Clone, Debug)]
 pub struct ShrinkArgs {
-    /// A case that fails.
+    /// A failing case file.
     #[arg(required_unless_present = "seed")]
     pub file: Option<PathBuf>,
-    /// A seed that fails.
+    /// A failing seed.
     #[arg(long, conflicts_with = "file")]
     pub seed: Option<u64>,
-    /// How many nodes, with a seed; by default as many as it draws.
+    /// With --seed: the number of nodes; by default chosen by the seed.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9))]
     pub nodes: Option<u64>,
-    /// Virtual seconds until the last fault ends, with a seed.
+    /// With --seed: virtual seconds until the last fault ends.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub virtual_s: u64,
-    /// With a seed: every disk says that it synced, and did not. A bug to see shrinking at work.
+    /// With --seed: makes every disk acknowledge syncs without performing them, to demonstrate shrinking.
     #[arg(long)]
     pub lying_disks: bool,
-    /// Where the small case is written; by default `failed-<seed>.toml`.
+    /// Output file; by default `failed-<seed>.toml`.
     #[arg(long)]
     pub out: Option<PathBuf>,
-    /// Real seconds that it may take.
+    /// Time budget, in real seconds.
     #[arg(long, default_value_t = 600)]
     pub budget_s: u64,
-    /// Cases that it may try; by default as many as make it smaller. The same number ends in the same case on any machine.
+    /// Maximum number of candidates; unlimited by default. The same limit gives the same result on any machine.
     #[arg(long, default_value_t = u64::MAX, hide_default_value = true)]
     pub tries: u64,
 }
@@ -81,7 +79,7 @@ impl ShrinkArgs {
         )]
         let began = std::time::Instant::now();
         let budget = Duration::from_secs(self.budget_s);
-        eprintln!("running the case as it is");
+        eprintln!("running the original case");
         let first = attempt(&case, &draft, budget)?;
         let Some(violation) = first.violations.first() else {
             // There may be no draft, if even the first could not be written.
@@ -89,7 +87,7 @@ impl ShrinkArgs {
             return Ok(None);
         };
         let checker = violation.checker.clone();
-        eprintln!("it breaks {checker} at {} ms; now smaller", violation.at_ms);
+        eprintln!("{checker} violated at {} ms; shrinking", violation.at_ms);
         // A candidate that takes much longer than the whole did has hung, which is another failure.
         let limit = Duration::from_secs_f64(first.wall_s * 3.0 + 20.0);
         let mut error = None;
@@ -121,7 +119,7 @@ impl ShrinkArgs {
         small.expect = vec![Expect::Breaks(checker.clone())];
         if small.about.is_empty() {
             small.about = format!(
-                "What is left of {} when all is taken away that breaking {checker} does without.",
+                "Shrunk from {}: only what is needed to violate {checker}.",
                 small.title
             );
         }
@@ -236,8 +234,8 @@ impl Shrink<'_> {
     /// Without bad links and wrong clocks, drawn faults, and one kind of operation after the other.
     fn calmer(&mut self) {
         self.edited("perfect links", |case| case.rough = false);
-        self.edited("no drawn faults", |case| case.drawn = false);
-        self.edited("no node that is wrong", |case| case.corrupt.clear());
+        self.edited("no generated faults", |case| case.drawn = false);
+        self.edited("no Byzantine node", |case| case.corrupt.clear());
         for (kind, _) in Mix::default().weights().filter(|(kind, _)| *kind != "settle") {
             self.edited(&format!("no {kind}"), |case| case.mix[kind] = 0);
         }

@@ -1,4 +1,4 @@
-//! A run told for a person: what happened, in virtual time, node by node, and which promise broke.
+//! Renders a run as text: the timeline, a summary per node, and the violations.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -16,7 +16,7 @@ const REQUESTS: usize = 12;
 /// Lines of the trace that are shown.
 const TRACE: usize = 25;
 
-/// Tells it.
+/// Renders the report.
 pub fn render(case: &Case, report: &Report) -> String {
     let mut out = String::new();
     let mut line = |text: String| {
@@ -29,13 +29,13 @@ pub fn render(case: &Case, report: &Report) -> String {
     }
     line(setting(case));
 
-    line("\nWhat happened".into());
+    line("\nTimeline".into());
     let broken_ms = report.violations.first().map(|violation| violation.at_ms);
     for (at_ms, who, what) in told(report, broken_ms) {
         line(format!("{} {who:<7} {what}", clock(at_ms)));
     }
 
-    line("\nNode by node".into());
+    line("\nNodes".into());
     for node in report.timeline.nodes(case.nodes) {
         line(format!("  n{node}  {}", life(report, node)));
     }
@@ -43,13 +43,13 @@ pub fn render(case: &Case, report: &Report) -> String {
 
     let unmet = case.unmet(report);
     if !unmet.is_empty() {
-        line("\nWhat was expected and is not so".into());
+        line("\nUnmet expectations".into());
         unmet.iter().for_each(|what| line(format!("  ✗ {what}")));
     }
     if report.violations.is_empty() {
-        line("\nEvery promise held.".into());
+        line("\nAll checks passed.".into());
     } else {
-        line("\nWhich promise broke".into());
+        line("\nViolations".into());
         for violation in &report.violations {
             line(format!(
                 "{} {}: {}",
@@ -58,7 +58,7 @@ pub fn render(case: &Case, report: &Report) -> String {
                 violation.what
             ));
         }
-        line("\nThe last of the trace".into());
+        line("\nEnd of the trace".into());
         for event in report.recent.iter().rev().take(TRACE).rev() {
             line(format!("  {}", shortened(event, 200)));
         }
@@ -69,28 +69,24 @@ pub fn render(case: &Case, report: &Report) -> String {
 fn setting(case: &Case) -> String {
     let many = |n: u64, one: &str| format!("{n} {one}{}", if n == 1 { "" } else { "s" });
     let mut text = format!("{}, {}", many(case.nodes, "node"), many(case.clients, "client"));
-    let _ = write!(
-        text,
-        "; all faults are over after {}",
-        clock(case.duration_ms).trim()
-    );
+    let _ = write!(text, "; faults end after {}", clock(case.duration_ms).trim());
     if case.rough {
-        text.push_str("; links and clocks as the seed draws them");
+        text.push_str("; link quality and clock skew chosen by the seed");
     }
     if case.lying_disks {
-        text.push_str("; every disk lies: it says that it synced, and did not");
+        text.push_str("; every disk acknowledges syncs without performing them");
     }
     for (node, Falsify { from, what }) in &case.corrupt {
         let (part, does) = match what {
-            Wrong::Books => ("the ledger of ", "books wrongly"),
-            Wrong::Seals => ("the ledger of ", "seals wrongly"),
-            Wrong::Signs => ("", "signs other headers than it computed"),
+            Wrong::Books => ("the ledger of ", "books incorrectly"),
+            Wrong::Seals => ("the ledger of ", "seals incorrectly"),
+            Wrong::Signs => ("", "signs forged headers"),
             Wrong::Withholds => ("", "withholds its signatures"),
         };
         let _ = write!(text, "; {part}n{node} {does} from entry {from} on");
     }
     if !case.mute.is_empty() {
-        let _ = write!(text, "; {} left out", many(case.mute.len() as u64, "operation"));
+        let _ = write!(text, "; {} skipped", many(case.mute.len() as u64, "operation"));
     }
     text
 }
@@ -115,16 +111,13 @@ fn told(report: &Report, broken_ms: Option<u64>) -> Vec<(u64, String, String)> {
             // What makes everything well at the end is told once.
             EventKind::Fault(_) if quiet_ms == Some(event.at_ms) => {}
             EventKind::Fault(fault) => tell(fault.to_string()),
-            EventKind::Aimed(node) | EventKind::Removes(node) => tell(format!("that is n{node}")),
+            EventKind::Aimed(node) | EventKind::Removes(node) => tell(format!("the leader is n{node}")),
             EventKind::Quiet => {
-                tell(
-                    "the planned faults are over; in the final checks nodes may be off and power may fail"
-                        .into(),
-                );
+                tell("planned faults end; the final checks may still stop nodes or cut power".into());
             }
             EventKind::Up if event.at_ms > 0 => tell("starts".into()),
             EventKind::Stopped(why) if matches!(event.who, Origin::Node(_)) => {
-                tell(format!("stops by itself: {}", shortened(why, 160)))
+                tell(format!("exits: {}", shortened(why, 160)))
             }
             EventKind::Role {
                 role: Role::Leads,
@@ -135,7 +128,8 @@ fn told(report: &Report, broken_ms: Option<u64>) -> Vec<(u64, String, String)> {
                 match terms.insert(*term, node) {
                     Some(before) if before == node => {}
                     Some(before) => tell(format!(
-                        "leads in term {term} in place of n{before}: of votes in one term the higher node's wins"
+                        "leads in term {term} in place of n{before}: within a term, the vote for the \
+                         higher node id wins"
                     )),
                     None => tell(format!("leads in term {term}")),
                 }
@@ -146,13 +140,13 @@ fn told(report: &Report, broken_ms: Option<u64>) -> Vec<(u64, String, String)> {
                 asked += 1;
                 if asked > first_told {
                     let heard = match &attempt.heard {
-                        AttemptResult::Done => "it is done".into(),
-                        AttemptResult::Refused(status, code) => format!("no: {status} {code}"),
-                        AttemptResult::Unsure(status) => format!("it can't say: {status}"),
+                        AttemptResult::Done => "done".into(),
+                        AttemptResult::Refused(status, code) => format!("refused, {status} {code}"),
+                        AttemptResult::Unsure(status) => format!("outcome unknown, {status}"),
                         AttemptResult::NoResponse => "nothing".into(),
                     };
                     tell(format!(
-                        "{} asked n{} {}, and hears: {heard}",
+                        "{} to n{} {}: {heard}",
                         attempt.key, attempt.node, attempt.action
                     ));
                 }
@@ -165,7 +159,7 @@ fn told(report: &Report, broken_ms: Option<u64>) -> Vec<(u64, String, String)> {
             violation.at_ms,
             "!".to_owned(),
             format!(
-                "{} is broken: {}",
+                "{} violated: {}",
                 violation.checker,
                 shortened(&violation.what, 160)
             ),
@@ -208,7 +202,7 @@ fn life(report: &Report, node: u64) -> String {
         }
     };
     add(kills, format!("killed {kills} ×"));
-    add(stops, format!("stopped by itself {stops} ×"));
+    add(stops, format!("exited {stops} ×"));
     add(
         starts.saturating_sub(1),
         format!("restarted {} ×", starts.saturating_sub(1)),
@@ -219,7 +213,7 @@ fn life(report: &Report, node: u64) -> String {
     add(slow, format!("{slow} slow syncs"));
     if let Some((index, head)) = certified {
         parts.push(match index == head {
-            true => format!("certified to its end, block {head}"),
+            true => format!("certified up to its newest block, {head}"),
             false => format!("certified to block {index} of {head}"),
         });
     }
@@ -234,7 +228,7 @@ fn heard(events: &[Event]) -> String {
                 AttemptResult::Done => "done",
                 AttemptResult::Refused(..) => "refused",
                 AttemptResult::Unsure(_) => "unsure",
-                AttemptResult::NoResponse => "never answered",
+                AttemptResult::NoResponse => "unanswered",
             };
             *counts.entry(heard).or_default() += 1;
         }
@@ -342,31 +336,31 @@ mod tests {
             recent: vec!["   8.000 n1 the last".into()],
         };
         let case = Case {
-            title: "a lesson".into(),
+            title: "an example".into(),
             seed: 9,
             nodes: 1,
             clients: 1,
             ..Case::default()
         };
         let expected = "\
-a lesson (seed 9)
-1 node, 1 client; all faults are over after 30.000 s
+an example (seed 9)
+1 node, 1 client; faults end after 30.000 s
 
-What happened
+Timeline
     0.700 s n1      leads in term 1
-    4.100 s client  c1-7 asked n1 balancing.seal, and hears: it is done
-    5.000 s         n1 is killed; the page cache stays
+    4.100 s client  c1-7 to n1 balancing.seal: done
+    5.000 s         n1 is killed; the page cache survives
     7.500 s n1      starts
-    8.000 s !       durability is broken: c1-7 is gone
+    8.000 s !       durability violated: c1-7 is gone
 
-Node by node
+Nodes
   n1  led 4.300 s, killed 1 ×, restarted 1 ×, down for 2.500 s
-  clients  2 requests: 1 done, 1 never answered
+  clients  2 requests: 1 done, 1 unanswered
 
-Which promise broke
+Violations
     8.000 s durability: c1-7 is gone
 
-The last of the trace
+End of the trace
      8.000 n1 the last
 ";
         assert_eq!(render(&case, &report), expected);

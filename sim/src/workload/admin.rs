@@ -1,8 +1,8 @@
-//! An administrator, who carries out the plan's orders while clients work: one after the other, each when its time has
-//! come and the one before is answered. Snapshots come last of what is overdue, and not at all behind one that was asked for in vain.
+//! The admin client. It executes the plan's orders one at a time, each once it is due and the previous one is answered. Overdue
+//! snapshots go last, and are skipped after one has failed.
 //!
-//! What changes the membership or a key is an action in the log, asked for through any node until it is answered. What
-//! concerns one node only, a transfer or a snapshot, is an order to that node and is given up after a few attempts.
+//! Membership and key changes are log actions, retried through any node until answered. Leader transfers and snapshots are commands
+//! to one node, abandoned after a few attempts.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -121,7 +121,7 @@ impl Admin {
             .submit(Action::RevokeNode { node }, "an order that had to be refused")
             .await
         {
-            let what = format!("n{node} was removed while another one of three was off");
+            let what = format!("n{node} was removed while another of the three nodes was down");
             self.history.lock().oddities.push((self.time.now_ms(), what));
         }
     }
@@ -150,7 +150,7 @@ impl Admin {
                 .order(node, Task::Snapshot {}, "a snapshot was ordered")
                 .await
             {
-                return Err(format!("n{node} takes none"));
+                return Err(format!("n{node} failed to take a snapshot"));
             }
         }
         // Answered is what is durable; what is dropped goes behind it.
@@ -176,28 +176,31 @@ impl Admin {
         for (&node, &times) in renewed {
             // However long ago it was taken away.
             let old = node_key(seed, node, self.rng.below(times));
-            let what = format!("a key of n{node} that was taken away came back");
+            let what = format!("a revoked key of n{node} was registered again");
             wrong.push((registers(node, old), what));
         }
         if let Some(node) = left {
-            let what = format!("n{node}, which was removed for good, came back");
+            let what = format!("n{node} was registered again after its removal");
             wrong.push((registers(node, node_key(seed, node, OTHER_KEY)), what));
         }
         if let [node, .., other] = first_keys[..] {
-            let what = format!("n{node} got the key of n{other}");
+            let what = format!("n{node} was registered with the key of n{other}");
             wrong.push((registers(node, node_key(seed, other, 0)), what));
             let added = Action::RegisterNode {
                 node,
                 key: public(&node_key(seed, node, OTHER_KEY)),
                 peer: Some(peer(node)),
             };
-            wrong.push((added, format!("n{node} was added once more, and lost its key")));
+            wrong.push((
+                added,
+                format!("n{node} was added a second time, which replaced its key"),
+            ));
         }
-        let what = "a node that nobody registered got a new key".to_owned();
+        let what = "an unregistered node got a new key".to_owned();
         wrong.push((registers(STRANGER, node_key(seed, STRANGER, 0)), what));
-        let what = "a node that nobody registered got a vote".to_owned();
+        let what = "an unregistered node was promoted".to_owned();
         wrong.push((Action::PromoteNode { node: STRANGER }, what));
-        let what = "a node that nobody registered was removed".to_owned();
+        let what = "an unregistered node was removed".to_owned();
         wrong.push((Action::RevokeNode { node: STRANGER }, what));
         wrong
     }
@@ -278,9 +281,9 @@ impl Admin {
         Timestamp::ZERO.plus(EPOCH_MS + self.time.now_ms())
     }
 
-    /// Has an action done through the log, however long it takes; says whether it was not refused, and counts it then.
+    /// Submits an action until it is answered. Returns whether it was accepted, and counts it if so.
     async fn submit(&mut self, action: Action, counted: &'static str) -> bool {
-        trace::record(format_args!("the admin says {action:?}"));
+        trace::record(format_args!("admin submits {action:?}"));
         let mut nonce = [0; 16];
         self.rng.fill(&mut nonce);
         let mut now = self.now();
@@ -324,7 +327,7 @@ impl Admin {
 
     /// Gives an order to one node; says whether it is known to be carried out, and counts it then.
     async fn order(&mut self, node: u64, task: Task, counted: &'static str) -> bool {
-        trace::record(format_args!("the admin orders n{node} {task:?}"));
+        trace::record(format_args!("admin orders n{node} {task:?}"));
         for _ in 0..ATTEMPTS {
             // The ledger's time, which runs as a majority's clocks do; a minute ahead of it is too far.
             let status = self.ask(node, "cluster.status", &json!({})).await;
@@ -351,7 +354,9 @@ impl Admin {
                 }) => {
                     self.count(counted);
                     if matches!(task, Task::Transfer { .. }) && done["leader"] == node {
-                        let what = format!("n{node} has handed leadership over, and says that it leads");
+                        let what = format!(
+                            "n{node} acknowledged a leader transfer but still reports itself as leader"
+                        );
                         self.history.lock().oddities.push((self.time.now_ms(), what));
                     }
                     if self.rng.chance(PerMillion::percent(50)) {
@@ -394,10 +399,13 @@ impl Admin {
         };
         let forged = format!("{order}.{signature}");
         let foreign = self.token(Digest([0xee; 32]), node, task, not_after);
-        for (token, what) in [(forged, "that nobody signed"), (foreign, "to another cluster")] {
+        for (token, what) in [
+            (forged, "with an invalid signature"),
+            (foreign, "for another cluster"),
+        ] {
             let answer = self.ask(node, "cluster.order", &json!({ "order": token })).await;
             if answer.is_some_and(|answer| answer.status == 200) {
-                let what = format!("n{node} carried out an order {what}");
+                let what = format!("n{node} executed an order {what}");
                 self.history.lock().oddities.push((self.time.now_ms(), what));
             }
         }
@@ -411,7 +419,7 @@ impl Admin {
             let body = self.signed(node, task, not_after);
             let answer = self.ask(node, "cluster.order", &body).await;
             if answer.is_some_and(|answer| answer.status == 200) {
-                let what = format!("n{node} carried out at {now} an order that holds until {not_after}");
+                let what = format!("at {now} n{node} executed an order with the invalid expiry {not_after}");
                 self.history.lock().oddities.push((self.time.now_ms(), what));
             }
         }
@@ -425,7 +433,7 @@ impl Admin {
         }
         let answer = self.ask(other, "cluster.order", body).await;
         if answer.is_some_and(|answer| answer.status == 200) {
-            let what = format!("n{other} carried out an order to n{node}");
+            let what = format!("n{other} executed an order addressed to n{node}");
             self.history.lock().oddities.push((self.time.now_ms(), what));
         }
     }
@@ -435,14 +443,14 @@ impl Admin {
         let answer = self.ask(node, "cluster.order", body).await;
         let carried_out = answer.is_some_and(|answer| answer.status == 200);
         if carried_out && timeline::starts(node) == starts {
-            let what = format!("n{node} carried out an order twice");
+            let what = format!("n{node} executed an order twice");
             self.history.lock().oddities.push((self.time.now_ms(), what));
         }
     }
 
     async fn ask(&mut self, node: u64, action: &str, body: &Value) -> Option<Response> {
         let answer = self.http.call(node, action, None, body, PATIENCE).await.ok();
-        trace::record(format_args!("the admin hears {answer:?}"));
+        trace::record(format_args!("admin receives {answer:?}"));
         answer
     }
 }

@@ -1,8 +1,7 @@
-//! A client who lies: envelopes that were signed for another cluster, by nobody, or for another time. None may be let in.
-//! And one who renews: what was signed anew, for longer or less long, may be let in, but does nothing a second time.
+//! A malicious client. Its envelopes have an unknown signer, an invalid expiry, or a trusted key's valid signature for another
+//! cluster. All must be refused.
 //!
-//! The envelope for another cluster carries a good signature of a key that this cluster trusts: what was signed
-//! elsewhere must mean nothing here.
+//! It also signs one request again with another expiry. That may be accepted, but must not take effect twice.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,7 +33,7 @@ const SHORT_LIFE_MS: u64 = 3_000;
 /// Further away than any clock is wrong, in milliseconds.
 const FAR_MS: u64 = 3 * 24 * 3_600_000;
 
-/// The rogue.
+/// The malicious client.
 pub struct Adversary {
     /// Decides what it tries.
     pub rng: Rng,
@@ -84,7 +83,7 @@ impl Adversary {
             let mut history = self.history.lock();
             history.count("forged envelopes answered");
             if answer.status == 200 {
-                let what = format!("n{node} lets in an envelope {what}: {}", answer.body);
+                let what = format!("n{node} accepted an envelope {what}: {}", answer.body);
                 history.oddities.push((self.time.now_ms(), what));
             }
         }
@@ -175,7 +174,7 @@ impl Adversary {
             Some("unknown_signer" | "not_auditor" | "unknown_asset")
         ) {
             let what = format!(
-                "n{node} turns {name}'s auditor away, who was named before: {}",
+                "n{node} refused the auditor of {name}, who was already appointed: {}",
                 answer.body
             );
             history.oddities.push((self.time.now_ms(), what));
@@ -197,7 +196,7 @@ impl Adversary {
         history.count("envelopes that came last");
         if answer.body["error"]["code"] == "expired" && answer.now.is_some_and(|told| told <= now) {
             let what = format!(
-                "n{node} says at {:?} that what holds until {now} is over",
+                "at {:?} n{node} refused an envelope as expired that is valid until {now}",
                 answer.now
             );
             history.oddities.push((self.time.now_ms(), what));
@@ -246,7 +245,9 @@ impl Adversary {
         let mut history = self.history.lock();
         history.count("envelopes sent on a stream as well");
         if told != heard {
-            let what = format!("of one envelope n{node} says {answer}, and a stream {streamed:?}");
+            let what = format!(
+                "one envelope got different results: {answer} from n{node} over HTTP, {streamed:?} on a stream"
+            );
             history.oddities.push((self.time.now_ms(), what));
         }
     }
@@ -275,25 +276,25 @@ impl Adversary {
         let stranger = SigningKey::from_bytes(&[0x5a; 32]);
         let (what, cluster, key, not_after) = match self.rng.below(6) {
             0 => (
-                "by a key that nobody knows",
+                "signed by an unknown key",
                 self.load.cluster,
                 &stranger,
                 now + LIFE_MS,
             ),
             1 => (
-                "that may wait for days",
+                "that expires days from now",
                 self.load.cluster,
                 &self.gateway,
                 now + FAR_MS,
             ),
             2 => (
-                "whose time is long over",
+                "that expired long ago",
                 self.load.cluster,
                 &self.gateway,
                 now.saturating_sub(FAR_MS),
             ),
             _ => (
-                "that was signed for another cluster",
+                "signed for another cluster",
                 ELSEWHERE,
                 &self.gateway,
                 now + LIFE_MS,

@@ -1,4 +1,4 @@
-//! One client: an operation and all that is heard of it.
+//! One client: sends an operation, retries it, and records the responses.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -27,7 +27,7 @@ pub(super) struct Client {
     pub(super) http: Http,
     /// Connections of their own, for what is sent twice at once.
     pub(super) second: Http,
-    /// Connections of those who settle at once.
+    /// Connections for concurrent requests.
     pub(super) pool: Vec<Http>,
     pub(super) time: Time,
     pub(super) load: Arc<Options>,
@@ -98,7 +98,7 @@ impl Client {
             // Some outlast a node that gives up for want of a leader: that nothing was done, if it says so.
             let outlasts = self.load.request_ms + 500;
             let patience = Duration::from_millis(*self.rng.pick(&[50, 300, 1_500, 5_000, outlasts]));
-            trace::record(format_args!("{key} asks n{node} {action} {body}"));
+            trace::record(format_args!("{key} sends to n{node}: {action} {body}"));
             let sent_ms = self.time.now_ms();
             // Impatient users press the button twice.
             let twin = self.rng.chance(PerMillion::percent(4)).then(|| self.any_node());
@@ -144,7 +144,7 @@ impl Client {
             }
             match answer {
                 Ok(answer) => {
-                    trace::record(format_args!("{key} hears {answer}"));
+                    trace::record(format_args!("{key} receives {answer}"));
                     self.note_odd(action, node, &answer);
                     outcome = outcome_of(&answer);
                     if outcome != Outcome::Unknown {
@@ -176,7 +176,7 @@ impl Client {
                     }
                 }
                 Err(silence) => {
-                    trace::record(format_args!("{key} hears nothing: {silence:?}"));
+                    trace::record(format_args!("{key} gets no response: {silence:?}"));
                     if silence == NoResponse::Deadline {
                         self.history.lock().count("requests without an answer");
                     }
@@ -241,7 +241,9 @@ impl Client {
         let Ok(answer) = answer else { return };
         self.note_odd(action, node, &answer);
         let told = outcome_of(&answer);
-        trace::record(format_args!("{key}, used for something else, hears {answer}"));
+        trace::record(format_args!(
+            "{key}, reused for another request, receives {answer}"
+        ));
         match told {
             Outcome::Unknown => {}
             Outcome::Refused(_, code) if code == "nonce_reused" => {
@@ -250,7 +252,7 @@ impl Client {
                     .count("a key used for something else, refused");
             }
             Outcome::Done | Outcome::Refused(..) => {
-                let what = format!("n{node} lets the key {key} be used for something else: {told:?}");
+                let what = format!("n{node} did not refuse the reused key {key} with nonce_reused: {told:?}");
                 self.history.lock().oddities.push((self.time.now_ms(), what));
             }
         }
@@ -268,7 +270,7 @@ impl Client {
         let gives_up = answer.as_ref().is_ok_and(lacks_leader);
         if gives_up && waited_ms < self.load.request_ms {
             let what = format!(
-                "n{node} gives up {key} after {waited_ms} ms for want of a leader, and has {} ms",
+                "n{node} failed {key} with no_leader after {waited_ms} ms, before its timeout of {} ms",
                 self.load.request_ms
             );
             self.history.lock().oddities.push((waited.end, what));
@@ -279,7 +281,7 @@ impl Client {
     pub(super) fn note_other(&self, node: u64, settled: &Reported, answer: &Response) {
         let statement = &answer.body["statement"];
         if answer.status == 200 && !statement.is_null() && statement["label"] != *settled.label {
-            let what = format!("n{node} answers {settled:?} with {statement}");
+            let what = format!("n{node} answered {settled:?} with another request's statement: {statement}");
             self.history.lock().oddities.push((self.time.now_ms(), what));
         }
     }
@@ -348,19 +350,19 @@ pub(super) fn note_odd(history: &Mutex<History>, now_ms: u64, action: &str, node
     let odd = |what: String| history.lock().oddities.push((now_ms, what));
     if !allowed {
         odd(format!(
-            "n{node} answers {action} with {} {}",
+            "n{node} gave an invalid response to {action}: {} {}",
             answer.status, answer.body
         ));
     }
     if let Some(lacks) = answer.lacks {
         odd(format!(
-            "n{node} answers {action} with {} and doesn't say {lacks}",
+            "n{node} answered {action} with {} but without {lacks}",
             answer.status
         ));
     }
 }
 
-/// Notes a request for the timeline.
+/// Records a request in the timeline.
 pub(super) fn record_attempt(
     key: &str,
     node: u64,
@@ -391,7 +393,7 @@ pub(super) fn lacks_leader(answer: &Response) -> bool {
     error["code"] == "no_leader" && error["message"] != server::backend::Unanswered::Removed.to_string()
 }
 
-/// What an answer says that means: this attempt had no effect, and never will have.
+/// Returns the refusal if the response guarantees that this attempt had no effect and never will.
 pub(super) fn rejection(answer: &Response) -> Option<Outcome> {
     let code = answer.body["error"]["code"].as_str()?;
     matches!(
@@ -401,7 +403,7 @@ pub(super) fn rejection(answer: &Response) -> Option<Outcome> {
     .then(|| Outcome::Refused(answer.status, code.to_owned()))
 }
 
-/// What an answer says of the outcome. Silence and its likes say nothing.
+/// Classifies a response as done, refused or unknown.
 pub(super) fn outcome_of(answer: &Response) -> Outcome {
     match answer.status {
         200 => Outcome::Done,

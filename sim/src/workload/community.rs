@@ -1,4 +1,4 @@
-//! A seeded community: meters below streets below a district, and contracts between them.
+//! Generates the community: meters in streets in a district, with contracts between them.
 
 use ledger::AssetId;
 use ledger::model::roster::{RosterId, roster_id};

@@ -1,4 +1,4 @@
-//! What nodes and clients both know of a seed's cluster: its keys, its addresses, the length of its epochs.
+//! The keys, addresses and epoch length of a seed's cluster, shared by nodes and clients.
 
 use ed25519_dalek::SigningKey;
 use ledger::{NodeId, PublicKey};

@@ -1,4 +1,4 @@
-//! A client's HTTP: one connection a node, kept while it works, and honest about silence.
+//! The workload's HTTP client: one reused connection per node, and explicit errors for unanswered requests.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -27,7 +27,7 @@ pub const API_PORT: u16 = 3000;
 /// Bytes of an answer that are shown.
 const SHOWN: usize = 200;
 
-/// An answer.
+/// An HTTP response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Response {
     /// HTTP's number.
@@ -59,7 +59,7 @@ impl fmt::Display for Response {
     }
 }
 
-/// No answer: whatever was asked may have been done, or may yet be.
+/// Why a request got no response. Unless it was not sent, it may have taken effect or may still do so.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NoResponse {
     /// The connection could not be made: certainly nothing was asked.
@@ -152,8 +152,8 @@ impl Http {
             let (now, retry_after): (Option<u64>, Option<u64>) =
                 (header("gridseal-now"), header("retry-after"));
             let lacks = match status.as_u16() {
-                _ if now.is_none() => Some("what time it is"),
-                429 | 503 if retry_after.is_none() => Some("when to ask again"),
+                _ if now.is_none() => Some("the header gridseal-now"),
+                429 | 503 if retry_after.is_none() => Some("the header retry-after"),
                 _ => None,
             };
             let bytes = response.into_body().collect().await.map_err(broken)?.to_bytes();
@@ -183,7 +183,7 @@ impl Http {
         let addr = SocketAddr::new(ip(node), API_PORT).to_string();
         let begun = async { StreamClient::over(self.network.dial(&addr).await?, &addr).await };
         let begun = tokio::time::timeout(deadline, begun).await;
-        let begun = begun.map_err(|_| NoResponse::NotSent("it takes too long".to_owned()))?;
+        let begun = begun.map_err(|_| NoResponse::NotSent("connection timed out".to_owned()))?;
         begun.map_err(|error| NoResponse::NotSent(error.to_string()))
     }
 

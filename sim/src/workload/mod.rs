@@ -1,14 +1,11 @@
-//! Clients: a seeded community that settles, trades, seals and corrects through whichever node it finds.
+//! The workload: clients of a seeded community settle, trade, seal and correct through random nodes.
 //!
-//! Several clients work at once, on the same assets and epochs, so that they seal what others seal and report what is
-//! late by the time it arrives. Each operation carries an idempotency key; without an answer it is tried again
-//! through other nodes, a few times, and then its outcome stays unknown. Some answered ones are sent again on
-//! purpose: the answer must be the same.
+//! The clients work concurrently on the same assets and epochs, so seals race and values arrive late. An operation has an idempotency
+//! key and is retried a few times on other nodes; after that its outcome is unknown. Some answered operations are resent and must get
+//! the same response. Meanwhile the [`admin`] executes the plan's orders and the [`adversary`] sends forgeries.
 //!
-//! Meanwhile an admin carries out the plan's orders ([`admin`]), and a rogue tries what must not work.
-//!
-//! When the faults are over, [`run`] asks of the cluster what SPEC promises of a healthy one: that every node takes
-//! writes, that everything can be sealed, that every block is certified; and notes what each node then shows.
+//! After the faults, [`run`] checks that every node accepts writes, everything can be sealed and every block is certified, and
+//! records each node's final state.
 
 pub mod admin;
 pub mod adversary;
@@ -156,7 +153,7 @@ pub async fn run(
     };
     let phase = |what: &str| history.lock().phase = what.to_owned();
 
-    phase("found the community");
+    phase("create the community");
     let mut founder = client("founder");
     if load.mix.begins_with_newer_rules() {
         founder.start_with_rules_v2().await;
@@ -169,7 +166,7 @@ pub async fn run(
         rng: Rng::fork(load.seed, "rogue"),
         http: http(),
         time: time.clone(),
-        meter: meter.try_into().map_err(|_| "a meter has no name")?,
+        meter: meter.try_into().map_err(|_| "invalid meter id")?,
         gateway: gateway.clone(),
         load: Arc::clone(&load),
         history: Arc::clone(&history),
@@ -196,28 +193,28 @@ pub async fn run(
     );
 
     let mut judge = client("judge");
-    phase("the membership is what admins said");
+    phase("the membership matches the admin's orders");
     judge.await_members().await?;
     // What comes after it would certify a block as well; a signature that was given up shows only while nothing does.
     if load.unmoved {
-        phase("every block of before is certified on every node");
+        phase("every earlier block is certified on every node");
         judge.await_certificates().await;
     }
     if load.whole {
-        phase("the last block is certified though its leader lost power, or all did");
+        phase("the last block is certified after its leader, or every node, lost power");
         // What is lost depends on milliseconds.
         for round in 0..3 {
             judge.orphan_a_block(round).await?;
             judge.await_certificates().await;
         }
     }
-    phase("every node takes a write");
+    phase("every node accepts a write");
     judge.write_everywhere().await?;
     if let Some(grace_epochs) = load.seals_after {
-        phase("the leader seals by itself");
+        phase("the leader seals automatically");
         judge.await_own_seals(grace_epochs).await?;
     }
-    phase("a node that has raised the alarm answers for nothing");
+    phase("a node with an alarm serves no seals");
     judge.ask_the_alarmed().await?;
     phase("everything can be sealed");
     judge.seal_everything().await?;
@@ -229,22 +226,22 @@ pub async fn run(
         history.lock().count("all sealed and certified without one node");
         if let Some(admin) = &mut admin {
             // The one that is away will learn of it from a snapshot alone, and take one itself in the end.
-            phase("the members change while one of them is away");
+            phase("the membership changes while one node is down");
             admin.remove_the_wrong_node().await;
             admin.expect_guest().await;
             judge.await_members().await?;
             admin.forget_guest().await;
             judge.await_members().await?;
-            phase("those who are there take snapshots and drop what is behind them");
+            phase("the running nodes take snapshots and purge their logs");
             admin.tidy(judge.healthy()).await?;
         }
         load.roster.lock().away = None;
-        phase("the node that was away has every block, too");
+        phase("the node that was down catches up");
         judge.await_return(node).await?;
         judge.await_certificates().await;
     }
     if load.seals_after.is_none() {
-        phase("what comes late is taken");
+        phase("late values are accepted");
         judge.leave_late().await?;
     }
     // What a client gave up is offered on by the node that has it, for as long as a request may take: only then
@@ -253,11 +250,11 @@ pub async fn run(
     phase(AT_REST);
     judge.collect_state().await?;
     if load.idle {
-        phase("time goes on while nobody asks for anything");
+        phase("ledger time advances while the cluster is idle");
         judge.await_time().await?;
     }
     if let Some(admin) = &mut admin {
-        phase("every node takes a snapshot and drops what is behind it");
+        phase("every node takes a snapshot and purges its log");
         let left_ms = (load.until_ms + GIVEN_UP_MS).saturating_sub(time.now_ms());
         tokio::time::sleep(Duration::from_millis(left_ms)).await;
         admin.tidy(judge.healthy()).await?;

@@ -1,7 +1,7 @@
-//! Nodes that have just begun: whoever spreads work over the nodes sends one some as soon as it says that it is ready.
+//! Probes `/readyz` as a load balancer would, and reads from a restarted node as soon as it is ready.
 //!
-//! From then on it shows what was acknowledged before it began even to those for whom what it knows by itself is enough. It may
-//! be behind for a fraction of a second only, so that it is asked all the time until then.
+//! A ready node must return everything acknowledged before its start, even to local reads. It may lag for only a fraction of a
+//! second, so it is polled continuously.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ const PATIENCE: Duration = Duration::from_millis(50);
 const METERS: usize = 3;
 
 impl Client {
-    /// Watches for nodes that begin, until the time has come.
+    /// Polls newly started nodes until `until_ms`.
     pub(super) async fn probe_readiness(mut self, until_ms: u64) {
         let (mut seen, mut new) = (0, BTreeMap::new());
         while self.time.now_ms() < until_ms {
@@ -57,7 +57,7 @@ impl Client {
         let mut history = self.history.lock();
         history.count("a node without a leader asked whether it is ready");
         if ready == Ok(true) {
-            let what = format!("n{node} says that it is ready for work, and knows no leader in term {term}");
+            let what = format!("n{node} reports ready but knows no leader in term {term}");
             history.oddities.push((self.time.now_ms(), what));
         }
     }

@@ -1,4 +1,4 @@
-//! Who is there to talk to, as far as those who work with the cluster know.
+//! The cluster's membership as the clients and the admin know it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Settlements on a binary stream; and what was answered over HTTP, asked there again: a key is the same on both.
+//! Settlements over the binary stream, and resends of HTTP requests on it: an idempotency key applies to both.
 
 use std::time::Duration;
 
@@ -29,9 +29,7 @@ impl Client {
             return;
         };
         let reply = settle(&stream, settled, Some(nonce(key)), PATIENCE).await;
-        trace::record(format_args!(
-            "{key}, asked once more on a stream, hears {reply:?}"
-        ));
+        trace::record(format_args!("{key}, resent on a stream, receives {reply:?}"));
         let again = match reply {
             Ok(Reply::Done { index, first, .. }) => (200, json!(format!("{index}.{first}"))),
             // Too much under way, or nobody leads: that says nothing of the first time.

@@ -1,5 +1,5 @@
-//! The community week that ships with the product: 170 meters of one low-voltage grid, quarter-hour by quarter-hour, and
-//! contracts between its photovoltaics and their neighbours.
+//! The bundled community week as a workload: quarter-hourly readings of 170 meters in one low-voltage grid, and contracts between its
+//! PV plants and their neighbours.
 
 use data::WEEK;
 use serde_json::{Value, json};

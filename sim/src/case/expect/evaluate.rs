@@ -1,4 +1,4 @@
-//! What a timeline shows of the nodes and their clients: what expectations are judged by.
+//! Evaluates expectations against the timeline of a run.
 
 use std::collections::BTreeSet;
 
@@ -48,10 +48,10 @@ pub(super) fn answers(events: &[Event], node: u64, within_ms: u64, end_ms: u64) 
     match waited.max_by_key(|(waited_ms, _)| *waited_ms) {
         Some((waited_ms, write)) if waited_ms > within_ms => {
             let (asked, waited) = (duration(write.asked_ms), duration(waited_ms));
-            Err(format!("{}, asked at {asked}, waited {waited}", write.key))
+            Err(format!("{}, sent at {asked}, waited {waited}", write.key))
         }
         Some(_) => Ok(()),
-        None => Err("no write was asked of it".into()),
+        None => Err("no write was sent to the node".into()),
     }
 }
 
@@ -84,10 +84,10 @@ pub(super) fn caught_up(events: &[Event], node: u64, within_ms: u64, end_ms: u64
             let until = duration(until_ms);
             let own = own.map_or("none".to_owned(), |own| format!("block {own}"));
             Err(format!(
-                "by {until} it showed {own} certified, others block {newest}"
+                "by {until} the node had certified {own}, other nodes block {newest}"
             ))
         }
-        None => Err("it showed no certified block".into()),
+        None => Err("the node reported no certified block".into()),
     }
 }
 
@@ -153,10 +153,10 @@ pub(super) fn certified(case: &Case, events: &[Event]) -> Result<(), String> {
             Some((index, head)) if index == head => {}
             Some((index, head)) => {
                 return Err(format!(
-                    "n{node} shows block {index} certified, and {head} is its newest"
+                    "n{node} has certified block {index}, but its newest block is {head}"
                 ));
             }
-            None => return Err(format!("n{node} shows no certified block")),
+            None => return Err(format!("n{node} reports no certified block")),
         }
     }
     Ok(())
@@ -196,12 +196,12 @@ pub(super) fn minority(case: &Case, events: &[Event]) -> Result<(), String> {
         for node in side {
             if let Some(attempt) = acknowledged(events, node, lasts.start + GRACE_MS, lasts.end) {
                 let asked = duration(attempt.asked_ms);
-                return Err(format!("n{node} acknowledged {}, asked at {asked}", attempt.key));
+                return Err(format!("n{node} acknowledged {}, sent at {asked}", attempt.key));
             }
         }
     }
     match none {
-        true => Err("there was no minority".into()),
+        true => Err("no partition created a minority".into()),
         false => Ok(()),
     }
 }
@@ -235,7 +235,7 @@ mod tests {
         assert_eq!(answers(&asked, 2, 2_001, 9_000), Ok(()));
         assert_eq!(answers(&asked, 2, 2_000, 4_999), Ok(()), "the end came first");
         let late = answers(&asked, 2, 2_000, 5_000).unwrap_err();
-        assert_eq!(late, "c1-1, asked at 3s, waited 2001ms");
+        assert_eq!(late, "c1-1, sent at 3s, waited 2001ms");
         assert!(answers(&asked, 1, 100, 9_000).is_err(), "nobody asked it");
     }
 
@@ -257,7 +257,10 @@ mod tests {
             "as far as others then"
         );
         let why = caught_up(&events, 2, 1_900, 9_000).unwrap_err();
-        assert_eq!(why, "by 6900ms it showed block 7 certified, others block 9");
+        assert_eq!(
+            why,
+            "by 6900ms the node had certified block 7, other nodes block 9"
+        );
         assert_eq!(caught_up(&events, 2, 2_000, 9_000), Ok(()));
         assert!(caught_up(&events, 3, 2_000, 9_000).is_err(), "it shows nothing");
     }

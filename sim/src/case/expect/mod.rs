@@ -1,4 +1,4 @@
-//! What a scenario is expected to show, as sentences that a file and a person read alike.
+//! Scenario expectations: the sentences allowed in `expect`, their parser, and their evaluation.
 
 mod evaluate;
 
@@ -111,14 +111,14 @@ impl Expect {
         let node = |text: &str| match text.parse() {
             Ok(node) if known(node) => Ok(node),
             _ => Err(format!(
-                "`{sentence}`: expected a node, 1 to {nodes} or one that joins, not `{text}`"
+                "`{sentence}`: expected a node from 1 to {nodes} or a joining node, not `{text}`"
             )),
         };
         let time = |text: &str| read_duration(text).map_err(|e| format!("`{sentence}`: {e}"));
         let span = |from: &str, to: &str| match (time(from)?, time(to)?) {
             (from_ms, to_ms) if from_ms < to_ms => Ok((from_ms, to_ms)),
             _ => Err(format!(
-                "`{sentence}`: expected an earlier time and a later one, not `{from}` and `{to}`"
+                "`{sentence}`: expected the start `{from}` before the end `{to}`"
             )),
         };
         let words: Vec<&str> = sentence.split_whitespace().collect();
@@ -164,7 +164,7 @@ impl Expect {
             }
             _ => {
                 return Err(format!(
-                    "`{sentence}` is not understood; expected one of: {}",
+                    "unknown expectation `{sentence}`; expected one of: {}",
                     SENTENCES.join("; ")
                 ));
             }
@@ -207,7 +207,10 @@ impl Expect {
             Expect::Promises => Ok(()),
             Expect::Breaks(checker) => {
                 let names: Vec<&str> = mutants::checkers().into_iter().collect();
-                let why = format!("that checker found nothing; these are some: {}", names.join(", "));
+                let why = format!(
+                    "that checker reported no violation; checker names include: {}",
+                    names.join(", ")
+                );
                 met(holds(checker).is_err(), &why)
             }
             Expect::NothingLost => holds("durability"),
@@ -216,7 +219,7 @@ impl Expect {
             Expect::Leader(ms) => led_after_heal(case, events, *ms),
             Expect::Leads(node, at_ms) => match led_at(case, events, *at_ms)? {
                 leader if leader == *node => Ok(()),
-                leader => Err(format!("n{leader} does")),
+                leader => Err(format!("n{leader} is the leader")),
             },
             Expect::MinorityRefuses => minority(case, events),
             Expect::Acknowledges {
@@ -228,11 +231,11 @@ impl Expect {
                 let done = acknowledged(events, *node, *from_ms, *to_ms);
                 match (done, yes) {
                     (Some(attempt), false) => Err(format!(
-                        "{} was, asked at {}",
+                        "{}, sent at {}, was acknowledged",
                         attempt.key,
                         duration(attempt.asked_ms)
                     )),
-                    (None, true) => Err("none was acknowledged".into()),
+                    (None, true) => Err("no write was acknowledged".into()),
                     _ => Ok(()),
                 }
             }
@@ -242,25 +245,25 @@ impl Expect {
                     .timeline
                     .of(*node)
                     .any(|event| matches!(event.what, EventKind::Alarm(_)));
-                met(raised, "it raised none")
+                met(raised, "the node raised no alarm")
             }
             Expect::Stops(node) => {
                 let stopped = report
                     .timeline
                     .of(*node)
                     .any(|event| matches!(event.what, EventKind::Stopped(_)));
-                met(stopped, "it never did")
+                met(stopped, "the node never stopped")
             }
             Expect::CatchesUp(node, ms) => caught_up(events, *node, *ms, case.duration_ms),
             Expect::AtLeast(n, of) => {
                 let mut counts = report.counts.iter().chain(&report.reached);
                 match counts.find(|(what, _)| **what == of.as_str()) {
                     Some((_, found)) if found >= n => Ok(()),
-                    Some((_, found)) => Err(format!("there were {found}")),
+                    Some((_, found)) => Err(format!("the count is {found}")),
                     None => {
                         let counts = report.counts.keys().chain(report.reached.keys());
                         let known: Vec<&str> = counts.copied().collect();
-                        Err(format!("there were none; the report counts {}", known.join(", ")))
+                        Err(format!("no such counter; the report has {}", known.join(", ")))
                     }
                 }
             }

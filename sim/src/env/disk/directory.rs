@@ -1,4 +1,4 @@
-//! The names in one directory: those a process sees, those a power cut leaves, and the changes between.
+//! A simulated directory: cached entries, durable entries and unsynced changes.
 
 use std::collections::BTreeMap;
 

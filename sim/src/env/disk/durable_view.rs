@@ -1,5 +1,4 @@
-//! What is on the platter: what a power cut would leave, if it lost all that it may. For checkers, which look at
-//! disks from outside; no process can.
+//! Read access to the durable contents of a disk (what survives the worst power cut), for the checkers only.
 
 use checkers::wal::Platter;
 

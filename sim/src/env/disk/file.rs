@@ -1,4 +1,4 @@
-//! One simulated file: what a reader sees, what a power cut leaves, and the writes that lie between the two.
+//! A simulated file: cached contents, durable contents and unsynced writes.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::support::rng::{PerMillion, Rng};
 /// Drives write whole sectors: a torn write leaves some of them.
 const SECTOR: usize = 512;
 
-/// A change that was asked for and not yet synced.
+/// A write or truncation that is not yet synced.
 #[derive(Clone, Debug)]
 enum FileChange {
     Write { offset: u64, data: Bytes },

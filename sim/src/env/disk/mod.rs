@@ -1,18 +1,15 @@
-//! A disk that forgets, tears, fails and fills, and that knows to the byte what was synced.
+//! A simulated disk with lost and torn writes, I/O errors and a size limit. It tracks exactly which bytes were synced.
 //!
-//! A [`SimDisk`] is the machine's drive: it outlives every process. A process sees it through [`SimDisk::mount`],
-//! which is [`raft::Disk`]; a crash ([`SimDisk::crash`]) ends that mount, so that no code of the dead
-//! process, not even a destructor, can change anything afterwards.
+//! A [`SimDisk`] outlives processes. A process uses it through [`SimDisk::mount`], which implements [`raft::Disk`].
+//! [`SimDisk::crash`] invalidates the mount, so not even a destructor of the dead process can write afterwards.
 //!
-//! What always holds:
+//! Invariants:
+//! - A process reads its own writes.
+//! - After a crash each byte has its last synced value or one written since, unless a fault in [`DiskFaults`] changed it.
+//! - A file name survives a crash if its directory was synced; otherwise it may or may not.
 //!
-//! - A process reads what it wrote.
-//! - After a crash every byte is one that a sync made durable, or one of those written after it; nothing else
-//!   ever appears, except by the faults of [`DiskFaults`].
-//! - A name is there after a crash if its directory was synced since; else perhaps.
-//!
-//! Absent on purpose: permissions, more than one level of directories, and the promise of some file systems that
-//! a synced file has a synced name: `raft::Disk` does not make it.
+//! Not modelled: permissions, nested directories, and file systems on which syncing a file also syncs its name (`raft::Disk` doesn't
+//! guarantee that).
 
 mod directory;
 mod durable_view;
@@ -75,7 +72,7 @@ impl Default for DiskFaults {
     }
 }
 
-/// What a disk's faults have done so far: most wait for something that a process does.
+/// Counts the injected faults that a process actually hit.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FaultStats {
     /// The files and directories of which a sync failed, in order.
@@ -119,7 +116,7 @@ struct DiskState {
     durable_version: u64,
 }
 
-/// What becomes of a file, on the platter and in the cache.
+/// Damage to a file, applied to both its durable and its cached contents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Damage {
     /// A bit of this byte flips.
@@ -142,8 +139,8 @@ impl fmt::Display for Damage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Damage::Flip { at, bit } => write!(f, "bit {bit} of byte {at} flips"),
-            Damage::Cut { at } => write!(f, "only {at} bytes are left"),
-            Damage::Lose => f.write_str("it is gone"),
+            Damage::Cut { at } => write!(f, "truncated to {at} bytes"),
+            Damage::Lose => f.write_str("deleted"),
         }
     }
 }
@@ -320,7 +317,7 @@ impl SimDisk {
         (*mount == core.mounts).then(|| path.clone())
     }
 
-    /// No sync fails any more that was still to come, and no trap waits.
+    /// Cancels a pending sync failure and a pending crash trap.
     pub fn disarm_faults(&self) {
         let mut core = self.0.lock();
         core.fail_next_sync = None;
@@ -333,13 +330,12 @@ impl SimDisk {
         core.failed_mount == Some(core.mounts)
     }
 
-    /// Whether the last process that used it was refused anything by a fault, a sync or room, or came upon what was
-    /// [harmed](SimDisk::harm).
+    /// Whether the last process hit a fault: a failed sync, a full disk, or a [damaged](SimDisk::harm) file.
     pub fn fault_was_hit(&self) -> bool {
         self.0.lock().felt
     }
 
-    /// What its faults have done so far.
+    /// The faults hit so far.
     pub fn fault_stats(&self) -> FaultStats {
         self.0.lock().fault_stats.clone()
     }

@@ -1,4 +1,4 @@
-//! The process's side of the disk: [`raft::Disk`], on which a dead process can do nothing any more.
+//! Implements [`raft::Disk`] for one process. Every call fails once that process is dead.
 
 use std::io;
 use std::sync::Arc;
@@ -90,7 +90,7 @@ impl Mount {
     }
 }
 
-/// What a step changes.
+/// Whether an operation changes a directory or a file's contents.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum StepKind {
     Names,

@@ -1,5 +1,4 @@
-//! What a file holds: a length and the pages that were ever written. Pages are shared until one side changes
-//! them, so that a file and its durable twin cost one copy, and an allocated segment of zeros costs nothing.
+//! Sparse file contents in copy-on-write pages, so that the cached and durable versions share memory and zeros cost none.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

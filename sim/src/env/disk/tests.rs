@@ -1,5 +1,4 @@
-//! The disk against a model that is simpler than it: for every byte, the set of values it may have after a
-//! crash.
+//! Tests the disk against a simpler model: for each byte, the set of values it may have after a crash.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

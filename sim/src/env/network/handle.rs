@@ -1,4 +1,4 @@
-//! The process's side of the network: [`raft::Network`], by which it dials and listens until it dies.
+//! Implements [`raft::Network`] (dial and listen) for one process.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -8,7 +8,7 @@ use raft::{BoxFuture, BoxStream, Listener, Network};
 use super::stream::{Dialing, SimStream};
 use super::{ACCEPTER, Backlog, Conn, DIALER, End, PacketKind, SimNet};
 
-/// The network as one process sees it.
+/// One process's handle to the network.
 #[derive(Clone)]
 pub struct NetHandle {
     pub(super) net: SimNet,
@@ -60,7 +60,7 @@ impl Network for NetHandle {
             if !addr.ip().is_unspecified() && addr.ip() != self.ip {
                 return Err(io::Error::new(
                     io::ErrorKind::AddrNotAvailable,
-                    format!("{addr} is not of this machine"),
+                    format!("{addr} is not an address of this machine"),
                 ));
             }
             addr.set_ip(self.ip);

@@ -1,4 +1,4 @@
-//! One direction of the way between two machines: how long it takes, and whether it goes through at all.
+//! One direction of a link between two machines: latency, loss, resets and cuts.
 
 use std::ops::RangeInclusive;
 

@@ -1,17 +1,14 @@
-//! TCP between simulated machines, behind [`raft::Network`].
+//! Simulated TCP, behind [`raft::Network`].
 //!
-//! It is our own rather than turmoil's for what consensus code meets on real networks and turmoil's TCP can't
-//! show: there a lost segment is lost for ever, so that a partition silently kills each connection it touches;
-//! here, as with real TCP, bytes wait and *resume* when the cut heals. Connections break in the middle of a
-//! frame, a machine that lost its power leaves half-open connections behind, a paused process keeps its
-//! sockets, the window fills when nobody reads. Like turmoil's, it runs one tokio runtime for each machine
-//! ([`crate::env::host`]), so a crash drops whatever the machine was doing, at any await point.
+//! Turmoil's TCP never retransmits, so a partition silently kills every connection it touches. Here, as in real TCP, bytes wait and
+//! *resume* when the partition heals. Connections can reset in mid-frame, a power cut leaves half-open connections, a paused process
+//! keeps its sockets, and the window fills when the receiver doesn't read. As in turmoil, each machine has its own tokio runtime
+//! ([`crate::env::host`]), so a crash can occur at any await point.
 //!
-//! What always holds: bytes of a connection arrive once and in order, or the connection ends. Loss,
-//! duplicates and reordering below that are not visible to the code under test on any TCP, and so appear as
-//! what they cause: delay. Nothing takes less than a millisecond, and time moves in whole ones.
+//! Invariant: the bytes of a connection arrive once and in order, or the connection ends. Packet loss, duplication and reordering
+//! appear only as delay. Delivery takes a whole number of milliseconds, at least one.
 //!
-//! Absent on purpose: bandwidth, names (an address is `ip:port`, and a machine has one), half-closed reading.
+//! Not modelled: bandwidth, DNS (an address is `ip:port`, one IP per machine), and shutting down the read half.
 
 mod handle;
 mod link;
@@ -143,7 +140,7 @@ impl End {
     }
 }
 
-/// Something under way to one end of a connection.
+/// A packet in flight to one end of a connection.
 struct Packet {
     conn: ConnId,
     to: usize,
@@ -193,7 +190,7 @@ impl SimNet {
         result
     }
 
-    /// The network as a new process on this machine sees it, perhaps one of a [`newer`] build. Those before it are dead.
+    /// Returns the handle for a new process on this machine and invalidates earlier ones. For `newer` see [`version_skew`].
     pub fn attach(&self, ip: IpAddr, newer: bool) -> NetHandle {
         self.with(|core| {
             let machine = core.machines.entry(ip).or_default();
@@ -275,7 +272,7 @@ impl SimNet {
         });
     }
 
-    /// Makes every link a good one.
+    /// Resets every link to the default quality.
     pub fn restore_quality(&self) {
         self.with(|core| {
             for link in core.links.values_mut() {
@@ -475,7 +472,7 @@ impl NetState {
         }
     }
 
-    /// A connection asks to be let in.
+    /// Handles a SYN: queues the connection at the listener, or refuses it.
     fn accept_syn(&mut self, id: ConnId, addr: SocketAddr) {
         let listener = self.machines.get_mut(&addr.ip()).and_then(|machine| {
             let boot = machine.boots;

@@ -1,4 +1,4 @@
-//! One end of a connection, as a process holds it.
+//! One end of a connection, as `AsyncRead` and `AsyncWrite`.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;

@@ -1,4 +1,4 @@
-//! The network alone: one paused runtime, a task that moves it on each millisecond.
+//! Tests of the network alone, on one paused runtime with a task that advances it every millisecond.
 
 use std::time::Duration;
 

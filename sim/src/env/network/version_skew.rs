@@ -1,8 +1,7 @@
-//! A build that speaks the next version of the peers' protocol, and no other.
+//! Simulates a build that speaks only the next version of the peer protocol.
 //!
-//! There is only one version of the protocol yet, so the newer build is the product itself, and the version is changed on its way:
-//! in the hello that a dialer sends, if either end is of such a build. So each refuses the other as the product refuses what is
-//! not its own version. All else passes as it is, HTTP among it.
+//! Only one version exists, so the network rewrites the version in the dialer's hello if either end is marked as newer. Each side
+//! then refuses the other as incompatible. All other traffic, including HTTP, is unchanged.
 
 /// Length and checksum of a frame, before its body.
 const HEAD: usize = 8;

@@ -1,4 +1,4 @@
-//! What each fault does.
+//! Applies each kind of fault to the hosts, disks and network.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -48,7 +48,7 @@ impl World {
         }
     }
 
-    /// Does what the fault says.
+    /// Injects a fault, unless it would have no effect.
     pub(super) fn inject(&mut self, fault: &Fault) -> io::Result<()> {
         let now = self.time.now_ms();
         if let Fault::Crash {
@@ -61,7 +61,7 @@ impl World {
         {
             // Its process is gone already, and what that had not synced still in the machine's memory.
             host.disk().crash(*loss);
-            self.record(format!("n{node}, where nothing runs, loses power"));
+            self.record(format!("n{node} loses power while no process is running"));
             return Ok(());
         }
         if self.is_idle(fault) {
@@ -93,7 +93,7 @@ impl World {
             Fault::Cut(a, b) => self.cut(fault, both_ways((ip(*a), ip(*b)))),
             Fault::IsolateLeader => {
                 if let Some(leader) = (self.leader)() {
-                    self.record(format!("that is n{leader}"));
+                    self.record(format!("the leader is n{leader}"));
                     timeline::note(EventKind::Aimed(leader));
                     self.cut_off(fault, &BTreeSet::from([leader]));
                 }
@@ -195,7 +195,7 @@ impl World {
     /// See [`Fault::StallFollowers`].
     fn stall_followers(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
-        self.record(format!("n{leader} leads"));
+        self.record(format!("the leader is n{leader}"));
         let followers = self.nodes.iter_mut().filter(|host| host.id() != leader);
         followers.for_each(|host| host.pause(ms));
     }
@@ -212,7 +212,7 @@ impl World {
             return;
         }
         let one = *self.restart.pick(&followers);
-        self.record(format!("n{leader} leads, and n{one} is asked to end"));
+        self.record(format!("the leader is n{leader}; n{one} will be shut down"));
         let paused = self
             .nodes
             .iter_mut()
@@ -225,7 +225,7 @@ impl World {
     /// See [`Fault::StrandLeader`]. Nothing of it is left when the faults are over.
     fn strand_leader(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
-        self.record(format!("that is n{leader}"));
+        self.record(format!("the leader is n{leader}"));
         let (now, quiet) = (self.time.now_ms(), self.quiet_from_ms);
         let deaf = (now + ms).min(quiet);
         let others = self.nodes.iter().map(Host::id).filter(|id| *id != leader);
@@ -254,7 +254,7 @@ impl World {
         if beyond.len() < 2 {
             return;
         }
-        self.record(format!("n{leader} leads, and reaches n{friend}"));
+        self.record(format!("the leader is n{leader}; it still reaches n{friend}"));
         let now = self.time.now_ms();
         let well = (now + ms).min(self.quiet_from_ms);
         let from_leader = beyond.iter().map(|other| (leader, *other));
@@ -271,7 +271,7 @@ impl World {
     /// See [`Fault::HangLeader`]. Nothing of it is left when the faults are over.
     fn hang_leader(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
-        self.record(format!("that is n{leader}"));
+        self.record(format!("the leader is n{leader}"));
         let (now, quiet) = (self.time.now_ms(), self.quiet_from_ms);
         let well = (now + ms).min(quiet);
         self.on_disk(leader, |faults| faults.hangs_ms = well.saturating_sub(now));
@@ -289,7 +289,7 @@ impl World {
     /// See [`Fault::BlinkLeader`]. Nothing of it is left when the faults are over.
     fn blink_leader(&mut self, down_ms: u64) {
         let Some(leader) = (self.leader)() else { return };
-        self.record(format!("that is n{leader}"));
+        self.record(format!("the leader is n{leader}"));
         self.on_disk(leader, |faults| {
             (faults.slow_sync, faults.slow_sync_ms) = (PerMillion::ALWAYS, 2 * BLINK_MS..=2 * BLINK_MS);
         });
@@ -371,7 +371,7 @@ impl World {
         let bit = u8::try_from(rng.below(8)).unwrap_or(0);
         let harm = *rng.pick(&[Damage::Flip { at, bit }, Damage::Cut { at }, Damage::Lose]);
         let path = format!("archive/{name}");
-        self.record(format!("that is {path}: {harm}"));
+        self.record(format!("damaged {path}: {harm}"));
         self.on(node, |host| {
             host.disk().harm(&path, harm);
         });

@@ -1,4 +1,4 @@
-//! The loop: time moves a millisecond, faults strike, the network delivers, every machine runs.
+//! The main loop: advance one millisecond, inject due faults, deliver packets, run every host.
 
 mod inject;
 
@@ -65,7 +65,7 @@ pub struct World {
     corruptions: Vec<Corruption>,
 }
 
-/// A file of an archive that was whole and was damaged on purpose.
+/// An archive file that was intact and was corrupted by an injected fault.
 #[derive(Clone, Debug)]
 pub struct Corruption {
     /// On whose disk.
@@ -85,7 +85,7 @@ pub struct Stop {
     pub node: u64,
     /// What it said.
     pub why: String,
-    /// Whether its disk had refused it something.
+    /// Whether it had hit an injected disk fault.
     pub disk_fault: bool,
 }
 
@@ -229,7 +229,7 @@ impl World {
         &self.stops
     }
 
-    /// Files of archives that were damaged, in order.
+    /// The archive files corrupted so far, in order.
     pub fn corruptions(&self) -> &[Corruption] {
         &self.corruptions
     }
@@ -244,7 +244,7 @@ impl World {
         &self.cut_short
     }
 
-    /// Something more goes wrong than was planned, when that time has come.
+    /// Schedules a fault in addition to the plan.
     pub fn schedule(&mut self, at_ms: u64, fault: Fault) {
         self.later.push((at_ms, fault));
     }
@@ -273,7 +273,7 @@ impl World {
             self.inject(&fault)?;
         }
         if now == self.quiet_from_ms {
-            self.record("the faults are over".into());
+            self.record("planned faults end".into());
             timeline::note(EventKind::Quiet);
             self.net.restore_quality();
             self.cut_changes = 0;
@@ -311,9 +311,9 @@ impl World {
                     .as_ref()
                     .err()
                     .cloned()
-                    .unwrap_or_else(|| "it just ended".into());
+                    .unwrap_or_else(|| "exited without an error".into());
                 let id = self.nodes[i].id();
-                self.record(format!("n{id} stops by itself: {why}"));
+                self.record(format!("n{id} exits: {why}"));
                 self.stops.push(Stop {
                     at_ms: now,
                     node: id,
@@ -334,7 +334,7 @@ impl World {
 
     /// See [`Fault::CrashAtFile`].
     fn crash_at(&mut self, node: u64, path: Box<str>) -> io::Result<()> {
-        self.record(format!("n{node} got as far as {path}"));
+        self.record(format!("n{node} reached its crash point at {path}"));
         self.cut_short.push(path);
         self.crash_for_a_while(node)
     }
@@ -350,7 +350,7 @@ impl World {
         Ok(())
     }
 
-    /// Those who were asked to end and have are started anew; those who take too long are killed first.
+    /// Restarts nodes that were asked to shut down, killing those that exceeded the timeout.
     fn finish_restarts(&mut self, now: u64) -> io::Result<()> {
         let ended: Vec<u64> = self
             .ending

@@ -1,4 +1,4 @@
-//! Faults by name, as scenario files have them: what each is called, which fields it takes, and back to text.
+//! The fault syntax of scenario files: names, fields and formatting.
 
 mod step;
 
@@ -9,7 +9,7 @@ pub use self::step::{MOST, Step, TimedFault, steps};
 use super::duration::duration;
 use super::{Fault, LinkKind};
 
-/// Which fields a fault takes, and what it is with them.
+/// The fields that a fault takes, and how to build the fault from them.
 enum Arguments {
     Alone(Fault),
     Time(fn(u64) -> Fault),

@@ -1,4 +1,4 @@
-//! A step of a scenario file: read into the faults it stands for, and what undoes them.
+//! Parses a `[[fault]]` step into faults and the steps that undo them.
 
 use std::collections::BTreeSet;
 
@@ -56,7 +56,7 @@ impl Step {
             .find(|node| (0..=nodes).contains(node) || *node > MOST)
         {
             return Err(format!(
-                "`node` is {founder}; expected a node that is not there yet, {} to {MOST}",
+                "`node` is {founder}; expected an unused node id, {} to {MOST}",
                 nodes + 1
             ));
         }
@@ -70,10 +70,7 @@ impl Step {
             let until_ms = match &self.lasts {
                 Some(lasts) if fault.lasts().is_none() => {
                     if fault.undone_by().is_none() {
-                        return Err(format!(
-                            "`{}` is not undone by anything: it takes no `for`",
-                            self.name
-                        ));
+                        return Err(format!("`{}` can't be undone, so it takes no `for`", self.name));
                     }
                     let lasts = read_duration(&lasts.0).map_err(|e| format!("`for`: {e}"))?;
                     Some(at_ms.saturating_add(lasts))
@@ -90,7 +87,7 @@ impl Step {
     }
 }
 
-/// A fault of a scenario file.
+/// A fault with its start and optional end.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TimedFault {
     /// When, in virtual milliseconds.
@@ -140,14 +137,14 @@ impl Fields<'_> {
         match (1..=self.nodes).contains(&node) || self.joiners.contains(&node) {
             true => Ok(node),
             false => Err(format!(
-                "`{field}` is {node}; expected a node, 1 to {}, or one that joins",
+                "`{field}` is {node}; expected a node from 1 to {} or a joining node",
                 self.nodes
             )),
         }
     }
 
     fn one(&self, field: &str, value: Option<u64>) -> Result<u64, String> {
-        let value = value.ok_or_else(|| format!("`{}` needs `{field}`, a node's number", self.step.name))?;
+        let value = value.ok_or_else(|| format!("`{}` needs `{field}`, a node id", self.step.name))?;
         self.known(field, value)
     }
 
@@ -158,7 +155,9 @@ impl Fields<'_> {
     ) -> Result<(u64, u64), String> {
         let (first, second) = (self.one(a, a_value)?, self.one(b, b_value)?);
         match first == second {
-            true => Err(format!("`{a}` and `{b}` are both {first}; expected two nodes")),
+            true => Err(format!(
+                "`{a}` and `{b}` are both {first}; expected two different nodes"
+            )),
             false => Ok((first, second)),
         }
     }
@@ -176,7 +175,7 @@ impl Fields<'_> {
                 nodes.iter().map(|node| self.known("nodes", *node)).collect()
             }
             _ => Err(format!(
-                "`{}` needs either `node`, a number, or `nodes`, a list of them",
+                "`{}` needs either `node` (an id) or `nodes` (a list of ids)",
                 self.step.name
             )),
         }
@@ -185,7 +184,7 @@ impl Fields<'_> {
     /// `for`, where it can't be left out.
     fn lasts(&self) -> Result<u64, String> {
         let lasts = self.step.lasts.as_ref();
-        let lasts = lasts.ok_or_else(|| format!("`{}` needs `for`, how long", self.step.name))?;
+        let lasts = lasts.ok_or_else(|| format!("`{}` needs `for`, a duration", self.step.name))?;
         read_duration(&lasts.0).map_err(|e| format!("`for`: {e}"))
     }
 
@@ -231,9 +230,12 @@ impl Fields<'_> {
             let cuts = Fields { step: &cut, ..*self }.faults()?;
             let ends = cuts.iter().map(Fault::undone_by);
             let ends = ends.map(|end| end.filter(|end| matches!(end, Fault::Ends(_))));
-            return ends
-                .collect::<Option<_>>()
-                .ok_or_else(|| format!("`{}` is no cut, which `{END}` ends", cut.name));
+            return ends.collect::<Option<_>>().ok_or_else(|| {
+                format!(
+                    "`{}` is not a partition; `{END}` applies only to partitions",
+                    cut.name
+                )
+            });
         }
         let Some((_, takes)) = NAMES.iter().find(|(name, _)| *name == step.name) else {
             let all: Vec<&str> = names().collect();
@@ -285,9 +287,9 @@ impl Fields<'_> {
             }
             Jumps => {
                 let by = step.by.as_deref();
-                let by = by.ok_or("`clock-jump` needs `by`, as `1h` or `-300ms`")?;
+                let by = by.ok_or("`clock-jump` needs `by`, such as `1h` or `-300ms`")?;
                 let (sign, by) = by.strip_prefix('-').map_or((1, by), |by| (-1, by));
-                let ms = sign * i64::try_from(time("by", by)?).map_err(|_| "`by` is too long")?;
+                let ms = sign * i64::try_from(time("by", by)?).map_err(|_| "`by` is too large")?;
                 self.each(|node| Fault::Clock(node, ms))
             }
         }
@@ -372,17 +374,20 @@ mod tests {
                 "at = \"2s\"\ndo = \"partitoin\"",
                 "expected one of partition, one-way",
             ),
-            ("at = \"2\"\ndo = \"ring\"", "`at`: `2` is no time"),
-            ("at = 2\ndo = \"ring\"", "expected a time, as \"5s\""),
-            ("at = \"2s\"\ndo = \"end-kill\"\nnode = 1", "`kill` is no cut"),
-            ("at = \"1.0005s\"\ndo = \"ring\"", "is no time"),
+            ("at = \"2\"\ndo = \"ring\"", "`at`: invalid duration `2`"),
+            ("at = 2\ndo = \"ring\"", "expected a duration such as \"5s\""),
+            (
+                "at = \"2s\"\ndo = \"end-kill\"\nnode = 1",
+                "`kill` is not a partition",
+            ),
+            ("at = \"1.0005s\"\ndo = \"ring\"", "invalid duration"),
             (
                 "at = \"2s\"\ndo = \"kill\"\nnode = 26",
-                "`node` is 26; expected a node, 1 to 5",
+                "`node` is 26; expected a node from 1 to 5",
             ),
             (
                 "at = \"2s\"\ndo = \"join\"\nnode = 2",
-                "`node` is 2; expected a node that is not there yet, 6 to 20",
+                "`node` is 2; expected an unused node id, 6 to 20",
             ),
             ("at = \"2s\"\ndo = \"kill\"", "`kill` needs either `node`"),
             (
@@ -417,7 +422,7 @@ mod tests {
             ),
             (
                 "at = \"2s\"\ndo = \"slow-disk\"\nnode = 1\nby = \"-1s\"",
-                "`by`: `-1s` is no time",
+                "`by`: invalid duration `-1s`",
             ),
             (
                 "at = \"2s\"\ndo = \"stall-followers\"",

@@ -1,4 +1,4 @@
-//! The checker of a disaster run: every certificate that any node ever had.
+//! The checker of a disaster run: compares all certificates that any node ever held.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -102,7 +102,7 @@ impl Certificates {
             } else if has_rival && !is_reported {
                 "is contradicted, and the verifier doesn't report it"
             } else if is_abandoned != abandoned.contains(number) {
-                "is judged wrongly as to whether it was abandoned"
+                "is misclassified by the verifier as abandoned or not abandoned"
             } else {
                 continue;
             };

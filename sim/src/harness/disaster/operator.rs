@@ -199,7 +199,7 @@ impl Operator {
         );
         let mut salt = Digest::ZERO;
         self.rng.fill(&mut salt.0);
-        let failed = |error| format!("the recovery fails: {error}");
+        let failed = |error| format!("recovery failed: {error}");
         let source = Source::load(image, &genesis).await.map_err(failed)?;
         trace::record(format_args!(
             "the operator recovers, with the cut at {}",
@@ -283,7 +283,7 @@ impl Operator {
             };
             if shown.is_none_or(|proof| proof.seal.digest() != seal.digest) {
                 let what = format!(
-                    "the certified seal of epoch {} is gone, or another one",
+                    "the certified seal of epoch {} is missing or has changed",
                     seal.epoch
                 );
                 return self.site.borrow_mut().broken.push(("durability", what));

@@ -1,4 +1,4 @@
-//! The machines of a disaster run, as the operator and the nodes share them.
+//! State shared by the operator and the nodes of a disaster run.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -123,8 +123,10 @@ async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
         let (status, mut site) = (gateway.status(), site.borrow_mut());
         let expected = site.certificates.rolled_back.contains(&gateway.lineage());
         if !status.alarms.is_empty() && !expected && site.broken.is_empty() {
-            site.broken
-                .push(("alarm", format!("n{} raises {:?}", status.node, status.alarms)));
+            site.broken.push((
+                "alarm",
+                format!("n{} raised alarms: {:?}", status.node, status.alarms),
+            ));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Who can be heard by whom: which nodes run, over links that are not cut.
+//! Computes which running nodes can reach each other, and whether they form a majority.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use crate::env::host::{self, Host};
 use crate::env::world::World;
 
-/// Which nodes run, and which links are cut: who can be heard by whom changes only with it.
+/// The running nodes and the version of the link cuts; reachability changes only when these do.
 #[derive(Default, PartialEq, Eq)]
 pub(super) struct Connectivity {
     awake: Vec<u64>,

@@ -1,4 +1,4 @@
-//! What the checkers are shown of a simulated cluster: its disks whenever they change, its nodes every millisecond.
+//! Feeds the checkers: disk contents on every change, node state every millisecond.
 
 mod connectivity;
 
@@ -275,15 +275,15 @@ impl Observer {
             drop(ledger);
             let (pending, room) = (status.pending, gateway.room_taken());
             let left = [
-                (pending > 0).then(|| format!("places for {pending} requests, and nobody waits for it")),
-                (room > 0).then(|| format!("{room} shares for archived epochs, and nobody needs any")),
+                (pending > 0).then(|| format!("{pending} pending requests that no client waits for")),
+                (room > 0).then(|| format!("{room} unused permits for archived epochs")),
                 stays.map(|epoch| format!("epoch {epoch} in memory, which should have been archived")),
             ];
             let left = left.into_iter().flatten();
             self.watch.complain(
                 now,
                 "upkeep",
-                left.map(|what| format!("n{} keeps {what}", host.id())),
+                left.map(|what| format!("n{} still holds {what}", host.id())),
             );
             self.watch
                 .complain(now, "archive", archive::at_rest(host.id(), host.disk(), &noted));
@@ -336,7 +336,7 @@ impl Observer {
         conclusion
     }
 
-    /// Complaints stand in the trace where they are made.
+    /// Writes new violations to the trace.
     fn trace_violations(&self, violations: &[Violation]) {
         for Violation { checker, what, .. } in violations.iter().skip(self.told) {
             trace::record(format_args!("VIOLATION {checker}: {what}"));
@@ -418,7 +418,8 @@ impl Observer {
             self.unsettled_ms = None;
         } else if now > *self.unsettled_ms.get_or_insert(now) + SETTLED_WITHIN_MS {
             let what = format!(
-                "{SETTLED_WITHIN_MS} ms after the faults and orders, with a majority up, the membership is {:?} and learners {:?}",
+                "{SETTLED_WITHIN_MS} ms after the last fault and admin order, with a majority up, the \
+                 membership has not converged: voters {:?}, learners {:?}",
                 status.configs, status.learners
             );
             self.unsettled_ms = Some(u64::MAX - SETTLED_WITHIN_MS);

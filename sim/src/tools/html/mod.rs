@@ -1,7 +1,6 @@
-//! A report as one HTML file that needs nothing else: what held and what broke, and a picture of the run.
+//! Renders a run as a self-contained HTML file: verdict, violations and a timeline.
 //!
-//! The picture ([`picture`]) is plain SVG with a lane a node; what a mark means is said by its `title`, so that a
-//! pointer over it is all one needs. No script, no font, no address outside the file.
+//! The timeline ([`svg`]) has one lane per node and a tooltip on each mark. The file uses no scripts or external resources.
 
 mod svg;
 
@@ -16,9 +15,9 @@ const STYLE: &str = include_str!("style.css");
 pub fn page(case: &Case, report: &Report) -> String {
     let mut out = String::new();
     let verdict = match (report.ok, case.unmet(report).len()) {
-        (true, 0) => ("good", "every promise held"),
-        (true, _) => ("bad", "every promise held, but not all is as expected"),
-        (false, _) => ("bad", "a promise was broken"),
+        (true, 0) => ("good", "all checks passed"),
+        (true, _) => ("bad", "all checks passed, but an expectation is not met"),
+        (false, _) => ("bad", "a check failed"),
     };
     let mut add = |text: &str| {
         out.push_str(text);
@@ -49,7 +48,7 @@ pub fn page(case: &Case, report: &Report) -> String {
         report.trace.get(..16).unwrap_or(&report.trace)
     ));
     if !report.violations.is_empty() {
-        add("<h2>Which promise broke</h2>\n<ol class=\"broken\">");
+        add("<h2>Violations</h2>\n<ol class=\"broken\">");
         for violation in &report.violations {
             let (at, what) = (seconds(violation.at_ms), escaped(&violation.what));
             add(&format!(
@@ -59,10 +58,10 @@ pub fn page(case: &Case, report: &Report) -> String {
         }
         add("</ol>");
     }
-    add("<h2>The run</h2>");
+    add("<h2>Timeline</h2>");
     add(&svg::draw(case, report));
     add(LEGEND);
-    add("<h2>What was expected</h2>\n<ul class=\"expected\">");
+    add("<h2>Expectations</h2>\n<ul class=\"expected\">");
     for (what, met) in case.judge(report) {
         let what = escaped(&what);
         match met {
@@ -70,7 +69,7 @@ pub fn page(case: &Case, report: &Report) -> String {
             Err(why) => add(&format!("<li class=\"bad\">{what}: {}</li>", escaped(&why))),
         }
     }
-    add("</ul>\n<h2>What struck</h2>\n<table>");
+    add("</ul>\n<h2>Injected faults</h2>\n<table>");
     for (at_ms, what) in &report.story {
         add(&format!(
             "<tr><td>{}</td><td>{}</td></tr>",
@@ -78,19 +77,19 @@ pub fn page(case: &Case, report: &Report) -> String {
             escaped(what)
         ));
     }
-    add("</table>\n<h2>What there was of what</h2>\n<table>");
+    add("</table>\n<h2>Counters</h2>\n<table>");
     for (what, n) in &report.counts {
         add(&format!(
             "<tr><td class=\"number\">{n}</td><td>{}</td></tr>",
             escaped(what)
         ));
     }
-    add("</table>\n<h2>The story</h2>");
+    add("</table>\n<h2>Details</h2>");
     add(&format!(
         "<details><summary>as text</summary><pre>{}</pre></details>",
         escaped(&text_report::render(case, report))
     ));
-    add("<details><summary>as a case that replays</summary>");
+    add("<details><summary>as a case file for replay</summary>");
     add(&format!(
         "<pre>{}</pre></details>\n</body>\n</html>",
         escaped(&case.to_toml())
@@ -100,19 +99,19 @@ pub fn page(case: &Case, report: &Report) -> String {
 
 /// The meaning of the colours.
 const LEGEND: &str = "<p class=\"legend\">\
-<span><i style=\"background:#0072b2\"></i>leads</span>\
-<span><i style=\"background:#bcd9ee\"></i>follows</span>\
-<span><i style=\"background:#f6d58a\"></i>knows no leader</span>\
+<span><i style=\"background:#0072b2\"></i>leader</span>\
+<span><i style=\"background:#bcd9ee\"></i>follower</span>\
+<span><i style=\"background:#f6d58a\"></i>no known leader</span>\
 <span><i class=\"down\"></i>down</span>\
 <span><i class=\"paused\"></i>paused</span>\
-<span><i style=\"background:#d9c2ec\"></i>cut</span>\
+<span><i style=\"background:#d9c2ec\"></i>partition</span>\
 <span><i style=\"background:#009e73\"></i>acknowledged</span>\
 <span><i style=\"background:#8a8f98\"></i>refused</span>\
-<span><i style=\"background:#d55e00\"></i>unknown: no answer, or none that says</span>\
+<span><i style=\"background:#d55e00\"></i>outcome unknown</span>\
 <span><i style=\"background:#e69f00\"></i>slow sync</span>\
-<span><i style=\"background:#c1121f\"></i>failed sync, stop, alarm, broken promise</span>\
-<span><i style=\"background:#56b4e9\"></i>a seal was seen, over the line to its certificate</span>\
-<span><i style=\"background:#009e73;height:4px\"></i>chain certified to its end</span>\
+<span><i style=\"background:#c1121f\"></i>failed sync, exit, alarm, violation</span>\
+<span><i style=\"background:#56b4e9\"></i>seal; the line below ends at its certificate</span>\
+<span><i style=\"background:#009e73;height:4px\"></i>all blocks certified</span>\
 <span><i style=\"background:#e69f00;height:4px\"></i>certificates lag behind</span></p>";
 
 /// Text that HTML takes as text.

@@ -1,7 +1,6 @@
-//! The timeline as SVG: time runs to the right, a lane a node, faults above, clients' seals below.
+//! Draws the timeline as SVG: time runs to the right, with one lane per node, faults above and seals below.
 //!
-//! A node's lane has three rows: what it is (leads, follows, down…), what was asked of it and how that ended, and how
-//! far its certificates reach. Cuts lie over the lanes of those they cut off.
+//! A lane has three rows: the node's state, its requests and their results, and certification progress. Partitions are shaded.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -79,7 +78,7 @@ pub(super) fn draw(case: &Case, report: &Report) -> String {
     picture.faults(timeline);
     for violation in &report.violations {
         let title = format!(
-            "{} {} is broken: {}",
+            "{} {} violated: {}",
             seconds(violation.at_ms),
             violation.checker,
             violation.what
@@ -205,11 +204,7 @@ impl Canvas {
                 EventKind::Down => self.chain(chain.take(), at, y),
                 EventKind::Stopped(why) => {
                     self.chain(chain.take(), at, y);
-                    let title = format!(
-                        "{} n{node}: it stopped by itself: {}",
-                        seconds(at),
-                        shortened(why, 300)
-                    );
+                    let title = format!("{} n{node} exited: {}", seconds(at), shortened(why, 300));
                     marks.push((at, "#c1121f", title));
                 }
                 EventKind::Certified(index, head) => {
@@ -217,7 +212,7 @@ impl Canvas {
                     chain = Some((at, index == head, format!("block {index} of {head} certified")));
                 }
                 EventKind::Paused(until) => {
-                    let title = format!("{} n{node} does nothing until {}", seconds(at), seconds(*until));
+                    let title = format!("{} n{node} is paused until {}", seconds(at), seconds(*until));
                     pauses.push((at, *until, title));
                 }
                 EventKind::Sync { ms, failed } => {
@@ -251,14 +246,14 @@ impl Canvas {
         }
     }
 
-    /// What a node was for a while.
+    /// Draws one phase of a node.
     fn phase(&mut self, lasts: Range<u64>, phase: &NodePhase, y: f64, node: u64) {
         let (colour, what) = match phase {
             NodePhase::Off(_) if lasts.is_empty() => return,
             NodePhase::Off(_) => ("#3b424b", "is down"),
             NodePhase::Is(Role::Leads, _) => ("#0072b2", "leads"),
             NodePhase::Is(Role::Follows, _) => ("#bcd9ee", "follows"),
-            NodePhase::Is(Role::Seeks, _) => ("#f6d58a", "knows no leader"),
+            NodePhase::Is(Role::Seeks, _) => ("#f6d58a", "has no known leader"),
         };
         let more = match phase {
             NodePhase::Off(why) => shortened(why, 300),
@@ -305,10 +300,10 @@ impl Canvas {
                 AttemptResult::Done => ("#009e73", 0.0, "done".to_owned()),
                 AttemptResult::Refused(status, code) => ("#8a8f98", 5.0, format!("refused, {status} {code}")),
                 AttemptResult::Unsure(status) => ("#d55e00", 10.0, format!("unknown, {status}")),
-                AttemptResult::NoResponse => ("#d55e00", 10.0, "unknown, no answer".to_owned()),
+                AttemptResult::NoResponse => ("#d55e00", 10.0, "unknown, no response".to_owned()),
             };
             let title = format!(
-                "{key} {action}, asked {}, {what} at {}",
+                "{key} {action}, sent at {}, {what} at {}",
                 seconds(*asked_ms),
                 seconds(event.at_ms)
             );
@@ -401,7 +396,7 @@ impl Canvas {
                 EventKind::Fault(_) if event.at_ms == quiet => continue,
                 EventKind::Quiet => (
                     "final checks".to_owned(),
-                    "the planned faults are over; a node may still be off, and power fail".to_owned(),
+                    "planned faults end; the final checks may still stop a node or cut power".to_owned(),
                 ),
                 EventKind::Fault(fault) if before.as_ref() == Some(&(event.at_ms, fault.clone())) => continue,
                 EventKind::Fault(fault) => {

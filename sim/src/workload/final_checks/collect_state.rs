@@ -1,4 +1,4 @@
-//! The last look: what every node shows of everything, for the checkers to hold against the log.
+//! Reads the final state from every node, for the checkers to compare with the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::workload::{FIRST_EPOCH, LATE_EPOCHS, ROOT};
 use checkers::history::{Asked, Outcome, Shown};
 
 impl Client {
-    /// Notes all that every node shows.
+    /// Records the responses of every healthy node in the history.
     pub(in crate::workload) async fn collect_state(&mut self) -> Result<(), String> {
         let community = Arc::clone(&self.community);
         let sealed: BTreeSet<(String, u64, u64)> = self
@@ -65,7 +65,7 @@ impl Client {
             // Whoever watches asks again and again.
             for _ in 0..2 {
                 let told = self.http.metrics(node, HEALTHY).await;
-                shown.metrics = told.map_err(|error| format!("n{node} gives no metrics: {error:?}"))?;
+                shown.metrics = told.map_err(|error| format!("n{node} returned no metrics: {error:?}"))?;
             }
             // The node has just shown that it is up to date. What it serves from here on needs no round of heartbeats each.
             let asked = journals
@@ -206,8 +206,8 @@ impl Client {
         asked
     }
 
-    /// Asks a healthy node for many things, some at a time: there may be tens of thousands. They come epoch by epoch, because an
-    /// archived one is fetched back for whoever reads it, and the next may drive it out.
+    /// Sends many requests to a healthy node, a few at a time. They are sorted by epoch, because loading one archived epoch may evict
+    /// another.
     async fn call_many(&mut self, node: u64, action: &str, bodies: Vec<Value>) -> Result<Vec<Value>, String> {
         let mut order: Vec<usize> = (0..bodies.len()).collect();
         order.sort_by_key(|place| bodies[*place]["epoch"].as_u64());
@@ -233,7 +233,7 @@ impl Client {
     async fn decode(&mut self, signer: u64, token: &str) -> Result<(), String> {
         const ACTION: &str = "balancing.decodeSeal";
         let Some((signed, signature)) = token.rsplit_once('.') else {
-            return Err(format!("n{signer}'s token {token} is no JWT"));
+            return Err(format!("the token {token} of n{signer} is not a JWT"));
         };
         let first = if signature.starts_with('A') { 'B' } else { 'A' };
         let changed = format!("{signed}.{first}{}", signature.get(1..).unwrap_or_default());
@@ -245,7 +245,9 @@ impl Client {
                 .await?
                 .body;
             if (&said["node"], &said["verified"]) != (&by, &json!(!by.is_null())) {
-                return Err(format!("n{node} says of {token}, which n{signer} signed: {said}"));
+                return Err(format!(
+                    "n{node} misjudged the token {token}, originally signed by n{signer}: {said}"
+                ));
             }
         }
         self.history.lock().count("tokens read by another node");

@@ -1,4 +1,4 @@
-//! The final questions: what the specification promises of a healthy cluster, asked when the faults are over.
+//! The final checks: what a healthy cluster must do once the faults have ended.
 
 mod collect_state;
 
@@ -47,7 +47,7 @@ const PAGE: usize = 50;
 const AUDITS: usize = 6;
 
 impl Client {
-    /// Asks a healthy node, again if it is not quite healthy yet.
+    /// Calls a healthy node, retrying until the outcome is known or the deadline passes.
     pub(super) async fn call_with_retry(
         &mut self,
         node: u64,
@@ -68,7 +68,11 @@ impl Client {
                 {
                     self.pause(50..=200).await;
                 }
-                other => return Err(format!("n{node} has no answer to {action} {body}: {other:?}")),
+                other => {
+                    return Err(format!(
+                        "n{node} gave no definite response to {action} {body}: {other:?}"
+                    ));
+                }
             }
         }
     }
@@ -99,7 +103,7 @@ impl Client {
         }
         let wanted = self.load.roster.lock().members.clone();
         Err(format!(
-            "admins made {wanted:?} the members, and shown is {shown}"
+            "the members should be {wanted:?}, but the status is {shown}"
         ))
     }
 
@@ -139,7 +143,9 @@ impl Client {
                 return Ok(());
             }
             if tokio::time::Instant::now() >= give_up || self.load.roster.lock().halted.contains(&node) {
-                return Err(format!("n{node} takes no settlement without a key: {answer:?}"));
+                return Err(format!(
+                    "n{node} did not answer a settlement without a key: {answer:?}"
+                ));
             }
             self.pause(50..=200).await;
         }
@@ -246,7 +252,7 @@ impl Client {
         Ok(())
     }
 
-    /// An operation of the judge's own, at any healthy node.
+    /// Sends an operation with a new key to a random healthy node.
     async fn call_any_node(&mut self, action: &str, body: &Value) -> Result<Response, String> {
         let key = self.next_key();
         let healthy = self.healthy();
@@ -330,7 +336,9 @@ impl Client {
         let answer = self.http.call(node, "cluster.blocks", None, &last, HEALTHY).await;
         match answer {
             Ok(answer) if answer.status == 200 => Ok(()),
-            other => Err(format!("n{node} has applied {committed:?} and answers {other:?}")),
+            other => Err(format!(
+                "n{node} has applied {committed:?} but fails cluster.blocks: {other:?}"
+            )),
         }
     }
 
@@ -345,12 +353,14 @@ impl Client {
             let body = json!({"from": from, "limit": PAGE});
             let page = self.call_with_retry(node, "cluster.blocks", &body, None).await?;
             let Value::Array(page) = page.body else {
-                return Err(format!("n{node} shows no blocks"));
+                return Err(format!("n{node} returned no block list"));
             };
             if let Some(last) = last
                 && page.first().is_none_or(|first| first["index"] != last["index"])
             {
-                return Err(format!("n{node} shows no block {from} from there on"));
+                return Err(format!(
+                    "the block list of n{node} from {from} does not start with that block"
+                ));
             }
             let full = page.len() == PAGE;
             blocks.extend(page);
@@ -393,7 +403,7 @@ impl Client {
             let due_ms = (epoch + 1 + grace_epochs) * EPOCH_LENGTH_MS;
             if journal["watermark"] != 0 && self.ledger_ms().await? < due_ms {
                 return Err(format!(
-                    "somebody sealed {waits} in {epoch}, which is not over: {journal}"
+                    "{waits} was sealed in epoch {epoch} before it was due: {journal}"
                 ));
             }
         }
@@ -410,7 +420,7 @@ impl Client {
             .await?;
         status
             .now
-            .ok_or_else(|| format!("n{node} doesn't say what time it is"))
+            .ok_or_else(|| format!("n{node} did not report the ledger time"))
     }
 
     async fn settle_anywhere(&mut self, meter: &str, epoch: u64) -> Result<(), String> {
@@ -440,7 +450,9 @@ impl Client {
                 return Ok(());
             }
             if tokio::time::Instant::now() > give_up {
-                return Err(format!("nobody seals {meter} in {epoch}: {journal}"));
+                return Err(format!(
+                    "{meter} was not sealed automatically in epoch {epoch}: {journal}"
+                ));
             }
             self.pause(500..=1_000).await;
         }
@@ -467,7 +479,7 @@ impl Client {
                     break;
                 }
                 if self.http.is_ready(node, HEALTHY).await == Ok(true) {
-                    return Err(format!("n{node} has an alarm and says that it is ready for work"));
+                    return Err(format!("n{node} has an alarm but reports ready"));
                 }
                 for action in ["balancing.sealedBalance", "balancing.proof"] {
                     let body = json!({"assetId": meter, "epoch": FIRST_EPOCH});
@@ -477,7 +489,7 @@ impl Client {
                     if (answer.status, &answer.body["error"]["code"]) != (503, &json!("alarm")) {
                         let (status, body) = (answer.status, answer.body);
                         return Err(format!(
-                            "n{node} has an alarm and answers {action} {status} {body}"
+                            "n{node} has an alarm but answered {action} with {status} {body}"
                         ));
                     }
                 }
@@ -486,7 +498,7 @@ impl Client {
                     break;
                 }
                 if tokio::time::Instant::now() > give_up {
-                    return Err(format!("n{node} has an alarm and leads: {status}"));
+                    return Err(format!("n{node} has an alarm but is still leader: {status}"));
                 }
                 self.pause(200..=500).await;
             }
@@ -514,7 +526,7 @@ impl Client {
             let grew = now.zip(then).map(|(now, then)| now.saturating_sub(then));
             if grew.is_none_or(|grew| grew < AT_LEAST_MS) {
                 return Err(format!(
-                    "{IDLE:?} later n{node} says it is {now:?}, and said {then:?}"
+                    "the ledger time of n{node} only went from {then:?} to {now:?} in {IDLE:?}"
                 ));
             }
         }

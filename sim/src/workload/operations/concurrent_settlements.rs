@@ -1,7 +1,7 @@
-//! Many who settle at once, without keys: what the gateway merges under one signature.
+//! Concurrent settlements without idempotency keys, which the gateway merges into one envelope.
 //!
-//! Without a key nothing can be tried again, so each asks once, and without an answer nobody knows. One that asks for more than a
-//! settlement may have is refused, and the others are not. Now and then two of the meters get a contract with each other meanwhile.
+//! They can't be retried, so an unanswered one has an unknown outcome. An out-of-range settlement must be refused without affecting
+//! the others. Sometimes a contract between two of the meters is added at the same time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,7 +32,7 @@ const BEYOND: PerMillion = PerMillion::percent(6);
 const TWIN: PerMillion = PerMillion::percent(10);
 
 impl Client {
-    /// Some of the crowd settle a little each, all at the same node.
+    /// Sends several small settlements to one node concurrently.
     pub(super) async fn settle_concurrently(&mut self) {
         let community = Arc::clone(&self.community);
         let node = self.any_node();
@@ -81,7 +81,9 @@ impl Client {
                 (settled, body) = (before.clone(), its.clone());
                 self.history.lock().count("the same settled twice");
             }
-            trace::record(format_args!("{key} asks n{node} {ACTION} {body}, without a key"));
+            trace::record(format_args!(
+                "{key} sends to n{node}: {ACTION} {body}, without a key"
+            ));
             let after = Duration::from_millis(self.rng.within(0..=apart_ms));
             asked.push((key, settled, body, after));
         }
@@ -134,14 +136,14 @@ impl Client {
             self.note_early(&key, node, when.ms..ended.ms, &answer);
             let outcome = match &answer {
                 Ok(answer) => {
-                    trace::record(format_args!("{key} hears {answer}"));
+                    trace::record(format_args!("{key} receives {answer}"));
                     self.note_odd(ACTION, node, answer);
                     self.note_other(node, &settled, answer);
                     self.note_unfair(node, &settled, answer);
                     rejection(answer).unwrap_or_else(|| outcome_of(answer))
                 }
                 Err(silence) => {
-                    trace::record(format_args!("{key} hears nothing: {silence:?}"));
+                    trace::record(format_args!("{key} gets no response: {silence:?}"));
                     Outcome::Unknown
                 }
             };
@@ -169,7 +171,7 @@ impl Client {
         let beyond = settled.consumption.unsigned_abs() > MOST;
         let refused = answer.body["error"]["code"] == "out_of_range";
         if (refused && !beyond) || (answer.status == 200 && beyond) {
-            let what = format!("n{node} answers {settled:?} with {answer}");
+            let what = format!("n{node} got the range check of {settled:?} wrong: {answer}");
             self.history.lock().oddities.push((self.time.now_ms(), what));
         }
     }

@@ -1,4 +1,4 @@
-//! What must be refused, whoever asks for it: names that nobody has, the root where it has no place, contracts with oneself.
+//! Invalid requests that must be refused: unknown ids, misuse of the root, contracts of an asset with itself.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::workload::{LATE_EPOCHS, ROOT};
 const TOO_LONG: usize = 4_200;
 
 impl Client {
-    /// Asks for one of these, of which nothing may come.
+    /// Sends one invalid request, which must have no effect.
     pub(super) async fn send_invalid_request(&mut self) {
         let community = Arc::clone(&self.community);
         let epoch = self.epoch().saturating_sub(self.rng.below(LATE_EPOCHS + 1));

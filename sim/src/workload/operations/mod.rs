@@ -1,6 +1,5 @@
-//! What clients do all day: settle, seal, correct and read. How they trade is in [`super::trade`], how many of them
-//! settle at once in [`super::operations::concurrent_settlements`], how what was settled is read back at once in [`super::operations::read_after_write`],
-//! what comes just after its epoch was sealed in [`super::operations::late_settlements`], what must be refused in [`super::operations::invalid_requests`].
+//! The main loop of a client and its basic operations: settle, seal, correct and read. The submodules hold operations that target
+//! specific races; contract operations are in [`super::trade`].
 
 mod concurrent_settlements;
 mod invalid_requests;

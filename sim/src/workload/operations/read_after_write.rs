@@ -1,8 +1,7 @@
-//! Settlements that are read as soon as they are acknowledged, by a node that is read from all the time.
+//! Reads a settlement back as soon as it is acknowledged, on a node under constant read load.
 //!
-//! A node answers many reads after one question to its leader, and a leader many questions after one round of
-//! heartbeats. A read must not be served by a question that was asked before the read: what was acknowledged in between
-//! would be missing. That shows only where readers are many and close behind a writer.
+//! Nodes batch reads behind one read barrier, and the leader batches barriers behind one heartbeat round. A read must not use a
+//! barrier that started before it, or it could miss acknowledged writes. That shows only with many readers close behind a writer.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -34,8 +33,7 @@ impl Client {
             .unwrap_or(asked)
     }
 
-    /// Some settlements of one meter, one after the other, each read back at once, while others read the same journal
-    /// at the same node all the time.
+    /// Writes several settlements of one meter and reads each back at once, while other readers poll the same journal.
     pub(super) async fn read_after_write(&mut self) {
         let community = Arc::clone(&self.community);
         let meter = self.rng.pick(&community.meters);

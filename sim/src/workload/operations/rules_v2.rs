@@ -1,5 +1,4 @@
-//! What rules 2 brought: totals, terms from an epoch on, shared pools; and how a cluster comes to these rules. Before that all of it must be
-//! refused.
+//! Operations of rules 2 (totals, dated terms, shared pools) and the adoption of those rules, before which they must be refused.
 
 use std::sync::Arc;
 
@@ -15,7 +14,7 @@ use checkers::history::{Outcome, Reported};
 const GROUPS: [&str; 3] = ["east", "west", "district"];
 
 impl Client {
-    /// Adopts rules 2 before anything else is asked for. Nodes say first that they know them.
+    /// Adopts rules 2 before any other request. Retries until the nodes have announced support for them.
     pub(in crate::workload) async fn start_with_rules_v2(&mut self) {
         while self.time.now_ms() < self.load.until_ms / 2 && self.adopt().await != Outcome::Done {
             self.pause(100..=500).await;
