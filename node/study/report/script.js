@@ -60,7 +60,7 @@ function savings(members) {
 }
 
 const colors = { own_use: "#f2b134", traded: "#2a9d8f", from_grid: "#7d8ca3", to_grid: "#c8553d" };
-const words = { own_use: "own roof", traded: "from members", from_grid: "from the grid", to_grid: "to the grid" };
+const words = { own_use: "own generation", traded: "from members", from_grid: "from the grid", to_grid: "to the grid" };
 
 function course(id, values, unit, xaxis = {}) {
   const bars = ["own_use", "traded", "from_grid"].map((key) => ({
@@ -80,9 +80,9 @@ function show(place) {
   }], { height: Math.max(360, 13 * names.length) });
   // A label every three hours, or six on a phone.
   const hours = chart.day.at.filter((_, at) => at % (innerWidth < 600 ? 24 : 12) === 0);
-  course("day", chart.day, "kWh a quarter-hour", { type: "category", tickvals: hours, tickangle: 0 });
+  course("day", chart.day, "kWh per quarter-hour", { type: "category", tickvals: hours, tickangle: 0 });
   // Of a few days each has a label; a scale of time would part them into hours.
-  course("days", chart.days, "kWh a day", chart.days.at.length < 8 ? { type: "category" } : {});
+  course("days", chart.days, "kWh per day", chart.days.at.length < 8 ? { type: "category" } : {});
   const members = chart.members;
   savings(members);
   const before = data.charts[0].members;
@@ -126,7 +126,7 @@ list(find("missing"), data.missing);
 list(find("notes"), data.notes);
 find("gaps").hidden = data.missing.length === 0;
 find("gaps").open = data.missing.length < 4;
-find("gaps").firstElementChild.textContent = "Some meters have gaps, which count as 0: the figures are lower than they should be.";
+find("gaps").firstElementChild.textContent = "Some meters have gaps, which count as 0, so the figures are too low.";
 const choice = find("variant");
 data.charts.forEach((_, place) => choice.add(new Option(data.variants[place].name, place)));
 choice.value = Math.min(1, data.charts.length - 1);

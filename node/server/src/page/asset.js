@@ -10,16 +10,16 @@ const SHOWN = 200
 const COURSE = 48
 
 const REASONS = {
-  partner_sealed: 'nothing: the partner’s epoch was sealed before',
+  partner_sealed: 'nothing: the partner’s epoch was already sealed',
   fulfilled: 'nothing: its limit was reached',
-  exhausted: 'nothing: there was nothing left to sell, or the partner needed nothing',
-  below_load_min: 'nothing: less was left than it delivers at least',
-  ended: 'nothing: it isn’t valid any more, and what it had was taken back',
+  exhausted: 'nothing: no energy was left to sell, or the partner needed none',
+  below_load_min: 'nothing: less than its minimum was left',
+  ended: 'nothing: it is no longer valid, and its deliveries were reversed',
 }
 
 /** Why a statement was booked. */
 function why({ kind, label, contractId }) {
-  return { metered: `measured, ${label}`, residual: 'passed on', contract: `contract ${contractId}`, counter: `not passed on, but sold or bought by ${contractId}` }[kind] ?? kind
+  return { metered: `measured, ${label}`, residual: 'passed upstream', contract: `contract ${contractId}`, counter: `not passed upstream: sold or bought under ${contractId}` }[kind] ?? kind
 }
 
 function upstream({ balancerule: rule }) {
@@ -36,8 +36,8 @@ function partners(asset, epoch, statements) {
     nets.set(other, (nets.get(other) ?? 0) + came)
   }
   const rows = [...nets].filter(([, net]) => net).sort(([, a], [, b]) => Math.abs(b) - Math.abs(a))
-  return section('What it got and gave', rows.length ? table(['from → to', '#energy'],
-    rows.map(([other, net]) => [net > 0 ? flow(other, asset, epoch) : flow(asset, other, epoch), energy(Math.abs(net))])) : h('p', {}, 'Nothing, all in all.'))
+  return section('Net deliveries', rows.length ? table(['from → to', '#energy'],
+    rows.map(([other, net]) => [net > 0 ? flow(other, asset, epoch) : flow(asset, other, epoch), energy(Math.abs(net))])) : h('p', {}, 'No net deliveries.'))
 }
 
 /** How the contracts fared, in the order in which they were served. */
@@ -61,14 +61,14 @@ function lateValues(asset, epoch, late, development) {
     event.target.disabled = true
     try {
       await write('balancing.correct', { assetId: asset, epoch })
-      said.textContent = 'Corrected. The new version of the seal names the one before.'
+      said.textContent = 'Corrected. The new version of the seal refers to the previous one.'
     } catch (error) {
       said.textContent = error.message
       event.target.disabled = false
     }
   }
   return section('Late values',
-    h('p', {}, 'These came after the seal, which stays as it is. A new version takes them in.'),
+    h('p', {}, 'These values arrived after sealing. The seal doesn’t change; a correction adds a new version that includes them.'),
     table(['from → to', '#energy'], late.map(one => [flow(one.from, one.to, epoch), energy(one.energy)])),
     development && h('div', { class: 'actions' }, h('button', { id: 'correct', onclick: correct }, 'Correct the seal')), said)
 }
@@ -96,20 +96,20 @@ function check({ assetId, epoch, version, watermark }, count) {
     try {
       if (!await able()) {
         offline.open = true
-        return say('This browser can’t check signatures here: it needs a page that comes by https, or from this very machine. Check the file instead, as follows.', 'warn')
+        return say('This browser can’t check signatures here: that needs HTTPS or localhost. Check the proof file instead, as shown below.', 'warn')
       }
       const proof = await read('balancing.proof', which)
       const signed = proof.chain?.at(-1) ?? proof.header
       const { signers, voters } = await verify(proof, trusted?.keys ?? keys(await read('cluster.voters', { block: signed.index })))
-      const proved = `${signers.length} of ${voters} nodes (${signers.join(', ')}) computed this very seal by themselves, and signed it.`
-      say(trusted ? `It holds against the keys in ${trusted.name}. ${proved}` : `It holds against the keys that this node gives. ${proved} To be sure of the nodes as well, choose a list of keys from someone you trust.`, 'good')
+      const proved = `${signers.length} of ${voters} nodes (${signers.join(', ')}) each computed this seal and signed it.`
+      say(trusted ? `Verified against the keys in ${trusted.name}. ${proved}` : `Verified against the keys supplied by this node. ${proved} To verify the nodes’ identity too, choose a key file from a source you trust.`, 'good')
     } catch (error) {
-      say(`Not proved: ${error.message.replace(/\.$/, '')}.`, 'bad')
+      say(`Not verified: ${error.message.replace(/\.$/, '')}.`, 'bad')
     }
   }
   const offline = h('details', { id: 'offline' }, h('summary', {}, 'Check it without this page'),
-    h('p', {}, 'A page that a node sends could lie for it. ', h('a', { href: `/api/balancing/proof?${new URLSearchParams(which)}`, download: 'proof.json' }, 'Download proof.json'),
-      ' and check it with the program. Get keys.json from someone you trust; ', h('code', {}, 'gridseal keys voters'), ' prints it.'),
+    h('p', {}, 'A compromised node could serve a page that fakes this check. ', h('a', { href: `/api/balancing/proof?${new URLSearchParams(which)}`, download: 'proof.json' }, 'Download proof.json'),
+      ' and check it on the command line. Get keys.json from a source you trust; ', h('code', {}, 'gridseal keys voters'), ' prints it.'),
     h('pre', {}, 'gridseal verify proof.json --keys keys.json'))
   const versions = Array.from({ length: count }, (_, at) => at)
   return section('The seal',
@@ -142,22 +142,22 @@ export async function asset(id, given, version) {
     return [
       h('h1', {}, id),
       h('p', {}, ...upstream(about), about.type ? ` Type: ${about.type}.` : ''),
-      at === undefined ? h('p', {}, 'Nothing was booked to it yet.') : [
+      at === undefined ? h('p', {}, 'Nothing is booked to this asset yet.') : [
         epochs.length > 0 && section('Energy from and to others', chart(id, epochs), h('details', { id: 'course' }, h('summary', {}, 'As a table'),
-          table(['epoch', '#got', '#gave'], epochs.map(one => [h('a', { href: to.asset(id, one.epoch) }, span(one.epoch, ms)), energy(one.got), energy(one.gave)])))),
+          table(['epoch', '#received', '#delivered'], epochs.map(one => [h('a', { href: to.asset(id, one.epoch) }, span(one.epoch, ms)), energy(one.got), energy(one.gave)])))),
         h('h2', {}, span(at, ms)),
-        h('p', {}, `Epoch ${at}. `, h('a', { href: to.epoch(at) }, 'All that was delivered in it')),
+        h('p', {}, `Epoch ${at}. `, h('a', { href: to.epoch(at) }, 'All deliveries in this epoch')),
         isWhole && partners(id, at, statements),
-        seal ? check(seal, seals.length) : h('p', {}, 'It isn’t sealed in this epoch yet.'),
+        seal ? check(seal, seals.length) : h('p', {}, 'Not sealed in this epoch yet.'),
         lateValues(id, at, late, development),
         contracts(order, seal),
         section('Journal',
-          h('p', { class: 'soft' }, 'All that was booked, in this order. Nothing is ever removed: what was too much is taken back by another statement.'),
-          table(['from → to', '#energy', 'why'], statements.map((one, place) => [
+          h('p', { class: 'soft' }, 'All statements, in booking order. None is ever removed: an excess is reversed by another statement.'),
+          table(['from → to', '#energy', 'reason'], statements.map((one, place) => [
             flow(one.from, one.to, at), energy(one.energy),
-            `${why(one)}${one.back ? ', taken back' : ''}${seal && place >= journal.watermark ? ', late' : ''}`,
+            `${why(one)}${one.back ? ', reversal' : ''}${seal && place >= journal.watermark ? ', late' : ''}`,
           ])),
-          !isWhole && h('p', { class: 'soft' }, `These are the first ${SHOWN}. `,
+          !isWhole && h('p', { class: 'soft' }, `Showing the first ${SHOWN}. `,
             h('a', { href: `/api/balancing/journal?${new URLSearchParams({ assetId: id, epoch: at })}` }, 'All, as JSON'))),
       ],
     ]
@@ -167,7 +167,7 @@ export async function asset(id, given, version) {
 
 function chart(id, epochs) {
   const shown = [...epochs].reverse()
-  const element = h('div', { class: 'chart', role: 'img', 'aria-label': 'What it got and gave by epoch; a table says the same' })
+  const element = h('div', { class: 'chart', role: 'img', 'aria-label': 'Energy received and delivered per epoch; the table below has the same data' })
   const label = one => new Date(one.time).toLocaleString(undefined, { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' })
   const open = place => { location.hash = to.asset(id, shown[place].epoch) }
   queueMicrotask(() => draw(element, shown.map(label), shown.map(one => one.got), shown.map(one => one.gave), open).catch(error => element.replaceChildren(error.message)))

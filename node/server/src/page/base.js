@@ -1,6 +1,6 @@
 // What every view needs: asking the node, making elements, writing figures. Users' text only ever becomes text nodes.
 
-const silent = () => { throw new Error('This node doesn’t answer.') }
+const silent = () => { throw new Error('This node is not responding.') }
 
 /** Asks the node to read something. Times out: a machine without power would never answer. */
 export async function read(action, parameters = {}) {
@@ -99,17 +99,17 @@ export const span = (epoch, ms) => `${moment(epoch * ms)} – ${new Date((epoch 
 /** How far an epoch is, in a word, a letter and a sentence. */
 export function state(epoch) {
   const is = (word, letter, sentence) => ({ word, letter, sentence })
-  if (epoch.archived) return is('certified', '✓', 'Sealed, certified and in the archive.')
-  if (!epoch.statements) return is('open', '○', 'Nothing was booked in it yet.')
+  if (epoch.archived) return is('certified', '✓', 'Sealed, certified and archived.')
+  if (!epoch.statements) return is('open', '○', 'Nothing is booked in this epoch yet.')
   if (!epoch.seals) return is('open', '○', 'Open: nothing is sealed yet.')
   if (epoch.open) {
     return is('held', '!', `Partly sealed: ${plural(epoch.open, 'asset has', 'assets have')} values that no seal covers yet.`)
   }
   if (!epoch.certified) return is('sealed', '…', 'Sealed; too few nodes have signed yet.')
   if (epoch.corrections) {
-    return is('corrected', '↻', `Sealed and certified, with ${plural(epoch.corrections, 'correction')} for values that came late.`)
+    return is('corrected', '↻', `Sealed and certified, with ${plural(epoch.corrections, 'correction')} for late values.`)
   }
-  return is('certified', '✓', 'Sealed and certified: a quorum of nodes computed the same.')
+  return is('certified', '✓', 'Sealed and certified: a quorum of nodes computed the same result.')
 }
 export const STATES = {
   open: ['○', 'open'], sealed: ['…', 'sealed'], certified: ['✓', 'certified'], corrected: ['↻', 'corrected'], held: ['!', 'partly open'],

@@ -11,11 +11,11 @@ export async function faults() {
 // The button, and what is said afterwards.
 const NETWORK = {
   cut: ['Cut', other => `cut off from ${other}`],
-  deaf: ['It hears nothing', other => `hears nothing from ${other}`],
-  mute: ['It isn’t heard', other => `isn’t heard by ${other}`],
+  deaf: ['Block incoming', other => `receives nothing from ${other}`],
+  mute: ['Block outgoing', other => `can’t send to ${other}`],
 }
 const ITSELF = {
-  slow: ['Slow its disk', 'its disk is slow'], wrong: ['Compute wrongly', 'computes wrongly'], stop: ['Stop', 'stopped'], kill: ['Kill', 'killed'],
+  slow: ['Slow disk', 'slow disk'], wrong: ['Miscalculate', 'miscalculates'], stop: ['Stop', 'stopped'], kill: ['Kill', 'killed'],
 }
 
 /** What a node suffers, in words. */
@@ -42,7 +42,7 @@ export function controls(node, all, faults) {
     const body = JSON.stringify({ node, harm, other })
     const answer = await fetch('/api/break', { method: 'POST', headers: { 'content-type': 'application/json' }, body }).catch(() => undefined)
     if (answer?.ok) dispatchEvent(new Event('changed'))
-    else said.textContent = answer ? (await answer.json()).error.message : 'This node doesn’t answer.'
+    else said.textContent = answer ? (await answer.json()).error.message : 'This node is not responding.'
     event.target.disabled = false
   }
   const button = (harm, word) => h('button', { id: `${harm}-${node}`, onclick: act(harm) }, word)
@@ -52,9 +52,9 @@ export function controls(node, all, faults) {
   const others = all.filter(other => other !== node)
   const option = (value, word) => h('option', { value, selected: (chosen[node] ?? '') === value }, word)
   return h('div', {},
-    suffered.length > 0 && h('p', { class: 'warn' }, `On purpose: ${suffered.join('; ')}.`),
-    suffered.length > 0 && h('div', { class: 'actions' }, button('mend', down ? 'Start it again' : 'Mend it')),
-    !down && h('details', { id: `break-${node}` }, h('summary', {}, 'Break it'),
+    suffered.length > 0 && h('p', { class: 'warn' }, `Injected faults: ${suffered.join('; ')}.`),
+    suffered.length > 0 && h('div', { class: 'actions' }, button('mend', down ? 'Restart' : 'Repair')),
+    !down && h('details', { id: `break-${node}` }, h('summary', {}, 'Inject a fault'),
       others.length > 0 && h('div', { class: 'actions' },
         h('label', { for: `other-${node}` }, 'Network to'),
         h('select', { id: `other-${node}`, onchange: event => { chosen[node] = Number(event.target.value) || '' } },

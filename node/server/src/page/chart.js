@@ -11,7 +11,7 @@ function plotly() {
     const script = document.createElement('script')
     script.src = LIBRARY
     script.onload = () => resolve(globalThis.Plotly)
-    script.onerror = () => { library = undefined; reject(new Error('the library for charts did not come')) }
+    script.onerror = () => { library = undefined; reject(new Error('The chart library failed to load.')) }
     document.head.append(script)
   })
   return library
@@ -84,7 +84,7 @@ export async function flows(element, names, list, pool, open) {
 /** What an asset got and gave by epoch. `open` is told which was clicked. */
 export async function course(element, labels, got, gave, open) {
   const bar = (label, y, color) => ({ type: 'bar', name: label, x: labels, y, marker: { color } })
-  await draw(element, () => [bar('got', got, '#2a9d8f'), bar('gave', gave.map(wh => -wh), '#d97706')], {
+  await draw(element, () => [bar('received', got, '#2a9d8f'), bar('delivered', gave.map(wh => -wh), '#d97706')], {
     barmode: 'relative', bargap: labels.length < 6 ? 0.8 : 0.1, legend: { orientation: 'h', y: 1.05, yanchor: 'bottom' },
     xaxis: { type: 'category', nticks: element.clientWidth < 500 ? 4 : 8 }, yaxis: { title: { text: 'Wh' } },
   })

@@ -20,9 +20,9 @@ export function moved({ parties, flows, assetId }, group) {
 
 /** Why something is open. */
 function why({ late, error }, epoch) {
-  if (error?.code === 'downstream_open') return ['It waits for ', error.assets.map((asset, at) => [at ? ', ' : '', assetLink(asset, epoch)]), '.']
-  if (error?.code === 'approval_missing') return 'An auditor has yet to approve it.'
-  return error?.message ?? (late ? 'Values came after the seal. Seal the epoch again to take them in.' : 'It isn’t sealed yet.')
+  if (error?.code === 'downstream_open') return ['Waiting for ', error.assets.map((asset, at) => [at ? ', ' : '', assetLink(asset, epoch)]), '.']
+  if (error?.code === 'approval_missing') return 'Waiting for an auditor’s approval.'
+  return error?.message ?? (late ? 'Values arrived after sealing. Seal the epoch again to include them.' : 'Not sealed yet.')
 }
 
 /** What contracts delivered, from sellers to buyers. */
@@ -34,14 +34,14 @@ export function trades({ epoch, contracts, deliveries }) {
   const many = contracts > list.length ? `The ${list.length} largest of ${number(contracts)} contracts` : plural(contracts, 'contract')
   return [
     h('p', {}, `${many} delivered ${energy(sum)}.`),
-    chart('What contracts delivered', names, list, undefined, place => { location.hash = to.asset(names[place], epoch) }),
+    chart('Deliveries by contract', names, list, undefined, place => { location.hash = to.asset(names[place], epoch) }),
     h('details', { id: 'trades' }, h('summary', {}, 'As a table'), table(['contract', 'from → to', '#energy'],
       deliveries.map((one, at) => [one.contractId, flow(...sides[at], epoch), energy(one.energy)]))),
   ]
 }
 
 function chart(label, ...drawing) {
-  const element = h('div', { class: 'chart', role: 'img', 'aria-label': `${label}; a table says the same` })
+  const element = h('div', { class: 'chart', role: 'img', 'aria-label': `${label}; the table below has the same data` })
   queueMicrotask(() => flows(element, ...drawing).catch(error => element.replaceChildren(error.message)))
   return element
 }
@@ -62,7 +62,7 @@ export function diagram(data, group) {
   const pool = data.assetId === ROOT ? undefined : data.parties.findIndex(party => party.assetId === data.assetId)
   return [
     h('p', {}, moved(data, group)),
-    h('p', { class: 'soft' }, 'Choose a name to look closer.'),
+    h('p', { class: 'soft' }, 'Select a name for details.'),
     chart('Who delivered to whom', data.parties.map(party => called(party, group)), data.flows, pool, open),
     h('details', { id: 'flows' }, h('summary', {}, 'As a table'), table(['from', 'to', '#energy'],
       data.flows.map(flow => [link(data.parties[flow.from]), link(data.parties[flow.to]), energy(flow.energy)]))),
@@ -76,14 +76,14 @@ export async function epoch(given, group) {
   const draw = () => [
     h('h1', {}, span(at, ms)),
     h('p', {}, `Epoch ${at}. ${sentence}`),
-    h('div', { class: 'steps' }, at > 0 && h('a', { class: 'button', href: to.epoch(at - 1, group) }, '← Before'), h('a', { class: 'button', href: to.epoch(at + 1, group) }, 'After →'),
+    h('div', { class: 'steps' }, at > 0 && h('a', { class: 'button', href: to.epoch(at - 1, group) }, '← Previous'), h('a', { class: 'button', href: to.epoch(at + 1, group) }, 'Next →'),
       group && h('a', { class: 'button', href: to.epoch(at, data.upstream) }, `Up to ${name(data.upstream)}`),
-      group && h('a', { class: 'button', href: to.asset(data.assetId, at) }, `${data.assetId} itself`)),
+      group && h('a', { class: 'button', href: to.asset(data.assetId, at) }, `Details of ${data.assetId}`)),
     section(group ? `Who delivered to whom in ${group}` : 'Who delivered to whom',
       diagram(data, group)),
     !group && data.contracts > 0 && section('Delivered by contract', trades(data)),
-    !group && data.held.length > 0 && section('What is open, and why',
-      table(['asset', 'why'], data.held.map(held => [assetLink(held.assetId, at), why(held, at)])),
+    !group && data.held.length > 0 && section('Open assets',
+      table(['asset', 'reason'], data.held.map(held => [assetLink(held.assetId, at), why(held, at)])),
       data.open > data.held.length && h('p', { class: 'soft' }, `And ${number(data.open - data.held.length)} more.`)),
   ]
   return { title: `Epoch ${at}`, data, draw }

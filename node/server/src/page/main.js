@@ -19,10 +19,10 @@ async function status() {
     say(line, text)
   } catch {
     line.className = 'bad'
-    say(line, 'This node doesn’t answer. Start it again, or open the page of another node.')
+    say(line, 'This node is not responding. Restart it, or open the page of another node.')
   }
   const behind = Math.max(0, Math.round((Date.now() - time.ledger) / 1000))
-  say(element('clock'), time.ledger ? `The ledger was last written to at ${new Date(time.ledger).toLocaleString()}${behind > 5 ? `, ${number(behind)} s ago` : ''}.` : '')
+  say(element('clock'), time.ledger ? `Last ledger write: ${new Date(time.ledger).toLocaleString()}${behind > 5 ? `, ${number(behind)} s ago` : ''}.` : '')
 }
 
 // What is drawn anew keeps the focus where it was.
@@ -38,12 +38,12 @@ async function show(again) {
   let page
   try {
     const [kind = '', ...parts] = hash.replace(/^#?\/?/, '').split('/').map(decodeURIComponent)
-    if (!views[kind]) throw new Error('There is no such view.')
+    if (!views[kind]) throw new Error('Page not found.')
     page = await views[kind](...parts.map(part => part || undefined))
   } catch (error) {
     // What is shown may well come back.
     if (again) return
-    page = { title: 'Nothing to show', data: error.message, draw: () => [h('h1', {}, 'Nothing to show'), h('p', {}, error.message), h('p', {}, h('a', { href: '#/' }, 'To the overview'))] }
+    page = { title: 'Nothing to show', data: error.message, draw: () => [h('h1', {}, 'Nothing to show'), h('p', {}, error.message), h('p', {}, h('a', { href: '#/' }, 'Back to the overview'))] }
   }
   if (mine !== turn) return
   const data = JSON.stringify([hash, page.data])

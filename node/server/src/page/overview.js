@@ -13,26 +13,26 @@ export function health({ nodes, agreed, agreement }) {
   const well = nodes.filter(node => node.status?.missing.length === 0)
   const starting = nodes.filter(node => node.status?.missing.length && !alarmed.includes(node) && !cutOff.includes(node))
   const said = []
-  if (agreed?.differ.length) said.push(`${agreement} Look into their logs.`)
-  if (!well.length) said.push(`Nothing can be written: too few nodes reach each other.${silent.length ? '' : ' Mend the network between them.'}`)
-  if (alarmed.length) said.push(`${call(alarmed)} raised an alarm and ${one(alarmed, 'takes', 'take')} no further part. Look into ${one(alarmed, 'its log', 'their logs')}. It says: ${alarmed[0].status.alarms[0]}.`)
-  if (silent.length) said.push(`${call(silent)} ${one(silent, 'doesn’t', 'don’t')} answer. Start ${one(silent, 'it', 'them')} again; what was missed comes by itself.`)
+  if (agreed?.differ.length) said.push(`${agreement} Check their logs.`)
+  if (!well.length) said.push(`Writes are unavailable: too few nodes can reach each other.${silent.length ? '' : ' Check the network between them.'}`)
+  if (alarmed.length) said.push(`${call(alarmed)} raised an alarm and stopped signing. Check ${one(alarmed, 'its log', 'their logs')}. Alarm: ${alarmed[0].status.alarms[0]}.`)
+  if (silent.length) said.push(`${call(silent)} ${one(silent, 'is', 'are')} not responding. Restart ${one(silent, 'it', 'them')}; catch-up is automatic.`)
   if (cutOff.length && well.length) {
-    said.push(`${call(cutOff)} ${one(cutOff, 'is', 'are')} cut off from the node that leads. Mend the network; what was missed comes by itself.`)
+    said.push(`${call(cutOff)} ${one(cutOff, 'is', 'are')} cut off from the leader. Check the network; catch-up is automatic.`)
   }
   if (starting.length && well.length) said.push(`${call(starting)}: ${starting[0].status.missing[0]}.`)
   if (said.length) return { bad: true, text: said.join(' ') }
   const leader = nodes.find(node => node.status.leader === node.node)
-  return { bad: false, text: `All is well: ${nodes.length === 1 ? 'the node is ready' : `all ${nodes.length} nodes are ready`}${leader && nodes.length > 1 ? `, and node ${leader.node} leads` : ''}.` }
+  return { bad: false, text: `Healthy: ${nodes.length === 1 ? 'the node is ready' : `all ${nodes.length} nodes are ready`}${leader && nodes.length > 1 ? `, and node ${leader.node} leads` : ''}.` }
 }
 
 function card({ node, api, status }, newest, all, faults) {
   const role = !status ? ['bad', 'unreachable'] : status.alarms.length ? ['bad', 'alarm'] : !status.majority ? ['warn', 'cut off']
-    : status.missing.length ? ['warn', 'starting'] : status.leader === node ? ['good', 'leads'] : ['good', 'follows']
+    : status.missing.length ? ['warn', 'starting'] : status.leader === node ? ['good', 'leader'] : ['good', 'follower']
   const behind = status && newest - status.applied
   return h('div', { 'data-node': node },
     h('h3', {}, `Node ${node} `, h('span', { class: role[0] }, role[1])),
-    h('p', { class: 'soft' }, !status ? 'no answer' : status.alarms.length ? 'signs nothing more' : (behind > 0 ? `${plural(behind, 'log entry', 'log entries')} behind` : 'up to date')),
+    h('p', { class: 'soft' }, !status ? 'no response' : status.alarms.length ? 'stopped signing' : (behind > 0 ? `${plural(behind, 'log entry', 'log entries')} behind` : 'up to date')),
     h('p', {}, h('a', { href: `http://${api}/` }, api)),
     faults && controls(node, all, faults))
 }
@@ -77,19 +77,19 @@ export async function overview(before) {
   const latest = await look(epochs.find(epoch => epoch.seals && !epoch.open) ?? epochs[0])
   const draw = () => [
     h('h1', {}, 'Who delivered energy to whom, agreed by all nodes'),
-    h('p', { class: 'soft' }, 'Meters say what they measured. Each node computes by itself who delivered to whom, and signs only what it came to. ',
-      'What enough nodes have signed is certified, and nobody can change it.'),
-    latest && section(`${latest.seals || latest.archived ? 'Sealed last' : 'Measured last'}: ${span(latest.epoch, ms)}`,
+    h('p', { class: 'soft' }, 'Meters report their measurements. Each node computes who delivered to whom and signs only its own result. ',
+      'A result signed by enough nodes is certified and can’t be changed.'),
+    latest && section(`${latest.seals || latest.archived ? 'Last sealed' : 'Last measured'}: ${span(latest.epoch, ms)}`,
       latest.contracts ? [trades(latest), h('p', {}, moved(latest))] : diagram(latest),
-      h('p', {}, h('a', { href: to.epoch(latest.epoch) }, 'All that was delivered in this time'))),
+      h('p', {}, h('a', { href: to.epoch(latest.epoch) }, 'All deliveries in this epoch'))),
     section('Nodes',
-      h('p', { class: 'soft' }, 'Each node has the whole ledger. One leads: it puts into an order what comes in. If it fails, another one takes over.'),
+      h('p', { class: 'soft' }, 'Each node holds the whole ledger. The leader orders incoming requests; if it fails, another node takes over.'),
       h('div', { class: 'cards' }, nodes.nodes.map(node => card(node, newest, all, faults))),
       h('p', { id: 'agreement' }, nodes.agreement),
-      faults && h('p', { class: 'soft' }, 'This cluster is for trying things out: cut a node off, stop it, or let it compute wrongly, and watch the sealed results agree all the same. ',
-        'The same from a shell: ', h('code', {}, 'gridseal break --help'))),
+      faults && h('p', { class: 'soft' }, 'This is a development cluster: cut a node off, stop it or make it miscalculate, and see that the sealed results still agree. ',
+        'From a shell: ', h('code', {}, 'gridseal break --help'))),
     section('Epochs',
-      h('p', {}, epochs.length ? `Each square is an epoch of ${number(ms / 60000)} minutes, from ${moment(oldest * ms)} to ${moment((epochs[0].epoch + 1) * ms)}. Choose one to see who delivered to whom.` : ['Nothing was booked yet. Begin with ', h('code', {}, `gridseal call balancing.addSettlement meterId=roof epoch=${Math.floor(Date.now() / ms)} consumption=-500 label=solar`)]),
+      h('p', {}, epochs.length ? `Each square is an epoch of ${number(ms / 60000)} minutes, from ${moment(oldest * ms)} to ${moment((epochs[0].epoch + 1) * ms)}. Select one to see who delivered to whom.` : ['Nothing is booked yet. Start with ', h('code', {}, `gridseal call balancing.addSettlement meterId=roof epoch=${Math.floor(Date.now() / ms)} consumption=-500 label=solar`)]),
       h('ol', { class: 'band', onkeydown: walk, 'aria-label': 'Epochs, oldest first' }, [...epochs].reverse().map((epoch, at) => cell(epoch, ms, at))),
       epochs.length > 0 && h('ul', { class: 'legend' }, Object.entries(STATES).map(([word, [letter, label]]) => h('li', {}, h('b', { class: `state-${word}`, 'aria-hidden': 'true' }, letter), label))),
       h('div', { class: 'actions' },
@@ -103,12 +103,12 @@ export async function find(text) {
   const [{ epoch_ms: ms }, found] = await Promise.all([genesis(), search(text)])
   const isEpoch = /^\d{1,12}$/.test(text)
   const draw = () => [
-    h('h1', {}, `Found for “${text}”`),
+    h('h1', {}, `Results for “${text}”`),
     isEpoch && h('p', {}, h('a', { href: to.epoch(text) }, `Epoch ${text}, ${span(Number(text), ms)}`)),
-    found.length === 0 && !isEpoch && h('p', {}, 'There is no such asset. An asset is there once something was booked to it.'),
+    found.length === 0 && !isEpoch && h('p', {}, 'No asset matches. An asset exists once something is booked to it.'),
     found.length > 0 && section('Assets', table(['asset', 'type', 'delivers to'],
       found.map(asset => [h('a', { href: to.asset(asset.assetId) }, asset.assetId), asset.type ?? '', name(asset.balancerule.to ?? ROOT)])),
-      found.length === 50 && h('p', { class: 'soft' }, 'These are the first 50. Say more of the name to see others.')),
+      found.length === 50 && h('p', { class: 'soft' }, 'Showing the first 50. Type more of the name to narrow the search.')),
   ]
   return { title: text, data: found, draw }
 }

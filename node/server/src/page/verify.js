@@ -1,4 +1,4 @@
-// Verifies a seal's proof in the browser, as `gridseal verify` does, and step by step as node/ledger/src/certificate.rs says.
+// Verifies a seal's proof in the browser, as `gridseal verify` does, and step by step as node/ledger/src/query/certificate.rs says.
 
 const utf8 = new TextEncoder()
 const bytes = (...parts) => {
@@ -13,7 +13,7 @@ const unbase64url = text => Uint8Array.from(atob(text.replaceAll('-', '+').repla
 const sha256 = async list => new Uint8Array(await crypto.subtle.digest('SHA-256', list))
 const digest = (kind, version, content) => sha256(bytes(utf8.encode(`gridseal/${kind}/v${version}\0`), content))
 
-// Canonical bytes: see node/ledger/src/canonical.rs.
+// Canonical bytes: see node/ledger/src/base/canonical.rs.
 const big = (size, value) => {
   const view = new DataView(new ArrayBuffer(size))
   if (size === 8) view.setBigInt64(0, BigInt(value))
@@ -66,7 +66,7 @@ const quorum = count => Math.floor((count + Math.floor((count - 1) / 3)) / 2) + 
 /** The keys in a JWK set, as `gridseal keys voters` prints it, or in a genesis.json: by node, in hexadecimal. */
 export function keys(given) {
   const found = given?.keys ?? given?.nodes
-  if (!Array.isArray(found) || !found.length) throw new Error('there are no node keys in it: expected keys.json or genesis.json')
+  if (!Array.isArray(found) || !found.length) throw new Error('the file has no node keys; expected keys.json or genesis.json')
   return new Map(found.map(({ node, id, x }) => [node ?? id, hex(unbase64url(x))]))
 }
 
@@ -84,8 +84,8 @@ export async function able() {
 export async function verify(proof, trusted) {
   const fail = why => { throw new Error(why) }
   const { seal, header, chain = [], certificate, voters } = proof
-  if (await rootOf(await sealDigest(seal), proof.path, header.count) !== header.root) fail('the seal’s figures are not those that were signed')
-  if (header.cluster !== seal.cluster) fail('the signed block is of another cluster')
+  if (await rootOf(await sealDigest(seal), proof.path, header.count) !== header.root) fail('the seal’s figures differ from the signed ones')
+  if (header.cluster !== seal.cluster) fail('the signed block belongs to another cluster')
   let signed = header
   for (const next of chain) {
     if (next.cluster !== signed.cluster || next.previous !== await headerDigest(signed) || next.index <= signed.index) {
@@ -94,12 +94,12 @@ export async function verify(proof, trusted) {
     signed = next
   }
   const payload = base64url(utf8.encode(headerJson(signed)))
-  if (certificate.payload !== payload) fail('the signatures are under something else')
+  if (certificate.payload !== payload) fail('the signatures cover a different block header')
   const voter = one => bytes(int(one.node), optional(one.key, unhex))
-  if (hex(await digest('voters', 1, list(voters, config => list(config, voter)))) !== signed.voters) fail('the list of voters is not the one that was signed')
+  if (hex(await digest('voters', 1, list(voters, config => list(config, voter)))) !== signed.voters) fail('the voter list differs from the signed one')
   const keyed = config => config.filter(one => one.key)
   const same = config => keyed(config).length === trusted.size && keyed(config).every(one => trusted.get(one.node) === one.key)
-  if (!voters.some(same)) fail('your list of keys is not exactly that of the nodes that voted then')
+  if (!voters.some(same)) fail('the keys don’t exactly match the voters of that block')
 
   const signers = new Map()
   for (const { protected: head, signature } of certificate.signatures) {
@@ -107,16 +107,16 @@ export async function verify(proof, trusted) {
     for (const one of voters.flat().filter(one => one.key)) {
       if (await protectedBy(unhex(one.key)) === head) signer = one
     }
-    if (!signer) fail('a signature is by nobody who votes')
+    if (!signer) fail('a signature is from a node that is not a voter')
     const key = await crypto.subtle.importKey('raw', unhex(signer.key), 'Ed25519', false, ['verify'])
-    if (!await crypto.subtle.verify('Ed25519', key, unbase64url(signature), utf8.encode(`${head}.${payload}`))) fail(`the signature of node ${signer.node} is false`)
+    if (!await crypto.subtle.verify('Ed25519', key, unbase64url(signature), utf8.encode(`${head}.${payload}`))) fail(`the signature of node ${signer.node} is invalid`)
     if (signers.has(signer.node)) fail(`node ${signer.node} signed twice`)
     signers.set(signer.node, signer.key)
   }
-  if (!voters.length) fail('nobody votes')
+  if (!voters.length) fail('the voter list is empty')
   for (const config of voters) {
     const count = config.filter(one => one.key && signers.get(one.node) === one.key).length
-    if (count < quorum(config.length)) fail(`${count} of ${config.length} nodes have signed, and ${quorum(config.length)} must; right after sealing, try again in a moment`)
+    if (count < quorum(config.length)) fail(`${count} of ${config.length} nodes have signed, but the quorum is ${quorum(config.length)}; if the seal is new, try again in a moment`)
   }
   return { signers: [...signers.keys()].sort((a, b) => a - b), voters: voters.at(-1).length }
 }
