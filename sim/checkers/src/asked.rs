@@ -89,6 +89,7 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
             })
         }
         Action::AddRoster { meters, .. } => fields(request, [("meters", json!(meters))]),
+        Action::UpdateReading { meter, .. } => fields(request, [("meterId", json!(meter))]),
         Action::AddContract { .. }
         | Action::RegisterNode { .. }
         | Action::RevokeNode { .. }

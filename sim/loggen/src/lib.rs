@@ -11,6 +11,7 @@ pub mod archiving;
 pub mod cluster;
 pub mod dice;
 pub mod log;
+mod market;
 pub mod style;
 
 pub use archiving::Archiving;

@@ -22,13 +22,22 @@ pub struct Log {
     pub cluster: Cluster,
     /// By index, without gaps from the genesis on.
     pub entries: BTreeMap<u64, Payload>,
-    dice: Dice,
-    style: Style,
+    pub(crate) dice: Dice,
+    pub(crate) style: Style,
     sent: Vec<Envelope>,
 }
 
 impl Log {
-    /// The log of this seed: a genesis, and so many entries more.
+    /// The logs that one simulator run checks, each with its own seed: six general ones and two markets.
+    pub fn of_run(seed: u64) -> impl Iterator<Item = (u64, Log)> {
+        let mut seeds = Dice(seed);
+        (0..8).map(move |place| match (place, seeds.roll()) {
+            (0..6, seed) => (seed, Log::draw(seed, 60)),
+            (_, seed) => (seed, Log::market(seed, 40)),
+        })
+    }
+
+    /// Generates a general log: a genesis and `entries` more entries of any kind.
     pub fn draw(seed: u64, entries: usize) -> Log {
         let mut dice = Dice(seed);
         let style = Style::draw(&mut dice, AUDITORS.map(|auditor| public(&key(auditor))).into());
@@ -36,27 +45,46 @@ impl Log {
             development: dice.chance(70),
             ..genesis(3)
         };
-        let cluster = Cluster::begun(genesis);
-        let mut log = Log {
-            entries: BTreeMap::new(),
-            cluster,
-            dice,
-            style,
-            sent: Vec::new(),
-        };
+        let mut log = Log::new(genesis, dice, style);
         // Some stay with rules 1, some begin with rules 2, and some adopt them with much sealed and booked.
         let adopts = log.dice.pick(&[None, Some(0), Some(entries / 3)]);
         for place in 0..entries {
             if adopts == Some(place) {
-                log.cluster.adopt(2);
-                log.style.rules = log.cluster.ledger.rules();
+                log.adopt();
             }
             log.step();
         }
-        let applied = std::mem::take(&mut log.cluster.log).into_iter();
-        log.entries
+        log.finish()
+    }
+
+    pub(crate) fn new(genesis: Genesis, dice: Dice, style: Style) -> Log {
+        Log {
+            entries: BTreeMap::new(),
+            cluster: Cluster::begun(genesis),
+            dice,
+            style,
+            sent: Vec::new(),
+        }
+    }
+
+    pub(crate) fn adopt(&mut self) {
+        self.cluster.adopt(2);
+        self.style.rules = self.cluster.ledger.rules();
+    }
+
+    pub(crate) fn finish(mut self) -> Log {
+        let applied = std::mem::take(&mut self.cluster.log).into_iter();
+        self.entries
             .extend(applied.map(|(index, bytes)| (index, Payload::App(bytes.into()))));
-        log
+        self
+    }
+
+    /// Applies the gateway's actions in one entry.
+    pub(crate) fn submit(&mut self, actions: Vec<Action>) {
+        let signed = actions.into_iter().map(|action| self.cluster.envelope(action));
+        let envelopes: Vec<Envelope> = signed.collect();
+        self.sent.extend(envelopes.iter().cloned());
+        self.cluster.apply(Body::Envelopes { envelopes });
     }
 
     fn step(&mut self) {
@@ -78,7 +106,7 @@ impl Log {
         }
     }
 
-    fn act(&mut self) {
+    pub(crate) fn act(&mut self) {
         let mut envelopes = Vec::new();
         for _ in 0..=self.dice.below(3) {
             let (action, auditor) = self.style.action(&mut self.dice);
@@ -153,7 +181,7 @@ impl Log {
     }
 
     /// Something that was sent before comes again: as it was, forged, under another's name, or with another content.
-    fn resend(&mut self) {
+    pub(crate) fn resend(&mut self) {
         if self.sent.is_empty() {
             return;
         }

@@ -42,7 +42,21 @@ impl Style {
         }
     }
 
-    fn asset(&self, dice: &mut Dice) -> AssetId {
+    /// A generator for a community of `assets` assets over three epochs, without audits or extreme figures.
+    pub(crate) fn community(assets: u64) -> Style {
+        Style {
+            rules: 1,
+            assets,
+            epochs: 3,
+            contracts: 12,
+            dealer: false,
+            auditors: Vec::new(),
+            extreme: false,
+            audited: false,
+        }
+    }
+
+    pub(crate) fn asset(&self, dice: &mut Dice) -> AssetId {
         if dice.chance(1) {
             return ROOT.clone();
         }
@@ -50,7 +64,7 @@ impl Style {
         AssetId::try_from(format!("a{}", dice.below(self.assets)).as_str()).expect("a name")
     }
 
-    fn epoch(&self, dice: &mut Dice) -> Epoch {
+    pub(crate) fn epoch(&self, dice: &mut Dice) -> Epoch {
         let seldom = u64::from(self.audited && dice.chance(8));
         Epoch::new(7 + dice.below(self.epochs + seldom)).expect("small")
     }
@@ -77,7 +91,7 @@ impl Style {
     }
 
     /// A rule whose upstreams mostly have smaller numbers, so that most are accepted and trees grow deep.
-    fn rule(&self, dice: &mut Dice, asset: &AssetId) -> Rule {
+    pub(crate) fn rule(&self, dice: &mut Dice, asset: &AssetId) -> Rule {
         let number = asset.as_str().trim_start_matches('a').parse::<u64>().unwrap_or(0);
         let upstream = |dice: &mut Dice| {
             // What holds without a rule can be said as well.
@@ -102,7 +116,7 @@ impl Style {
         }
     }
 
-    fn settlement(&self, dice: &mut Dice) -> Settlement {
+    pub(crate) fn settlement(&self, dice: &mut Dice) -> Settlement {
         let bounded = |dice: &mut Dice, most: i64| {
             let edge = self.extreme && dice.chance(3);
             let amount = if edge {

@@ -12,18 +12,10 @@ use drawn::{Archiving, Dice, Log};
 
 use crate::harness::product::Product;
 
-/// Logs a run.
-const LOGS: u64 = 6;
-
-/// Entries a log.
-const ENTRIES: usize = 60;
-
 /// What the ledger got wrong, with the checker that complains; at most so much as the first log shows that has anything.
 pub(crate) fn judge(seed: u64) -> Vec<(&'static str, String)> {
-    let mut seeds = Dice(seed);
-    (0..LOGS)
-        .map(|_| seeds.roll())
-        .map(|seed| judge_log(seed, &Log::draw(seed, ENTRIES)))
+    Log::of_run(seed)
+        .map(|(seed, log)| judge_log(seed, &log))
         .find(|found| !found.is_empty())
         .unwrap_or_default()
 }
@@ -100,7 +92,7 @@ mod tests {
     #[test]
     fn a_rule_of_the_root_holds_from_the_same_epoch_when_others_are_archived() {
         let seed = 13_521_651_386_281_220_760;
-        assert_eq!(archived(&Log::draw(seed, ENTRIES), &mut Dice(seed)).1, []);
+        assert_eq!(archived(&Log::draw(seed, 60), &mut Dice(seed)).1, []);
     }
 
     #[test]

@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use checkers::oracle::answer::Answer;
 use checkers::oracle::digest::Hash;
 use checkers::oracle::entry::{Key, Nonce};
 use checkers::oracle::model;
+use checkers::oracle::reading::Reading;
 use checkers::subject::{Applied, Subject, Told};
 use ledger::query::certificate::{self, Proof};
 use ledger::{EnvelopeRef, Event, Ledger, Outcome, PublicKey, Refusal, Statement};
@@ -258,6 +260,19 @@ fn answer_of(outcome: &Outcome) -> String {
         Outcome::Totals {
             count, booked, late, ..
         } => format!("totals: {count} statements, {booked} booked, {late} late"),
+        Outcome::Reading {
+            reading, processed, ..
+        } => {
+            let last = Reading {
+                time: reading.time.get(),
+                value: reading.reading.wide(),
+                totals: [reading.by_day.wide(), reading.by_night.wide()],
+                energy: reading.consumption.wide(),
+                co2: reading.co2eq.wide(),
+                stage: reading.stage,
+            };
+            Answer::Reading(last, *processed).to_string()
+        }
         Outcome::Rules { rules, .. } => format!("rules {rules}"),
         _ => "done".to_owned(),
     }

@@ -5,6 +5,7 @@ use std::fmt;
 use super::deal::Mix;
 use super::entry::{Action, Key, Settlement};
 use super::model::{self, Oracle, Rule, Rules, Seal};
+use super::reading::Reading;
 
 /// An answer.
 #[derive(Clone, Debug, PartialEq)]
@@ -22,6 +23,8 @@ pub enum Answer {
         /// How many of those were late for a side.
         late: u64,
     },
+    /// A meter's last reading, and whether the one submitted was processed.
+    Reading(Reading, bool),
     /// These rules are in force.
     Rules(u64),
     /// Refused, with the specification's code, and what it names.
@@ -60,7 +63,9 @@ impl Answer {
                 let held = held.iter().map(|(asset, why)| format!("{asset} {}", code(why)));
                 format!("sealed: {seals:?}, held: {:?}", held.collect::<Vec<_>>())
             }
-            Answer::From(_) | Answer::Totals { .. } | Answer::Rules(_) => Answer::Done.to_string(),
+            Answer::From(_) | Answer::Totals { .. } | Answer::Reading(..) | Answer::Rules(_) => {
+                Answer::Done.to_string()
+            }
             other => other.to_string(),
         }
     }
@@ -90,6 +95,7 @@ impl fmt::Display for Answer {
                 booked,
                 late,
             } => write!(f, "totals: {statements} statements, {booked} booked, {late} late"),
+            Answer::Reading(last, processed) => write!(f, "processed: {processed}, last: {last:?}"),
             Answer::Rules(rules) => write!(f, "rules {rules}"),
             Answer::Refused(code) => write!(f, "refused: {code}"),
             Answer::Settled(autoseals) => {
@@ -115,7 +121,7 @@ fn refused(code: &str) -> Answer {
     Answer::Refused(code.to_owned())
 }
 
-/// What is answered to an action; those about nodes are not the oracle's.
+/// Executes an action and returns its answer. Actions on nodes are handled by [`super::book`].
 pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answer {
     let by_two = oracle.in_force == Rules::Two;
     let changed = |result: Result<u64, String>| match result {
@@ -224,7 +230,22 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
             }
         }
         Action::Approve { asset, epoch } => approve(oracle, asset, *epoch, signer),
-        _ => Answer::Done,
+        Action::UpdateReading {
+            meter,
+            time,
+            reading,
+            stage,
+        } => oracle
+            .update_reading(meter, *time, (*reading).into(), *stage)
+            .map_or_else(Answer::Refused, |(last, processed)| {
+                Answer::Reading(last, processed)
+            }),
+        // No wildcard: a new action must not be answered "done" by default.
+        Action::RegisterNode { .. }
+        | Action::RevokeNode { .. }
+        | Action::PromoteNode { .. }
+        | Action::KnowRules { .. }
+        | Action::AdoptRules { .. } => Answer::Done,
     }
 }
 

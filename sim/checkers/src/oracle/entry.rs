@@ -217,6 +217,12 @@ pub enum Action {
         /// Whether they are totals.
         totals: bool,
     },
+    UpdateReading {
+        meter: String,
+        time: Option<u64>,
+        reading: i64,
+        stage: bool,
+    },
     KnowRules {
         node: u64,
         rules: u64,
@@ -463,6 +469,12 @@ impl Reader<'_> {
                 rules: self.uint()?,
             },
             20 => Action::AdoptRules { rules: self.uint()? },
+            22 => Action::UpdateReading {
+                meter: self.name()?,
+                time: self.option(Self::uint)?,
+                reading: self.int()?,
+                stage: self.flag()?,
+            },
             _ => return None,
         })
     }

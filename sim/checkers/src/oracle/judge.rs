@@ -280,6 +280,8 @@ impl<S: Subject> Judgement<S> {
                 self.count("an asset held back");
             }
             match &answered.answer {
+                Answer::Reading(_, true) => self.count("a reading processed"),
+                Answer::Reading(_, false) => self.count("an older or lower reading ignored"),
                 Answer::Approved(_) => self.count("an approval"),
                 Answer::Settled(autoseals) if autoseals.iter().any(Result::is_ok) => {
                     self.count("a seal made by a settlement");

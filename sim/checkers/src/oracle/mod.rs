@@ -15,5 +15,6 @@ pub mod judge;
 pub mod model;
 mod one;
 pub mod proof;
+pub mod reading;
 pub mod subject;
 mod two;

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::dated::Dated;
 use super::deal::{Delivered, round_div};
 use super::entry::Terms;
+use super::reading::Reading;
 
 /// The root of the upstream relation.
 pub const ROOT: &str = "eaf_generic_balancegroup";
@@ -202,6 +203,8 @@ pub struct Oracle {
     pub contracts: BTreeMap<String, Contract>,
     /// Lists of meters, by their digest.
     pub rosters: BTreeMap<[u8; 32], Vec<String>>,
+    /// The last reading of each meter.
+    pub(super) readings: BTreeMap<String, Reading>,
     /// In booking order.
     pub statements: Vec<Statement>,
     /// In the order in which they were made.

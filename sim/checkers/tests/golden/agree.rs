@@ -1,14 +1,16 @@
 //! Whatever a log holds, the oracle says of it what the product does, to the byte of every digest; and of every proof our
 //! verifier says what the product's does.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::invariants;
-use checkers::oracle::proof;
+use checkers::oracle::judge::Payload;
+use checkers::oracle::{entry, proof};
 use checkers::subject::Subject as _;
 use drawn::{Dice, Log};
-use ledger::PublicKey;
+use ledger::base::canonical::{Canonical as _, DecodeError};
 use ledger::log::voters::Voter;
+use ledger::{Action, PublicKey};
 use serde_json::{Value, json};
 
 use super::common::{made_up, node_key, public};
@@ -71,8 +73,8 @@ fn histories() -> u64 {
 #[test]
 fn whatever_the_log_the_oracle_says_what_the_product_does() {
     let mut seen: BTreeMap<&'static str, u64> = BTreeMap::new();
-    for seed in 0..histories() {
-        let drawn = Log::draw(seed, ENTRIES);
+    let logs = |seed| [Log::draw(seed, ENTRIES), Log::market(seed, ENTRIES)].map(|log| (seed, log));
+    for (seed, drawn) in (0..histories()).flat_map(logs) {
         let judgement = Judged::of(&drawn.entries);
         assert_eq!(judgement.differences, [], "seed {seed}");
         assert_eq!(invariants::check(&judgement.book), [], "seed {seed}");
@@ -98,6 +100,8 @@ fn whatever_the_log_the_oracle_says_what_the_product_does() {
         "a seal made twice, refused",
         "a seal refused: downstream open",
         "a late value",
+        "a reading processed",
+        "an older or lower reading ignored",
         "a signature offered twice",
         "a signature refused",
         "a signature under another header, refused",
@@ -105,6 +109,37 @@ fn whatever_the_log_the_oracle_says_what_the_product_does() {
     ] {
         assert!(seen.contains_key(what), "no log reaches {what}: {seen:?}");
     }
+}
+
+/// The actions are listed by the ledger's decoder, whose table must name every variant for the encoder to compile.
+#[test]
+fn every_action_is_generated_by_the_simulator_and_known_to_the_oracle() {
+    let no_action = Err(DecodeError::Invalid { what: "Action" });
+    let is_action = |tag: &u8| Action::from_bytes(&[*tag]) != no_action;
+    let all: BTreeSet<u8> = (0..=u8::MAX).filter(is_action).collect();
+    let mut accepted = BTreeSet::new();
+    for (seed, log) in (0..10).flat_map(Log::of_run) {
+        let mut judgement = Judged::new();
+        for (index, payload) in &log.entries {
+            judgement.apply(*index, payload);
+            let Payload::App(bytes) = payload else { continue };
+            let Some(decoded) = entry::decode(bytes) else {
+                let entry = ledger::Entry::decode(bytes);
+                panic!("sim/checkers/src/oracle/entry.rs cannot decode {entry:?}");
+            };
+            if let entry::Body::Envelopes(envelopes) = decoded.body {
+                let answered = envelopes.iter().zip(&judgement.newest.answers);
+                let done = answered.filter(|(_, told)| !told.answer.starts_with("refused"));
+                accepted.extend(done.map(|(envelope, _)| envelope.action_bytes[0]));
+            }
+        }
+        assert_eq!(judgement.differences, [], "seed {seed}");
+    }
+    let missing: Vec<_> = all.difference(&accepted).collect();
+    assert!(
+        missing.is_empty(),
+        "sim/loggen generates no accepted action with the tags {missing:?} (see `canonical_enum!(Action` in the ledger)"
+    );
 }
 
 #[test]
