@@ -2,6 +2,7 @@
 
 use crate::quantity::Quantity;
 
+pub(crate) const BATTERY: &str = "battery";
 pub(crate) const PRICE: &str = "price or cost";
 pub(crate) const NOT_METERED: &str = "forecast, limit or target";
 pub(crate) const NOT_ENERGY: &str = "not energy";
@@ -105,14 +106,14 @@ const FUELS: &[&str] = &[
     "kaukolampo",
 ];
 const FUEL_STEMS: &[&str] = &[
-    "gasver",
-    "gasbe",
+    "gasverbr",
+    "gasbezug",
     "gaszahl",
     "gasmeter",
-    "warmever",
+    "warmeverbr",
     "warmemeng",
-    "waterver",
-    "wasserver",
+    "waterverbr",
+    "wasserverbr",
 ];
 const WATER_AND_HEAT: &[&str] = &[
     "water", "wasser", "eau", "agua", "acqua", "vand", "vatten", "vesi", "woda", "voda", "warme", "warmte",
@@ -124,7 +125,7 @@ const OF_A_MEDIUM: &[&str] = &[
     "meter", "zahler", "sensor", "total", "hot", "cold", "warm", "kalt", "district", "volume", "energy",
     "m3", "l", "dl", "gj", "kwh", "mwh",
 ];
-const BATTERY: &[&str] = &["akku", "batter", "bateria", "speicher", "powerwall"];
+const BATTERY_STEMS: &[&str] = &["akku", "batter", "bateria", "speicher", "powerwall"];
 const ELECTRICITY: &[&str] = &[
     "electri", "elektri", "elettri", "eletri", "elektra", "strom", "stroom", "sahko", "elektro",
 ];
@@ -157,6 +158,13 @@ pub(crate) fn is_other_medium(words: &[String]) -> bool {
     };
     let is_water_or_heat = has(words, WATER_AND_HEAT) && words.iter().all(fits);
     (is_fuel(words) || is_water_or_heat) && !is_electricity(words)
+}
+
+/// Whether the words name hot water or heat that may be an electric heater's load, as on a controlled-load register.
+pub(crate) fn may_be_heater(words: &[String]) -> bool {
+    let is_warm = has(words, HEAT) || has(words, &["hot", "warm"]);
+    let is_delivered = is_fuel(words) || has(words, &["district", "volume", "m3", "l", "dl", "gj"]);
+    is_other_medium(words) && is_warm && !is_delivered && !is_heat_output(words)
 }
 
 fn is_fuel(words: &[String]) -> bool {
@@ -234,13 +242,13 @@ pub(crate) fn reason(text: &str, words: &[String], has_energy_unit: bool) -> Opt
         .any(|unit| lower.contains(unit));
     let subject = without_remark(words);
     let is_storage_heater = has_stem(subject, &["speicherheiz", "speicherofen"]);
-    let is_battery = has_stem(subject, BATTERY) && !is_storage_heater || has(subject, &["accu"]);
+    let is_battery = has_stem(subject, BATTERY_STEMS) && !is_storage_heater || has(subject, &["accu"]);
     Some(match () {
         () if has(subject, DERIVED) => "derived from metered values",
         () if has(words, REACTIVE) => "reactive or apparent energy",
         () if is_fuel(words) && !is_electricity(words) => OTHER_MEDIUM,
         () if is_heat_output(words) && !is_electricity(words) => OTHER_MEDIUM,
-        () if is_battery => "battery",
+        () if is_battery => BATTERY,
         () if is_per_energy || has(words, MONEY) || words.iter().any(is_charge) => PRICE,
         () if is_ratio || has(words, &["temperature", "co2"]) => NOT_ENERGY,
         () if has_energy_unit => return None,

@@ -325,6 +325,14 @@ impl Heading {
         foreign::is_other_medium(&self.words)
     }
 
+    pub(crate) fn may_be_heater(&self) -> bool {
+        foreign::may_be_heater(&self.words)
+    }
+
+    pub(crate) fn is_battery(&self) -> bool {
+        self.foreign == Some(foreign::BATTERY)
+    }
+
     /// Why rows of this type are no metered electricity. A long text, as a tariff's name, is not taken at its word.
     pub(crate) fn other_kind(&self) -> Option<&'static str> {
         let is_attribute =

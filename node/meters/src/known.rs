@@ -33,7 +33,9 @@ static KNOWN: LazyLock<Vec<Known>> = LazyLock::new(|| {
         "moj-elektro",
         "open-power-system-data",
         "pvgis",
+        "sbfspot",
         "sma-webui",
+        "victron-vrm-kwh",
     ];
     let known = |(name, text): (&'static str, &str)| Known {
         name,

@@ -149,7 +149,7 @@ pub(crate) fn read(input: impl Read, out: &mut Channels<'_>) -> Result<(), Error
     if needs_end {
         out.problem(
             last.line,
-            "the file is truncated: it does not end with a 900 record",
+            "the file is truncated: it does not end with a 900 record (if it is complete, append the line 900)",
         );
     }
     book(day, stream.as_ref(), out)

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
 
 use crate::energy::Unit;
 use crate::heading::{Flow, Names};
@@ -39,9 +40,31 @@ pub struct Options {
     /// The first day of a profile that has only times: `2026-05-12`.
     pub first_day: Option<String>,
     /// Columns by their heading. A key with `*` is a pattern: `*` stands for any text, and case is ignored.
+    #[serde(deserialize_with = "entries")]
     pub columns: BTreeMap<String, Column>,
     /// What rows count, by their register, their type or their meter.
+    #[serde(deserialize_with = "entries")]
     pub registers: BTreeMap<String, Says>,
+}
+
+/// An entry of a suggested layout that the user has to choose.
+pub(crate) const OPEN: &str = "?";
+
+/// Reads `columns` or `registers`, and names the entry that is invalid or still open.
+fn entries<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+    input: D,
+) -> Result<BTreeMap<String, T>, D::Error> {
+    let entry = |(name, value): (String, toml::Value)| {
+        if value.as_str() == Some(OPEN) {
+            return Err(D::Error::custom(format!(
+                "{name:?} is still {OPEN:?}: replace that with its direction or \"ignore\""
+            )));
+        }
+        let value = T::deserialize(value)
+            .map_err(|error| D::Error::custom(format!("{name:?}: {}", error.message())))?;
+        Ok((name, value))
+    };
+    BTreeMap::deserialize(input)?.into_iter().map(entry).collect()
 }
 
 /// What a register counts.

@@ -293,11 +293,33 @@ fn time(scan: &mut Scanner<'_>) -> Option<i64> {
 )]
 fn offset(scan: &mut Scanner<'_>) -> Option<Option<Offset>> {
     scan.spaces();
-    let hours = match scan.rest.trim_end().to_ascii_uppercase().as_str() {
-        "" => return Some(None),
-        "Z" | "UTC" | "GMT" => 0,
-        "CET" | "MEZ" | "BST" => 1,
-        "CEST" | "MESZ" => 2,
+    let name = scan.rest.trim_end().trim_matches(['(', ')']);
+    let minutes = match name.to_ascii_uppercase().as_str() {
+        "" if scan.rest.is_empty() => return Some(None),
+        // Several zones share these, so the time is a local one.
+        "CST" | "IST" | "AST" | "ADT" => {
+            scan.rest = "";
+            return Some(None);
+        }
+        "HST" => -600,
+        "AKST" => -540,
+        "PST" | "AKDT" => -480,
+        "PDT" | "MST" => -420,
+        "MDT" => -360,
+        "CDT" | "EST" => -300,
+        "EDT" => -240,
+        "Z" | "UTC" | "GMT" | "WET" => 0,
+        "CET" | "MEZ" | "BST" | "WEST" => 60,
+        "CEST" | "MESZ" | "EET" | "SAST" => 120,
+        "EEST" => 180,
+        "AWST" => 480,
+        "JST" | "KST" => 540,
+        "ACST" => 570,
+        "AEST" => 600,
+        "ACDT" => 630,
+        "AEDT" => 660,
+        "NZST" => 720,
+        "NZDT" => 780,
         _ => {
             let sign = if scan.one_of(&['+', '-', '\u{2212}'])? == '+' {
                 1
@@ -317,7 +339,7 @@ fn offset(scan: &mut Scanner<'_>) -> Option<Option<Offset>> {
         }
     };
     scan.rest = "";
-    Some(Some(Offset::constant(hours)))
+    Offset::from_seconds(minutes * 60).ok().map(Some)
 }
 
 /// What a local clock shows twice, or never, in the nights when it is changed.

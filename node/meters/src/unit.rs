@@ -36,10 +36,10 @@ impl std::fmt::Display for Unit {
 pub(crate) fn unit(word: &str) -> Option<Unit> {
     Some(match word {
         "wh" => Unit::Wh,
-        "kwh" => Unit::KWh,
+        "kwh" | "kwhs" => Unit::KWh,
         "mwh" => Unit::MWh,
         "w" => Unit::W,
-        "kw" => Unit::KW,
+        "kw" | "kwatts" => Unit::KW,
         "mw" => Unit::MW,
         _ => return None,
     })

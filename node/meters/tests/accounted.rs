@@ -1,7 +1,8 @@
 //! Every column, row and sheet with numbers is taken, or listed as skipped, or asked about.
 
 use crate::support::{
-    JUNE, clock, kwh, load, quarters, question, read, read_as_suggested, surplus, try_read, workbook,
+    DRAWN, FED_IN, JUNE, clock, kwh, load, quarters, question, read, read_as_chosen, read_as_suggested,
+    surplus, try_read, workbook,
 };
 
 const VIENNA: &str = "time_zone = 'Europe/Vienna'";
@@ -77,7 +78,7 @@ fn gas_in_kilowatt_hours_is_not_electricity() {
         (3_000, 0)
     );
     assert_eq!(
-        read_as_suggested("gas 2026.csv", plain.as_bytes(), "").totals(),
+        read_as_suggested("a.csv", format!("Gasverbrauch 2026\n{plain}").as_bytes(), "").totals(),
         (3_000, 0)
     );
 }
@@ -87,7 +88,16 @@ fn a_column_that_may_be_electricity_is_asked_about() {
     let two = |at| format!("{};{}", kwh(load(at)), kwh(load(at + 3)));
     let unknown = table("Beginn;Verbrauch;Nebengebäude", two);
     assert_eq!(
-        read_as_suggested("a.csv", &unknown, "unit = 'kWh'").meters(),
+        read_as_chosen(
+            "a.csv",
+            &unknown,
+            "unit = 'kWh'",
+            &[
+                ("Verbrauch", DRAWN),
+                ("Nebengebäude", "{ flow = 'drawn', meter = 'Nebengebäude' }")
+            ]
+        )
+        .meters(),
         [("Nebengebäude", 3_000), ("a", 3_000)]
     );
     assert_eq!(
@@ -108,7 +118,13 @@ fn a_column_that_may_be_electricity_is_asked_about() {
     };
     let feed_in = table("Beginn;Verbrauch (kWh);Abgabe", in_turn);
     assert_eq!(
-        read_as_suggested("a.csv", &feed_in, "unit = 'kWh'").totals(),
+        read_as_chosen(
+            "a.csv",
+            &feed_in,
+            "unit = 'kWh'",
+            &[("Verbrauch (kWh)", DRAWN), ("Abgabe", FED_IN)]
+        )
+        .totals(),
         (1_560, 1_440)
     );
     for (heading, reason) in [
@@ -138,7 +154,15 @@ fn a_column_that_may_be_electricity_is_asked_about() {
         })
     };
     assert_eq!(read("a.csv", &three(1), "").totals(), (3_000, 960));
-    assert_eq!(read_as_suggested("a.csv", &three(8), "").totals(), (15_000, 960));
+    let choices = [
+        ("Bezug (kWh)", DRAWN),
+        ("Einspeisung (kWh)", FED_IN),
+        ("Halle (kWh)", DRAWN),
+    ];
+    assert_eq!(
+        read_as_chosen("a.csv", &three(8), "", &choices).totals(),
+        (15_000, 960)
+    );
 }
 
 #[test]

@@ -234,3 +234,77 @@ fn registers_that_are_added_up_are_named() {
     assert_eq!(read.totals(), (6_000, 0));
     read.assert_notes("Verbrauch Haus and Verbrauch Wärmepumpe add up");
 }
+
+#[test]
+fn the_flow_option_settles_a_register_that_follows_the_sun() {
+    let text = table("Zeit;Register;Wert (kWh)", 96, |at| {
+        format!("Bezug;{}", kwh(sun(at)))
+    });
+    assert!(question("a.csv", &text, "").0.contains("solar roof"));
+    assert_eq!(
+        read("a.csv", &text, "flow = 'drawn'").totals(),
+        ((0..96).map(sun).sum(), 0)
+    );
+}
+
+#[test]
+fn the_counter_option_settles_amounts_that_only_rise() {
+    let text = table("Zeit;Bezug (kWh)", 100, |at| format!("0,{:03}", at + 1));
+    assert_eq!(read("a.csv", &text, "counter = false").totals(), (5_050, 0));
+}
+
+#[test]
+fn local_times_that_begin_a_step_after_midnight_are_ends() {
+    let rows: String = (1..9).map(|at| format!("{};0,1\n", clock(at))).collect();
+    let read = read(
+        "a.csv",
+        format!("Timestamp;Usage (kWh)\n{rows}").as_bytes(),
+        "time_zone = 'Europe/Vienna'",
+    );
+    assert_eq!(read.summary.covered.time(), JUNE..JUNE + 8);
+    read.assert_notes("times are the end of each interval");
+}
+
+#[test]
+fn gas_in_a_name_does_not_stop_the_import() {
+    let plain = |heading: &str| table(heading, 8, |at| kwh(load(at)));
+    for (name, title) in [
+        ("gas 2026.csv", ""),
+        ("a.csv", "Stadtwerke Gas und Wasser GmbH\n"),
+    ] {
+        let read = read(name, &plain(&format!("{title}Zeit;Verbrauch (kWh)")), "");
+        assert_eq!(read.totals(), (3_000, 0));
+        read.assert_notes("is electricity, although");
+    }
+    for heading in [
+        "Verbrauch Gasbetonwerk",
+        "Bezug Wasserversorgung",
+        "BioGas Bezug",
+        "Gas station usage",
+    ] {
+        let read = read("a.csv", &plain(&format!("Zeit;{heading} (kWh)")), "");
+        assert_eq!(read.totals(), (3_000, 0), "{heading}");
+    }
+}
+
+#[test]
+fn times_may_have_the_abbreviation_of_a_zone() {
+    let file = |zone: &str| {
+        format!("Start,Usage (Wh)\n2026-06-01 12:00 AM {zone},5\n2026-06-01 12:15 AM {zone},4\n")
+    };
+    for (zone, hours) in [("CEST", 0), ("PDT", 9), ("(EDT)", 6), ("WEST", 1)] {
+        assert_eq!(
+            read("a.csv", file(zone).as_bytes(), "").values[0].epoch,
+            JUNE + 4 * hours,
+            "{zone}"
+        );
+    }
+    // India, Ireland or Israel.
+    assert!(
+        question("a.csv", file("IST").as_bytes(), "")
+            .1
+            .starts_with("--time-zone")
+    );
+    let dublin = read("a.csv", file("IST").as_bytes(), "time_zone = 'Europe/Dublin'");
+    assert_eq!(dublin.values[0].epoch, JUNE + 4);
+}

@@ -200,7 +200,10 @@ fn every_known_layout_reads_its_sample() {
         let layout = std::fs::read_to_string(&file).expect("text");
         let sample = std::fs::read(file.with_extension("csv")).expect("a sample");
         // Devices and simulations are sold in many countries.
-        let is_anywhere = matches!(&*name, "sma-webui" | "load-profile-generator");
+        let is_anywhere = matches!(
+            &*name,
+            "sma-webui" | "sbfspot" | "victron-vrm-kwh" | "load-profile-generator"
+        );
         let zone = if is_anywhere {
             "time_zone = 'Europe/Berlin'\n"
         } else {

@@ -89,7 +89,7 @@ fn quantities_that_overlap_are_asked_about() {
     let text = "Time,Production (Wh),Export (Wh)\n2026-06-01 00:00,5,2\n2026-06-01 00:15,6,3\n";
     let asked = asks(text, "");
     assert!(
-        asked.ends_with("columns = { \"Production (Wh)\" = { flow = \"fed-in\" } }"),
+        asked.contains("columns = { \"Production (Wh)\" = \"?\", \"Export (Wh)\" = \"?\" } # replace"),
         "{asked}"
     );
     reads(

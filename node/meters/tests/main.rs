@@ -12,4 +12,5 @@ mod once;
 mod portals;
 mod property;
 mod rounding;
+mod suggested;
 mod support;

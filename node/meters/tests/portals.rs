@@ -94,7 +94,7 @@ fn registers_that_count_the_same_again_or_something_else_are_left_out() {
     // Codes that nobody here knows are asked for, and can be told.
     let codes = "Datum;Zeit;Register;Menge (kWh)\n01.06.2026;00:00;GC;0,4\n01.06.2026;00:00;GG;0,1\n01.06.2026;00:00;X;9\n";
     let asked = asks(codes, "");
-    assert!(asked.contains("registers = { \"GC\" = \"drawn\""), "{asked}");
+    assert!(asked.contains("registers = { \"GC\" = \"?\""), "{asked}");
     let told = "registers = { GC = 'drawn', GG = 'fed-in', X = 'ignore' }";
     reads(codes, told, &[("home", JUNE, -100), ("home", JUNE, 400)]);
 }

@@ -61,6 +61,29 @@ pub(crate) fn read_as_suggested(name: &str, bytes: &[u8], layout: &str) -> Read 
     read(name, bytes, &format!("{layout}\n{suggested}"))
 }
 
+/// Reads a file with the template that the question about it prints. `choices` must name exactly the entries that it leaves open.
+#[track_caller]
+pub(crate) fn read_as_chosen(name: &str, bytes: &[u8], layout: &str, choices: &[(&str, &str)]) -> Read {
+    let (question, flag) = question(name, bytes, layout);
+    let Some((_, template)) = flag.split_once("--layout FILE with ") else {
+        panic!("{question}: {flag}");
+    };
+    let mut template = template.to_owned();
+    for (entry, choice) in choices {
+        let open = format!("\"{entry}\" = \"?\"");
+        assert!(template.contains(&open), "{entry} is not open in {flag}");
+        let error = Options::from_toml(&template).expect_err("a template is refused");
+        assert!(error.message().contains("is still \"?\""), "{error}");
+        template = template.replace(&open, &format!("\"{entry}\" = {choice}"));
+    }
+    read(name, bytes, &format!("{layout}\n{template}"))
+}
+
+/// Choices for a column.
+pub(crate) const DRAWN: &str = "{ flow = 'drawn' }";
+pub(crate) const FED_IN: &str = "{ flow = 'fed-in' }";
+pub(crate) const IGNORE: &str = "'ignore'";
+
 /// Watt-hours by meter, epoch, and whether they were drawn.
 pub(crate) type Flows = BTreeMap<(String, u64, bool), i64>;
 

@@ -1,6 +1,6 @@
 //! Columns that describe the values beside them: whose they are, of what, in which unit, and how good.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::candidate::Candidate;
 use super::clean;
@@ -39,7 +39,7 @@ impl Beside {
             units: named(Role::Unit, Heading::is_unit),
             qualities: named(Role::Quality, Heading::is_quality),
         };
-        beside.register = beside.register.or_else(|| register(table, when));
+        beside.register = beside.register.or_else(|| register(table, when, beside.meter));
         let is_free =
             |column: &usize| !when.contains(column) && !beside.has(*column) && table.role(*column).is_none();
         let free: Vec<usize> = (0..table.names.len()).filter(is_free).collect();
@@ -50,7 +50,7 @@ impl Beside {
                 if matches!(table.names[column].as_str(), "" | "MM") {
                     beside.qualities.push(column);
                 }
-            } else if is_kind(table, column) {
+            } else if is_kind(table, column) && !names_equipment(table, column, beside.meter) {
                 beside.kinds.push(column);
             }
         }
@@ -98,7 +98,7 @@ fn is_whose(table: &Candidate<'_>, column: usize, when: &BTreeSet<usize>) -> boo
 }
 
 /// The column whose every cell says which way energy flowed, whatever its heading.
-fn register(table: &Candidate<'_>, when: &BTreeSet<usize>) -> Option<usize> {
+fn register(table: &Candidate<'_>, when: &BTreeSet<usize>, meter: Option<usize>) -> Option<usize> {
     let says = |cell: &str| {
         table.options.registers.contains_key(&clean(cell)) || Heading::read(cell).flow().is_some()
     };
@@ -110,6 +110,7 @@ fn register(table: &Candidate<'_>, when: &BTreeSet<usize>) -> Option<usize> {
             && !heading.is_meter()
             && table.cells(*column).next().is_some_and(says)
             && table.texts(*column).into_iter().all(says)
+            && !names_equipment(table, *column, meter)
     })?;
     // One text in all rows says nothing where headings say it.
     let flows = (0..table.names.len())
@@ -140,4 +141,31 @@ fn is_kind(table: &Candidate<'_>, column: usize) -> bool {
         || texts
             .iter()
             .any(|text| table.options.registers.contains_key(*text))
+}
+
+/// Whether a column says what each customer owns, as `Solar battery` does, and not what a row measures.
+fn names_equipment(table: &Candidate<'_>, column: usize, meter: Option<usize>) -> bool {
+    let texts = table.texts(column);
+    let is_equipment = |text: &&str| {
+        let kind = Heading::read(text);
+        let is_flow = kind.has_direction_word()
+            || ["charg", "lad"]
+                .iter()
+                .any(|stem| text.to_lowercase().contains(stem));
+        kind.is_battery() && kind.flow().is_some() && !is_flow
+    };
+    let is_medium = |text: &&str| Heading::read(text).is_other_medium();
+    let mut of_meter = BTreeMap::new();
+    let is_constant = |row: &Vec<String>| {
+        let id = meter.and_then(|meter| row.get(meter)).cloned();
+        let text = row.get(column).cloned();
+        *of_meter.entry(id).or_insert_with(|| text.clone()) == text
+    };
+    texts.iter().any(is_equipment)
+        && !texts.iter().any(|text| {
+            is_medium(text)
+                || table.options.registers.contains_key(*text)
+                || Heading::read(text).has_direction_word()
+        })
+        && table.sample.rows.iter().all(is_constant)
 }

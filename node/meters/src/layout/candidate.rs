@@ -188,17 +188,9 @@ impl<'a> Candidate<'a> {
 
     /// Whether a column is zero at night and highest around noon.
     pub(super) fn is_diurnal(&self, column: usize) -> bool {
-        self.is_diurnal_in(column, |_| true)
-    }
-
-    /// The same for the rows that `is_wanted`.
-    pub(super) fn is_diurnal_in(&self, column: usize, is_wanted: impl Fn(&[String]) -> bool) -> bool {
         let mut daily = Daily::default();
-        let rows = self.times.iter().zip(self.numbers(column)).zip(&self.sample.rows);
-        for (time, number) in rows
-            .filter(|(_, row)| is_wanted(row))
-            .filter_map(|((time, number), _)| time.zip(number))
-        {
+        let rows = self.times.iter().zip(self.numbers(column));
+        for (time, number) in rows.filter_map(|(time, number)| time.zip(number)) {
             daily.add((time, time + 1), number);
         }
         daily.is_diurnal()

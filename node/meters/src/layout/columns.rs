@@ -1,7 +1,9 @@
 //! From a table's columns of numbers to the series that are read.
 
+use std::collections::BTreeSet;
+
 use super::candidate::Candidate;
-use super::{Beside, Notes, Series, Title, companion, duplicate, house, leftover, rows, series};
+use super::{Beside, Notes, Series, Title, companion, duplicate, house, leftover, rows, series, suggest};
 use crate::error::Error;
 use crate::heading::Heading;
 use crate::number::split_unit;
@@ -27,16 +29,21 @@ pub(super) fn choose(
     if found.is_empty() {
         return Ok(Default::default());
     }
-    let mut distinct = duplicate::remove(table, found, step, notes)?;
+    let all: Vec<Series> = found.iter().chain(&others).cloned().collect();
+    let mut distinct = duplicate::remove(table, found, &all, step, notes)?;
     companion::remove(table, &mut distinct.series, notes);
-    let mut pair = "";
+    let (mut pair, mut doubt, mut open) = ("", None, BTreeSet::new());
     if beside.register.is_some() {
         remove_idle_twins(table, &mut distinct.series, notes);
     }
     let has_row_flows = beside.register.is_some() || rows::has_directions(table, beside);
     if !has_row_flows && !distinct.series.iter().any(|one| one.is_listed) {
-        let mut choice = house::choose(table, distinct.series, beside.meter, notes)?;
-        (distinct.series, pair) = (choice.series, choice.pair);
+        let is_alone = distinct.series.len() == 1;
+        let mut choice = house::choose(table, distinct.series, beside.meter, notes);
+        if let Some(doubt) = choice.doubt.filter(|_| is_alone) {
+            return Err(ask(table, doubt, "--flow drawn or --flow fed-in".to_owned()));
+        }
+        (distinct.series, pair, doubt, open) = (choice.series, choice.pair, choice.doubt, choice.open);
         others.append(&mut choice.others);
     }
     let series = &mut distinct.series;
@@ -51,8 +58,73 @@ pub(super) fn choose(
     } else if !has_row_flows {
         series::find_signs(table, series, notes);
     }
-    leftover::account(table, series, &others, notes)?;
-    Ok((distinct, pair))
+    let doubtful = leftover::account(table, series, &others, notes)?;
+    let first = doubtful
+        .first()
+        .map(|one| (one.column, "may be metered electricity too"));
+    let Some(doubt) = doubt.or(first) else {
+        return Ok((distinct, pair));
+    };
+    for one in doubtful {
+        // Its heading names a direction that its meter lacks.
+        let is_rival =
+            |other: &Series| other.meter == one.meter && other.flow.is_none_or(|flow| Some(flow) == one.flow);
+        match one.quantity.is_some() && !series.iter().any(is_rival) {
+            true => series.push(one),
+            false => _ = open.insert(one.meter),
+        }
+    }
+    Err(ask(table, doubt, answer(table, numeric, &all, series, open)))
+}
+
+fn ask(table: &Candidate<'_>, (column, why): (usize, &str), answer: String) -> Error {
+    Error::ask(
+        format!("line {}: {} {why}", table.line, table.name(column)),
+        answer,
+    )
+}
+
+/// The options that settle a doubt: a layout with the `chosen` columns, and with an open choice for `all` those of the `open` meters.
+fn answer(
+    table: &Candidate<'_>,
+    numeric: &[usize],
+    all: &[Series],
+    chosen: &[Series],
+    mut open: BTreeSet<Option<String>>,
+) -> String {
+    // These are skipped by default, but a layout that omits them may lose energy.
+    let may_count = |column: &usize| {
+        let heading = &table.headings[*column];
+        let is_at_grid = ["grid", "togrid", "fromgrid", "netz"]
+            .iter()
+            .any(|word| heading.is(word));
+        heading.is_battery() && is_at_grid || heading.is_derived() && heading.may_be_heater()
+    };
+    let mut columns: Vec<usize> = numeric.iter().copied().filter(may_count).collect();
+    open.extend((!columns.is_empty()).then_some(None));
+    columns.extend(
+        all.iter()
+            .filter(|one| open.contains(&one.meter))
+            .map(|one| one.column),
+    );
+    let settled: Vec<Series> = chosen
+        .iter()
+        .filter(|one| !open.contains(&one.meter))
+        .cloned()
+        .collect();
+    let layout = suggest::layout(table, &settled, &columns);
+    // One direction for all would count a main meter and its circuits.
+    let is_plain = |one: &Series| {
+        let heading = &table.headings[one.column];
+        one.flow.is_none()
+            && !["main", "mains", "whole", "grid", "netz"]
+                .iter()
+                .any(|word| heading.is(word))
+    };
+    match chosen.is_empty() && all.iter().all(is_plain) {
+        true => format!("--flow drawn if all was drawn, or {layout}"),
+        false => layout,
+    }
 }
 
 /// Ranks the columns, and adds those that are fallbacks for one that is taken.

@@ -201,10 +201,19 @@ impl Evidence<'_, '_> {
                             ", counter = false"
                         }
                     };
+                    // A counter may repeat the amounts beside it.
+                    let has_rival = |one: &Series| {
+                        let mut same = series
+                            .iter()
+                            .filter(|other| (&other.meter, other.flow) == (&one.meter, one.flow));
+                        same.any(|other| is_counter(other) != is_counter(one))
+                    };
+                    let settled: Vec<Series> = series.iter().filter(|one| !has_rival(one)).cloned().collect();
+                    let all: Vec<usize> = series.iter().map(|one| one.column).collect();
                     ask(
                         one,
                         "only ever rises like a counter, unlike other columns",
-                        suggest::with(self.table, series, setting),
+                        suggest::with(self.table, &settled, &all, setting),
                     )
                 }
                 Some(one) => ask(

@@ -31,9 +31,11 @@ struct Comparison<'a, 'b> {
     result: &'a mut Distinct,
 }
 
+/// Removes the columns that repeat others. `all` are the table's columns that may be energy.
 pub(super) fn remove(
     table: &Candidate<'_>,
     mut series: Vec<Series>,
+    all: &[Series],
     step: i64,
     notes: &mut Notes,
 ) -> Result<Distinct, Error> {
@@ -63,7 +65,7 @@ pub(super) fn remove(
             meter.subtotals();
             meter.parts();
         }
-        meter.remainders()?;
+        meter.remainders(all)?;
         let Comparison { mut series, .. } = meter;
         result.series.append(&mut series);
     }
@@ -360,7 +362,7 @@ impl Comparison<'_, '_> {
     }
 
     /// What a community's member still drew from the grid is all that the meter counted only while nothing is shared.
-    fn remainders(&mut self) -> Result<(), Error> {
+    fn remainders(&mut self, all: &[Series]) -> Result<(), Error> {
         let table = self.table;
         let is_rest = |one: &Series| table.headings[one.column].measure() == Measure::Rest && !one.is_listed;
         for one in self.series.clone().into_iter().filter(is_rest) {
@@ -386,18 +388,18 @@ impl Comparison<'_, '_> {
                 .find(is_share)
                 .filter(|_| one.flow == Some(Flow::Drawn))
             {
-                let mut both = self.series.clone();
-                both.push(Series {
-                    column: share,
+                let both = [one.column, share].map(|column| Series {
+                    column,
                     ..one.clone()
                 });
+                let open: Vec<usize> = all.iter().map(|other| other.column).collect();
                 return Err(Error::ask(
                     format!(
                         "line {}: {} is only the part that the community did not cover",
                         table.line,
                         table.name(one.column)
                     ),
-                    suggest::layout(table, &both),
+                    suggest::layout(table, &both, &open),
                 ));
             }
         }

@@ -1,12 +1,11 @@
 //! Which of a meter's columns belong together: portals show what a house used beside what it took from the grid, and adding them
 //! up would count it twice.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::Notes;
 use super::candidate::Candidate;
 use super::series::Series;
-use super::{Notes, suggest};
-use crate::error::Error;
 use crate::heading::Heading;
 use crate::number::is_number;
 use crate::quantity::Quantity;
@@ -24,34 +23,32 @@ pub(super) struct Choice {
     pub(super) others: Vec<Series>,
     /// Which of several pairs was taken; empty if there is one.
     pub(super) pair: &'static str,
+    /// The first column in doubt, and why.
+    pub(super) doubt: Option<(usize, &'static str)>,
+    /// The meters whose columns only the user can choose.
+    pub(super) open: BTreeSet<Option<String>>,
 }
 
-/// Leaves one consistent pair of each meter's columns, and asks where there is none. `meter` is the column that names meters.
+/// Leaves one consistent pair of each meter's columns, or records a doubt. `meter` is the column that names meters.
 pub(super) fn choose(
     table: &Candidate<'_>,
     series: Vec<Series>,
     meter: Option<usize>,
     notes: &mut Notes,
-) -> Result<Choice, Error> {
-    let is_alone = series.len() == 1;
+) -> Choice {
     let mut meters = BTreeMap::<Option<String>, Vec<Series>>::new();
     for one in series {
         meters.entry(one.meter.clone()).or_default().push(one);
     }
     let mut choice = Choice::default();
-    // The first doubt. The answer has to list the columns of all meters.
-    let mut doubt: Option<(usize, &str)> = None;
-    let mut are_all_unknown = true;
-    for all in meters.into_values() {
+    for (id, all) in meters {
         let mut doubts = Vec::new();
-        let (mut chosen, pair) = consistent(table, &all, notes, &mut doubts);
-        let (has_both_ways, unknown) = (
-            has_both_ways(&all),
-            all.iter().filter(|one| one.quantity.is_none()),
-        );
-        are_all_unknown &= all.iter().all(|one| one.flow.is_none());
+        let (chosen, pair) = consistent(table, &all, notes, &mut doubts);
+        let mut is_open = chosen.is_none();
+        let mut chosen = chosen.unwrap_or_default();
+        let has_both_ways = has_both_ways(&all);
         let known = chosen.clone();
-        for one in unknown {
+        for one in all.iter().filter(|one| one.quantity.is_none()) {
             if has_both_ways {
                 choice.others.push(one.clone());
             } else if known
@@ -60,30 +57,21 @@ pub(super) fn choose(
                 && rises(table, one)
             {
                 doubts.push((one.column, "may count the same energy as a column of power"));
+                is_open = true;
             } else if one.flow.is_none() && (all.len() > 1 || is_unclear(table, one, meter)) {
                 doubts.push((one.column, "could be drawn or fed in"));
-                chosen.push(suggest::guess(table, one, &known));
+                is_open = true;
             } else {
                 chosen.push(one.clone());
             }
         }
-        doubt = doubt.or(doubts.first().copied());
+        choice.doubt = choice.doubt.or(doubts.first().copied());
+        choice.open.extend(is_open.then_some(id));
         choice.series.append(&mut chosen);
         choice.pair = if pair.is_empty() { choice.pair } else { pair };
     }
     choice.series.sort_by_key(|one| one.column);
-    let Some((column, why)) = doubt else {
-        return Ok(choice);
-    };
-    let answer = match suggest::layout(table, &choice.series) {
-        _ if is_alone => "--flow drawn or --flow fed-in".to_owned(),
-        layout if are_all_unknown => format!("--flow drawn if all was drawn, or {layout}"),
-        layout => layout,
-    };
-    Err(Error::ask(
-        format!("line {}: {} {why}", table.line, table.name(column)),
-        answer,
-    ))
+    choice
 }
 
 /// Whether a column of energy rises like a counter, or like one that restarts each day.
@@ -97,13 +85,13 @@ fn has_both_ways(all: &[Series]) -> bool {
     flows.next().is_some_and(|first| flows.any(|flow| flow != first))
 }
 
-/// The columns with a quantity that count each energy once. Where that is in doubt, they are the best guess.
+/// The columns with a quantity that count each energy once. `None` if the file does not show which they are.
 fn consistent(
     table: &Candidate<'_>,
     all: &[Series],
     notes: &mut Notes,
     doubts: &mut Vec<(usize, &'static str)>,
-) -> (Vec<Series>, &'static str) {
+) -> (Option<Vec<Series>>, &'static str) {
     use Quantity::{Exported, Imported, Made, Used};
     let has = |quantity| all.iter().any(|one| one.quantity == Some(quantity));
     let overlap = has(Used) && has(Imported) || has(Made) && has(Exported);
@@ -115,15 +103,7 @@ fn consistent(
         (vec![Imported, Exported], GRID)
     } else {
         doubts.push((all[0].column, "is one of several quantities that overlap"));
-        // The house's own figures go together, and so do the grid's.
-        (
-            if has(Imported) {
-                vec![Imported, Made, Exported]
-            } else {
-                vec![Used, Made]
-            },
-            "",
-        )
+        return (None, "");
     };
     let mut chosen = Vec::new();
     for quantity in [Used, Made, Imported, Exported] {
@@ -133,22 +113,25 @@ fn consistent(
             .cloned()
             .collect();
         if wanted.contains(&quantity) {
-            chosen.extend(once(table, same, notes, doubts));
+            let Some(columns) = once(table, same, notes, doubts) else {
+                return (None, pair);
+            };
+            chosen.extend(columns);
         } else {
             same.iter()
                 .for_each(|one| notes.skip(table.name(one.column), format!("overlaps {pair}")));
         }
     }
-    (chosen, pair)
+    (Some(chosen), pair)
 }
 
-/// Of columns with the same quantity those that add up to it: its total, or its tariffs.
+/// Of columns with the same quantity those that add up to it: its total, or its tariffs. `None` if the file does not show which.
 fn once(
     table: &Candidate<'_>,
     same: Vec<Series>,
     notes: &mut Notes,
     doubts: &mut Vec<(usize, &'static str)>,
-) -> Vec<Series> {
+) -> Option<Vec<Series>> {
     let heading = |one: &Series| &table.headings[one.column];
     let totals: Vec<&Series> = same.iter().filter(|one| heading(one).is_total()).collect();
     if let [total] = totals[..] {
@@ -158,10 +141,10 @@ fn once(
                 format!("counted in {}", table.name(total.column)),
             );
         }
-        return vec![total.clone()];
+        return Some(vec![total.clone()]);
     }
     let Some(first) = same.first() else {
-        return same;
+        return Some(same);
     };
     let has_plain_and_parts =
         same.iter().filter(|one| heading(one).is_part()).count() + 1 == same.len() && same.len() > 2;
@@ -172,16 +155,16 @@ fn once(
             .iter()
             .all(|one| heading(one).subject() == heading(first).subject())
     {
-        return same;
+        return Some(same);
     }
     doubts.push((
         first.column,
         "is one of several columns that may count the same energy",
     ));
     if let Some(one) = of_period {
-        return vec![one.clone()];
+        return Some(vec![one.clone()]);
     }
-    // A column of the whole house is never less than its circuits together; neighbours are meters of their own.
+    // A column of the whole house is never less than its circuits together.
     let numbers: Vec<_> = same.iter().map(|one| table.numbers(one.column)).collect();
     let holds_the_others = |at: &usize| {
         let sum = |row: usize| {
@@ -200,8 +183,7 @@ fn once(
         let words = [
             "house", "home", "haus", "whole", "main", "mains", "site", "grid", "net", "netz",
         ];
-        let heading = heading(&same[*at]);
-        heading.topic().is_empty() && !heading.is_part() || words.iter().any(|word| heading.is(word))
+        words.iter().any(|word| heading(&same[*at]).is(word))
     };
     let wholes: Vec<usize> = (0..same.len()).filter(is_whole).collect();
     let whole = Some(wholes)
@@ -224,12 +206,10 @@ fn once(
     // Measured and estimated values of one meter fill each other's gaps.
     let is_single = |row: usize| numbers.iter().filter_map(|column| column[row]).count() <= 1;
     if (0..table.sample.rows.len()).all(is_single) {
-        return same;
+        return Some(same);
     }
-    match whole.or(is_one_plant.then_some(usize::from(sums[1] < sums[0]))) {
-        Some(at) => vec![same[at].clone()],
-        None => same.iter().map(|one| suggest::own_meter(table, one)).collect(),
-    }
+    let at = whole.or(is_one_plant.then_some(usize::from(sums[1] < sums[0])))?;
+    Some(vec![same[at].clone()])
 }
 
 /// The likeliest of columns for different periods: this year beside last year, or `15min` beside `24h`.

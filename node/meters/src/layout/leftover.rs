@@ -11,13 +11,13 @@ use crate::quantity::Quantity;
 
 const MOST_COMPARED: usize = 32;
 
-/// Lists the `others` as skipped, or asks about those that may be energy that the `taken` columns do not have.
+/// Lists the `others` as skipped, except those that may be energy that the `taken` columns do not have. Returns these.
 pub(super) fn account(
     table: &Candidate<'_>,
     taken: &[Series],
     others: &[Series],
     notes: &mut Notes,
-) -> Result<(), Error> {
+) -> Result<Vec<Series>, Error> {
     let mut doubtful = Vec::new();
     for one in others {
         if is_split_number(table, one, taken) {
@@ -37,22 +37,25 @@ pub(super) fn account(
             .collect();
         match reason(table, one, &near) {
             Some(reason) => notes.skip(table.name(one.column), reason),
-            None => doubtful.push(one),
+            None => doubtful.push(one.clone()),
         }
     }
-    let Some(first) = doubtful.first() else {
-        return Ok(());
-    };
-    let mut all = taken.to_vec();
-    all.extend(doubtful.iter().map(|one| suggest::guess(table, one, taken)));
-    Err(Error::ask(
-        format!(
-            "line {}: {} may be metered electricity too (if it is not, leave it out of `columns`)",
-            table.line,
-            table.name(first.column)
-        ),
-        suggest::layout(table, &all),
-    ))
+    Ok(doubtful)
+}
+
+/// Whether a column mostly has values while a drawn column has none. A connection rarely draws and feeds in at the same time.
+fn alternates(table: &Candidate<'_>, one: &Series, known: &[Series]) -> bool {
+    let drawn = known.iter().filter(|other| other.flow == Some(Flow::Drawn));
+    drawn.take(8).any(|other| {
+        let pairs = table
+            .numbers(one.column)
+            .into_iter()
+            .zip(table.numbers(other.column));
+        let pairs: Vec<_> = pairs
+            .filter_map(|(own, other)| own.filter(|own| *own != 0.0).zip(other))
+            .collect();
+        pairs.iter().filter(|(_, other)| *other == 0.0).count() * 2 > pairs.len()
+    })
 }
 
 /// `0,412` in a file that separates its columns with commas.
@@ -137,7 +140,7 @@ fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<&'sta
     // under any name.
     let is_described =
         |other: &Series| table.headings[other.column].unit().is_some() && other.quantity.is_some();
-    let is_feed_in = || suggest::alternates(table, one, taken);
+    let is_feed_in = || alternates(table, one, taken);
     let is_suspect = || {
         !taken.iter().all(is_described) || !has(Flow::Drawn) && !table.is_diurnal(one.column) || is_feed_in()
     };
@@ -196,12 +199,13 @@ pub(super) fn list_others(table: &Candidate<'_>, columns: &[usize], notes: &mut 
     empty
 }
 
-/// Asks if the file's name or title mentions gas, water or heat, and no column accounts for that.
+/// If no column accounts for a mention of gas, water or heat: asks about one in a title, and notes one in a name.
 pub(super) fn ask_about_medium(
     table: &Candidate<'_>,
     series: &[Series],
     numeric: &[usize],
     title: &Title,
+    notes: &mut Notes,
 ) -> Result<(), Error> {
     let is_settled = |column: &usize| {
         let heading = &table.headings[*column];
@@ -210,18 +214,26 @@ pub(super) fn ask_about_medium(
             || heading.is_other_medium()
             || heading.obis.is_some()
     };
-    match &title.doubt {
-        Some(doubt)
-            if !numeric.iter().any(is_settled) && series.iter().all(|one| one.flow != Some(Flow::FedIn)) =>
-        {
-            Err(Error::ask(
-                format!(
-                    "{doubt:?} suggests gas, water or heat, which cannot be booked. If {} is electricity",
-                    table.name(series[0].column)
-                ),
-                suggest::layout(table, series),
-            ))
-        }
-        _ => Ok(()),
+    if numeric.iter().any(is_settled) || series.iter().any(|one| one.flow == Some(Flow::FedIn)) {
+        return Ok(());
     }
+    let column = table.name(series[0].column);
+    if let Some(doubt) = &title.doubt {
+        return Err(Error::ask(
+            format!(
+                "{doubt:?} suggests gas, water or heat, which cannot be booked. If {column} is electricity"
+            ),
+            suggest::layout(table, series, &[]),
+        ));
+    }
+    if let Some(name) = &title.medium_in_name {
+        notes.assume(
+            format!("{column} is electricity, although {name:?} mentions gas, water or heat"),
+            &format!(
+                "--layout FILE with columns = {{ {} = \"ignore\" }}",
+                suggest::quoted(&column)
+            ),
+        );
+    }
+    Ok(())
 }

@@ -257,7 +257,7 @@ impl Layout {
             return Err(Error::ask(question, "--flow drawn or --flow fed-in"));
         }
         if !is_day && beside.kinds.is_empty() {
-            leftover::ask_about_medium(table, &series, &numeric, title)?;
+            leftover::ask_about_medium(table, &series, &numeric, title, &mut notes)?;
         }
         if title.is_house && options.meter.is_none() && beside.meter.is_none() {
             notes.assume("each sheet is a meter, named after the sheet", "--meter");

@@ -82,6 +82,8 @@ pub(crate) struct Registers {
     is_delivery_drawn: bool,
     /// Whether some rows are of gas, water or heat.
     has_other_media: bool,
+    /// Whether the table tells media apart, so that hot water or heat is no electric load.
+    pub(super) lists_media: bool,
     /// Whether some rows have a direction and are no forecast.
     has_metered: bool,
     /// Whether the columns name a direction for rows that do not.
@@ -107,7 +109,11 @@ impl Registers {
                 .values()
                 .any(|text| !text.is_ambiguous() && !text.is_derived() && text.flow() == Some(flow))
         };
+        let is_medium = |text: &Heading| text.is_other_medium() && !text.may_be_heater();
         let mut registers = Self {
+            lists_media: texts
+                .values()
+                .any(|text| text.is_electricity() || is_medium(text)),
             said: said.clone(),
             has_default_flow: heading.is_some(),
             has_metered: texts
@@ -187,8 +193,8 @@ impl Registers {
         self.has(row, whole) && self.pairs(row) == (false, false)
     }
 
-    /// What a type of row counts. The error is a kind that names neither electricity nor anything else, beside kinds of other media;
-    /// or a register without a direction that the sample did not have.
+    /// What a type of row counts. The error is the text in doubt: an unknown kind beside kinds of other media, hot water that may be
+    /// an electric load, or a register without a direction that the sample did not have.
     pub(crate) fn counts(&self, row: &RowType) -> Result<Counts, String> {
         let nothing = |what: &String, reason| {
             Ok(Counts::Nothing {
@@ -214,6 +220,9 @@ impl Registers {
         });
         let headings: Vec<(&String, Heading)> = row.texts().map(|text| (text, self.heading(text))).collect();
         for (text, heading) in headings.iter().filter(|(text, _)| said(text).is_none()) {
+            if heading.may_be_heater() && !self.lists_media && stated.is_none() {
+                return Err((*text).clone());
+            }
             let of_register = heading.foreign.filter(|_| **text == row.register);
             if let Some(reason) = of_register.or(heading.other_kind()) {
                 return nothing(text, reason);
@@ -238,6 +247,7 @@ impl Registers {
         let kinds = &headings[usize::from(!row.register.is_empty())..];
         if let Some((kind, _)) = kinds.first()
             && self.has_other_media
+            && self.lists_media
             && stated.is_none()
             && !kinds.iter().any(|(_, heading)| is_electric(heading))
         {

@@ -7,22 +7,20 @@ use super::beside::Beside;
 use super::candidate::Candidate;
 use super::registers::{Counts, Registers, RowType};
 use super::series::Series;
-use super::suggest::{flow_name, quoted};
+use super::suggest::{self, flow_name, quoted};
 use crate::energy::{Flow, Unit};
 use crate::error::Error;
-use crate::foreign::is_volume;
+use crate::foreign::{BATTERY, is_volume};
 use crate::heading::Heading;
 use crate::rank::Measure;
 
-/// With more types of row than this, their daily profiles are not looked at.
-const MOST_PROFILED: usize = 32;
-
-/// Australian retailers name registers by their NEM12 suffix: `B1` and `10309#B1` are fed in.
-fn is_export_suffix(register: &str) -> bool {
-    matches!(
-        register.rsplit('#').next().map(str::as_bytes),
-        Some([b'B', b'1'..=b'9'])
-    )
+/// Australian retailers name registers by their NEM12 suffix: `E1` is drawn, `B1` and `10309#B1` are fed in.
+fn flow_of_suffix(register: &str) -> Option<Flow> {
+    match register.rsplit('#').next()?.as_bytes() {
+        [b'E', b'1'..=b'9'] => Some(Flow::Drawn),
+        [b'B', b'1'..=b'9'] => Some(Flow::FedIn),
+        _ => None,
+    }
 }
 
 /// Whether a column of row types names directions.
@@ -55,6 +53,7 @@ pub(super) fn registers(
         .and_then(|one| one.flow)
         .filter(|flow| series.iter().all(|one| one.flow == Some(*flow)));
     let mut registers = Registers::new(&table.options.registers, &types, heading_flow);
+    registers.lists_media |= beside.units.iter().any(|unit| table.cells(*unit).any(is_volume));
     if let ([one], false) = (series, is_day) {
         registers.gas = gas(table, beside, one);
     }
@@ -77,12 +76,18 @@ pub(super) fn registers(
     note_sums(&registers, &types, notes);
     let has_directions = has_directions(table, beside);
     let needs_flow = series.iter().any(|one| one.flow.is_none());
+    let takes_nothing = types
+        .iter()
+        .all(|row| matches!(registers.counts(row), Ok(Counts::Nothing { .. })));
     let doubt = |row: &RowType| match registers.counts(row) {
         Err(text) => Some((text, "could be electricity or something else")),
         Ok(Counts::Energy { flow: None, .. }) if needs_flow && Heading::read(&row.meter).flow().is_none() => {
             let is_unclear = !row.register.is_empty()
                 || has_directions && !row.kinds.iter().any(|kind| Heading::read(kind).is_electricity());
             is_unclear.then(|| (row.name(), "could be drawn or fed in"))
+        }
+        Ok(Counts::Nothing { what, reason }) if reason == BATTERY && takes_nothing => {
+            Some((what, "is a battery's energy, and the table has nothing else"))
         }
         _ => registers
             .overlapping(row)
@@ -92,39 +97,42 @@ pub(super) fn registers(
         return Ok(registers);
     };
     let mut each = BTreeMap::new();
-    let guess = |row: &RowType| {
-        let is_own = |cells: &[String]| RowType::of(beside, cells) == *row;
-        let is_diurnal = || matches!(series, [one] if types.len() <= MOST_PROFILED && table.is_diurnal_in(one.column, is_own));
-        match is_export_suffix(&row.register) || !is_day && is_diurnal() {
-            true => Flow::FedIn,
-            false => Flow::Drawn,
-        }
-    };
+    let overlapping: BTreeSet<&String> = types
+        .iter()
+        .filter(|row| registers.overlapping(row))
+        .map(|row| &row.meter)
+        .collect();
     for row in &types {
         let (name, meaning) = match registers.counts(row) {
-            Err(text) => (text, "drawn"),
-            Ok(Counts::Energy { flow, .. }) if !registers.overlapping(row) => (
-                row.name(),
-                flow_name(flow.or(heading_flow).unwrap_or_else(|| guess(row))),
+            Err(text) => (text, None),
+            Ok(Counts::Energy { flow, .. }) => {
+                let flow = flow.or(flow_of_suffix(&row.register)).or(heading_flow);
+                (
+                    row.name(),
+                    flow.filter(|_| !overlapping.contains(&row.meter)).map(flow_name),
+                )
+            }
+            Ok(Counts::Nothing { what, reason }) => (
+                what,
+                Some("ignore").filter(|_| reason != BATTERY || !takes_nothing),
             ),
-            Ok(_) => (row.name(), "ignore"),
         };
-        // Another meter's rows of the same name may count.
+        // Another meter's rows of the same name may differ.
         let said = each.entry(name).or_insert(meaning);
-        *said = if *said == "ignore" { meaning } else { said };
+        *said = meaning.filter(|_| *said == meaning);
     }
-    let each: Vec<String> = each
-        .iter()
-        .map(|(name, meaning)| format!("{} = \"{meaning}\"", quoted(name)))
-        .collect();
-    let layout = format!("--layout FILE with registers = {{ {} }}", each.join(", "));
+    let layout = suggest::registers(&each);
     let column = beside
         .register
         .or(beside.kinds.first().copied())
         .unwrap_or_default();
     Err(Error::ask(
         format!("line {}: {text:?} in {} {why}", table.line, table.name(column)),
-        if why.ends_with("fed in") {
+        if why.ends_with("fed in")
+            && !types
+                .iter()
+                .any(|row| flow_of_suffix(&row.register) == Some(Flow::FedIn))
+        {
             format!("--flow drawn if all was drawn, or {layout}")
         } else {
             layout

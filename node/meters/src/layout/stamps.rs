@@ -158,7 +158,7 @@ impl Stamps {
         if let Some(said) = table.options.stamp.or(said) {
             return Ok(said);
         }
-        let names = self.infer(table, at).ok_or_else(|| {
+        let names = self.infer(table).ok_or_else(|| {
             Error::ask(
                 format!(
                     "line {}: {} could be where a value's time starts, or where it ends",
@@ -173,7 +173,7 @@ impl Stamps {
     }
 
     /// A download covers whole days: its first stamp is midnight if it names starts, and a step later if it names ends.
-    fn infer(&self, table: &Candidate<'_>, at: At) -> Option<Names> {
+    fn infer(&self, table: &Candidate<'_>) -> Option<Names> {
         let times = || self.shown.iter().flatten();
         let of_day = |time: &i64| time.rem_euclid(DAY);
         let (first, earliest, latest) = (
@@ -182,11 +182,8 @@ impl Stamps {
             of_day(times().max()?),
         );
         let ends_at_midnight = latest == 0 || !table.sample.is_complete;
-        // Programs that write English headings or UTC mostly name starts, and their files begin at any time.
-        let is_english = ["timestamp", "time", "datetime"]
-            .iter()
-            .any(|word| table.headings[at.time.unwrap_or(at.date)].is(word));
-        let is_from_program = self.is_utc || is_english && !locale::is_european(table);
+        // Programs that write UTC mostly name starts, and their files begin at any time.
+        let is_from_program = self.is_utc && !locale::is_european(table);
         let is_profile = table
             .headings
             .iter()

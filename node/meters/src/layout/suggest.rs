@@ -1,10 +1,13 @@
-//! Layouts that a question suggests as its answer. Followed as they are, they never count energy twice.
+//! Layouts that answer a question.
+//!
+//! An entry is filled in only if the file shows its role. The others are `"?"`, and such a template is refused until it is edited.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::candidate::Candidate;
 use super::series::Series;
 use crate::energy::Flow;
+use crate::options::OPEN;
 
 pub(super) fn quoted(text: &str) -> String {
     toml::Value::from(text).to_string()
@@ -17,25 +20,25 @@ pub(super) fn flow_name(flow: Flow) -> &'static str {
     }
 }
 
-/// `--layout FILE with columns = { … }`, listing exactly these columns.
-pub(super) fn layout(table: &Candidate<'_>, series: &[Series]) -> String {
-    with(table, series, |_| "")
+/// `--layout FILE with columns = { … }`: the `settled` columns, and an open choice for each other column in `open`.
+pub(super) fn layout(table: &Candidate<'_>, settled: &[Series], open: &[usize]) -> String {
+    with(table, settled, open, |_| "")
 }
 
-/// The same, with `more` settings for each column.
+/// The same, with `more` settings for each settled column.
 pub(super) fn with(
     table: &Candidate<'_>,
-    series: &[Series],
+    settled: &[Series],
+    open: &[usize],
     more: impl Fn(&Series) -> &'static str,
 ) -> String {
-    let mut names = BTreeSet::new();
     let mut counts = BTreeMap::<&String, usize>::new();
     for name in &table.names {
         *counts.entry(name).or_default() += 1;
     }
-    let column = |one: &Series| {
-        let name = &table.names[one.column];
-        let is_repeated = counts[name] > 1;
+    let mut roles: BTreeMap<usize, String> = open.iter().map(|column| (*column, quoted(OPEN))).collect();
+    for one in settled {
+        let is_repeated = counts[&table.names[one.column]] > 1;
         let meter = one
             .meter
             .as_deref()
@@ -44,65 +47,40 @@ pub(super) fn with(
             .map(|meter| format!("meter = {}, ", quoted(meter)))
             .unwrap_or_default();
         let flow = flow_name(one.flow.unwrap_or(Flow::Drawn));
-        format!("{} = {{ {meter}flow = \"{flow}\"{} }}", quoted(name), more(one))
-    };
-    let distinct = series.iter().filter(|one| names.insert(&table.names[one.column]));
-    format!(
-        "--layout FILE with columns = {{ {} }}",
-        distinct.map(column).collect::<Vec<_>>().join(", ")
-    )
-}
-
-/// Gives a column a meter of its own, named after its heading.
-pub(super) fn own_meter(table: &Candidate<'_>, one: &Series) -> Series {
-    let label = &table.headings[one.column].label;
-    let name = if label.is_empty() {
-        table.name(one.column)
-    } else {
-        label.clone()
-    };
-    Series {
-        meter: Some(name),
-        ..one.clone()
+        roles.insert(one.column, format!("{{ {meter}flow = \"{flow}\"{} }}", more(one)));
     }
-}
-
-/// The likeliest reading of a column whose direction is unknown, beside columns whose direction is known.
-pub(super) fn guess(table: &Candidate<'_>, one: &Series, known: &[Series]) -> Series {
-    let has = |flow: Flow| {
-        known
-            .iter()
-            .any(|other| other.meter == one.meter && other.flow == Some(flow))
-    };
-    let is_fed_in = table.is_diurnal(one.column) || alternates(table, one, known);
-    let flow = one
-        .flow
-        .unwrap_or(if is_fed_in { Flow::FedIn } else { Flow::Drawn });
-    let one = Series {
-        flow: Some(flow),
-        ..one.clone()
-    };
-    if has(flow) || known.is_empty() && one.meter.is_none() {
-        own_meter(table, &one)
-    } else {
-        one
-    }
-}
-
-/// Whether a column mostly has values while a drawn column has none. A connection rarely draws and feeds in at the same time.
-pub(super) fn alternates(table: &Candidate<'_>, one: &Series, known: &[Series]) -> bool {
-    let mut drawn = known
+    let mut names = BTreeSet::new();
+    roles.retain(|column, _| names.insert(&table.names[*column]));
+    let entries = roles
         .iter()
-        .filter(|other| other.flow == Some(Flow::Drawn))
-        .take(8);
-    drawn.any(|other| {
-        let pairs = table
-            .numbers(one.column)
-            .into_iter()
-            .zip(table.numbers(other.column));
-        let pairs: Vec<_> = pairs
-            .filter_map(|(own, other)| own.filter(|own| *own != 0.0).zip(other))
-            .collect();
-        pairs.iter().filter(|(_, other)| *other == 0.0).count() * 2 > pairs.len()
-    })
+        .map(|(column, role)| (table.names[*column].as_str(), role.as_str()));
+    let help = "{ flow = \"drawn\" }, { flow = \"fed-in\" } or \"ignore\". Columns add up, so ignore parts of another column; \
+        for a separate meter, add meter = \"NAME\"";
+    option("columns", entries, help)
+}
+
+/// `--layout FILE with registers = { … }`; `None` is an open choice.
+pub(super) fn registers(meanings: &BTreeMap<String, Option<&str>>) -> String {
+    let roles: Vec<String> = meanings
+        .values()
+        .map(|meaning| quoted(meaning.unwrap_or(OPEN)))
+        .collect();
+    let entries = meanings
+        .keys()
+        .map(String::as_str)
+        .zip(roles.iter().map(String::as_str));
+    let help = "\"drawn\", \"fed-in\" or \"ignore\". Registers add up, so ignore parts of another register";
+    option("registers", entries, help)
+}
+
+fn option<'a>(key: &str, entries: impl Iterator<Item = (&'a str, &'a str)> + Clone, help: &str) -> String {
+    let open = quoted(OPEN);
+    let comment = match entries.clone().any(|(_, role)| role == open) {
+        true => format!(" # replace each {open} with {help}"),
+        false => String::new(),
+    };
+    let entries: Vec<String> = entries
+        .map(|(name, role)| format!("{} = {role}", quoted(name)))
+        .collect();
+    format!("--layout FILE with {key} = {{ {} }}{comment}", entries.join(", "))
 }

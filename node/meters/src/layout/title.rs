@@ -29,8 +29,10 @@ pub(crate) struct Title {
     sheet_is_other: Option<&'static str>,
     /// The title says that the next table is of gas, water or heat.
     is_other_medium: bool,
-    /// A file name or a title that mentions gas, water or heat, and may be a company's.
+    /// A title that mentions gas, water or heat.
     pub(super) doubt: Option<String>,
+    /// The name of the file or of a company, if it mentions them.
+    pub(super) medium_in_name: Option<String>,
     /// What earlier tables have settled.
     pub(super) mark: Option<Mark>,
     pub(super) order: Option<DateOrder>,
@@ -50,7 +52,7 @@ impl Title {
     pub(crate) fn of_file(name: &str) -> Self {
         let stem = crate::stem(name);
         Self {
-            doubt: mentions_other_medium(&stem).then_some(stem),
+            medium_in_name: Heading::read(&stem).is_other_medium().then_some(stem),
             ..Self::default()
         }
     }
@@ -112,6 +114,7 @@ impl Title {
             columns,
             label: self.label.clone(),
             doubt: self.doubt.clone(),
+            medium_in_name: self.medium_in_name.clone(),
             zone: self.zone.clone(),
             ..*self
         }
@@ -175,8 +178,11 @@ impl Title {
             let medium = Heading::read(&cell);
             self.is_other_medium = medium.is_other_medium() && medium.word_count() <= 2
                 || self.is_other_medium && !medium.is_electricity();
-        } else if is_alone && mentions_other_medium(&cell) {
-            self.doubt = Some(cell.clone());
+        } else if is_alone && Heading::read(&cell).is_other_medium() {
+            match words.iter().any(|word| COMPANY.contains(&word.as_str())) {
+                true => self.medium_in_name = Some(cell.clone()),
+                false => self.doubt = Some(cell.clone()),
+            }
         }
         if is_meter {
             (self.meter, self.is_house) = (Some(cell), false);
@@ -226,11 +232,8 @@ impl Title {
     }
 }
 
-/// British Gas sells electricity too.
-fn mentions_other_medium(text: &str) -> bool {
-    let heading = Heading::read(text);
-    heading.is_other_medium() && !heading.is("british")
-}
+/// Words in the names of companies: British Gas sells electricity too.
+const COMPANY: &[&str] = &["british", "company", "gmbh", "ag", "inc", "ltd", "stadtwerke"];
 
 fn said(row: &Row) -> impl Iterator<Item = (usize, &str)> {
     let cells = row.cells.iter().enumerate();

@@ -139,7 +139,7 @@ impl Reader<'_, '_> {
         let step = own.step.or(outer.step);
         let span = match (own.start, outer.start.zip(step), own.or(outer).instant()) {
             (Some(from), ..) => {
-                let clock = self.clock(&[Some(from), own.end], quantity)?;
+                let clock = self.clock(&[Some(from), own.end])?;
                 time::seconds(from, item.last_end, &clock).and_then(|start| match own.end {
                     Some(until) => Some((start, time::end(start, from, until, &clock)?)),
                     None => Some((start, start + step?)),
@@ -147,7 +147,7 @@ impl Reader<'_, '_> {
             }
             (None, Some((first, step)), _) if own.end.is_none() && own.instant().is_none() => {
                 self.message.has_positions = true;
-                let clock = self.clock(&[Some(first), outer.end], quantity)?;
+                let clock = self.clock(&[Some(first), outer.end])?;
                 let start = time::seconds(first, None, &clock).map(|first| first + item.count * step);
                 let last = outer.end.and_then(|end| time::seconds(end, start, &clock));
                 if start.zip(last).is_some_and(|(start, last)| start >= last) {
@@ -156,7 +156,7 @@ impl Reader<'_, '_> {
                 start.map(|start| (start, start + step))
             }
             (None, _, Some(at)) if is_counter => {
-                let clock = self.clock(&[Some(at)], quantity)?;
+                let clock = self.clock(&[Some(at)])?;
                 let after = item.last_end.map(|last| last + 1);
                 return Ok(Ok(time::seconds(at, after, &clock).map(|at| (at, at))));
             }
@@ -169,8 +169,8 @@ impl Reader<'_, '_> {
             .ok_or_else(|| "it has no start before its end".to_owned()))
     }
 
-    /// The clock for these times; asks if one has no offset.
-    fn clock(&mut self, moments: &[Option<Moment>], quantity: &Quantity) -> Result<Clock, Error> {
+    /// The clock for these times.
+    fn clock(&mut self, moments: &[Option<Moment>]) -> Result<Clock, Error> {
         const FLAG: &str = "--time-zone, as in --time-zone Europe/Berlin or --time-zone UTC";
         let is_local = moments
             .iter()
@@ -184,11 +184,11 @@ impl Reader<'_, '_> {
                     .map_err(|_| Error::ask(format!("no time zone is called {name:?}"), FLAG))?
             }
             (None, None) => {
-                let line = quantity.segment.number;
-                return Err(Error::ask(
-                    format!("line {line}: the times have no offset from UTC"),
-                    FLAG,
-                ));
+                "UTC".clone_into(&mut self.out.report.zone);
+                self.out
+                    .report
+                    .assume("times without an offset are UTC", "--time-zone");
+                TimeZone::UTC
             }
         };
         Ok(Clock::new(zone))

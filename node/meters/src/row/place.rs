@@ -170,7 +170,9 @@ impl Places {
         };
         let (flow, basis) = match (of_row, series.flow, by_name) {
             (Some(flow), ..) if is_stated => (flow, Basis::Stated),
-            (None, Some(flow), _) if series.is_flow_stated => (flow, Basis::Stated),
+            (_, Some(flow), _) if series.is_flow_stated && of_row.is_none_or(|own| own == flow) => {
+                (flow, Basis::Stated)
+            }
             (Some(flow), ..) | (None, Some(flow), _) if Heading::read(name).is_ambiguous() => {
                 (flow, Basis::Ambiguous)
             }

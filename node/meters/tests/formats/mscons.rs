@@ -140,8 +140,10 @@ fn values_of_a_balancing_group_belong_to_no_meter() {
 }
 
 #[test]
-fn times_without_an_offset_need_a_zone() {
-    assert_refused(file("ms-203.edi"), "--time-zone");
+fn times_without_an_offset_are_utc_unless_a_zone_is_given() {
+    let utc = read(file("ms-203.edi"), "");
+    assert_eq!((utc.flows(), &*utc.summary.zone), (TWO.to_vec(), "UTC"));
+    utc.assert_note("times without an offset are UTC (otherwise say --time-zone)");
     let berlin = "time_zone = 'Europe/Berlin'";
     assert_eq!(
         read(file("ms-203.edi"), berlin).flows(),

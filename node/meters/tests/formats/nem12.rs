@@ -82,6 +82,13 @@ fn a_truncated_file_is_refused() {
 }
 
 #[test]
+fn the_days_before_a_missing_end_record_can_be_taken_with_skip_bad() {
+    let cut = edit(&nem12(&stream("E1", "0.5", "A")), "900\n", "");
+    let read = crate::support::try_read("a.csv", cut.as_bytes(), "").expect("only a bad row");
+    assert_eq!((read.totals(), read.summary.bad_rows), ((24_000, 0), 1));
+}
+
+#[test]
 fn a_file_saved_by_a_spreadsheet_is_read() {
     let day = nem12(&stream("E1", "0.5", "A"));
     let quoted: String = day
