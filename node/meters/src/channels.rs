@@ -359,15 +359,3 @@ impl ObisFields {
         }
     }
 }
-
-impl Decimal {
-    /// A number of a machine format: a decimal point and no thousands separators.
-    pub(crate) fn plain(text: &str) -> Option<Self> {
-        let is_plain = |byte: u8| byte.is_ascii_digit() || b".+-eE".contains(&byte);
-        Self::parse(text, crate::number::Mark::Point).filter(|_| text.bytes().all(is_plain))
-    }
-
-    pub(crate) fn is_zero(self) -> bool {
-        self.times(1_000_000_000) == Some(0)
-    }
-}

@@ -131,11 +131,11 @@ impl<'a> Collector<'a> {
         estimated: bool,
         line: u64,
     ) -> Result<(), Twice> {
-        self.too_large = self
-            .too_large
-            .take()
-            .or_else(|| self.spread.add(end - start).err());
         if self.too_large.is_some() {
+            return Ok(());
+        }
+        if let Err(error) = self.spread.add(end - start) {
+            self.too_large = Some(error);
             return Ok(());
         }
         let series = &mut self.series[series];

@@ -23,14 +23,21 @@ impl Epochs {
     /// Marks one; `false` if it was marked before.
     pub(crate) fn mark(&mut self, epoch: i64) -> bool {
         let bit = 1 << epoch.rem_euclid(64);
-        let word = self.words.entry(epoch.div_euclid(64)).or_default();
+        let word = match self.words.last_entry() {
+            // Most files are in order of time.
+            Some(last) if *last.key() == epoch.div_euclid(64) => last.into_mut(),
+            _ => self.words.entry(epoch.div_euclid(64)).or_default(),
+        };
         let is_new = *word & bit == 0;
         *word |= bit;
         is_new
     }
 
     pub(crate) fn has(&self, epoch: i64) -> bool {
-        let word = self.words.get(&epoch.div_euclid(64));
+        let word = match self.words.last_key_value() {
+            Some((last, word)) if *last == epoch.div_euclid(64) => Some(word),
+            _ => self.words.get(&epoch.div_euclid(64)),
+        };
         word.is_some_and(|word| word >> epoch.rem_euclid(64) & 1 == 1)
     }
 

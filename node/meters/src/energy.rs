@@ -1,6 +1,6 @@
 //! Energy, exactly, and how it falls into quarter-hours.
 
-use crate::number::{Decimal, divide_rounded};
+use crate::number::{Decimal, divide_rounded, to_f64};
 pub use crate::unit::Unit;
 
 /// Length of an epoch in seconds: the market's quarter-hour.
@@ -36,10 +36,13 @@ impl Energy {
 
     /// In watt-hours, for sums that people read.
     pub(crate) fn lossy(self) -> f64 {
-        self.0 as f64 / WATT_HOUR as f64
+        to_f64(self.0) / WATT_HOUR as f64
     }
 
     fn part(self, of: i64, total: i64) -> Self {
+        if of == total {
+            return self;
+        }
         Self(divide_rounded(self.0 * i128::from(of), i128::from(total)))
     }
 }

@@ -51,12 +51,19 @@ impl Mark {
     }
 }
 
+/// Whether a cell begins and ends with a digit. Most do, and need no trimming.
+fn is_bare(cell: &str) -> bool {
+    let bytes = cell.as_bytes();
+    bytes.first().is_some_and(u8::is_ascii_digit) && bytes.last().is_some_and(u8::is_ascii_digit)
+}
+
 /// Whether a cell says anything: `-` and `NULL` don't.
 pub(crate) fn is_said(cell: &str) -> bool {
-    !matches!(
-        cell.trim(),
-        "" | "-" | "--" | "NULL" | "null" | "NaN" | "nan" | "n/a" | "N/A" | "#N/A"
-    )
+    is_bare(cell)
+        || !matches!(
+            cell.trim(),
+            "" | "-" | "--" | "NULL" | "null" | "NaN" | "nan" | "n/a" | "N/A" | "#N/A"
+        )
 }
 
 /// Whether a cell of a column of values has something in it. Portals have many ways to write that a value is missing.
@@ -81,6 +88,9 @@ pub(crate) fn is_present(cell: &str) -> bool {
         "unknown",
         "unavailable",
     ];
+    if is_bare(cell) {
+        return true;
+    }
     let cell = cell.trim();
     cell.starts_with(|c: char| c.is_ascii_digit())
         || is_said(cell) && !MISSING.iter().any(|missing| cell.eq_ignore_ascii_case(missing))
@@ -88,6 +98,9 @@ pub(crate) fn is_present(cell: &str) -> bool {
 
 /// The number in a cell, and the unit of energy behind it: `0.412 kWh`, `="0,412"`.
 pub(crate) fn split_unit(cell: &str) -> (&str, Option<Unit>) {
+    if is_bare(cell) {
+        return (cell, None);
+    }
     let cell = cell.trim().trim_start_matches('=').trim_matches(['"', '\'']);
     let number = cell.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let suffix = Some(&cell[number.len()..]).filter(|suffix| (1..=3).contains(&suffix.len()));
@@ -118,7 +131,7 @@ impl Decimal {
     /// Reads a number with this decimal mark. Spaces, apostrophes and the other mark may group the digits.
     pub(crate) fn parse(text: &str, mark: Mark) -> Option<Self> {
         let text = text.trim();
-        let (text, exponent) = match text.find(['e', 'E']) {
+        let (text, exponent) = match text.bytes().position(|byte| matches!(byte, b'e' | b'E')) {
             Some(at) => (&text[..at], text[at + 1..].parse::<i32>().ok()?),
             None => (text, 0),
         };
@@ -176,9 +189,19 @@ impl Decimal {
         })
     }
 
+    /// A number of a machine format: a decimal point and no thousands separators.
+    pub(crate) fn plain(text: &str) -> Option<Self> {
+        let is_plain = |byte: u8| byte.is_ascii_digit() || b".+-eE".contains(&byte);
+        Self::parse(text, Mark::Point).filter(|_| text.bytes().all(is_plain))
+    }
+
+    pub(crate) fn is_zero(self) -> bool {
+        self.mantissa == 0
+    }
+
     /// For comparisons that tolerate rounding.
     pub(crate) fn lossy(self) -> f64 {
-        self.mantissa as f64 / 10_f64.powi(i32::try_from(self.scale).unwrap_or(i32::MAX))
+        to_f64(self.mantissa) / 10_f64.powi(i32::try_from(self.scale).unwrap_or(i32::MAX))
     }
 
     /// `self × 10^power`.
@@ -202,6 +225,15 @@ impl Decimal {
             scale: self.scale + other.scale,
         })
     }
+}
+
+/// Converts through `i64` where it fits, which is one instruction instead of a library call.
+pub(crate) fn to_f64(number: i128) -> f64 {
+    #[cold]
+    fn wide(number: i128) -> f64 {
+        number as f64
+    }
+    i64::try_from(number).map_or_else(|_| wide(number), |number| number as f64)
 }
 
 /// `a / b`, halves away from zero; `b` is positive.

@@ -34,7 +34,11 @@ impl Recent {
     pub(crate) const MOST: usize = 1 << 20;
 
     pub(crate) fn remember(&mut self, span: (i64, i64), amount: Energy) {
-        let block = self.blocks.entry(span.0.div_euclid(BLOCK)).or_default();
+        let day = span.0.div_euclid(BLOCK);
+        let block = match self.blocks.last_entry() {
+            Some(last) if *last.key() == day => last.into_mut(),
+            _ => self.blocks.entry(day).or_default(),
+        };
         block.push(entry(span, amount));
     }
 

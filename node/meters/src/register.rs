@@ -136,7 +136,7 @@ impl Register {
     ) -> Result<(), &'static str> {
         let layout = out.layout;
         // Some fill the hour that the clocks skip with zeros.
-        let is_zero = reading.number.lossy() == 0.0;
+        let is_zero = reading.number.is_zero();
         let is_skipped = |local: DateTime| local.hour() < 5 && layout.clock.is_skipped(local);
         let (mut is_filler, mut ends_at_change) = (false, false);
         match reading.stamp {

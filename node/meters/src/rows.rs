@@ -27,7 +27,8 @@ impl Row {
     }
 }
 
-type Source<'a> = Box<dyn Iterator<Item = Result<Row, Error>> + 'a>;
+/// Overwrites a row with the next one; `false` at the end.
+type Source<'a> = Box<dyn FnMut(&mut Row) -> Result<bool, Error> + 'a>;
 
 /// The rows of a file, within the limits.
 pub(crate) struct Rows<'a> {
@@ -39,7 +40,11 @@ pub(crate) struct Rows<'a> {
 }
 
 impl<'a> Rows<'a> {
-    pub(crate) fn new(source: impl Iterator<Item = Result<Row, Error>> + 'a) -> Self {
+    pub(crate) fn new(mut rows: impl Iterator<Item = Result<Row, Error>> + 'a) -> Self {
+        Self::of_source(move |row| Ok(rows.next().transpose()?.map(|next| *row = next).is_some()))
+    }
+
+    fn of_source(source: impl FnMut(&mut Row) -> Result<bool, Error> + 'a) -> Self {
         Self {
             source: Box::new(source),
             count: 0,
@@ -53,9 +58,15 @@ impl<'a> Rows<'a> {
     }
 
     pub(crate) fn next(&mut self) -> Result<Option<Row>, Error> {
-        let Some(row) = self.source.next().transpose()? else {
-            return Ok(None);
-        };
+        let mut row = Row::default();
+        Ok(self.read(&mut row)?.then_some(row))
+    }
+
+    /// Overwrites `row` with the next one, reusing its strings; `false` at the end.
+    pub(crate) fn read(&mut self, row: &mut Row) -> Result<bool, Error> {
+        if !(self.source)(row)? {
+            return Ok(false);
+        }
         self.count += 1;
         limits::ROWS.check(self.count)?;
         if row
@@ -71,7 +82,7 @@ impl<'a> Rows<'a> {
             self.text_rows += 1;
             limits::TEXT_ROWS.check(self.text_rows)?;
         }
-        Ok(Some(row))
+        Ok(true)
     }
 }
 
@@ -100,7 +111,7 @@ fn delimited<'a>(mut text: impl Read + 'a, separator: fn(&[u8]) -> u8) -> Result
         .from_reader(std::io::Cursor::new(start).chain(text).take(0));
     let mut record = ByteRecord::new();
     let mut empty_cells = 0_usize;
-    let mut next = move || {
+    Ok(Rows::of_source(move |row| {
         reader.get_mut().set_limit(limits::LINE.max + 1);
         let is_read = reader
             .read_byte_record(&mut record)
@@ -116,17 +127,15 @@ fn delimited<'a>(mut text: impl Read + 'a, separator: fn(&[u8]) -> u8) -> Result
         }
         // One cell represents an empty row, however wide it is.
         let width = if is_blank { 1 } else { record.len() };
-        Ok(is_read.then(|| Row {
-            line: line(&record, reader.position().line(), returns),
-            cells: record
-                .iter()
-                .take(width)
-                .map(|cell| decoded(cell, letters))
-                .collect(),
-            sheet: None,
-        }))
-    };
-    Ok(Rows::new(std::iter::from_fn(move || next().transpose())))
+        row.cells.resize(width, String::new());
+        for (text, cell) in row.cells.iter_mut().zip(&record) {
+            decode(cell, letters, text);
+        }
+        if is_read {
+            (row.line, row.sheet) = (line(&record, reader.position().line(), returns), None);
+        }
+        Ok(is_read)
+    }))
 }
 
 /// The line that a record begins with, when the reader has counted `until` so many. It skips empty lines before a record, and counts the
@@ -160,10 +169,10 @@ fn letters(start: &[u8]) -> &'static Encoding {
     }
 }
 
-fn decoded(cell: &[u8], letters: &'static Encoding) -> String {
+fn decode(cell: &[u8], letters: &'static Encoding, into: &mut String) {
     match std::str::from_utf8(cell) {
-        Ok(text) => text.trim_start_matches('\u{feff}').to_owned(),
-        Err(_) => letters.decode_without_bom_handling(cell).0.into_owned(),
+        Ok(text) => text.trim_start_matches('\u{feff}').clone_into(into),
+        Err(_) => *into = letters.decode_without_bom_handling(cell).0.into_owned(),
     }
 }
 

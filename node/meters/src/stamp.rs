@@ -1,5 +1,7 @@
 //! Dates and times as people write them, and the moment that they mean on a local clock.
 
+use std::cell::Cell;
+
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 use jiff::{Span, Timestamp};
@@ -345,11 +347,24 @@ fn offset(scan: &mut Scanner<'_>) -> Option<Option<Offset>> {
 /// What a local clock shows twice, or never, in the nights when it is changed.
 pub(crate) struct Clock {
     zone: TimeZone,
+    /// The last lookup: all values of a row have the same time.
+    last: Cell<Option<Lookup>>,
+}
+
+#[derive(Clone, Copy)]
+struct Lookup {
+    local: DateTime,
+    offset: AmbiguousOffset,
+    /// Unix seconds of its first occurrence.
+    seconds: Option<i64>,
 }
 
 impl Clock {
     pub(crate) fn new(zone: TimeZone) -> Self {
-        Self { zone }
+        Self {
+            zone,
+            last: Cell::new(None),
+        }
     }
 
     pub(crate) fn zone(&self) -> &TimeZone {
@@ -362,32 +377,43 @@ impl Clock {
         self.zone.to_offset(at).seconds().into()
     }
 
+    fn look_up(&self, local: DateTime) -> Lookup {
+        self.last
+            .get()
+            .filter(|last| last.local == local)
+            .unwrap_or_else(|| {
+                let ambiguous = self.zone.to_ambiguous_timestamp(local);
+                let lookup = Lookup {
+                    local,
+                    offset: ambiguous.offset(),
+                    seconds: ambiguous.compatible().ok().map(Timestamp::as_second),
+                };
+                self.last.set(Some(lookup));
+                lookup
+            })
+    }
+
     /// Whether the clock shows this time twice.
     pub(crate) fn is_twice(&self, local: DateTime) -> bool {
-        matches!(
-            self.zone.to_ambiguous_timestamp(local).offset(),
-            AmbiguousOffset::Fold { .. }
-        )
+        matches!(self.look_up(local).offset, AmbiguousOffset::Fold { .. })
     }
 
     /// Whether the clock never shows this time, because it was put forward.
     pub(crate) fn is_skipped(&self, local: DateTime) -> bool {
-        matches!(
-            self.zone.to_ambiguous_timestamp(local).offset(),
-            AmbiguousOffset::Gap { .. }
-        )
+        matches!(self.look_up(local).offset, AmbiguousOffset::Gap { .. })
     }
 
     /// Unix seconds of a local time, of its second coming if so.
     pub(crate) fn seconds(&self, local: DateTime, second: bool) -> Option<i64> {
-        let ambiguous = self.zone.to_ambiguous_timestamp(local);
-        let moment: Timestamp = if second {
-            ambiguous.later()
-        } else {
-            ambiguous.compatible()
+        let first = self.look_up(local);
+        if !second || matches!(first.offset, AmbiguousOffset::Unambiguous { .. }) {
+            return first.seconds;
         }
-        .ok()?;
-        Some(moment.as_second())
+        self.zone
+            .to_ambiguous_timestamp(local)
+            .later()
+            .ok()
+            .map(Timestamp::as_second)
     }
 }
 

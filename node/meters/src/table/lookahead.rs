@@ -17,11 +17,15 @@ struct Packed {
 }
 
 impl Packed {
-    fn new(mut row: Row) -> Self {
-        let cells = std::mem::take(&mut row.cells);
+    fn new(row: &Row) -> Self {
+        let cells = &row.cells;
         let length = |cell: &String| u32::try_from(cell.len()).unwrap_or(0);
         Self {
-            row,
+            row: Row {
+                line: row.line,
+                cells: Vec::new(),
+                sheet: row.sheet.clone(),
+            },
             text: cells.concat().into(),
             lengths: cells.iter().map(length).collect(),
         }
@@ -72,7 +76,7 @@ impl<'a> Lookahead<'a> {
             packed.unpack(row);
             return Ok(true);
         }
-        Ok(self.rows.next()?.map(|next| *row = next).is_some())
+        self.rows.read(row)
     }
 
     /// Bytes that all scans have visited so far.
@@ -91,11 +95,11 @@ impl<'a> Lookahead<'a> {
             }
         }
         while self.bytes < WINDOW {
-            let Some(row) = self.rows.next()? else {
+            if !self.rows.read(&mut row)? {
                 return Ok(true);
-            };
+            }
             let goes_on = visit(&row);
-            let packed = Packed::new(row);
+            let packed = Packed::new(&row);
             self.bytes += packed.size();
             self.scanned += packed.size();
             self.ahead.push_back(packed);

@@ -24,6 +24,26 @@ struct Seen {
     kinds: u8,
 }
 
+impl Seen {
+    /// Whether a cell is an unsigned number that can add nothing: the texts are full, and its mark has been proved. This spares
+    /// most cells the full look.
+    fn has_number_like(&self, cell: &str) -> bool {
+        let mut others = cell.bytes().filter(|byte| !byte.is_ascii_digit());
+        self.texts.len() >= TEXTS
+            && match (others.next(), others.next()) {
+                (None, _) => cell.len() != 2,
+                _ if cell.len() == 2 => false,
+                (Some(b','), None) => self.kinds & PROVES_COMMA != 0,
+                (Some(b'.'), None) => self.kinds & PROVES_POINT != 0,
+                _ => false,
+            }
+    }
+}
+
+/// Two of the bits of [`kinds`].
+const PROVES_COMMA: u8 = 1 << 5;
+const PROVES_POINT: u8 = 1 << 4;
+
 /// One bit for each property of a cell that settles a question about its column.
 fn kinds(cell: &str) -> u8 {
     let cell = cell.trim();
@@ -71,6 +91,9 @@ pub(super) fn survey(rows: &mut Lookahead<'_>, heading: &Row, stamp: usize) -> R
             .zip(&row.cells)
             .filter(|(_, cell)| is_said(cell))
         {
+            if seen.has_number_like(cell) {
+                continue;
+            }
             let kinds = kinds(cell);
             is_new |= kinds & !seen.kinds != 0 && cells < 2 * CELLS;
             seen.kinds |= kinds;
