@@ -1,90 +1,44 @@
-//! Files of metered energy, as grid operators, meters and research give them, read into watt-hours a quarter-hour.
+//! Reads meter files of grid operators, devices and research into watt-hours per quarter-hour.
 //!
-//! ```text
-//! bytes ─ format ─┬─ CSV, spreadsheet ─ rows ─ layout (what the columns are) ─ register (when each value was) ─┐
-//!    (or archive) └─ MSCONS, NEM12, Green Button, SDAT, ConsumptionRecord ─ channels (each energy once) ───────┴─ collect ─ values
-//! ```
+//! The modules are layers, and each uses only those below it:
 //!
-//! What always holds: a file is read once, from its beginning, in bounded memory (`limits`);
-//! amounts stay exact until all that falls into a quarter-hour is added up; where two readings are
-//! possible, the answer is [`Error::Ask`] and never a guess.
+//! | module | job |
+//! | --- | --- |
+//! | `file` | detects the format and opens archives |
+//! | `table`, `formats` | read tables, and the standard formats |
+//! | `layout` | detects what a table's columns mean |
+//! | [`overlap`] | compares the values of several sources |
+//! | `input`, `output` | parse CSV, workbooks, XML and EDIFACT; collect, round and report values |
+//! | `heading`, `options`, `base` | interpret headings; the user's options; numbers, times and errors |
 //!
-//! Absent on purpose: the ledger, HTTP, and any opinion on whose meter it is.
+//! A file is read in one pass and in bounded memory. Amounts stay exact until a quarter-hour is complete. An ambiguous file
+//! gives [`Error::Ask`].
 
-mod archive;
-mod booking;
-mod channels;
-mod collect;
-mod consumption_record;
-mod covered;
-mod edifact;
-mod energy;
-mod error;
+mod base;
+mod compat;
 mod file;
-mod foreign;
-mod format;
-mod green_button;
+mod formats;
 mod heading;
-mod known;
+mod input;
 mod layout;
-mod limits;
-mod mscons;
-mod nem12;
-mod number;
-mod obis;
 mod options;
+mod output;
 pub mod overlap;
-mod profile;
-mod quantity;
-mod rank;
-mod recent;
-mod register;
-mod report;
-mod rounding;
-mod row;
-mod rows;
-mod sdat;
-mod sheet;
-mod stamp;
-mod summary;
 mod table;
-mod unit;
-mod xml;
-mod zipped;
-mod zone;
 
 use std::io::Read;
-use std::sync::Arc;
 
-pub use covered::{Clock, Covered};
-pub use energy::{EPOCH_SECONDS, Unit};
-pub use error::{Error, Problem};
-pub use heading::{Flow, Names};
-pub use number::Mark;
-pub use options::{Column, Options, Role, Says, Values};
-pub use report::{Assumption, Report, Skipped};
-pub use stamp::DateOrder;
-pub use summary::Summary;
-
-/// What a meter counted in one quarter-hour.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Value {
-    /// The meter's id, as the file has it.
-    #[serde(rename = "meterId")]
-    pub meter: Arc<str>,
-    /// `floor(unix seconds / 900)`
-    pub epoch: u64,
-    /// Watt-hours drawn from the grid; negative if fed in.
-    pub drawn: i64,
-    /// What the file calls it.
-    pub label: Arc<str>,
-    /// Whether it was measured so, or worked out from a longer time or a substitute.
-    pub estimated: bool,
-    /// The line that it stands in; the first of several.
-    #[serde(skip)]
-    pub line: u64,
-}
+pub use base::energy::{EPOCH_SECONDS, Flow, Unit};
+pub use base::error::{Error, Problem};
+pub use base::number::DecimalMark;
+pub use base::timestamp::{DateOrder, IntervalLabel};
+#[doc(hidden)]
+pub use compat::*;
+pub use options::{Column, Options, RegisterKind, Role, Values};
+pub use output::Value;
+pub use output::coverage::{Clock, Coverage};
+pub use output::report::{Assumption, Report, Skipped};
+pub use output::summary::Summary;
 
 /// Reads a file. Each value is passed to `sink` as soon as its quarter-hour is complete; invalid rows are listed in the report.
 /// `name` is the file's name: its stem is the meter's id unless the file or the options have one.
@@ -105,10 +59,4 @@ pub fn read(
     sink: &mut dyn FnMut(Value),
 ) -> Result<Summary, Error> {
     read_report(name, input, options, sink).map(|report| report.summary)
-}
-
-fn stem(name: &str) -> String {
-    std::path::Path::new(name)
-        .file_stem()
-        .map_or_else(|| name.to_owned(), |stem| stem.to_string_lossy().into_owned())
 }

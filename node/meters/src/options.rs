@@ -1,14 +1,13 @@
-//! What a user says of a file that the file doesn't.
+//! The user's options; as TOML, a layout.
 
 use std::collections::BTreeMap;
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
-use crate::energy::Unit;
-use crate::heading::{Flow, Names};
-use crate::number::Mark;
-use crate::stamp::DateOrder;
+use crate::base::energy::{Flow, Unit};
+use crate::base::number::DecimalMark;
+use crate::base::timestamp::{DateOrder, IntervalLabel};
 
 /// What decides where a file can be read in two ways. As TOML, this is a layout of one's own.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -20,13 +19,13 @@ pub struct Options {
     #[serde(skip)]
     pub usual_zone: Option<String>,
     /// What a stamp names: where its time starts, or where it ends.
-    pub stamp: Option<Names>,
+    pub stamp: Option<IntervalLabel>,
     /// Minutes that one value covers.
     pub step_minutes: Option<u16>,
     /// Which part of `03/04/2026` is the day.
     pub dates: Option<DateOrder>,
     /// The mark before fractions.
-    pub decimal: Option<Mark>,
+    pub decimal: Option<DecimalMark>,
     /// What the numbers are.
     pub unit: Option<Unit>,
     /// Which way energy flowed where nothing says so.
@@ -44,7 +43,7 @@ pub struct Options {
     pub columns: BTreeMap<String, Column>,
     /// What rows count, by their register, their type or their meter.
     #[serde(deserialize_with = "entries")]
-    pub registers: BTreeMap<String, Says>,
+    pub registers: BTreeMap<String, RegisterKind>,
 }
 
 /// An entry of a suggested layout that the user has to choose.
@@ -67,10 +66,10 @@ fn entries<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
     BTreeMap::deserialize(input)?.into_iter().map(entry).collect()
 }
 
-/// What a register counts.
+/// The direction of a register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Says {
+pub enum RegisterKind {
     /// Energy from the grid
     Drawn,
     /// Energy into the grid

@@ -1,4 +1,4 @@
-//! What is inferred is stated with its option, and what the numbers contradict is asked.
+//! Inferences are reported with their option; contradicting data gives a question.
 
 use crate::support::{JUNE, clock, kwh, load, quarters, question, read, read_as_suggested, surplus};
 

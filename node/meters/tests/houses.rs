@@ -1,4 +1,4 @@
-//! Exports of inverters and energy managers: which way energy flowed, and what belongs together.
+//! Exports of inverters and energy managers: directions and consistent pairs of columns.
 
 use meters::{Error, Options, Summary, Value};
 

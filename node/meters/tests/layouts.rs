@@ -1,4 +1,4 @@
-//! Tables in layouts that are in use, with made-up values, and what they come to.
+//! Common table layouts, with made-up values.
 
 use meters::{Error, Options, Summary, Value};
 
@@ -217,9 +217,9 @@ fn bad_rows_are_named_and_the_others_read() {
     assert_eq!(
         problems,
         [
-            "line 3: \"kaputt\" in Verbrauch (kWh) is no number like 1234,5",
-            "line 4: \"01.06.2026 00:75\" is no time",
-            "line 6: the quarter-hour from 2026-05-31T22:30:00Z has a value of the same meter further up",
+            "line 3: \"kaputt\" in Verbrauch (kWh) is not a number like 1234,5",
+            "line 4: \"01.06.2026 00:75\" is not a valid time",
+            "line 6: the quarter-hour from 2026-05-31T22:30:00Z has a value of the same meter in an earlier row",
         ]
     );
 }

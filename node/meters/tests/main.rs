@@ -1,4 +1,4 @@
-//! Meter files as their readers' callers see them.
+//! Tests of the meter reader's public API.
 
 mod accounted;
 mod assumed;

@@ -1,4 +1,4 @@
-//! What portals and people put into tables beside a time and a number: codes, shares, sums, other tables, other clocks.
+//! Portal tables with codes, shares, sums, several tables and time zones.
 
 use meters::{Error, Options, Summary, Value};
 

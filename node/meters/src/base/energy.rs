@@ -1,7 +1,7 @@
-//! Energy, exactly, and how it falls into quarter-hours.
+//! Exact energy amounts, and their split into quarter-hours.
 
-use crate::number::{Decimal, divide_rounded, to_f64};
-pub use crate::unit::Unit;
+use crate::base::number::{Decimal, divide_rounded, to_f64};
+pub use crate::base::unit::Unit;
 
 /// Length of an epoch in seconds: the market's quarter-hour.
 pub const EPOCH_SECONDS: i64 = 900;
@@ -118,10 +118,10 @@ impl Flow {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::number::Mark;
+    use crate::base::number::DecimalMark;
 
     fn parts(text: &str, unit: Unit, start: i64, end: i64) -> Vec<i64> {
-        let number = Decimal::parse(text, Mark::Point).expect("a number");
+        let number = Decimal::parse(text, DecimalMark::Point).expect("a number");
         let amount = unit.energy(number, end - start).expect("in range");
         spread(start, end, amount)
             .map(|(_, part)| part.rounded())

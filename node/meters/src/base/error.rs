@@ -1,4 +1,4 @@
-//! Why a file can't be read, and what would help.
+//! Errors for a whole file, and for single rows.
 
 /// Why a file, or a row of it, can't be read.
 #[derive(Debug, thiserror::Error)]
@@ -22,7 +22,7 @@ pub enum Error {
     OnlyDays(u64),
     /// A layout names a column that no table of the file has.
     #[error(
-        "no column is called {0:?}, as the layout's `columns` says: a heading is copied from the file, with all that stands in its cell"
+        "no column is called {0:?}, as the layout's `columns` says: copy the heading's full text from the file"
     )]
     NoColumn(String),
     /// It has a kind's beginning, but not its form.

@@ -1,6 +1,6 @@
 //! Limits on the size of a file, far above real use. `docs/meter-formats.md` lists them.
 
-use crate::error::Error;
+use crate::base::error::Error;
 
 const MIB: u64 = 1 << 20;
 const DAY: i64 = 86_400;
@@ -82,7 +82,7 @@ impl Spread {
         // A day has 25 hours when clocks go back.
         if seconds > DAY + 3_600 {
             check_reading(seconds)?;
-            self.0 += seconds / crate::EPOCH_SECONDS;
+            self.0 += seconds / crate::base::energy::EPOCH_SECONDS;
         }
         SPREAD.check(self.0)
     }

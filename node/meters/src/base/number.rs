@@ -1,18 +1,18 @@
-//! Numbers as people write them: `0,172`, `1.234,5`, `1 234.50`, `1,2E-05`.
+//! Parses decimal numbers: `0,172`, `1.234,5`, `1 234.50`, `1,2E-05`.
 
-use crate::unit::{Unit, unit};
+use crate::base::unit::{Unit, unit};
 
-/// What separates whole numbers from fractions.
+/// The decimal separator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Mark {
+pub enum DecimalMark {
     /// `0,172`
     Comma,
     /// `0.172`
     Point,
 }
 
-impl Mark {
+impl DecimalMark {
     fn byte(self) -> u8 {
         match self {
             Self::Comma => b',',
@@ -57,8 +57,8 @@ fn is_bare(cell: &str) -> bool {
     bytes.first().is_some_and(u8::is_ascii_digit) && bytes.last().is_some_and(u8::is_ascii_digit)
 }
 
-/// Whether a cell says anything: `-` and `NULL` don't.
-pub(crate) fn is_said(cell: &str) -> bool {
+/// Whether a cell has content: `-` and `NULL` count as empty.
+pub(crate) fn is_filled(cell: &str) -> bool {
     is_bare(cell)
         || !matches!(
             cell.trim(),
@@ -93,7 +93,7 @@ pub(crate) fn is_present(cell: &str) -> bool {
     }
     let cell = cell.trim();
     cell.starts_with(|c: char| c.is_ascii_digit())
-        || is_said(cell) && !MISSING.iter().any(|missing| cell.eq_ignore_ascii_case(missing))
+        || is_filled(cell) && !MISSING.iter().any(|missing| cell.eq_ignore_ascii_case(missing))
 }
 
 /// The number in a cell, and the unit of energy behind it: `0.412 kWh`, `="0,412"`.
@@ -113,8 +113,8 @@ pub(crate) fn split_unit(cell: &str) -> (&str, Option<Unit>) {
 /// Whether a cell is a number with either decimal mark.
 pub(crate) fn is_number(cell: &str) -> bool {
     let (number, _) = split_unit(cell);
-    Decimal::parse(number, Mark::Point)
-        .or_else(|| Decimal::parse(number, Mark::Comma))
+    Decimal::parse(number, DecimalMark::Point)
+        .or_else(|| Decimal::parse(number, DecimalMark::Comma))
         .is_some()
 }
 
@@ -129,7 +129,7 @@ impl Decimal {
     const MOST_DIGITS: usize = 24;
 
     /// Reads a number with this decimal mark. Spaces, apostrophes and the other mark may group the digits.
-    pub(crate) fn parse(text: &str, mark: Mark) -> Option<Self> {
+    pub(crate) fn parse(text: &str, mark: DecimalMark) -> Option<Self> {
         let text = text.trim();
         let (text, exponent) = match text.bytes().position(|byte| matches!(byte, b'e' | b'E')) {
             Some(at) => (&text[..at], text[at + 1..].parse::<i32>().ok()?),
@@ -192,7 +192,7 @@ impl Decimal {
     /// A number of a machine format: a decimal point and no thousands separators.
     pub(crate) fn plain(text: &str) -> Option<Self> {
         let is_plain = |byte: u8| byte.is_ascii_digit() || b".+-eE".contains(&byte);
-        Self::parse(text, Mark::Point).filter(|_| text.bytes().all(is_plain))
+        Self::parse(text, DecimalMark::Point).filter(|_| text.bytes().all(is_plain))
     }
 
     pub(crate) fn is_zero(self) -> bool {
@@ -253,23 +253,23 @@ mod tests {
     #[test]
     fn numbers_are_read_as_people_write_them() {
         for (text, mark, thousandths) in [
-            ("0,172", Mark::Comma, 172),
-            ("1.234,5", Mark::Comma, 1_234_500),
-            ("1 234.50", Mark::Point, 1_234_500),
-            ("1'234.5", Mark::Point, 1_234_500),
-            ("-0.5", Mark::Point, -500),
-            ("\u{2212}3", Mark::Point, -3_000),
-            (",5", Mark::Comma, 500),
-            ("1,2E-02", Mark::Comma, 12),
-            ("1.5e3", Mark::Point, 1_500_000),
-            ("0.0005", Mark::Point, 1),
+            ("0,172", DecimalMark::Comma, 172),
+            ("1.234,5", DecimalMark::Comma, 1_234_500),
+            ("1 234.50", DecimalMark::Point, 1_234_500),
+            ("1'234.5", DecimalMark::Point, 1_234_500),
+            ("-0.5", DecimalMark::Point, -500),
+            ("\u{2212}3", DecimalMark::Point, -3_000),
+            (",5", DecimalMark::Comma, 500),
+            ("1,2E-02", DecimalMark::Comma, 12),
+            ("1.5e3", DecimalMark::Point, 1_500_000),
+            ("0.0005", DecimalMark::Point, 1),
         ] {
             let read = Decimal::parse(text, mark).and_then(|number| number.times(1_000));
             assert_eq!(read, Some(thousandths), "{text}");
         }
         for text in ["", "-", "abc", "1,2,3", "12:30", "0.1.2", "1e99", "2026-01-01"] {
             assert_eq!(
-                Decimal::parse(text, Mark::Comma).and_then(|n| n.times(1)),
+                Decimal::parse(text, DecimalMark::Comma).and_then(|n| n.times(1)),
                 None,
                 "{text}"
             );
@@ -286,14 +286,14 @@ mod tests {
             "1234,567",
             "1,234E-03",
         ] {
-            assert_eq!(Mark::proved_by(cell), Some(Mark::Comma), "{cell}");
+            assert_eq!(DecimalMark::proved_by(cell), Some(DecimalMark::Comma), "{cell}");
         }
-        assert_eq!(Mark::proved_by("0.5"), Some(Mark::Point));
+        assert_eq!(DecimalMark::proved_by("0.5"), Some(DecimalMark::Point));
         for cell in ["12", "1.234", "5,200 ", "-5,200 kWh"] {
-            assert_eq!(Mark::proved_by(cell), None, "{cell}");
+            assert_eq!(DecimalMark::proved_by(cell), None, "{cell}");
         }
         assert_eq!(
-            Decimal::parse("0,172", Mark::Point),
+            Decimal::parse("0,172", DecimalMark::Point),
             None,
             "no thousands follow a zero"
         );

@@ -1,4 +1,4 @@
-//! Which clock a file goes by, told by its words and by how countries number their metering points.
+//! Infers a file's time zone from its language and its meter ids.
 
 use jiff::tz::{Offset, TimeZone};
 
@@ -42,19 +42,19 @@ const ZONES: &[(&str, &str)] = &[
 
 /// The clock of the first language that one of these words belongs to.
 pub(crate) fn of_words(words: &[String]) -> Option<&'static str> {
-    let is_said = |(word, _): &&(&str, &'static str)| words.iter().any(|own| own == word);
-    ZONES.iter().find(is_said).map(|(_, zone)| *zone)
+    let is_filled = |(word, _): &&(&str, &'static str)| words.iter().any(|own| own == word);
+    ZONES.iter().find(is_filled).map(|(_, zone)| *zone)
 }
 
-/// What the heading of a column of times says of its clock.
+/// A time zone named in the heading of a time column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Said {
+pub(crate) enum ZoneHint {
     Utc,
     /// An offset that may hold all year: `MEZ`, `UTC+1`
     Offset,
 }
 
-impl Said {
+impl ZoneHint {
     pub(crate) fn of(words: &[String]) -> Option<Self> {
         let has = |names: &[&str]| words.iter().position(|word| names.contains(&word.as_str()));
         if let Some(at) = has(&["utc", "gmt"]) {

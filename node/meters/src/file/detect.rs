@@ -5,13 +5,18 @@ use std::io::{BufReader, Cursor, Read};
 use encoding_rs::{UTF_16BE, UTF_16LE};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
-use crate::channels::Channels;
-use crate::collect::Collector;
-use crate::error::Error;
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::formats::channels::Channels;
+use crate::formats::{consumption_record, green_button, mscons, nem12, sdat};
+use crate::input::csv::{self, Rows};
+use crate::input::sheet;
+use crate::input::zip::{self, Archive};
 use crate::options::Options;
-use crate::rows::{self, Rows};
-use crate::zipped::{self, Archive};
-use crate::{Report, Value, consumption_record, green_button, limits, mscons, nem12, sdat, sheet, table};
+use crate::output::Value;
+use crate::output::collector::Collector;
+use crate::output::report::Report;
+use crate::table;
 
 /// A file whose format is known.
 pub(crate) enum File<'a> {
@@ -70,13 +75,13 @@ pub(crate) fn open<'a>(input: &'a mut dyn Read, options: &Options) -> Result<Fil
         return Ok(File::Table(sheet::xls(bytes, options)?));
     }
     if start.starts_with(b"PK\x03\x04") || start.starts_with(b"PK\x05\x06") {
-        let archive = zipped::open(read_whole(input, limits::PACKED)?)?;
+        let archive = zip::open(read_whole(input, limits::PACKED)?)?;
         return Ok(match sheet::Packed::of(&archive) {
             Some(kind) => File::Table(kind.rows(archive, options)?),
             None => File::Archive(archive),
         });
     }
-    let (start, mut input) = peek(without_utf16(&start, input), rows::SNIFFED)?;
+    let (start, mut input) = peek(without_utf16(&start, input), csv::SNIFFED)?;
     let text = String::from_utf8_lossy(&start);
     let text = text.trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
     let is_edifact = ["UNB+", "UNH+"].iter().any(|tag| text.starts_with(tag))
@@ -97,7 +102,7 @@ pub(crate) fn open<'a>(input: &'a mut dyn Read, options: &Options) -> Result<Fil
             None => Standard::GreenButton,
         }
     } else {
-        return Ok(File::Table(rows::csv(input)?));
+        return Ok(File::Table(csv::csv(input)?));
     };
     Ok(File::Standard(format, Box::new(input)))
 }

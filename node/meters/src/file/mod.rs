@@ -1,13 +1,18 @@
 //! Reads one file, whatever its format.
 
+mod archive;
+mod detect;
+
 use std::io::Read;
 
-use crate::channels::Channels;
-use crate::collect::Collector;
-use crate::error::Error;
-use crate::format::{File, open, read_table};
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::formats::channels::Channels;
 use crate::options::Options;
-use crate::{Report, Value, archive, limits};
+use crate::output::Value;
+use crate::output::collector::Collector;
+use crate::output::report::Report;
+use detect::{File, open, read_table};
 
 /// Not generic: every crate that reads would compile all formats again.
 pub(crate) fn read(
@@ -29,7 +34,7 @@ pub(crate) fn read(
         }
     }
     if let Some((first, last)) = report.first.zip(report.last) {
-        limits::check_span((last - first) * crate::EPOCH_SECONDS)?;
+        limits::check_span((last - first) * crate::base::energy::EPOCH_SECONDS)?;
     }
     Ok(report)
 }

@@ -2,12 +2,12 @@
 
 use std::io::Read;
 
-use crate::channels::{Channels, Raw};
-use crate::error::Error;
-use crate::limits;
-use crate::number::Decimal;
-use crate::unit::unit;
-use crate::xml::{self, Element, Tag, Visitor};
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::base::number::Decimal;
+use crate::base::unit::unit;
+use crate::formats::channels::{Channels, Raw};
+use crate::input::xml::{self, Element, Tag, Visitor};
 
 const GAS: &str = "02";
 const GAP: &str = "empty, or a provisional 0";

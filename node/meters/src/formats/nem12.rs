@@ -2,13 +2,13 @@
 
 use std::io::Read;
 
-use crate::channels::{Channel, Channels, Direction, Raw};
-use crate::energy::Unit;
-use crate::error::Error;
-use crate::number::Decimal;
-use crate::rows::{Row, Rows};
-use crate::stamp::{Moment, Written};
-use crate::unit::unit;
+use crate::base::energy::Unit;
+use crate::base::error::Error;
+use crate::base::number::Decimal;
+use crate::base::timestamp::{Moment, ParsedTime};
+use crate::base::unit::unit;
+use crate::formats::channels::{Channel, Channels, Direction, Raw};
+use crate::input::csv::{Row, Rows};
 
 const OFFSET: i64 = 10 * 3_600;
 const DAY: i64 = 86_400;
@@ -227,7 +227,7 @@ fn channel(suffix: &str) -> Option<Channel> {
 }
 
 fn parse_day(row: &Row, step: i64) -> Result<Day, String> {
-    let market_time = |text: &str| match Written::parse(text, None)?.moment(None)? {
+    let market_time = |text: &str| match ParsedTime::parse(text, None)?.moment(None)? {
         Moment::Local(local) => Some(jiff::tz::Offset::UTC.to_timestamp(local).ok()?.as_second() - OFFSET),
         Moment::Exact(_) => None,
     };

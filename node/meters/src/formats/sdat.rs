@@ -2,12 +2,12 @@
 
 use std::io::Read;
 
-use crate::channels::{Channel, Channels, Direction, Raw};
-use crate::error::Error;
-use crate::limits;
-use crate::number::Decimal;
-use crate::unit::unit;
-use crate::xml::{self, Element, Tag, Visitor};
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::base::number::Decimal;
+use crate::base::unit::unit;
+use crate::formats::channels::{Channel, Channels, Direction, Raw};
+use crate::input::xml::{self, Element, Tag, Visitor};
 
 const ACTIVE_ENERGY: &str = "8716867000030";
 const ACTIVE_POWER: &str = "8716867000016";

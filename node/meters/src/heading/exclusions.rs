@@ -1,6 +1,6 @@
 //! Words and units that mark a column or a row as something other than metered electricity.
 
-use crate::quantity::Quantity;
+use crate::heading::quantity::Quantity;
 
 pub(crate) const BATTERY: &str = "battery";
 pub(crate) const PRICE: &str = "price or cost";

@@ -1,52 +1,23 @@
-//! What the heading of a column says, in the languages of Europe's portals.
+//! Interprets a column heading in many languages: meter, unit, direction, kind of value.
 
-use unicode_normalization::UnicodeNormalization as _;
+use crate::base::energy::{Flow, Unit};
+use crate::base::text::words;
+use crate::base::timestamp::IntervalLabel;
+use crate::base::unit::unit;
+use crate::base::zone;
+use crate::heading::obis::Obis;
+use crate::heading::quantity::Quantity;
+use crate::heading::rank::{Form, Measure};
 
-pub use crate::energy::Flow;
-use crate::energy::Unit;
-use crate::foreign;
-use crate::obis::{self, Obis};
-use crate::quantity::{self, Quantity};
-use crate::rank::{Form, Measure};
-use crate::unit::unit;
-use crate::zone;
-
+pub(crate) mod exclusions;
+pub(crate) mod obis;
+pub(crate) mod quantity;
+pub(crate) mod rank;
 mod vocabulary;
 use vocabulary::{
     AMOUNT, CALENDAR, COUNTER, END, ENERGY, HOUR, IDENTIFIER, KIND, METER, PEAK, PLANNED, POWER, PRICE,
     QUALITY, REGISTER, RESOLUTION, START, UNIT, WHOSE,
 };
-
-/// Which end of its time a stamp names.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Names {
-    /// Where it begins
-    Start,
-    /// Where it ends
-    End,
-}
-
-/// Words in lower case, without accents; anything else parts them.
-pub(crate) fn words(text: &str) -> Vec<String> {
-    if text.is_ascii() {
-        let words = text
-            .split(|c: char| !c.is_ascii_alphanumeric())
-            .filter(|word| !word.is_empty());
-        return words.map(str::to_ascii_lowercase).collect();
-    }
-    let plain: String = text
-        .nfkd()
-        .filter(|c| !('\u{300}'..='\u{36f}').contains(c))
-        .flat_map(char::to_lowercase)
-        .map(|c| if c.is_alphanumeric() { c } else { ' ' })
-        .collect();
-    plain
-        .replace('ß', "ss")
-        .split_whitespace()
-        .map(str::to_owned)
-        .collect()
-}
 
 /// What a heading says in plain words: `+A` and `P+` are drawn, `A-` is fed in, and `energiaVertida` is two words.
 fn spoken(text: &str) -> Vec<String> {
@@ -142,7 +113,7 @@ impl Heading {
         let other_code =
             (obis == Some(Obis::Other)).then_some("its OBIS code is not that of metered active energy");
         Self {
-            foreign: foreign::reason(text, &said, has_unit).or(other_code),
+            foreign: exclusions::reason(text, &said, has_unit).or(other_code),
             has_other_unit: !has_unit && text.split(['(', '[']).skip(1).any(is_short),
             obis_form: obis::form(text),
             words: said,
@@ -318,26 +289,26 @@ impl Heading {
     }
 
     pub(crate) fn is_electricity(&self) -> bool {
-        foreign::is_electricity(&self.words)
+        exclusions::is_electricity(&self.words)
     }
 
     pub(crate) fn is_other_medium(&self) -> bool {
-        foreign::is_other_medium(&self.words)
+        exclusions::is_other_medium(&self.words)
     }
 
     pub(crate) fn may_be_heater(&self) -> bool {
-        foreign::may_be_heater(&self.words)
+        exclusions::may_be_heater(&self.words)
     }
 
     pub(crate) fn is_battery(&self) -> bool {
-        self.foreign == Some(foreign::BATTERY)
+        self.foreign == Some(exclusions::BATTERY)
     }
 
     /// Why rows of this type are no metered electricity. A long text, as a tariff's name, is not taken at its word.
     pub(crate) fn other_kind(&self) -> Option<&'static str> {
         let is_attribute =
-            self.words.len() > 1 && matches!(self.foreign, Some(foreign::PRICE | foreign::NOT_ENERGY));
-        let medium = self.is_other_medium().then_some(foreign::OTHER_MEDIUM);
+            self.words.len() > 1 && matches!(self.foreign, Some(exclusions::PRICE | exclusions::NOT_ENERGY));
+        let medium = self.is_other_medium().then_some(exclusions::OTHER_MEDIUM);
         medium
             .or(self.foreign)
             .filter(|_| self.obis.is_some() || self.words.len() <= 4 && !is_attribute)
@@ -380,13 +351,13 @@ impl Heading {
         self.flow().is_some() && (self.is("t1") || self.is("t2"))
     }
 
-    pub(crate) fn names(&self) -> Option<Names> {
+    pub(crate) fn names(&self) -> Option<IntervalLabel> {
         // `De (heure)`, `A (heure)`: only as the first word do these mean a side.
         let first = self.words.first().map(String::as_str);
         if self.has(END) || first == Some("a") {
-            Some(Names::End)
+            Some(IntervalLabel::End)
         } else if self.has(START) || first == Some("de") {
-            Some(Names::Start)
+            Some(IntervalLabel::Start)
         } else {
             None
         }
@@ -451,8 +422,8 @@ impl Heading {
     }
 
     /// What it says of the clock of the times below it.
-    pub(crate) fn clock(&self) -> Option<zone::Said> {
-        zone::Said::of(&self.words)
+    pub(crate) fn clock(&self) -> Option<zone::ZoneHint> {
+        zone::ZoneHint::of(&self.words)
     }
 
     pub(crate) fn zone(&self) -> Option<&'static str> {

@@ -1,7 +1,7 @@
-//! OBIS numbers, which say what a register of a meter counts: `1-1:1.29.0` is energy drawn.
+//! OBIS codes, which identify a meter register: `1-1:1.29.0` is energy drawn.
 
-use crate::quantity::Quantity;
-use crate::rank::{Form, Measure};
+use crate::heading::quantity::Quantity;
+use crate::heading::rank::{Form, Measure};
 
 /// What an OBIS number stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
-//! What a column of energy counts, by its words in the languages of Europe's portals.
+//! Words for consumption, production, import and export.
 
-use crate::energy::Flow;
+use crate::base::energy::Flow;
 
 /// What a house's portal shows: the first two belong together, and so do the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,4 +1,4 @@
-//! Which of several measures of the same energy is booked.
+//! Precedence among several measures of the same energy.
 
 /// Austrian operators give members of a community several measures of the same energy. The least one is the whole.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

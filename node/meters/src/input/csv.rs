@@ -1,15 +1,15 @@
-//! Rows of a table, and CSV as their source.
+//! Table rows, and the CSV parser that yields them.
 
 use std::io::Read;
 
 use csv::ByteRecord;
 use encoding_rs::{Encoding, WINDOWS_1250, WINDOWS_1252};
 
-use crate::error::Error;
-use crate::heading::words;
-use crate::limits;
-use crate::number::is_said;
-use crate::quantity::Quantity;
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::base::number::is_filled;
+use crate::base::text::words;
+use crate::heading::quantity::Quantity;
 
 /// One line of a table.
 #[derive(Clone, Debug, Default)]
@@ -23,7 +23,7 @@ pub(crate) struct Row {
 
 impl Row {
     pub(crate) fn is_empty(&self) -> bool {
-        !self.cells.iter().any(|cell| is_said(cell))
+        !self.cells.iter().any(|cell| is_filled(cell))
     }
 }
 

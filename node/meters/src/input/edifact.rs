@@ -2,8 +2,8 @@
 
 use std::io::{BufRead, Read};
 
-use crate::error::Error;
-use crate::limits;
+use crate::base::error::Error;
+use crate::base::limits;
 
 pub(crate) struct Segment {
     /// Counted from 1, without `UNA`. Messages use it as the line, because a whole interchange may be one line.

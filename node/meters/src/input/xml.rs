@@ -5,9 +5,9 @@ use std::io::{BufRead, BufReader, Read, Take};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 use quick_xml::events::{BytesRef, BytesStart, Event};
 
-use crate::error::Error;
-use crate::limits;
-use crate::stamp::{Moment, Written};
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::base::timestamp::{Moment, ParsedTime};
 
 /// Receives the elements of a document. Names are without their namespace prefix.
 pub(crate) trait Visitor {
@@ -34,7 +34,7 @@ impl Element<'_> {
 
     /// Its text as Unix seconds; `None` unless it is a time with an offset.
     pub(crate) fn time(&self) -> Option<i64> {
-        match Written::parse(self.text, None)?.moment(None)? {
+        match ParsedTime::parse(self.text, None)?.moment(None)? {
             Moment::Exact(seconds) => Some(seconds),
             Moment::Local(_) => None,
         }

@@ -2,8 +2,8 @@
 
 use std::io::Cursor;
 
-use crate::error::Error;
-use crate::limits;
+use crate::base::error::Error;
+use crate::base::limits;
 
 pub(crate) type Archive = zip::ZipArchive<Cursor<Vec<u8>>>;
 

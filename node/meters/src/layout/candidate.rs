@@ -1,14 +1,14 @@
-//! A heading with a sample of its table, before it is clear what the columns are.
+//! A heading and sampled rows, with queries on their columns.
 
 use std::collections::BTreeSet;
 
 use super::{Sample, is_stamp};
+use crate::base::number::{Decimal, DecimalMark, is_number, is_present, split_unit};
+use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
-use crate::known::Known;
-use crate::number::{Decimal, Mark, is_number, is_present, split_unit};
+use crate::layout::known::KnownLayout;
+use crate::layout::shape::{Daily, Trend};
 use crate::options::{Column, Options, Role, Values};
-use crate::profile::{Daily, Trend};
-use crate::stamp::Written;
 
 pub(super) struct Candidate<'a> {
     /// The line of the heading.
@@ -24,7 +24,7 @@ pub(super) struct Candidate<'a> {
     /// The user's options, completed by the known layout.
     pub(super) options: &'a Options,
     pub(super) user: &'a Options,
-    pub(super) known: Option<&'a Known>,
+    pub(super) known: Option<&'a KnownLayout>,
     roles: Vec<Option<&'a Column>>,
 }
 
@@ -33,7 +33,7 @@ impl<'a> Candidate<'a> {
         (line, cells): (u64, &[String]),
         sample: Sample,
         (user, options): (&'a Options, &'a Options),
-        known: Option<&'a Known>,
+        known: Option<&'a KnownLayout>,
     ) -> Self {
         let mut names: Vec<String> = cells.iter().map(|cell| cell.trim().to_owned()).collect();
         names.resize(names.len().max(sample.width()), String::new());
@@ -106,7 +106,7 @@ impl<'a> Candidate<'a> {
     }
 
     /// Whether most of what is in a column reads as a date, a time, or both. Legends below a table don't count.
-    pub(super) fn written(&self, column: usize) -> Option<Written> {
+    pub(super) fn written(&self, column: usize) -> Option<ParsedTime> {
         let cells = || self.cells(column).filter(|cell| is_stamp(cell));
         // Numbers may be moments, counted in seconds or in days, or a meter's.
         if !self.headings[column].is_time() && cells().all(is_count) {
@@ -114,7 +114,7 @@ impl<'a> Candidate<'a> {
         }
         let read: Vec<_> = cells()
             .take(200)
-            .map(|cell| Written::parse(cell, self.options.dates))
+            .map(|cell| ParsedTime::parse(cell, self.options.dates))
             .collect();
         let good = read.iter().flatten().count();
         // Spreadsheets leave the time of midnight out.
@@ -144,13 +144,13 @@ impl<'a> Candidate<'a> {
         let mark = self
             .options
             .decimal
-            .or_else(|| self.cells(column).find_map(Mark::proved_by));
+            .or_else(|| self.cells(column).find_map(DecimalMark::proved_by));
         let number = |row: &Vec<String>| {
             let (text, _) = split_unit(row.get(column)?);
             let guess = if text.contains(',') {
-                Mark::Comma
+                DecimalMark::Comma
             } else {
-                Mark::Point
+                DecimalMark::Point
             };
             Decimal::parse(text, mark.unwrap_or(guess)).map(Decimal::lossy)
         };

@@ -1,19 +1,22 @@
-//! From a table's columns of numbers to the series that are read.
+//! Selects the numeric columns to read.
 
 use std::collections::BTreeSet;
 
 use super::candidate::Candidate;
-use super::{Beside, Notes, Series, Title, companion, duplicate, house, leftover, rows, series, suggest};
-use crate::error::Error;
+use super::{
+    Descriptors, Notes, Series, Title, companion, duplicate, house, row_types, series, suggest,
+    unknown_columns,
+};
+use crate::base::error::Error;
+use crate::base::number::split_unit;
 use crate::heading::Heading;
-use crate::number::split_unit;
-use crate::rank::{Form, Rank};
+use crate::heading::rank::{Form, Rank};
 
 /// The columns to read of a table with a row per time, and which pair of a house's quantities they are.
 pub(super) fn choose(
     table: &Candidate<'_>,
     numeric: &[usize],
-    beside: &Beside,
+    descriptors: &Descriptors,
     title: &Title,
     step: i64,
     notes: &mut Notes,
@@ -25,7 +28,7 @@ pub(super) fn choose(
         );
         return Err(Error::broken(table.line, message));
     }
-    let (found, mut others) = series::series(table, numeric, beside, title, notes);
+    let (found, mut others) = series::series(table, numeric, descriptors, title, notes);
     if found.is_empty() {
         return Ok(Default::default());
     }
@@ -33,13 +36,13 @@ pub(super) fn choose(
     let mut distinct = duplicate::remove(table, found, &all, step, notes)?;
     companion::remove(table, &mut distinct.series, notes);
     let (mut pair, mut doubt, mut open) = ("", None, BTreeSet::new());
-    if beside.register.is_some() {
+    if descriptors.register.is_some() {
         remove_idle_twins(table, &mut distinct.series, notes);
     }
-    let has_row_flows = beside.register.is_some() || rows::has_directions(table, beside);
+    let has_row_flows = descriptors.register.is_some() || row_types::has_directions(table, descriptors);
     if !has_row_flows && !distinct.series.iter().any(|one| one.is_listed) {
         let is_alone = distinct.series.len() == 1;
-        let mut choice = house::choose(table, distinct.series, beside.meter, notes);
+        let mut choice = house::choose(table, distinct.series, descriptors.meter, notes);
         if let Some(doubt) = choice.doubt.filter(|_| is_alone) {
             return Err(ask(table, doubt, "--flow drawn or --flow fed-in".to_owned()));
         }
@@ -52,13 +55,13 @@ pub(super) fn choose(
             .iter_mut()
             .for_each(|one| one.meter.clone_from(&table.options.meter));
     }
-    if beside.meter.is_none() && beside.register.is_none() {
+    if descriptors.meter.is_none() && descriptors.register.is_none() {
         series::name_meters(table, series);
         series::find_signs(table, series, notes);
     } else if !has_row_flows {
         series::find_signs(table, series, notes);
     }
-    let doubtful = leftover::account(table, series, &others, notes)?;
+    let doubtful = unknown_columns::account(table, series, &others, notes)?;
     let first = doubtful
         .first()
         .map(|one| (one.column, "may be metered electricity too"));
@@ -171,7 +174,7 @@ pub(super) fn add_spares(
 pub(super) fn ask_for_units(
     table: &Candidate<'_>,
     series: &[Series],
-    beside: &Beside,
+    descriptors: &Descriptors,
     is_day: bool,
 ) -> Result<(), Error> {
     let names_units = |column: &usize| {
@@ -181,7 +184,12 @@ pub(super) fn ask_for_units(
                 .iter()
                 .all(|text| text.unit().is_some() || text.is_derived())
     };
-    if beside.register.iter().chain(&beside.kinds).any(names_units) {
+    if descriptors
+        .register
+        .iter()
+        .chain(&descriptors.kinds)
+        .any(names_units)
+    {
         return Ok(());
     }
     let has_unit = |one: &&Series| {

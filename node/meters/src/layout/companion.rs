@@ -4,7 +4,7 @@ use super::Notes;
 use super::candidate::Candidate;
 use super::duplicate::agree;
 use super::series::Series;
-use crate::foreign::NOT_METERED;
+use crate::heading::exclusions::NOT_METERED;
 
 /// With more columns than this, a table lists houses, and its numbers are not compared.
 const MOST_COMPARED: usize = 48;

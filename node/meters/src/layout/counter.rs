@@ -1,17 +1,17 @@
-//! Whether numbers are a counter's readings or the amounts of each interval.
+//! Detects whether numbers are counter readings or amounts per interval.
 
 use std::collections::BTreeMap;
 
-use super::beside::Beside;
 use super::candidate::Candidate;
-use super::registers::{Counts, Registers, RowType};
+use super::descriptors::Descriptors;
+use super::registers::{Registers, RowMeaning, RowType};
 use super::series::Series;
-use super::{Notes, When, clean, suggest};
-use crate::error::Error;
+use super::{Notes, TimeColumns, clean, suggest};
+use crate::base::error::Error;
 use crate::heading::Heading;
+use crate::heading::rank::Form;
+use crate::layout::shape::Trend;
 use crate::options::Column;
-use crate::profile::Trend;
-use crate::rank::Form;
 
 /// The answer to the question whether something is a counter.
 pub(crate) const ANSWER: &str = "--counter, or --layout FILE with counter = false";
@@ -70,7 +70,7 @@ struct Sequence<'a> {
 
 pub(super) struct Evidence<'a, 'b> {
     pub(super) table: &'a Candidate<'b>,
-    pub(super) when: &'a When,
+    pub(super) when: &'a TimeColumns,
     pub(super) step: i64,
     /// A counter was dropped for the amounts beside it.
     pub(super) had_counter: bool,
@@ -80,7 +80,7 @@ impl Evidence<'_, '_> {
     pub(super) fn decide(
         &self,
         series: &[Series],
-        beside: &Beside,
+        descriptors: &Descriptors,
         registers: &Registers,
         notes: &mut Notes,
     ) -> Result<Counters, Error> {
@@ -95,15 +95,16 @@ impl Evidence<'_, '_> {
             is_stated: table.user.counter.is_some() || series.iter().any(|one| matches!(table.user.column(&table.names[one.column]), Some(Column::Values(said)) if said.counter.is_some())),
             ..Counters::default()
         };
-        if matches!(self.when, When::Day { .. }) {
+        if matches!(self.when, TimeColumns::Day { .. }) {
             counters.others = table.options.counter == Some(true);
             return Ok(counters);
         }
         let mut groups = BTreeMap::<Hint, Vec<Sequence<'_>>>::new();
-        for (register, (row_type, is_power)) in first_rows(table, beside, registers) {
+        for (register, (row_type, is_power)) in first_rows(table, descriptors, registers) {
             for one in series {
-                let is_wanted =
-                    |row: &[String]| RowType::cells(beside, row).eq(RowType::cells(beside, row_type));
+                let is_wanted = |row: &[String]| {
+                    RowType::cells(descriptors, row).eq(RowType::cells(descriptors, row_type))
+                };
                 let (heading, of_row) = (&table.headings[one.column], Heading::read(&register));
                 let hint = match (stated(one), heading.obis_form.or(of_row.obis_form)) {
                     _ if one.is_power() && one.unit_column.is_none()
@@ -152,7 +153,7 @@ impl Evidence<'_, '_> {
 
     /// Whether each row names one moment, as a counter's readings do, and not an interval.
     fn has_moments(&self) -> bool {
-        matches!(self.when, When::One(..))
+        matches!(self.when, TimeColumns::One(..))
     }
 
     /// Decides for sequences with the same hint. `has_counters` if others of the table are counters.
@@ -260,8 +261,9 @@ impl Evidence<'_, '_> {
                         && trend.first.fract() != 0.0
                         && trend.starts_above(100.0)
                 };
-                let is_kwh =
-                    |one: &&Sequence<'_>| one.series.unit != Some(crate::Unit::Wh) && !one.series.is_power();
+                let is_kwh = |one: &&Sequence<'_>| {
+                    one.series.unit != Some(crate::base::energy::Unit::Wh) && !one.series.is_power()
+                };
                 let large = group.iter().filter(is_kwh).find(|one| is_large(&one.trend));
                 match find(&|trend| trend.rises >= needed || trend.count >= 3 && is_high(trend)).or(large) {
                     Some(one) => ask(one, rises, ANSWER.to_owned()),
@@ -283,7 +285,7 @@ impl Evidence<'_, '_> {
 /// The first sampled row of each register that counts energy, and whether its unit is one of power.
 fn first_rows<'a>(
     table: &'a Candidate<'_>,
-    beside: &Beside,
+    descriptors: &Descriptors,
     registers: &Registers,
 ) -> BTreeMap<String, (&'a [String], bool)> {
     /// More registers than this are no registers.
@@ -297,19 +299,23 @@ fn first_rows<'a>(
                 .map(|cell| clean(cell))
                 .unwrap_or_default()
         };
-        let register = cell(beside.register);
-        let is_repeated = previous
-            .replace(row)
-            .is_some_and(|previous| RowType::cells(beside, previous).eq(RowType::cells(beside, row)));
+        let register = cell(descriptors.register);
+        let is_repeated = previous.replace(row).is_some_and(|previous| {
+            RowType::cells(descriptors, previous).eq(RowType::cells(descriptors, row))
+        });
         if is_repeated || first.len() >= MOST || first.contains_key(&register) {
             continue;
         }
         if matches!(
-            registers.counts(&RowType::of(beside, row)),
-            Ok(Counts::Energy { .. })
+            registers.counts(&RowType::of(descriptors, row)),
+            Ok(RowMeaning::Energy { .. })
         ) {
             let unit = Heading::read(&cell(
-                beside.units.first().copied().filter(|_| beside.units.len() == 1),
+                descriptors
+                    .units
+                    .first()
+                    .copied()
+                    .filter(|_| descriptors.units.len() == 1),
             ))
             .unit();
             first.insert(

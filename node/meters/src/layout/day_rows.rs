@@ -1,9 +1,9 @@
-//! Tables with a row a day: which time of the day each column is.
+//! Tables with one row per day: maps each column to a time of day.
 
 use std::collections::BTreeMap;
 
-use crate::heading::words;
-use crate::stamp::Written;
+use crate::base::text::words;
+use crate::base::timestamp::ParsedTime;
 
 const DAY: i64 = 86_400;
 /// Fewer columns than this are no day.
@@ -31,7 +31,7 @@ fn by_clock(names: &[String]) -> Option<Times> {
         .iter()
         .enumerate()
         .filter_map(|(column, name)| {
-            let written = Written::parse(name, None).filter(|written| written.date.is_none())?;
+            let written = ParsedTime::parse(name, None).filter(|written| written.date.is_none())?;
             is_span |= written.is_span;
             Some((column, written.seconds?))
         })

@@ -1,4 +1,4 @@
-//! Columns that describe the values beside them: whose they are, of what, in which unit, and how good.
+//! Columns that describe the values: meter, register, type, unit and quality.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use crate::heading::Heading;
 use crate::options::Role;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Beside {
+pub(crate) struct Descriptors {
     pub(crate) meter: Option<usize>,
     pub(crate) register: Option<usize>,
     /// Further columns that say what a row measures: `Type` with `Electricity` and `Gas`.
@@ -17,7 +17,7 @@ pub(crate) struct Beside {
     pub(super) qualities: Vec<usize>,
 }
 
-impl Beside {
+impl Descriptors {
     /// Finds them in a table that tells time by the columns `when`.
     pub(super) fn find(table: &Candidate<'_>, when: &BTreeSet<usize>) -> Self {
         let named = |role: Role, is: fn(&Heading) -> bool| {
@@ -32,30 +32,33 @@ impl Beside {
         };
         let whose = || table.all_where(Role::Meter, |column| is_whose(table, column, when));
         let meters = named(Role::Meter, Heading::is_meter);
-        let mut beside = Self {
+        let mut descriptors = Self {
             meter: meters.first().copied().or_else(|| whose().first().copied()),
             register: named(Role::Register, Heading::is_register).first().copied(),
             kinds: Vec::new(),
             units: named(Role::Unit, Heading::is_unit),
             qualities: named(Role::Quality, Heading::is_quality),
         };
-        beside.register = beside.register.or_else(|| register(table, when, beside.meter));
-        let is_free =
-            |column: &usize| !when.contains(column) && !beside.has(*column) && table.role(*column).is_none();
+        descriptors.register = descriptors
+            .register
+            .or_else(|| register(table, when, descriptors.meter));
+        let is_free = |column: &usize| {
+            !when.contains(column) && !descriptors.has(*column) && table.role(*column).is_none()
+        };
         let free: Vec<usize> = (0..table.names.len()).filter(is_free).collect();
         for column in free {
             // Austrian reports grade each value L1 to L3, in a column without a heading.
             let is_grade = |cell: &str| matches!(cell.trim(), "L1" | "L2" | "L3");
             if table.cells(column).next().is_some() && table.cells(column).all(is_grade) {
                 if matches!(table.names[column].as_str(), "" | "MM") {
-                    beside.qualities.push(column);
+                    descriptors.qualities.push(column);
                 }
-            } else if is_kind(table, column) && !names_equipment(table, column, beside.meter) {
-                beside.kinds.push(column);
+            } else if is_kind(table, column) && !names_equipment(table, column, descriptors.meter) {
+                descriptors.kinds.push(column);
             }
         }
-        beside.qualities.sort_unstable();
-        beside
+        descriptors.qualities.sort_unstable();
+        descriptors
     }
 
     /// The lists of columns are sorted.

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use super::candidate::Candidate;
 use super::series::{Series, is_name};
 use super::{Notes, suggest};
-use crate::energy::Flow;
-use crate::error::Error;
-use crate::rank::{Form, Measure, Rank};
+use crate::base::energy::Flow;
+use crate::base::error::Error;
+use crate::heading::rank::{Form, Measure, Rank};
 
 /// A meter with more columns than this has them from a list of houses, and only those that name a quantity are compared.
 const MOST_COMPARED: usize = 48;

@@ -1,10 +1,10 @@
-//! Cells that are left empty because they are the same as in the row above.
+//! Fills empty cells that repeat the row above.
 
 use std::borrow::Cow;
 
-use super::beside::Beside;
-use super::{When, is_stamp};
-use crate::stamp::{DateOrder, Written};
+use super::descriptors::Descriptors;
+use super::{TimeColumns, is_stamp};
+use crate::base::timestamp::{DateOrder, ParsedTime};
 
 /// Fills in the meter, the register and the date of rows that leave them out.
 #[derive(Clone, Debug, Default)]
@@ -19,20 +19,24 @@ pub(crate) struct Fill {
 }
 
 impl Fill {
-    pub(super) fn new(when: &When, beside: &Beside, order: Option<DateOrder>) -> Self {
+    pub(super) fn new(when: &TimeColumns, descriptors: &Descriptors, order: Option<DateOrder>) -> Self {
         let date_and_time = match when {
-            When::Between(at, _) | When::One(at, _) => at
+            TimeColumns::Between(at, _) | TimeColumns::One(at, _) => at
                 .time
                 .filter(|time| *time != at.date)
                 .map(|time| (at.date, time)),
-            When::Hour { date, hour, .. } => Some((*date, *hour)),
-            When::Day { .. } => None,
+            TimeColumns::Hour { date, hour, .. } => Some((*date, *hour)),
+            TimeColumns::Day { .. } => None,
         };
-        let unit = beside.units.first().copied().filter(|_| beside.units.len() == 1);
+        let unit = descriptors
+            .units
+            .first()
+            .copied()
+            .filter(|_| descriptors.units.len() == 1);
         let columns = [
             date_and_time.map(|(date, _)| date),
-            beside.meter,
-            beside.register,
+            descriptors.meter,
+            descriptors.register,
             unit,
         ];
         Self {
@@ -76,8 +80,8 @@ impl Fill {
     /// Moves the remembered date on if the time of day has started again; `None` if no date is remembered.
     fn pass_midnight(&mut self, time: &str) -> Option<()> {
         let date = &mut self.last.first_mut()?.1;
-        let day = Written::parse(date, self.order)?.date?;
-        let seconds = |text: &str| Written::parse(text, None)?.seconds;
+        let day = ParsedTime::parse(date, self.order)?.date?;
+        let seconds = |text: &str| ParsedTime::parse(text, None)?.seconds;
         if seconds(&self.last_time)
             .zip(seconds(time))
             .is_some_and(|(last, now)| last - now > 12 * 3_600)

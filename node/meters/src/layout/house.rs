@@ -1,15 +1,14 @@
-//! Which of a meter's columns belong together: portals show what a house used beside what it took from the grid, and adding them
-//! up would count it twice.
+//! Selects one consistent pair of a meter's columns, consumption and production or import and export, to avoid double counting.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Notes;
 use super::candidate::Candidate;
 use super::series::Series;
+use crate::base::number::is_number;
+use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
-use crate::number::is_number;
-use crate::quantity::Quantity;
-use crate::stamp::Written;
+use crate::heading::quantity::Quantity;
 
 /// What was taken where a table has more than one such pair.
 const HOUSE: &str = "the house's consumption and production";
@@ -228,7 +227,7 @@ fn of_one_period<'a>(table: &Candidate<'_>, same: &'a [Series]) -> Option<&'a Se
     }
     // Flats may be numbered like years, so one of the numbers must be near the table's year.
     let mut cells = table.sample.rows.first()?.iter().filter(|cell| !is_number(cell));
-    let year = cells.find_map(|cell| Written::parse(cell, None)?.date)?.year();
+    let year = cells.find_map(|cell| ParsedTime::parse(cell, None)?.date)?.year();
     let distance = |one: &Series| {
         period(one)
             .and_then(|own| own.parse::<i16>().ok())

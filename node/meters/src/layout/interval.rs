@@ -1,15 +1,14 @@
-//! What the stamps of a table's sample show together.
+//! Detects the interval length, the row order, and whether timestamps label starts or ends.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::tz::TimeZone;
 
 use super::candidate::Candidate;
-use super::{At, Notes, When, locale};
-use crate::error::Error;
-use crate::heading::Names;
+use super::{Notes, TimeCell, TimeColumns, locale};
+use crate::base::error::Error;
+use crate::base::timestamp::{DateOrder, IntervalLabel, Moment, ParsedTime};
 use crate::options::{Column, Role};
-use crate::stamp::{DateOrder, Moment, Written};
 
 const DAY: i64 = 86_400;
 
@@ -26,17 +25,17 @@ pub(super) struct Stamps {
 }
 
 /// A row's stamp in seconds: as it is shown, and without its offset.
-fn seconds(row: &[String], at: At, order: Option<DateOrder>) -> Option<(i64, i64, Written)> {
+fn seconds(row: &[String], at: TimeCell, order: Option<DateOrder>) -> Option<(i64, i64, ParsedTime)> {
     let (mut date, time) = at.read(row, order)?;
     if Some(at.date) == at.time {
         date.date = Some(jiff::civil::date(2000, 1, 1));
     }
-    let written = Written {
+    let written = ParsedTime {
         seconds: time.and_then(|time| time.seconds).or(date.seconds),
         offset: time.and_then(|time| time.offset).or(date.offset),
         ..date
     };
-    let Moment::Local(civil) = (Written {
+    let Moment::Local(civil) = (ParsedTime {
         offset: None,
         ..written
     })
@@ -67,10 +66,10 @@ fn count(numbers: impl Iterator<Item = i64>) -> BTreeMap<i64, usize> {
 }
 
 impl Stamps {
-    pub(super) fn read(table: &Candidate<'_>, when: &When, order: Option<DateOrder>) -> Self {
+    pub(super) fn read(table: &Candidate<'_>, when: &TimeColumns, order: Option<DateOrder>) -> Self {
         let at = match when {
-            When::Between(at, _) | When::One(at, _) => *at,
-            When::Hour { .. } | When::Day { .. } => At {
+            TimeColumns::Between(at, _) | TimeColumns::One(at, _) => *at,
+            TimeColumns::Hour { .. } | TimeColumns::Day { .. } => TimeCell {
                 date: when.date(),
                 time: None,
                 is_end: false,
@@ -80,7 +79,7 @@ impl Stamps {
         let read = |row: &Vec<String>| {
             let (shown, exact, written) = seconds(row, at, order)?;
             let hour = match when {
-                When::Hour { hour, .. } => number_of_hour(row.get(*hour)?)?.clamp(0, 25) * 3_600,
+                TimeColumns::Hour { hour, .. } => number_of_hour(row.get(*hour)?)?.clamp(0, 25) * 3_600,
                 _ => 0,
             };
             Some((shown + hour, exact + hour, written))
@@ -100,11 +99,11 @@ impl Stamps {
         let distinct: BTreeSet<i64> = times.iter().copied().collect();
         let steps = count(distinct.iter().zip(distinct.iter().skip(1)).map(|(a, b)| b - a));
         let step = match (when, table.options.step_minutes) {
-            (When::Hour { .. }, _) => 3_600,
-            (When::Day { times, .. }, _) => times.step,
+            (TimeColumns::Hour { .. }, _) => 3_600,
+            (TimeColumns::Day { times, .. }, _) => times.step,
             (_, Some(minutes)) => i64::from(minutes.max(1)) * 60,
-            (When::Between(_, end), None) => {
-                let length = |(row, start): (&Vec<String>, &Option<(i64, i64, Written)>)| {
+            (TimeColumns::Between(_, end), None) => {
+                let length = |(row, start): (&Vec<String>, &Option<(i64, i64, ParsedTime)>)| {
                     Some(seconds(row, *end, order)?.1 - start.as_ref()?.1)
                 };
                 // Some name the last minute or second: 00:00 to 00:14.
@@ -125,7 +124,7 @@ impl Stamps {
                     (length, step) => length.or(step).unwrap_or(900),
                 }
             }
-            (When::One(..), None) => usual(&steps).unwrap_or(900),
+            (TimeColumns::One(..), None) => usual(&steps).unwrap_or(900),
         };
         let written = || all.iter().flatten().map(|(_, _, written)| written);
         Self {
@@ -145,14 +144,19 @@ impl Stamps {
     }
 
     /// Which end a single stamp names.
-    pub(super) fn names(&self, table: &Candidate<'_>, at: At, notes: &mut Notes) -> Result<Names, Error> {
+    pub(super) fn names(
+        &self,
+        table: &Candidate<'_>,
+        at: TimeCell,
+        notes: &mut Notes,
+    ) -> Result<IntervalLabel, Error> {
         let columns = || [at.time, Some(at.date)].into_iter().flatten();
         if columns().any(|column| table.written(column).is_some_and(|written| written.is_span)) {
-            return Ok(Names::Start);
+            return Ok(IntervalLabel::Start);
         }
         let said = columns().find_map(|column| match table.role(column) {
-            Some(Column::Role(Role::Start)) => Some(Names::Start),
-            Some(Column::Role(Role::End)) => Some(Names::End),
+            Some(Column::Role(Role::Start)) => Some(IntervalLabel::Start),
+            Some(Column::Role(Role::End)) => Some(IntervalLabel::End),
             _ => table.headings[column].names(),
         });
         if let Some(said) = table.options.stamp.or(said) {
@@ -173,7 +177,7 @@ impl Stamps {
     }
 
     /// A download covers whole days: its first stamp is midnight if it names starts, and a step later if it names ends.
-    fn infer(&self, table: &Candidate<'_>) -> Option<Names> {
+    fn infer(&self, table: &Candidate<'_>) -> Option<IntervalLabel> {
         let times = || self.shown.iter().flatten();
         let of_day = |time: &i64| time.rem_euclid(DAY);
         let (first, earliest, latest) = (
@@ -189,28 +193,28 @@ impl Stamps {
             .iter()
             .any(|heading| heading.is("pload") || heading.is("interval"));
         match () {
-            () if is_profile => Some(Names::Start),
-            () if self.has_hour_24 => Some(Names::End).filter(|_| earliest != 0 || self.step >= DAY),
-            () if first == 0 && !self.descending => Some(Names::Start),
+            () if is_profile => Some(IntervalLabel::Start),
+            () if self.has_hour_24 => Some(IntervalLabel::End).filter(|_| earliest != 0 || self.step >= DAY),
+            () if first == 0 && !self.descending => Some(IntervalLabel::Start),
             () if first == self.step && !self.descending && (ends_at_midnight || !is_from_program) => {
-                Some(Names::End)
+                Some(IntervalLabel::End)
             }
-            () if earliest == 0 && latest + self.step == DAY => Some(Names::Start),
-            () if earliest == self.step && latest == 0 => Some(Names::End),
+            () if earliest == 0 && latest + self.step == DAY => Some(IntervalLabel::Start),
+            () if earliest == self.step && latest == 0 => Some(IntervalLabel::End),
             () => None,
         }
     }
 }
 
-pub(super) fn assume(names: Names, notes: &mut Notes) {
+pub(super) fn assume(names: IntervalLabel, notes: &mut Notes) {
     match names {
-        Names::Start => notes.assume("times are the start of each interval", "--stamp end"),
-        Names::End => notes.assume("times are the end of each interval", "--stamp start"),
+        IntervalLabel::Start => notes.assume("times are the start of each interval", "--stamp end"),
+        IntervalLabel::End => notes.assume("times are the end of each interval", "--stamp start"),
     }
 }
 
 /// Whether the hours of a day are counted from 0, and so name where they start, or from 1 to 24. Some write 0 for the 24th.
-pub(super) fn hours(table: &Candidate<'_>, date: usize, hour: usize) -> Result<Names, Error> {
+pub(super) fn hours(table: &Candidate<'_>, date: usize, hour: usize) -> Result<IntervalLabel, Error> {
     if let Some(said) = table.options.stamp {
         return Ok(said);
     }
@@ -220,7 +224,7 @@ pub(super) fn hours(table: &Candidate<'_>, date: usize, hour: usize) -> Result<N
         .iter()
         .filter_map(|row| Some((row.get(date)?.trim(), number_of_hour(row.get(hour)?)?)))
         .collect();
-    let beside = |one: i64, other: i64| {
+    let descriptors = |one: i64, other: i64| {
         let is = |a: &(&str, i64), b: &(&str, i64)| a.0 == b.0 && a.1 == one && b.1 == other;
         rows.windows(2)
             .any(|pair| is(&pair[0], &pair[1]) || is(&pair[1], &pair[0]))
@@ -231,12 +235,12 @@ pub(super) fn hours(table: &Candidate<'_>, date: usize, hour: usize) -> Result<N
         .any(|heading| heading.zone() == Some("Europe/Madrid"));
     // A file begins with a day.
     let first = rows.first().map(|(_, hour)| *hour);
-    if rows.iter().any(|(_, hour)| *hour > 23) || beside(23, 0) || is_spanish {
-        Ok(Names::End)
-    } else if beside(0, 1) || first == Some(0) {
-        Ok(Names::Start)
+    if rows.iter().any(|(_, hour)| *hour > 23) || descriptors(23, 0) || is_spanish {
+        Ok(IntervalLabel::End)
+    } else if descriptors(0, 1) || first == Some(0) {
+        Ok(IntervalLabel::Start)
     } else if first == Some(1) {
-        Ok(Names::End)
+        Ok(IntervalLabel::End)
     } else {
         Err(Error::ask(
             format!(

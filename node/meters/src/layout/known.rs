@@ -5,18 +5,18 @@ use std::sync::LazyLock;
 use crate::options::Options;
 
 /// A portal's layout. It applies to a table whose heading its `columns` describe.
-pub(crate) struct Known {
+pub(crate) struct KnownLayout {
     pub(crate) name: &'static str,
     layout: Options,
 }
 
 macro_rules! layouts {
     ($($name:literal),* $(,)?) => {
-        [$(($name, include_str!(concat!("../layouts/", $name, ".toml")))),*]
+        [$(($name, include_str!(concat!("../../layouts/", $name, ".toml")))),*]
     };
 }
 
-static KNOWN: LazyLock<Vec<Known>> = LazyLock::new(|| {
+static KNOWN: LazyLock<Vec<KnownLayout>> = LazyLock::new(|| {
     let files = layouts![
         "ausgrid-solar-homes",
         "austrian-load-profile",
@@ -37,7 +37,7 @@ static KNOWN: LazyLock<Vec<Known>> = LazyLock::new(|| {
         "sma-webui",
         "victron-vrm-kwh",
     ];
-    let known = |(name, text): (&'static str, &str)| Known {
+    let known = |(name, text): (&'static str, &str)| KnownLayout {
         name,
         layout: Options::from_toml(text).expect("the tests read every known layout"),
     };
@@ -45,17 +45,17 @@ static KNOWN: LazyLock<Vec<Known>> = LazyLock::new(|| {
 });
 
 /// The first known layout that describes these headings.
-pub(crate) fn find(headings: &[String]) -> Option<&'static Known> {
+pub(crate) fn find(headings: &[String]) -> Option<&'static KnownLayout> {
     KNOWN.iter().find(|known| known.layout.fits(headings))
 }
 
-impl Known {
+impl KnownLayout {
     /// The user's options, completed by this layout.
     pub(crate) fn complete(&self, options: &Options) -> Options {
         let mut layout = self.layout.clone();
         for column in layout.columns.values_mut() {
             // What the user says of all columns overrides what is known of one.
-            if let crate::Column::Values(values) = column {
+            if let crate::options::Column::Values(values) = column {
                 values.unit = values.unit.filter(|_| options.unit.is_none());
                 values.counter = values.counter.filter(|_| options.counter.is_none());
             }

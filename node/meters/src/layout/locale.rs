@@ -1,18 +1,18 @@
-//! How a table writes numbers and dates, and which clock it uses.
+//! Detects a table's decimal mark, date order and time zone.
 
 use std::collections::BTreeSet;
 
 use jiff::civil::Date;
 
-use super::beside::Beside;
 use super::candidate::Candidate;
+use super::descriptors::Descriptors;
 use super::series::Series;
-use super::{Notes, Title, When, clean};
-use crate::error::Error;
+use super::{Notes, TimeColumns, Title, clean};
+use crate::base::error::Error;
+use crate::base::number::{DecimalMark, is_number};
+use crate::base::timestamp::{DateOrder, ParsedTime};
+use crate::base::zone::{self, ZoneHint};
 use crate::heading::Heading;
-use crate::number::{Mark, is_number};
-use crate::stamp::{DateOrder, Written};
-use crate::zone::{self, Said};
 
 /// Whether the headings are in a language of continental Europe.
 pub(super) fn is_european(table: &Candidate<'_>) -> bool {
@@ -26,7 +26,7 @@ pub(super) fn mark(
     [own, taken, numeric]: [&[usize]; 3],
     title: &Title,
     notes: &mut Notes,
-) -> Result<Option<Mark>, Error> {
+) -> Result<Option<DecimalMark>, Error> {
     if table.options.decimal.is_some() {
         return Ok(table.options.decimal);
     }
@@ -39,7 +39,7 @@ pub(super) fn mark(
     let proved = |cells: &[&str]| {
         cells
             .iter()
-            .filter_map(|cell| Mark::proved_by(cell))
+            .filter_map(|cell| DecimalMark::proved_by(cell))
             .collect::<BTreeSet<_>>()
     };
     let cells = marked(own);
@@ -60,7 +60,7 @@ pub(super) fn mark(
         // Where people write such headings, a comma never groups thousands.
         _ if is_european(table) && !cells.iter().any(|cell| cell.contains('.')) => {
             notes.assume("commas are decimal marks", "--decimal point");
-            Ok(Some(Mark::Comma))
+            Ok(Some(DecimalMark::Comma))
         }
         _ => Err(Error::ask(
             format!(
@@ -85,7 +85,7 @@ pub(super) fn order(
     }
     let (mut either, mut proved) = (None, None);
     for cell in table.cells(column) {
-        let Some(written) = Written::parse(cell, None) else {
+        let Some(written) = ParsedTime::parse(cell, None) else {
             continue;
         };
         if written.either_way {
@@ -109,7 +109,7 @@ pub(super) fn order(
     let is_consecutive = |order: &DateOrder| {
         let dates = table
             .cells(column)
-            .filter_map(|cell| Written::parse(cell, Some(*order))?.date);
+            .filter_map(|cell| ParsedTime::parse(cell, Some(*order))?.date);
         let dates: BTreeSet<Date> = dates.collect();
         let has_successor = |date: &&Date| date.tomorrow().is_ok_and(|next| dates.contains(&next));
         dates.iter().filter(has_successor).count() * 2 >= dates.len() && table.sample.rows.len() > dates.len()
@@ -136,8 +136,8 @@ pub(super) fn order(
 /// The name of a table's time zone. `is_local` if its times have no offset.
 pub(super) fn zone(
     table: &Candidate<'_>,
-    (when, is_local): (&When, bool),
-    (beside, series): (&Beside, &[Series]),
+    (when, is_local): (&TimeColumns, bool),
+    (descriptors, series): (&Descriptors, &[Series]),
     title: &Title,
     notes: &mut Notes,
 ) -> Result<String, Error> {
@@ -157,8 +157,8 @@ pub(super) fn zone(
         .into_iter()
         .find_map(|column| Some((column, table.headings[column].clock()?)));
     match said.filter(|_| is_local) {
-        Some((_, Said::Utc)) => return Ok("UTC".to_owned()),
-        Some((column, Said::Offset)) => {
+        Some((_, ZoneHint::Utc)) => return Ok("UTC".to_owned()),
+        Some((column, ZoneHint::Offset)) => {
             return Err(Error::ask(
                 format!(
                     "line {}: {} could hold all year, or change in summer",
@@ -169,7 +169,7 @@ pub(super) fn zone(
         }
         None => {}
     }
-    let meters = beside.meter.and_then(|column| table.cells(column).next());
+    let meters = descriptors.meter.and_then(|column| table.cells(column).next());
     let meters = meters.or(title.meter.as_deref()).into_iter();
     let mut meters = meters.chain(series.iter().filter_map(|one| one.meter.as_deref()));
     let of_words = || Heading::read(&table.names.join(" ")).zone();

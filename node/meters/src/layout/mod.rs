@@ -1,25 +1,27 @@
-//! What the columns of a table are: found from its heading and a sample of all its rows, or asked for.
+//! Detects what a table's columns mean from its heading and sampled rows, or returns a question.
 //!
-//! Every column of numbers ends up as a series or in [`Notes::skipped`], and every inference in [`Notes::assumed`].
+//! Every numeric column ends up as a series or in [`Notes::skipped`], and every inference in [`Notes::assumed`].
 
-mod beside;
 mod candidate;
 mod columns;
 mod companion;
 pub(crate) mod counter;
-mod day;
+mod day_rows;
+mod descriptors;
 mod duplicate;
-mod fill;
+mod fill_down;
 mod house;
-mod leftover;
+mod interval;
+pub(crate) mod known;
 mod locale;
 mod registers;
-mod rows;
+mod row_types;
 mod series;
-mod stamps;
+pub(crate) mod shape;
 mod suggest;
+mod time_columns;
 mod title;
-mod when;
+mod unknown_columns;
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -27,22 +29,22 @@ use std::ops::Range;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
-use crate::error::Error;
-use crate::number::{Decimal, Mark};
+use crate::base::error::Error;
+use crate::base::number::{Decimal, DecimalMark};
+use crate::base::timestamp::{DateOrder, LocalTime, ParsedTime};
+use crate::input::csv::Row;
 use crate::options::Options;
-use crate::rows::Row;
-use crate::stamp::{Clock, DateOrder, Written};
-pub(crate) use beside::Beside;
 use candidate::Candidate;
 use counter::{Counters, Evidence};
-pub(crate) use fill::Fill;
+pub(crate) use descriptors::Descriptors;
+pub(crate) use fill_down::Fill;
+use interval::Stamps;
+pub(crate) use interval::number_of_hour;
 use registers::Registers;
-pub(crate) use registers::{Counts, RowType};
+pub(crate) use registers::{RowMeaning, RowType};
 pub(crate) use series::Series;
-use stamps::Stamps;
-pub(crate) use stamps::number_of_hour;
+pub(crate) use time_columns::{TimeCell, TimeColumns};
 pub(crate) use title::Title;
-pub(crate) use when::{At, When};
 
 /// A day has 23 hours when clocks are put forward.
 pub(crate) const SHORTEST_DAY: i64 = 23 * 3_600;
@@ -116,9 +118,9 @@ impl Notes {
 
 /// What a table's columns mean.
 pub(crate) struct Layout {
-    pub(crate) when: When,
+    pub(crate) when: TimeColumns,
     pub(crate) series: Vec<Series>,
-    pub(crate) beside: Beside,
+    pub(crate) descriptors: Descriptors,
     pub(crate) fill: Fill,
     pub(crate) registers: Registers,
     pub(crate) counters: Counters,
@@ -127,7 +129,7 @@ pub(crate) struct Layout {
     /// Columns with the part of the consumption that a community covered.
     pub(crate) shares: Vec<usize>,
     pub(crate) order: Option<DateOrder>,
-    pub(crate) clock: Clock,
+    pub(crate) clock: LocalTime,
     pub(crate) zone: String,
     /// Seconds that one value covers.
     pub(crate) step: i64,
@@ -146,7 +148,7 @@ pub(crate) struct Layout {
 }
 
 /// What the rows below a heading are.
-pub(crate) enum Found {
+pub(crate) enum Detected {
     Table(Box<Layout>),
     /// Values by time, but not of metered electricity, for this reason.
     Other(&'static str),
@@ -162,27 +164,27 @@ impl Layout {
         sample: Sample,
         title: &Title,
         user: &Options,
-    ) -> Result<Found, Error> {
-        let known = crate::known::find(&header.cells);
+    ) -> Result<Detected, Error> {
+        let known = crate::layout::known::find(&header.cells);
         let options = known.map_or(Cow::Borrowed(user), |known| Cow::Owned(known.complete(user)));
         let mut table = Candidate::new((header.line, &header.cells), sample, (user, &options), known);
-        let Some(when) = when::when(&table) else {
+        let Some(when) = time_columns::when(&table) else {
             let is_daily = table.has_only_days();
             return Ok(if is_daily {
-                Found::Daily(Error::OnlyDays(header.line))
+                Detected::Daily(Error::OnlyDays(header.line))
             } else {
-                Found::Nothing
+                Detected::Nothing
             });
         };
         // Values follow at once: what is further up is a title.
         let first = table.sample.rows.first().and_then(|row| row.get(when.date()));
-        if first.is_none_or(|cell| Written::parse(cell, options.dates).is_none())
+        if first.is_none_or(|cell| ParsedTime::parse(cell, options.dates).is_none())
             || is_stamp(&table.names[when.date()])
         {
-            return Ok(Found::Nothing);
+            return Ok(Detected::Nothing);
         }
         if let Some(reason) = title.other().filter(|_| !user.lists_values()) {
-            return Ok(Found::Other(reason));
+            return Ok(Detected::Other(reason));
         }
         let mut notes = Notes::default();
         if let Some(known) = known {
@@ -195,41 +197,42 @@ impl Layout {
         let likely_order = order.as_ref().ok().copied().flatten();
         table
             .sample
-            .fill(Fill::new(&when, &Beside::default(), likely_order));
+            .fill(Fill::new(&when, &Descriptors::default(), likely_order));
         let stamps = Stamps::read(&table, &when, likely_order);
         table.times.clone_from(&stamps.shown);
-        let beside = Beside::find(&table, &when.columns());
-        table.sample.fill(Fill::new(&when, &beside, likely_order));
+        let descriptors = Descriptors::find(&table, &when.columns());
+        table.sample.fill(Fill::new(&when, &descriptors, likely_order));
         let is_daily = stamps.step >= SHORTEST_DAY;
-        match Self::decide(&table, (when, &stamps, order), beside, title, notes) {
-            Err(question) if is_daily => Ok(Found::Daily(question)),
+        match Self::decide(&table, (when, &stamps, order), descriptors, title, notes) {
+            Err(question) if is_daily => Ok(Detected::Daily(question)),
             found => found,
         }
     }
 
     fn decide(
         table: &Candidate<'_>,
-        (mut when, stamps, order): (When, &Stamps, Result<Option<DateOrder>, Error>),
-        beside: Beside,
+        (mut when, stamps, order): (TimeColumns, &Stamps, Result<Option<DateOrder>, Error>),
+        descriptors: Descriptors,
         title: &Title,
         mut notes: Notes,
-    ) -> Result<Found, Error> {
+    ) -> Result<Detected, Error> {
         let (options, times) = (table.options, when.columns());
-        let free = (0..table.names.len()).filter(|column| !times.contains(column) && !beside.has(*column));
+        let free =
+            (0..table.names.len()).filter(|column| !times.contains(column) && !descriptors.has(*column));
         let (numeric, rest): (Vec<usize>, Vec<usize>) = match &when {
-            When::Day { times, .. } => free.partition(|column| times.columns.contains_key(column)),
+            TimeColumns::Day { times, .. } => free.partition(|column| times.columns.contains_key(column)),
             _ => free.partition(|column| series::has_values(table, *column)),
         };
-        let dormant = leftover::list_others(table, &rest, &mut notes);
+        let dormant = unknown_columns::list_others(table, &rest, &mut notes);
         let (columns, pair) = match when {
-            When::Day { .. } => (
+            TimeColumns::Day { .. } => (
                 duplicate::Distinct {
-                    series: vec![Series::day(title, &beside, options)],
+                    series: vec![Series::day(title, &descriptors, options)],
                     ..Default::default()
                 },
                 "",
             ),
-            _ => columns::choose(table, &numeric, &beside, title, stamps.step, &mut notes)?,
+            _ => columns::choose(table, &numeric, &descriptors, title, stamps.step, &mut notes)?,
         };
         let duplicate::Distinct {
             mut series,
@@ -244,25 +247,25 @@ impl Layout {
                         .iter()
                         .any(|column| table.headings[*column].may_be_energy()),
                 ) {
-                    (false, _) => Found::Other("no column of metered electricity"),
-                    (true, true) => Found::Other("empty"),
-                    (true, false) => Found::Nothing,
+                    (false, _) => Detected::Other("no column of metered electricity"),
+                    (true, true) => Detected::Other("empty"),
+                    (true, false) => Detected::Nothing,
                 },
             );
         }
-        let is_day = matches!(when, When::Day { .. });
-        let registers = rows::registers(table, &beside, &series, is_day, &mut notes)?;
-        if is_day && beside.register.is_none() && series[0].flow.is_none() {
+        let is_day = matches!(when, TimeColumns::Day { .. });
+        let registers = row_types::registers(table, &descriptors, &series, is_day, &mut notes)?;
+        if is_day && descriptors.register.is_none() && series[0].flow.is_none() {
             let question = format!("line {}: the values could be drawn or fed in", table.line);
             return Err(Error::ask(question, "--flow drawn or --flow fed-in"));
         }
-        if !is_day && beside.kinds.is_empty() {
-            leftover::ask_about_medium(table, &series, &numeric, title, &mut notes)?;
+        if !is_day && descriptors.kinds.is_empty() {
+            unknown_columns::ask_about_medium(table, &series, &numeric, title, &mut notes)?;
         }
-        if title.is_house && options.meter.is_none() && beside.meter.is_none() {
+        if title.is_house && options.meter.is_none() && descriptors.meter.is_none() {
             notes.assume("each sheet is a meter, named after the sheet", "--meter");
         }
-        columns::ask_for_units(table, &series, &beside, is_day)?;
+        columns::ask_for_units(table, &series, &descriptors, is_day)?;
         let evidence = Evidence {
             table,
             when: &when,
@@ -287,7 +290,7 @@ impl Layout {
         let order = order?;
         let (mut series, spares): (Vec<_>, Vec<_>) =
             series.into_iter().partition(|one| one.spare_for.is_none());
-        let counters = evidence.decide(&series, &beside, &registers, &mut notes)?;
+        let counters = evidence.decide(&series, &descriptors, &registers, &mut notes)?;
         for spare in spares {
             match spare
                 .spare_for
@@ -300,36 +303,38 @@ impl Layout {
         let zone = locale::zone(
             table,
             (&when, stamps.local),
-            (&beside, &series),
+            (&descriptors, &series),
             title,
             &mut notes,
         )?;
-        let clock = TimeZone::get(&zone).map(Clock::new).map_err(|_| {
+        let clock = TimeZone::get(&zone).map(LocalTime::new).map_err(|_| {
             Error::ask(
-                format!("no time zone is called {zone:?}"),
+                format!("unknown time zone {zone:?}"),
                 "--time-zone, as in --time-zone Europe/Vienna",
             )
         })?;
         match &mut when {
-            When::One(at, _) if at.time == Some(at.date) && options.first_day.is_none() => {
+            TimeColumns::One(at, _) if at.time == Some(at.date) && options.first_day.is_none() => {
                 let question = format!("line {}: the profile has times, but no day", table.line);
                 return Err(Error::ask(question, "--first-day, as in --first-day 2026-05-12"));
             }
-            When::One(at, names) if !counters.are_all() => *names = stamps.names(table, *at, &mut notes)?,
-            When::Hour { date, hour, names } => {
-                *names = stamps::hours(table, *date, *hour)?;
+            TimeColumns::One(at, names) if !counters.are_all() => {
+                *names = stamps.names(table, *at, &mut notes)?
+            }
+            TimeColumns::Hour { date, hour, names } => {
+                *names = interval::hours(table, *date, *hour)?;
                 if options.stamp.is_none() {
-                    stamps::assume(*names, &mut notes);
+                    interval::assume(*names, &mut notes);
                 }
             }
             _ => {}
         }
         let is_share = |column: &&usize| table.headings[**column].is_community_share();
-        Ok(Found::Table(Box::new(Self {
-            fill: Fill::new(&when, &beside, order),
+        Ok(Detected::Table(Box::new(Self {
+            fill: Fill::new(&when, &descriptors, order),
             when,
             series,
-            beside,
+            descriptors,
             registers,
             counters,
             dormant,
@@ -345,7 +350,7 @@ impl Layout {
             peak: options
                 .peak_kw
                 .as_ref()
-                .and_then(|peak| Decimal::parse(peak, Mark::Point)),
+                .and_then(|peak| Decimal::parse(peak, DecimalMark::Point)),
             pair,
             notes,
         })))
@@ -363,10 +368,10 @@ pub(crate) fn clean(cell: &str) -> String {
 
 /// Whether a cell is meant as a date or a time: it begins with a digit, as no heading, legend or sum does, or with a weekday or a month.
 pub(crate) fn is_stamp(cell: &str) -> bool {
-    cell.trim_start().starts_with(|c: char| c.is_ascii_digit()) || Written::parse(cell, None).is_some()
+    cell.trim_start().starts_with(|c: char| c.is_ascii_digit()) || ParsedTime::parse(cell, None).is_some()
 }
 
 /// Whether these are the headings of a table with a row a day and a column a time.
 pub(crate) fn has_day_columns(names: &[String]) -> bool {
-    day::times(names).is_some()
+    day_rows::times(names).is_some()
 }

@@ -1,14 +1,14 @@
-//! Tables with a row for each register or type: which way the energy of each flowed, and which count it a second time.
+//! Tables with a row per register or type: the direction of each, and which duplicate others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Beside, clean};
-use crate::energy::{Flow, Unit};
-use crate::foreign::{NOT_METERED, OTHER_MEDIUM};
+use super::{Descriptors, clean};
+use crate::base::energy::{Flow, Unit};
 use crate::heading::Heading;
-use crate::options::Says;
-use crate::quantity::Quantity;
-use crate::rank::Rank;
+use crate::heading::exclusions::{NOT_METERED, OTHER_MEDIUM};
+use crate::heading::quantity::Quantity;
+use crate::heading::rank::Rank;
+use crate::options::RegisterKind;
 
 /// The cells of a row that say whose its values are, and of what.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,10 +20,10 @@ pub(crate) struct RowType {
 
 impl RowType {
     /// Those cells as they are written.
-    pub(crate) fn cells<'a>(beside: &Beside, row: &'a [String]) -> impl Iterator<Item = &'a str> {
-        let columns = [beside.meter, beside.register]
+    pub(crate) fn cells<'a>(descriptors: &Descriptors, row: &'a [String]) -> impl Iterator<Item = &'a str> {
+        let columns = [descriptors.meter, descriptors.register]
             .into_iter()
-            .chain(beside.kinds.iter().copied().map(Some));
+            .chain(descriptors.kinds.iter().copied().map(Some));
         columns.map(|column| {
             column
                 .and_then(|column| row.get(column))
@@ -31,8 +31,8 @@ impl RowType {
         })
     }
 
-    pub(crate) fn of(beside: &Beside, row: &[String]) -> Self {
-        let mut cells = Self::cells(beside, row).map(clean);
+    pub(crate) fn of(descriptors: &Descriptors, row: &[String]) -> Self {
+        let mut cells = Self::cells(descriptors, row).map(clean);
         Self {
             meter: cells.next().unwrap_or_default(),
             register: cells.next().unwrap_or_default(),
@@ -55,7 +55,7 @@ impl RowType {
 
 /// What a row's type says of its value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Counts {
+pub(crate) enum RowMeaning {
     /// Energy of the meter.
     Energy {
         flow: Option<Flow>,
@@ -73,7 +73,7 @@ pub(crate) enum Counts {
 /// What the registers of a table mean.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Registers {
-    said: BTreeMap<String, Says>,
+    said: BTreeMap<String, RegisterKind>,
     /// The registers and kinds in the sample.
     texts: BTreeMap<String, Heading>,
     /// The quantities of each meter in the sample.
@@ -95,7 +95,7 @@ pub(crate) struct Registers {
 impl Registers {
     /// `sample` has the types of row that the table has, and `heading` is the direction that its columns name.
     pub(crate) fn new(
-        said: &BTreeMap<String, Says>,
+        said: &BTreeMap<String, RegisterKind>,
         sample: &BTreeSet<RowType>,
         heading: Option<Flow>,
     ) -> Self {
@@ -195,9 +195,9 @@ impl Registers {
 
     /// What a type of row counts. The error is the text in doubt: an unknown kind beside kinds of other media, hot water that may be
     /// an electric load, or a register without a direction that the sample did not have.
-    pub(crate) fn counts(&self, row: &RowType) -> Result<Counts, String> {
+    pub(crate) fn counts(&self, row: &RowType) -> Result<RowMeaning, String> {
         let nothing = |what: &String, reason| {
-            Ok(Counts::Nothing {
+            Ok(RowMeaning::Nothing {
                 what: what.clone(),
                 reason,
             })
@@ -206,13 +206,13 @@ impl Registers {
         if let Some(text) = row
             .texts()
             .chain([&row.meter])
-            .find(|text| said(text) == Some(Says::Ignore))
+            .find(|text| said(text) == Some(RegisterKind::Ignore))
         {
             return nothing(text, "ignored by the layout");
         }
         let stated = row.texts().chain([&row.meter]).filter_map(said).last();
         let stated = stated.map(|says| {
-            if says == Says::Drawn {
+            if says == RegisterKind::Drawn {
                 Flow::Drawn
             } else {
                 Flow::FedIn
@@ -275,7 +275,7 @@ impl Registers {
         });
         rank.is_part |= stated.is_none()
             && directed.is_some_and(|(_, heading, quantity)| self.has_total(heading, quantity));
-        Ok(Counts::Energy {
+        Ok(RowMeaning::Energy {
             flow: stated.or(directed.map(|(.., quantity)| quantity.flow())),
             is_stated: stated.is_some(),
             label,
@@ -284,7 +284,7 @@ impl Registers {
         })
     }
 
-    fn rank(&self, row: &RowType, heading: &Heading, is_said: bool) -> Rank {
+    fn rank(&self, row: &RowType, heading: &Heading, is_stated: bool) -> Rank {
         let (form, is_part) = heading.obis_form.unwrap_or_default();
         let is_other_pair = match (self.quantity(row), self.pairs(row)) {
             (Some(Quantity::Imported | Quantity::Exported), (has_house, _)) => has_house,
@@ -292,12 +292,12 @@ impl Registers {
             (None, _) => false,
         };
         Rank {
-            measure: if is_said {
+            measure: if is_stated {
                 Default::default()
             } else {
                 heading.measure()
             },
-            is_other_pair: is_other_pair || heading.is_netted() && !is_said,
+            is_other_pair: is_other_pair || heading.is_netted() && !is_stated,
             form,
             is_part,
             is_daily: false,

@@ -1,18 +1,18 @@
-//! What the sampled rows say of their registers and types, and questions about those that say too little.
+//! Checks the sampled registers and types, and returns a question for an ambiguous one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Notes;
-use super::beside::Beside;
 use super::candidate::Candidate;
-use super::registers::{Counts, Registers, RowType};
+use super::descriptors::Descriptors;
+use super::registers::{Registers, RowMeaning, RowType};
 use super::series::Series;
 use super::suggest::{self, flow_name, quoted};
-use crate::energy::{Flow, Unit};
-use crate::error::Error;
-use crate::foreign::{BATTERY, is_volume};
+use crate::base::energy::{Flow, Unit};
+use crate::base::error::Error;
 use crate::heading::Heading;
-use crate::rank::Measure;
+use crate::heading::exclusions::{BATTERY, is_volume};
+use crate::heading::rank::Measure;
 
 /// Australian retailers name registers by their NEM12 suffix: `E1` is drawn, `B1` and `10309#B1` are fed in.
 fn flow_of_suffix(register: &str) -> Option<Flow> {
@@ -24,10 +24,10 @@ fn flow_of_suffix(register: &str) -> Option<Flow> {
 }
 
 /// Whether a column of row types names directions.
-pub(super) fn has_directions(table: &Candidate<'_>, beside: &Beside) -> bool {
+pub(super) fn has_directions(table: &Candidate<'_>, descriptors: &Descriptors) -> bool {
     let says =
         |text: &str| Heading::read(text).has_direction_word() || table.options.registers.contains_key(text);
-    beside
+    descriptors
         .kinds
         .iter()
         .any(|column| table.texts(*column).into_iter().any(says))
@@ -36,7 +36,7 @@ pub(super) fn has_directions(table: &Candidate<'_>, beside: &Beside) -> bool {
 /// What the rows' registers mean. Asks where one of them doesn't say which way its energy flowed, and nothing else does.
 pub(super) fn registers(
     table: &Candidate<'_>,
-    beside: &Beside,
+    descriptors: &Descriptors,
     series: &[Series],
     is_day: bool,
     notes: &mut Notes,
@@ -46,16 +46,19 @@ pub(super) fn registers(
         .sample
         .rows
         .iter()
-        .filter(|row| seen.insert(RowType::cells(beside, row).collect::<Vec<_>>()));
-    let types: BTreeSet<RowType> = rows.map(|row| RowType::of(beside, row)).collect();
+        .filter(|row| seen.insert(RowType::cells(descriptors, row).collect::<Vec<_>>()));
+    let types: BTreeSet<RowType> = rows.map(|row| RowType::of(descriptors, row)).collect();
     let heading_flow = series
         .first()
         .and_then(|one| one.flow)
         .filter(|flow| series.iter().all(|one| one.flow == Some(*flow)));
     let mut registers = Registers::new(&table.options.registers, &types, heading_flow);
-    registers.lists_media |= beside.units.iter().any(|unit| table.cells(*unit).any(is_volume));
+    registers.lists_media |= descriptors
+        .units
+        .iter()
+        .any(|unit| table.cells(*unit).any(is_volume));
     if let ([one], false) = (series, is_day) {
-        registers.gas = gas(table, beside, one);
+        registers.gas = gas(table, descriptors, one);
     }
     for (text, flow) in registers.reinterpreted() {
         let other = flow_name(if flow == Flow::Drawn {
@@ -72,21 +75,23 @@ pub(super) fn registers(
             &option,
         );
     }
-    ask_about_remainders(table, beside, series, &types)?;
+    ask_about_remainders(table, descriptors, series, &types)?;
     note_sums(&registers, &types, notes);
-    let has_directions = has_directions(table, beside);
+    let has_directions = has_directions(table, descriptors);
     let needs_flow = series.iter().any(|one| one.flow.is_none());
     let takes_nothing = types
         .iter()
-        .all(|row| matches!(registers.counts(row), Ok(Counts::Nothing { .. })));
+        .all(|row| matches!(registers.counts(row), Ok(RowMeaning::Nothing { .. })));
     let doubt = |row: &RowType| match registers.counts(row) {
         Err(text) => Some((text, "could be electricity or something else")),
-        Ok(Counts::Energy { flow: None, .. }) if needs_flow && Heading::read(&row.meter).flow().is_none() => {
+        Ok(RowMeaning::Energy { flow: None, .. })
+            if needs_flow && Heading::read(&row.meter).flow().is_none() =>
+        {
             let is_unclear = !row.register.is_empty()
                 || has_directions && !row.kinds.iter().any(|kind| Heading::read(kind).is_electricity());
             is_unclear.then(|| (row.name(), "could be drawn or fed in"))
         }
-        Ok(Counts::Nothing { what, reason }) if reason == BATTERY && takes_nothing => {
+        Ok(RowMeaning::Nothing { what, reason }) if reason == BATTERY && takes_nothing => {
             Some((what, "is a battery's energy, and the table has nothing else"))
         }
         _ => registers
@@ -105,14 +110,14 @@ pub(super) fn registers(
     for row in &types {
         let (name, meaning) = match registers.counts(row) {
             Err(text) => (text, None),
-            Ok(Counts::Energy { flow, .. }) => {
+            Ok(RowMeaning::Energy { flow, .. }) => {
                 let flow = flow.or(flow_of_suffix(&row.register)).or(heading_flow);
                 (
                     row.name(),
                     flow.filter(|_| !overlapping.contains(&row.meter)).map(flow_name),
                 )
             }
-            Ok(Counts::Nothing { what, reason }) => (
+            Ok(RowMeaning::Nothing { what, reason }) => (
                 what,
                 Some("ignore").filter(|_| reason != BATTERY || !takes_nothing),
             ),
@@ -122,9 +127,9 @@ pub(super) fn registers(
         *said = meaning.filter(|_| *said == meaning);
     }
     let layout = suggest::registers(&each);
-    let column = beside
+    let column = descriptors
         .register
-        .or(beside.kinds.first().copied())
+        .or(descriptors.kinds.first().copied())
         .unwrap_or_default();
     Err(Error::ask(
         format!("line {}: {text:?} in {} {why}", table.line, table.name(column)),
@@ -143,7 +148,7 @@ pub(super) fn registers(
 /// Asks if a community's member has rows for the community's share and for the rest, but none for the whole.
 fn ask_about_remainders(
     table: &Candidate<'_>,
-    beside: &Beside,
+    descriptors: &Descriptors,
     series: &[Series],
     types: &BTreeSet<RowType>,
 ) -> Result<(), Error> {
@@ -166,7 +171,7 @@ fn ask_about_remainders(
             continue;
         };
         let mut numbers = table.sample.rows.iter().zip(table.numbers(series[0].column));
-        if numbers.any(|(row, number)| number > Some(0.0) && RowType::of(beside, row) == **share) {
+        if numbers.any(|(row, number)| number > Some(0.0) && RowType::of(descriptors, row) == **share) {
             return Err(Error::ask(
                 format!(
                     "line {}: {:?} is only the part that the community did not cover",
@@ -187,7 +192,7 @@ fn ask_about_remainders(
 fn note_sums(registers: &Registers, types: &BTreeSet<RowType>, notes: &mut Notes) {
     let mut first = BTreeMap::new();
     for row in types.iter().filter(|row| !row.register.is_empty()) {
-        let Ok(Counts::Energy {
+        let Ok(RowMeaning::Energy {
             flow: Some(flow),
             is_stated: false,
             rank,
@@ -217,7 +222,7 @@ fn note_sums(registers: &Registers, types: &BTreeSet<RowType>, notes: &mut Notes
 }
 
 /// The meters that count gas and give each value twice: as a volume, and as about ten times as many kilowatt-hours.
-fn gas(table: &Candidate<'_>, beside: &Beside, series: &Series) -> BTreeSet<RowType> {
+fn gas(table: &Candidate<'_>, descriptors: &Descriptors, series: &Series) -> BTreeSet<RowType> {
     let Some(unit) = series
         .unit_column
         .filter(|unit| table.cells(*unit).any(is_volume))
@@ -229,7 +234,9 @@ fn gas(table: &Candidate<'_>, beside: &Beside, series: &Series) -> BTreeSet<RowT
         .iter()
         .zip(table.numbers(series.column))
     {
-        let (volume, energy) = sums.entry(RowType::of(beside, row)).or_insert((f64::NAN, 0.0));
+        let (volume, energy) = sums
+            .entry(RowType::of(descriptors, row))
+            .or_insert((f64::NAN, 0.0));
         if row.get(unit).is_some_and(|unit| is_volume(unit)) {
             *volume = volume.max(0.0) + number.unwrap_or(0.0);
         } else {

@@ -1,19 +1,19 @@
-//! Which columns of a table are metered values.
+//! Classifies numeric columns by their headings.
 
 use std::collections::BTreeMap;
 
 use super::Notes;
-use super::beside::{Beside, describing};
 use super::candidate::Candidate;
+use super::descriptors::{Descriptors, describing};
 use super::title::Title;
-use crate::energy::{Flow, Unit};
-use crate::foreign::PRICE;
+use crate::base::energy::{Flow, Unit};
+use crate::base::number::{DecimalMark, is_number, split_unit};
+use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
-use crate::number::{Mark, is_number, split_unit};
+use crate::heading::exclusions::PRICE;
+use crate::heading::quantity::Quantity;
+use crate::heading::rank::Rank;
 use crate::options::{Column, Options, Values};
-use crate::quantity::Quantity;
-use crate::rank::Rank;
-use crate::stamp::Written;
 
 /// A column of values.
 #[derive(Clone, Debug, Default)]
@@ -33,7 +33,7 @@ pub(crate) struct Series {
     pub(crate) unit_column: Option<usize>,
     pub(crate) quality_column: Option<usize>,
     /// `None` if no sampled number has a fraction.
-    pub(crate) mark: Option<Mark>,
+    pub(crate) mark: Option<DecimalMark>,
     pub(crate) rank: Rank,
     /// The column that has the same energy and comes first.
     pub(crate) spare_for: Option<usize>,
@@ -43,15 +43,15 @@ pub(crate) struct Series {
 
 impl Series {
     /// The only series of a table with a row a day.
-    pub(super) fn day(title: &Title, beside: &Beside, options: &Options) -> Self {
+    pub(super) fn day(title: &Title, descriptors: &Descriptors, options: &Options) -> Self {
         let (label, flow) = title.label.clone().unwrap_or_else(|| ("energy".to_owned(), None));
         Self {
             label,
             unit: options.unit.or(title.unit),
             flow: flow.or(options.flow),
             is_flow_stated: options.flow.is_some(),
-            unit_column: beside.units.first().copied(),
-            quality_column: beside.qualities.first().copied(),
+            unit_column: descriptors.units.first().copied(),
+            quality_column: descriptors.qualities.first().copied(),
             ..Self::default()
         }
     }
@@ -70,7 +70,7 @@ pub(super) fn has_values(table: &Candidate<'_>, column: usize) -> bool {
     let is_expected = table.listed(column).is_some() || heading.unit().is_some() || heading.flow().is_some();
     let is_amount = |cell: &str| {
         is_number(cell)
-            || cell.starts_with(|c: char| c.is_ascii_digit()) && Written::parse(cell, None).is_none()
+            || cell.starts_with(|c: char| c.is_ascii_digit()) && ParsedTime::parse(cell, None).is_none()
     };
     match table.cells(column).next() {
         None => !table.sample.is_complete && (is_expected || heading.meter.is_some()),
@@ -82,7 +82,7 @@ pub(super) fn has_values(table: &Candidate<'_>, column: usize) -> bool {
 pub(super) fn series(
     table: &Candidate<'_>,
     numbers: &[usize],
-    beside: &Beside,
+    descriptors: &Descriptors,
     title: &Title,
     notes: &mut Notes,
 ) -> (Vec<Series>, Vec<Series>) {
@@ -98,7 +98,10 @@ pub(super) fn series(
         flow.is_none() || table.user.lists_values() || numbers.iter().any(has_it)
     };
     for column in numbers.iter().copied() {
-        match (table.role(column), other(table, column, numbers, beside, title)) {
+        match (
+            table.role(column),
+            other(table, column, numbers, descriptors, title),
+        ) {
             (Some(Column::Role(_)), _) if table.user.column(&table.names[column]).is_some() => {}
             (Some(Column::Role(_)), None) if !is_replaced(column) => columns.push(column),
             (Some(Column::Role(_)), reason) => notes.skip(
@@ -121,7 +124,7 @@ pub(super) fn series(
     let units = || columns.iter().filter_map(|column| table.headings[*column].unit());
     let has_both = units().any(Unit::is_power) && units().any(|unit| !unit.is_power());
     let unit = table.options.unit.filter(|_| !has_both);
-    let describe = |column: &usize| describe(table, *column, unit, (beside, numbers), title);
+    let describe = |column: &usize| describe(table, *column, unit, (descriptors, numbers), title);
     let mut all: Vec<Series> = columns.iter().map(describe).collect();
     infer_drawn(table, &mut all, notes);
     let is_known = |one: &Series| {
@@ -156,7 +159,7 @@ fn other(
     table: &Candidate<'_>,
     column: usize,
     numbers: &[usize],
-    beside: &Beside,
+    descriptors: &Descriptors,
     title: &Title,
 ) -> Option<&'static str> {
     let heading = &table.headings[column];
@@ -168,7 +171,7 @@ fn other(
                 .windows(2)
                 .all(|pair| pair[0].is_some() && pair[0].map(|number| number + 1.0) == pair[1])
     };
-    let own_unit = describing(&beside.units, column, numbers).filter(|_| beside.units.len() > 1);
+    let own_unit = describing(&descriptors.units, column, numbers).filter(|_| descriptors.units.len() > 1);
     let is_foreign = |text: &str| Heading::read(&format!("({text})")).is_derived();
     let has_foreign_unit = own_unit
         .map(|unit| table.texts(unit))
@@ -202,7 +205,7 @@ fn describe(
     table: &Candidate<'_>,
     column: usize,
     unit: Option<Unit>,
-    (beside, numbers): (&Beside, &[usize]),
+    (descriptors, numbers): (&Descriptors, &[usize]),
     title: &Title,
 ) -> Series {
     let heading = &table.headings[column];
@@ -211,9 +214,9 @@ fn describe(
     let titled = title
         .label
         .as_ref()
-        .filter(|_| heading.flow().is_none() && beside.register.is_none());
-    let is_shared = beside.units.len() == 1 && numbers.len() > 1 && heading.unit().is_some();
-    let unit_column = describing(&beside.units, column, numbers).filter(|_| {
+        .filter(|_| heading.flow().is_none() && descriptors.register.is_none());
+    let is_shared = descriptors.units.len() == 1 && numbers.len() > 1 && heading.unit().is_some();
+    let unit_column = describing(&descriptors.units, column, numbers).filter(|_| {
         !is_shared
             || numbers
                 .iter()
@@ -222,7 +225,7 @@ fn describe(
                 .is_none()
     });
     let of_column = || {
-        let texts = table.texts(unit_column.filter(|_| beside.units.len() > 1)?);
+        let texts = table.texts(unit_column.filter(|_| descriptors.units.len() > 1)?);
         Heading::read(texts.first().filter(|_| texts.len() == 1)?).unit()
     };
     let of_cells = || {
@@ -266,7 +269,7 @@ fn describe(
         is_flow_stated: said.flow.is_some() || flow.is_some() && flow == table.options.flow,
         is_listed: table.listed(column).is_some(),
         unit_column,
-        quality_column: describing(&beside.qualities, column, numbers),
+        quality_column: describing(&descriptors.qualities, column, numbers),
         ..Series::default()
     }
 }

@@ -1,4 +1,4 @@
-//! The shape of a series over the whole file, to check what was inferred from its heading and its first rows.
+//! Trend and daily profile of a series, to check inferences against its values.
 
 /// How a sequence of numbers moves.
 #[derive(Clone, Copy, Debug, Default)]

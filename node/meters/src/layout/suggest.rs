@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::candidate::Candidate;
 use super::series::Series;
-use crate::energy::Flow;
+use crate::base::energy::Flow;
 use crate::options::OPEN;
 
 pub(super) fn quoted(text: &str) -> String {

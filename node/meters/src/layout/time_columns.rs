@@ -1,31 +1,34 @@
-//! Which columns of a table say when.
+//! Finds the columns with dates and times.
 
 use std::collections::BTreeSet;
 
 use super::candidate::Candidate;
-use super::day;
-use crate::heading::Names;
+use super::day_rows;
+use crate::base::timestamp::{DateOrder, IntervalLabel, ParsedTime};
 use crate::options::{Column, Role};
-use crate::stamp::{DateOrder, Written};
 
-/// Where a row says when.
+/// The columns of one timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct At {
+pub(crate) struct TimeCell {
     pub(crate) date: usize,
     pub(crate) time: Option<usize>,
     /// The cell has a span, and its end is meant.
     pub(crate) is_end: bool,
 }
 
-impl At {
+impl TimeCell {
     /// What the date's cell says, and the time's if it has one of its own.
-    pub(crate) fn read(self, row: &[String], order: Option<DateOrder>) -> Option<(Written, Option<Written>)> {
+    pub(crate) fn read(
+        self,
+        row: &[String],
+        order: Option<DateOrder>,
+    ) -> Option<(ParsedTime, Option<ParsedTime>)> {
         let parse = |column: usize, is_end: bool| {
             let cell = row.get(column)?;
             if is_end {
-                Written::parse_end(cell, order)
+                ParsedTime::parse_end(cell, order)
             } else {
-                Written::parse(cell, order)
+                ParsedTime::parse(cell, order)
             }
         };
         match self.time.filter(|time| *time != self.date) {
@@ -35,20 +38,24 @@ impl At {
     }
 }
 
-/// How a table tells time.
+/// How a table gives each value's time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum When {
+pub(crate) enum TimeColumns {
     /// Both ends.
-    Between(At, At),
+    Between(TimeCell, TimeCell),
     /// One end, or the moment of a counter's reading.
-    One(At, Names),
+    One(TimeCell, IntervalLabel),
     /// The day, and the number of the hour in it: from 0 if it names where the hour starts, else from 1.
-    Hour { date: usize, hour: usize, names: Names },
+    Hour {
+        date: usize,
+        hour: usize,
+        names: IntervalLabel,
+    },
     /// A row a day, a column a time.
-    Day { date: usize, times: day::Times },
+    Day { date: usize, times: day_rows::Times },
 }
 
-impl When {
+impl TimeColumns {
     /// The column in which every row of values has something.
     pub(crate) fn date(&self) -> usize {
         match self {
@@ -58,7 +65,7 @@ impl When {
     }
 
     pub(super) fn columns(&self) -> BTreeSet<usize> {
-        let of = |at: &At| [Some(at.date), at.time].into_iter().flatten();
+        let of = |at: &TimeCell| [Some(at.date), at.time].into_iter().flatten();
         match self {
             Self::Between(start, end) => of(start).chain(of(end)).collect(),
             Self::One(at, _) => of(at).collect(),
@@ -69,10 +76,10 @@ impl When {
 }
 
 /// Columns with moments of one kind, and the ends that their headings name.
-type Stamps = Vec<(usize, Option<Names>)>;
+type Stamps = Vec<(usize, Option<IntervalLabel>)>;
 
 /// Which columns say when.
-pub(super) fn when(table: &Candidate<'_>) -> Option<When> {
+pub(super) fn when(table: &Candidate<'_>) -> Option<TimeColumns> {
     let (mut dates, mut times, mut both): (Stamps, Stamps, Stamps) = Default::default();
     for column in 0..table.names.len() {
         let said = table.role(column);
@@ -84,8 +91,8 @@ pub(super) fn when(table: &Candidate<'_>) -> Option<When> {
         }
         let heading = &table.headings[column];
         let names = match said {
-            Some(Column::Role(Role::Start)) => Some(Names::Start),
-            Some(Column::Role(Role::End)) => Some(Names::End),
+            Some(Column::Role(Role::Start)) => Some(IntervalLabel::Start),
+            Some(Column::Role(Role::End)) => Some(IntervalLabel::End),
             _ => heading.names(),
         };
         match table.written(column) {
@@ -95,10 +102,10 @@ pub(super) fn when(table: &Candidate<'_>) -> Option<When> {
             Some(written) if written.date.is_some() => dates.push((column, names)),
             Some(_) => times.push((column, names)),
             None if heading.is_hour() && dates.len() == 1 && table.is_numeric(column) => {
-                return Some(When::Hour {
+                return Some(TimeColumns::Hour {
                     date: dates[0].0,
                     hour: column,
-                    names: Names::End,
+                    names: IntervalLabel::End,
                 });
             }
             None => {}
@@ -115,24 +122,24 @@ pub(super) fn when(table: &Candidate<'_>) -> Option<When> {
     }
     // Spreadsheets write a date as its midnight.
     let is_midnight = |cell: &str| {
-        Written::parse(cell, None).is_none_or(|written| written.seconds.is_none_or(|seconds| seconds == 0))
+        ParsedTime::parse(cell, None).is_none_or(|written| written.seconds.is_none_or(|seconds| seconds == 0))
     };
     if times.iter().any(|(column, _)| varies(column)) && dates.is_empty() {
         dates.extend(both.extract_if(.., |(column, _)| table.cells(*column).all(is_midnight)));
     }
-    if let Some(times) = day::times(&table.names) {
+    if let Some(times) = day_rows::times(&table.names) {
         let date = dates.first().or(both.first())?.0;
-        return Some(When::Day { date, times });
+        return Some(TimeColumns::Day { date, times });
     }
-    let at = |date: usize, time: Option<usize>| At {
+    let at = |date: usize, time: Option<usize>| TimeCell {
         date,
         time,
         is_end: false,
     };
-    let span = |start: At| {
-        When::Between(
+    let span = |start: TimeCell| {
+        TimeColumns::Between(
             start,
-            At {
+            TimeCell {
                 is_end: true,
                 ..start
             },
@@ -144,27 +151,33 @@ pub(super) fn when(table: &Candidate<'_>) -> Option<When> {
             .find(|(_, own)| *own == Some(names))
             .map(|(column, _)| *column)
     };
-    if let (Some(start), Some(end)) = (find(&both, Names::Start), find(&both, Names::End)) {
-        return Some(When::Between(at(start, None), at(end, None)));
+    if let (Some(start), Some(end)) = (find(&both, IntervalLabel::Start), find(&both, IntervalLabel::End)) {
+        return Some(TimeColumns::Between(at(start, None), at(end, None)));
     }
     if let (Some(start), Some(end), Some((date, _))) = (
-        find(&times, Names::Start),
-        find(&times, Names::End),
+        find(&times, IntervalLabel::Start),
+        find(&times, IntervalLabel::End),
         dates.first(),
     ) {
-        let end_date = find(&dates, Names::End).unwrap_or(*date);
-        return Some(When::Between(at(*date, Some(start)), at(end_date, Some(end))));
+        let end_date = find(&dates, IntervalLabel::End).unwrap_or(*date);
+        return Some(TimeColumns::Between(
+            at(*date, Some(start)),
+            at(end_date, Some(end)),
+        ));
     }
     if let Some((column, names)) = both.first() {
         if is_span(*column) {
             return Some(span(at(*column, None)));
         }
-        return Some(When::One(at(*column, None), names.unwrap_or(Names::Start)));
+        return Some(TimeColumns::One(
+            at(*column, None),
+            names.unwrap_or(IntervalLabel::Start),
+        ));
     }
     if dates.is_empty() && !times.is_empty() {
-        return Some(When::One(
+        return Some(TimeColumns::One(
             at(times[0].0, Some(times[0].0)),
-            times[0].1.unwrap_or(Names::Start),
+            times[0].1.unwrap_or(IntervalLabel::Start),
         ));
     }
     let date = dates.first()?.0;
@@ -173,16 +186,19 @@ pub(super) fn when(table: &Candidate<'_>) -> Option<When> {
         return Some(span(at(date, Some(time))));
     }
     let hours = || {
-        table
-            .cells(time)
-            .all(|cell| Written::parse(cell, None).is_none_or(|w| w.seconds.is_none_or(|s| s % 3_600 == 0)))
+        table.cells(time).all(|cell| {
+            ParsedTime::parse(cell, None).is_none_or(|w| w.seconds.is_none_or(|s| s % 3_600 == 0))
+        })
     };
     if table.headings[time].is_hour() && hours() {
-        return Some(When::Hour {
+        return Some(TimeColumns::Hour {
             date,
             hour: time,
-            names: Names::End,
+            names: IntervalLabel::End,
         });
     }
-    Some(When::One(at(date, Some(time)), names.unwrap_or(Names::Start)))
+    Some(TimeColumns::One(
+        at(date, Some(time)),
+        names.unwrap_or(IntervalLabel::Start),
+    ))
 }

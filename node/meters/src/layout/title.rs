@@ -1,17 +1,18 @@
-//! What rows above a table say of it, or of one of its columns.
+//! Extracts meter, unit and direction from the rows above a table.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::{Layout, clean};
-use crate::energy::{Flow, Unit};
-use crate::foreign::OTHER_MEDIUM;
-use crate::heading::{Heading, flow_of_title, words};
-use crate::number::{Mark, is_said};
-use crate::rows::Row;
-use crate::stamp::DateOrder;
-use crate::unit::unit;
-use crate::zone;
+use crate::base::energy::{Flow, Unit};
+use crate::base::number::{DecimalMark, is_filled};
+use crate::base::text::words;
+use crate::base::timestamp::DateOrder;
+use crate::base::unit::unit;
+use crate::base::zone;
+use crate::heading::exclusions::OTHER_MEDIUM;
+use crate::heading::{Heading, flow_of_title};
+use crate::input::csv::Row;
 
 /// What the rows above a table said.
 #[derive(Clone, Debug, Default)]
@@ -34,7 +35,7 @@ pub(crate) struct Title {
     /// The name of the file or of a company, if it mentions them.
     pub(super) medium_in_name: Option<String>,
     /// What earlier tables have settled.
-    pub(super) mark: Option<Mark>,
+    pub(super) mark: Option<DecimalMark>,
     pub(super) order: Option<DateOrder>,
     pub(super) zone: Option<String>,
 }
@@ -50,7 +51,7 @@ struct Above {
 
 impl Title {
     pub(crate) fn of_file(name: &str) -> Self {
-        let stem = crate::stem(name);
+        let stem = crate::base::text::stem(name);
         Self {
             medium_in_name: Heading::read(&stem).is_other_medium().then_some(stem),
             ..Self::default()
@@ -139,7 +140,7 @@ impl Title {
             || cells
                 .first()
                 .is_some_and(|(_, cell)| Heading::read(cell).is_meter());
-        if self.is_stale && (names_meter || cells.len() > 1 && !is_said(&row.cells[0])) {
+        if self.is_stale && (names_meter || cells.len() > 1 && !is_filled(&row.cells[0])) {
             self.columns.clear();
             self.is_stale = false;
         }
@@ -238,6 +239,6 @@ const COMPANY: &[&str] = &["british", "company", "gmbh", "ag", "inc", "ltd", "st
 fn said(row: &Row) -> impl Iterator<Item = (usize, &str)> {
     let cells = row.cells.iter().enumerate();
     cells
-        .filter(|(_, cell)| is_said(cell))
+        .filter(|(_, cell)| is_filled(cell))
         .map(|(column, cell)| (column, cell.as_str()))
 }

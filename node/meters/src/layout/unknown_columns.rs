@@ -1,13 +1,13 @@
-//! Columns of numbers that nothing explains. They are listed as skipped, unless they may be metered electricity.
+//! Unexplained numeric columns: listed as skipped, unless they may be metered electricity.
 
 use super::candidate::Candidate;
 use super::series::Series;
 use super::{Notes, Title, suggest};
-use crate::energy::{Flow, Unit};
-use crate::error::Error;
-use crate::foreign::{NOT_ENERGY, PRICE};
-use crate::number::is_number;
-use crate::quantity::Quantity;
+use crate::base::energy::{Flow, Unit};
+use crate::base::error::Error;
+use crate::base::number::is_number;
+use crate::heading::exclusions::{NOT_ENERGY, PRICE};
+use crate::heading::quantity::Quantity;
 
 const MOST_COMPARED: usize = 32;
 

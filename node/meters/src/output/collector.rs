@@ -1,15 +1,17 @@
-//! From amounts between two moments to one value an epoch.
+//! Sums amounts over arbitrary intervals into one value per quarter-hour.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::tz::TimeZone;
 
-use crate::covered::{Epochs, Way};
-use crate::energy::{EPOCH_SECONDS, Energy, epoch_of, spread};
-use crate::recent::Recent;
-use crate::rounding::Rounding;
-use crate::{Problem, Report, Value};
+use crate::base::energy::{EPOCH_SECONDS, Energy, epoch_of, spread};
+use crate::base::error::Problem;
+use crate::output::Value;
+use crate::output::coverage::{Epochs, Way};
+use crate::output::repeats::Recent;
+use crate::output::report::Report;
+use crate::output::rounding::Rounding;
 
 /// Longest time that one reading may cover and still say what each quarter-hour was, not what it may have been.
 const LONGEST_MEASURED: i64 = 3_600;
@@ -27,9 +29,9 @@ pub(crate) struct Collector<'a> {
     remembered: usize,
     repeated: u64,
     began_anew: u64,
-    spread: crate::limits::Spread,
+    spread: crate::base::limits::Spread,
     /// Once a limit is exceeded, nothing more is added.
-    too_large: Option<crate::Error>,
+    too_large: Option<crate::base::error::Error>,
 }
 
 struct Series {
@@ -61,19 +63,19 @@ struct Open {
     line: u64,
 }
 
-/// A quarter-hour that a file gives twice, apart.
+/// A quarter-hour for which a file has two different values.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Twice {
+pub(crate) struct Conflict {
     pub(crate) epoch: i64,
 }
 
-impl Twice {
+impl Conflict {
     pub(crate) fn problem(&self, line: u64) -> Problem {
         let start = jiff::Timestamp::from_second(self.epoch * EPOCH_SECONDS);
         let start = start.map_or_else(|_| String::new(), |start| start.to_string());
         Problem {
             line,
-            reason: format!("the quarter-hour from {start} has a value of the same meter further up"),
+            reason: format!("the quarter-hour from {start} has a value of the same meter in an earlier row"),
         }
     }
 }
@@ -89,7 +91,7 @@ impl<'a> Collector<'a> {
             remembered: 0,
             repeated: 0,
             began_anew: 0,
-            spread: crate::limits::Spread::default(),
+            spread: crate::base::limits::Spread::default(),
             too_large: None,
         }
     }
@@ -130,7 +132,7 @@ impl<'a> Collector<'a> {
         amount: Energy,
         estimated: bool,
         line: u64,
-    ) -> Result<(), Twice> {
+    ) -> Result<(), Conflict> {
         if self.too_large.is_some() {
             return Ok(());
         }
@@ -149,7 +151,7 @@ impl<'a> Collector<'a> {
         let is_closed = |epoch: &i64| series.seen.has(*epoch) && !series.open.contains_key(epoch);
         let closed = known.and_then(|known| (known..=last).find(is_closed));
         if let Some(epoch) = closed.or(overlaps.then_some(first)) {
-            return Err(Twice { epoch });
+            return Err(Conflict { epoch });
         }
         series.last = (start, end);
         series.recent.remember((start, end), amount);
@@ -185,12 +187,12 @@ impl<'a> Collector<'a> {
         self.series[series].recent.count(span)
     }
 
-    /// A counter shows less than before.
-    pub(crate) fn began_anew(&mut self) {
+    /// Records that a counter has restarted.
+    pub(crate) fn count_restart(&mut self) {
         self.began_anew += 1;
     }
 
-    pub(crate) fn check_limits(&mut self) -> Result<(), crate::Error> {
+    pub(crate) fn check_limits(&mut self) -> Result<(), crate::base::error::Error> {
         self.too_large.take().map_or(Ok(()), Err)
     }
 

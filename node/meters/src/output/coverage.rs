@@ -1,4 +1,4 @@
-//! Which quarter-hours have values, meter by meter, over all files of a time.
+//! Tracks which quarter-hours have values for each meter, and formats the gaps.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 
-use crate::energy::EPOCH_SECONDS;
+use crate::base::energy::EPOCH_SECONDS;
 
 /// Gaps that are named one by one.
 const NAMED: usize = 3;
@@ -82,12 +82,12 @@ pub(crate) enum Way {
 
 /// Which quarter-hours have values. Labels of one direction are parts of the same energy: one of them is enough.
 #[derive(Clone, Debug, Default)]
-pub struct Covered {
+pub struct Coverage {
     /// Drawn, fed in, idle.
     meters: BTreeMap<Arc<str>, [Epochs; 3]>,
 }
 
-impl Covered {
+impl Coverage {
     pub(crate) fn add(&mut self, meter: &Arc<str>, way: Way, epochs: &Epochs) {
         self.meters.entry(Arc::clone(meter)).or_default()[way as usize].join(epochs);
     }
@@ -158,7 +158,7 @@ pub struct Clock(TimeZone);
 impl Clock {
     /// The clock of a zone; UTC if there is none of this name.
     pub fn of(zone: Option<&str>) -> Self {
-        Self(zone.and_then(crate::zone::named).unwrap_or(TimeZone::UTC))
+        Self(zone.and_then(crate::base::zone::named).unwrap_or(TimeZone::UTC))
     }
 
     /// What it shows when an epoch begins.
@@ -221,11 +221,11 @@ mod tests {
     #[test]
     fn a_month_without_sun_is_no_gap_and_a_missing_file_is_one() {
         let meter: Arc<str> = "m".into();
-        let mut covered = Covered::default();
+        let mut covered = Coverage::default();
         covered.add(&meter, Way::Drawn, &epochs(&[100, 101, 102, 130]));
         covered.add(&meter, Way::Idle, &epochs(&[100, 101]));
         covered.add(&meter, Way::FedIn, &epochs(&[102, 130]));
-        let mut other = Covered::default();
+        let mut other = Coverage::default();
         other.add(&"n".into(), Way::Drawn, &epochs(&[99]));
         covered.join(&other);
         assert_eq!(covered.time(), 99..131);

@@ -1,8 +1,8 @@
-//! The readings that a series has had, to tell a repeated row from a conflicting one.
+//! Remembers a series' readings, to distinguish a repeated row from a conflicting one.
 
 use std::collections::BTreeMap;
 
-use crate::energy::Energy;
+use crate::base::energy::Energy;
 
 /// Seconds covered by one block of readings.
 const BLOCK: i64 = 86_400;

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 
-use crate::error::Problem;
-use crate::summary::Summary;
+use crate::base::error::Problem;
+use crate::output::summary::Summary;
 
 /// The full result of reading a file. It dereferences to its [`Summary`], and is displayed as that.
 #[derive(Clone, Debug, Default)]

@@ -6,7 +6,7 @@ use std::ops::Range;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use crate::energy::Energy;
+use crate::base::energy::Energy;
 
 /// Carries the remainder of each rounding to the next value of the same meter, direction and day.
 ///

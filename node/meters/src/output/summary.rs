@@ -1,13 +1,13 @@
-//! What a file was, in figures and in a line.
+//! A file's figures, and its one-line summary.
 
 use std::fmt;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use crate::covered::Covered;
-use crate::energy::{EPOCH_SECONDS, Unit};
-use crate::error::Problem;
+use crate::base::energy::{EPOCH_SECONDS, Unit};
+use crate::base::error::Problem;
+use crate::output::coverage::Coverage;
 
 /// What a file was, read whole.
 #[derive(Clone, Debug, Default)]
@@ -39,7 +39,7 @@ pub struct Summary {
     /// The last epoch.
     pub last: Option<i64>,
     /// Which quarter-hours have values.
-    pub covered: Covered,
+    pub covered: Coverage,
     /// What rounding to watt-hours added, in watt-hours.
     pub rounding: f64,
     /// Lines of text among the values.
@@ -97,7 +97,7 @@ impl fmt::Display for Summary {
             write!(f, " ({name}, after the file)")?;
         }
         if let (Some(first), Some(last)) = (self.first, self.last) {
-            let zone = crate::zone::named(&self.zone).unwrap_or(TimeZone::UTC);
+            let zone = crate::base::zone::named(&self.zone).unwrap_or(TimeZone::UTC);
             let day =
                 |epoch: i64| Timestamp::from_second(epoch * EPOCH_SECONDS).map(|at| zone.to_datetime(at));
             if let (Ok(first), Ok(last)) = (day(first), day(last)) {

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::label::{Meaning, Part};
-use crate::{Flow, Value};
+use crate::base::energy::Flow;
+use crate::output::Value;
 
 /// The values of one meter under one label, with what their file reveals about them.
 #[derive(Clone, Debug)]

@@ -1,6 +1,8 @@
-//! What a label says about the energy under it. The ledger keeps only the label, so nothing else of a file can be used.
+//! Classifies energy by its label, the only description that the ledger stores.
 
-use crate::heading::{Flow, Heading, words};
+use crate::base::energy::Flow;
+use crate::base::text::words;
+use crate::heading::Heading;
 
 const HIGH: &[&str] = &[
     "ht",

@@ -10,7 +10,7 @@ mod tests;
 
 pub use channel::{Channel, Channels};
 
-use crate::Flow;
+use crate::base::energy::Flow;
 
 /// What a channel has in one quarter-hour.
 #[derive(Clone, Copy, Debug)]

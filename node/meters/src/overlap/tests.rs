@@ -1,5 +1,5 @@
 use super::{Amount, Channel, Channels, Fate, Verdict, compare};
-use crate::Value;
+use crate::output::Value;
 
 type Row<'a> = &'a [(&'a str, i64)];
 

@@ -1,16 +1,16 @@
-//! Energy counts once: of the columns, registers and tables that measure the same energy, one is booked per quarter-hour.
+//! Of the columns, registers and tables that measure the same energy, books one per quarter-hour.
 //!
-//! A value that may repeat another one is held back until the better one has had its turn. It is booked only if that one is missing.
+//! A possible duplicate is buffered, and booked only where the preferred source has no value.
 
 use std::collections::BTreeMap;
 
-use crate::Report;
-use crate::collect::Collector;
-use crate::covered::Epochs;
-use crate::energy::{EPOCH_SECONDS, Energy, Flow, epoch_of};
-use crate::error::Error;
-use crate::limits;
-use crate::rank::Rank;
+use crate::base::energy::{EPOCH_SECONDS, Energy, Flow, epoch_of};
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::heading::rank::Rank;
+use crate::output::collector::Collector;
+use crate::output::coverage::Epochs;
+use crate::output::report::Report;
 
 /// Readings that are held back at most, at 64 bytes each.
 const MOST_HELD: usize = 200_000;

@@ -2,30 +2,31 @@
 
 use std::collections::BTreeSet;
 
-use crate::heading::{Heading, words};
-use crate::known;
-use crate::layout::{Sample, Title, clean, has_day_columns, is_stamp};
-use crate::number::{is_number, is_said};
+use crate::base::number::{is_filled, is_number};
+use crate::base::text::words;
+use crate::base::timestamp::ParsedTime;
+use crate::base::unit::unit;
+use crate::base::zone;
+use crate::heading::Heading;
+use crate::input::csv::Row;
+use crate::layout::{Sample, Title, clean, has_day_columns, is_stamp, known};
 use crate::options::Options;
-use crate::rows::Row;
-use crate::stamp::Written;
-use crate::unit::unit;
-use crate::zone;
 
 fn cell(row: &Row, column: usize) -> &str {
     row.cells
         .get(column)
-        .map_or("", |cell| if is_said(cell) { cell.trim() } else { "" })
+        .map_or("", |cell| if is_filled(cell) { cell.trim() } else { "" })
 }
 
 fn said(row: &Row) -> usize {
-    row.cells.iter().filter(|cell| is_said(cell)).count()
+    row.cells.iter().filter(|cell| is_filled(cell)).count()
 }
 
 /// The first column in which `next` has a date or a time and `row` has none: `row` may be the last row of a heading.
 pub(super) fn stamp_below(row: &Row, next: &Row) -> Option<usize> {
     // A long number may be an id, so it counts only if nothing else is there.
-    let columns = (0..next.cells.len()).filter(|column| Written::parse(cell(next, *column), None).is_some());
+    let columns =
+        (0..next.cells.len()).filter(|column| ParsedTime::parse(cell(next, *column), None).is_some());
     let columns: Vec<usize> = columns.collect();
     let column = columns
         .iter()
@@ -167,7 +168,7 @@ impl Header<'_> {
             if let (Some(upper), "") = (above.next(), cell(&heading, self.stamp)) {
                 let blank = (0..heading.cells.len()).filter(|column| !values.contains(column));
                 for column in blank.filter(|column| Heading::read(cell(upper, *column)).is_time()) {
-                    if !is_said(&heading.cells[column]) {
+                    if !is_filled(&heading.cells[column]) {
                         heading.cells[column] = cell(upper, column).to_owned();
                     }
                 }

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use crate::error::Error;
-use crate::rows::{Row, Rows};
+use crate::base::error::Error;
+use crate::input::csv::{Row, Rows};
 
 /// Bytes of rows that are kept ahead at most. What a longer table shows later is checked as it is read.
 const WINDOW: usize = if cfg!(test) { 16 << 10 } else { 32 << 20 };
@@ -113,7 +113,9 @@ impl<'a> Lookahead<'a> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{Error, Options, Report};
+    use crate::base::error::Error;
+    use crate::options::Options;
+    use crate::output::report::Report;
 
     /// Reads 500 rows, more than the window of these tests holds. Returns the watt-hours fed in too.
     fn read(heading: &str, early: &str, last: &str) -> (Result<Report, Error>, i64) {

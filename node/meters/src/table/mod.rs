@@ -1,25 +1,28 @@
-//! Tables: a heading, rows of values, and whatever people put around them.
+//! Reads the tables of a CSV file or workbook, among titles, sums and remarks.
 //!
-//! Each table is surveyed to its end before its layout is decided. Whatever has numbers and is not taken is listed in the summary.
+//! Each table is surveyed before its layout is decided. Numeric data that is not taken is listed in the report.
 
+pub(crate) mod booking;
 mod header;
-mod houses;
 mod lookahead;
+pub(crate) mod register;
+pub(crate) mod row;
+mod sheet_meters;
 mod survey;
 
 use std::ops::Range;
 
-use crate::Report;
-use crate::booking::Booking;
-use crate::collect::Collector;
-use crate::error::Error;
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::base::number::{is_filled, is_number};
 use crate::heading::Heading;
-use crate::layout::{Found, Layout, Sample, Title, is_stamp};
-use crate::limits;
-use crate::number::{is_number, is_said};
+use crate::input::csv::{Row, Rows};
+use crate::layout::{Detected, Layout, Sample, Title, is_stamp};
 use crate::options::Options;
-use crate::row::Values;
-use crate::rows::{Row, Rows};
+use crate::output::collector::Collector;
+use crate::output::report::Report;
+use crate::table::booking::Booking;
+use crate::table::row::RowReader;
 use header::Header;
 use lookahead::Lookahead;
 
@@ -37,7 +40,7 @@ const MANY_ROWS: u64 = 24;
 /// A table that is being read, and its columns.
 struct Table {
     columns: Range<usize>,
-    values: Values,
+    values: RowReader,
 }
 
 /// The state between the rows of a file.
@@ -115,7 +118,7 @@ pub(crate) fn read(
     while rows.next(&mut row)? {
         if let Some(sheet) = &row.sheet {
             if reader.sheet.is_none() {
-                reader.has_houses = houses::has_sheet_per_house(&row, &mut rows)?;
+                reader.has_houses = sheet_meters::has_sheet_per_house(&row, &mut rows)?;
             }
             reader.begin_sheet(sheet)?;
         }
@@ -131,7 +134,7 @@ impl Reader<'_, '_, '_> {
         self.end_tables()?;
         self.list_strays();
         self.title
-            .begin_sheet(name, self.has_houses.then(|| houses::house(name)));
+            .begin_sheet(name, self.has_houses.then(|| sheet_meters::house(name)));
         self.above.clear();
         self.run = 0;
         (self.sheet, self.last) = (Some(name.to_owned()), None);
@@ -239,16 +242,16 @@ impl Reader<'_, '_, '_> {
             };
             let title = self.title.above(&columns);
             match Layout::recognise(&own, sample.part(&columns), &title, self.options) {
-                Ok(Found::Table(layout)) => layouts.push((columns, *layout, own, title)),
-                Ok(Found::Other(reason)) => skipped = Some(reason),
-                Ok(Found::Daily(error)) => {
+                Ok(Detected::Table(layout)) => layouts.push((columns, *layout, own, title)),
+                Ok(Detected::Other(reason)) => skipped = Some(reason),
+                Ok(Detected::Daily(error)) => {
                     match error {
                         Error::OnlyDays(_) => self.deferred.get_or_insert(error),
                         _ => self.daily_question.get_or_insert(error),
                     };
                     skipped = Some("totals of days or longer");
                 }
-                Ok(Found::Nothing) => {}
+                Ok(Detected::Nothing) => {}
                 Err(error) if may_be_title => _ = self.deferred.get_or_insert(error),
                 Err(error) => return Err(error),
             }
@@ -284,7 +287,7 @@ impl Reader<'_, '_, '_> {
             self.has_intervals |= !layout.is_daily;
             self.title.settle(&layout);
             self.found += 1;
-            let values = Values::new(layout, &heading, self.name, &title, self.options, self.found);
+            let values = RowReader::new(layout, &heading, self.name, &title, self.options, self.found);
             self.tables.push(Table { columns, values });
         }
         self.title.end_table();
@@ -380,11 +383,11 @@ fn part<'a>(cells: &'a [String], columns: &Range<usize>) -> &'a [String] {
 fn side_by_side(names: &[String]) -> Vec<Range<usize>> {
     let length = names
         .iter()
-        .rposition(|name| is_said(name))
+        .rposition(|name| is_filled(name))
         .map_or(0, |last| last + 1);
     let repeats = |width: &usize| {
         let mut pairs = names[..length].iter().zip(&names[*width..length]);
-        is_said(&names[0]) && pairs.all(|(name, again)| name.trim() == again.trim())
+        is_filled(&names[0]) && pairs.all(|(name, again)| name.trim() == again.trim())
     };
     match (2..=length / 2).find(repeats) {
         Some(width) => (0..length)

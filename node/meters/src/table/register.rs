@@ -1,24 +1,23 @@
-//! What one register of a meter says, row after row: when each value was, and what it comes to.
+//! Converts one register's readings to intervals and energy, across clock changes and counter restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
 
-use crate::Report;
-use crate::booking::{Amount, Booking};
-use crate::energy::{Energy, Unit};
-use crate::error::Problem;
-use crate::heading::{Flow, Names};
+use crate::base::energy::{Energy, Flow, Unit};
+use crate::base::error::Problem;
+use crate::base::number::Decimal;
+use crate::base::timestamp::{IntervalLabel, LocalTime, Moment};
+use crate::layout::shape::{Daily, Trend};
 use crate::layout::{Layout, SHORTEST_DAY};
-use crate::number::Decimal;
-use crate::profile::{Daily, Trend};
-use crate::stamp::{Clock, Moment};
+use crate::output::report::Report;
+use crate::table::booking::{Amount, Booking};
 
 /// When a value was, as its row says.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Stamp {
     Between(Moment, Moment),
-    One(Moment, Names),
+    One(Moment, IntervalLabel),
     /// The start, already known.
     From(i64),
 }
@@ -35,7 +34,7 @@ pub(crate) struct Reading {
 
 /// What is the same for all values of a register.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Meaning {
+pub(crate) struct RegisterSettings {
     /// Its number in the [`Booking`].
     pub(crate) source: usize,
     pub(crate) flow: Flow,
@@ -53,7 +52,7 @@ pub(crate) struct Output<'a, 'b, 'c> {
 
 /// A register waits with each value for the next one: only then some times are clear.
 pub(crate) struct Register {
-    pub(crate) meaning: Meaning,
+    pub(crate) meaning: RegisterSettings,
     waiting: Option<Reading>,
     /// The stamp of the reading before the waiting one.
     previous: Option<Stamp>,
@@ -78,11 +77,12 @@ pub(crate) struct Register {
 const LONGEST_STEP: i64 = 3_600;
 /// A counter that has shown 0 this often has restarted.
 const MOST_ZEROS: usize = 3_000;
-const NEVER: &str = "a local time that this clock never shows: does the file go by another one, as UTC?";
+const NEVER: &str =
+    "this local time does not exist in the time zone: is the file in another one, such as UTC?";
 const TOO_MUCH: &str = "more energy than any meter counts";
 
 impl Register {
-    pub(crate) fn new(meaning: Meaning) -> Self {
+    pub(crate) fn new(meaning: RegisterSettings) -> Self {
         Self {
             meaning,
             waiting: None,
@@ -140,13 +140,15 @@ impl Register {
         let is_skipped = |local: DateTime| local.hour() < 5 && layout.clock.is_skipped(local);
         let (mut is_filler, mut ends_at_change) = (false, false);
         match reading.stamp {
-            Stamp::Between(Moment::Local(start), _) | Stamp::One(Moment::Local(start), Names::Start)
+            Stamp::Between(Moment::Local(start), _)
+            | Stamp::One(Moment::Local(start), IntervalLabel::Start)
                 if layout.clock.is_skipped(start) =>
             {
                 return if is_zero { Ok(()) } else { Err(NEVER) };
             }
-            Stamp::One(Moment::Local(end), Names::End) if end.hour() < 5 => {
-                let before = crate::stamp::at(end.date(), seconds_of(end) - 1).is_some_and(is_skipped);
+            Stamp::One(Moment::Local(end), IntervalLabel::End) if end.hour() < 5 => {
+                let before =
+                    crate::base::timestamp::at(end.date(), seconds_of(end) - 1).is_some_and(is_skipped);
                 (is_filler, ends_at_change) = (is_skipped(end) && before, is_skipped(end) != before);
             }
             _ => {}
@@ -162,7 +164,7 @@ impl Register {
                     .ok_or(NEVER)?;
                 (start, start + length(start, from, until, layout).ok_or(NEVER)?)
             }
-            Stamp::One(moment, Names::Start) => {
+            Stamp::One(moment, IntervalLabel::Start) => {
                 let start = self
                     .seconds(moment, &layout.clock, layout.descending)
                     .ok_or(NEVER)?;
@@ -176,7 +178,7 @@ impl Register {
                     start + self.jittered(reading, next, layout).unwrap_or(layout.step),
                 )
             }
-            Stamp::One(moment, Names::End) => {
+            Stamp::One(moment, IntervalLabel::End) => {
                 let end = self.end(moment, next, layout).ok_or(NEVER)?;
                 (end - self.step(end, reading, next, layout), end)
             }
@@ -226,7 +228,7 @@ impl Register {
     }
 
     /// Unix seconds of a moment. The n-th time that a register gives a time that the clock shows twice, it is the n-th.
-    fn seconds(&mut self, moment: Moment, clock: &Clock, descending: bool) -> Option<i64> {
+    fn seconds(&mut self, moment: Moment, clock: &LocalTime, descending: bool) -> Option<i64> {
         match moment {
             Moment::Exact(seconds) => Some(seconds),
             Moment::Local(local) if clock.is_twice(local) => {
@@ -244,7 +246,7 @@ impl Register {
             && after < local
             && !layout.descending
             && !layout.clock.is_twice(local)
-            && let Some(before) = crate::stamp::at(local.date(), seconds_of(local) - 1)
+            && let Some(before) = crate::base::timestamp::at(local.date(), seconds_of(local) - 1)
             && layout.clock.is_twice(before)
         {
             return layout.clock.seconds(before, false).map(|seconds| seconds + 1);
@@ -257,7 +259,7 @@ impl Register {
         let Stamp::One(own, names) = reading.stamp else {
             return None;
         };
-        let neighbour = match (names == Names::Start) != layout.descending {
+        let neighbour = match (names == IntervalLabel::Start) != layout.descending {
             true => next?.stamp,
             false => self.previous?,
         };
@@ -374,13 +376,13 @@ impl Register {
             (before, now)
         };
         if first.0 == second.0 && first.1 != second.1 {
-            return Err("the counter has another reading of this moment further up");
+            return Err("the counter has another reading for the same time in an earlier row");
         } else if second.0 <= first.0 {
             // A repeated row, or the start of another download.
             return Ok(());
         } else if second.1 < first.1 {
             // Another meter, or one that began anew: what flowed meanwhile isn't known.
-            out.booking.into.began_anew();
+            out.booking.into.count_restart();
             return Ok(());
         }
         let amount = Amount {

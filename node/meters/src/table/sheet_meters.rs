@@ -1,14 +1,15 @@
-//! Workbooks with a sheet per house, as opposed to a sheet per month or per direction.
+//! Detects workbooks with a sheet per meter, not per month or direction.
 
 use std::collections::BTreeSet;
 
 use super::lookahead::Lookahead;
-use crate::error::Error;
-use crate::heading::{Heading, words};
+use crate::base::error::Error;
+use crate::base::text::words;
+use crate::base::timestamp::{self, ParsedTime};
+use crate::heading::Heading;
+use crate::heading::quantity::{self, Quantity};
+use crate::input::csv::Row;
 use crate::layout::is_stamp;
-use crate::quantity::{self, Quantity};
-use crate::rows::Row;
-use crate::stamp::{self, Written};
 
 /// Names that spreadsheets and portals give to any sheet.
 const GENERIC: &[&str] = &[
@@ -38,7 +39,7 @@ impl Sheet {
     }
 
     fn read(&mut self, row: &Row) {
-        let date_of = |cell: &str| Written::parse(cell, None)?.date;
+        let date_of = |cell: &str| ParsedTime::parse(cell, None)?.date;
         if let Some((column, last)) = &self.date
             && row.cells.get(*column).is_some_and(|cell| cell.starts_with(last))
         {
@@ -83,7 +84,7 @@ pub(super) fn house(sheet: &str) -> Option<String> {
         word.is_empty()
             || GENERIC.contains(&word)
             || quantity::is_tariff(word)
-            || stamp::month(word).is_some() && word.len() != 3
+            || timestamp::month(word).is_some() && word.len() != 3
     };
     let is_id = name.bytes().all(|byte| byte.is_ascii_digit()) && !name.is_empty();
     let is_other =

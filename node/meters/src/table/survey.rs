@@ -1,13 +1,13 @@
-//! A sample that stands for a whole table: its first rows, and every later row that shows something new.
+//! Samples a table: its first rows, and every later row with a new text or kind of cell.
 
 use std::collections::BTreeSet;
 
 use super::header::is_heading;
 use super::lookahead::Lookahead;
-use crate::error::Error;
+use crate::base::error::Error;
+use crate::base::number::{DecimalMark, is_filled};
+use crate::input::csv::Row;
 use crate::layout::{Sample, is_stamp};
-use crate::number::{Mark, is_said};
-use crate::rows::Row;
 
 /// Consecutive rows at the start, which show the step and the trend. A wide table has fewer.
 const HEAD_ROWS: usize = 1_000;
@@ -50,12 +50,12 @@ fn kinds(cell: &str) -> u8 {
     let mut date = cell
         .split(['/', '-', ' '])
         .map(|part| part.len() == 2 && part > "12");
-    let mark = Mark::proved_by(cell);
+    let mark = DecimalMark::proved_by(cell);
     let properties = [
         true,
         cell.contains([',', '.']),
-        mark == Some(Mark::Comma),
-        mark == Some(Mark::Point),
+        mark == Some(DecimalMark::Comma),
+        mark == Some(DecimalMark::Point),
         cell.starts_with('-'),
         cell.ends_with(char::is_alphabetic),
         date.next() == Some(true),
@@ -89,7 +89,7 @@ pub(super) fn survey(rows: &mut Lookahead<'_>, heading: &Row, stamp: usize) -> R
         for (seen, cell) in columns
             .iter_mut()
             .zip(&row.cells)
-            .filter(|(_, cell)| is_said(cell))
+            .filter(|(_, cell)| is_filled(cell))
         {
             if seen.has_number_like(cell) {
                 continue;

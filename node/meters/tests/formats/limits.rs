@@ -1,4 +1,4 @@
-//! Small files that used to take gigabytes or minutes.
+//! Small files that would need gigabytes or minutes without the limits.
 
 use super::mscons::{message, register};
 use super::sheets::{TWO, ods, xls};

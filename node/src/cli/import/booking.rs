@@ -1,7 +1,6 @@
 //! Books values epoch by epoch, as totals.
 //!
-//! What always holds: stopped anywhere, the same command goes on and books nothing twice. Files are read again for each part of the time
-//! that fits in memory.
+//! An interrupted import can be rerun and books nothing twice. Files are reread for each range of epochs that fits in memory.
 
 use std::fmt;
 use std::ops::RangeInclusive;

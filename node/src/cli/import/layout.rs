@@ -1,4 +1,4 @@
-//! Options that say what a file doesn't say of itself.
+//! Command-line options that describe a file.
 
 use std::path::PathBuf;
 
@@ -10,25 +10,25 @@ use super::super::Failure;
 
 #[derive(Debug, Args)]
 pub(super) struct Layout {
-    /// The clock of times without an offset, as Europe/Vienna.
+    /// The time zone of times without an offset, such as Europe/Vienna.
     #[arg(long, value_name = "NAME")]
     time_zone: Option<String>,
-    /// What a time names: where its value starts, or ends.
+    /// Whether a timestamp is the start or the end of its interval.
     #[arg(long, value_name = "END", value_parser = ["start", "end"])]
     stamp: Option<String>,
     /// How to read 03/04/2026.
     #[arg(long, value_name = "ORDER", value_parser = ["day-first", "month-first"])]
     dates: Option<String>,
-    /// The mark before fractions.
+    /// The decimal mark.
     #[arg(long, value_name = "MARK", value_parser = ["comma", "point"])]
     decimal: Option<String>,
-    /// What the numbers are.
+    /// The unit of the values.
     #[arg(long, value_name = "UNIT", value_parser = ["Wh", "kWh", "MWh", "W", "kW", "MW"])]
     unit: Option<String>,
-    /// Which way energy flowed.
+    /// The direction of the energy.
     #[arg(long, value_name = "WAY", value_parser = ["drawn", "fed-in"])]
     flow: Option<String>,
-    /// Minutes that a value covers.
+    /// The length of an interval.
     #[arg(long, value_name = "MINUTES", value_parser = clap::value_parser!(u16).range(1..=1440))]
     step_minutes: Option<u16>,
     /// The numbers are a counter's readings.
@@ -37,19 +37,19 @@ pub(super) struct Layout {
     /// The meter's id, where the file has none.
     #[arg(long, value_name = "ID")]
     meter: Option<String>,
-    /// The peak that a profile's shares are of.
+    /// The peak power of a normalised profile.
     #[arg(long, value_name = "KW")]
     peak_kw: Option<String>,
-    /// The first day of a profile that has only times, as 2026-05-12.
+    /// The first day of a profile that has only times, such as 2026-05-12.
     #[arg(long, value_name = "DAY")]
     first_day: Option<String>,
-    /// A file that says all this, and what each column is: see docs/meter-files.md.
+    /// A TOML file with these options and the role of each column: see docs/meter-files.md.
     #[arg(long, value_name = "FILE")]
     layout: Option<PathBuf>,
 }
 
 impl Layout {
-    /// These, and what the layout's file says beside them.
+    /// The flags, completed by the layout file.
     pub(super) fn options(&self) -> Result<Options, Failure> {
         let texts = [
             ("time_zone", &self.time_zone),

@@ -1,4 +1,4 @@
-//! `gridseal import`: files of meters, as grid operators give them, into a running cluster.
+//! `gridseal import`: books meter files into a running cluster.
 
 mod booking;
 mod dry_run;
@@ -26,39 +26,39 @@ use window::{Files, Overruled};
 /// Values of an epoch, by its number.
 type Counts = BTreeMap<u64, u64>;
 
-/// Book what meter files say: CSV and spreadsheets of grid operators, MSCONS, NEM12, Green Button.
+/// Book the values of meter files: CSV and spreadsheets of grid operators, MSCONS, NEM12, Green Button.
 ///
-/// The layout is recognised, and said in one line. Where a file can be read in two ways, the answer names the option that decides. What is
-/// booked are totals: the same energy counts once, under whichever heading it comes, and better values correct.
+/// The layout is detected and summarised in one line. If a file is ambiguous, the error names the option that settles it. Values are
+/// booked as totals: the same energy counts once under any heading, and a changed value is a correction.
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Examples: gridseal import --dry-run readings.csv            what the file says; no cluster is needed
+Examples: gridseal import --dry-run readings.csv            summarise the file; needs no cluster
           gridseal import --dry-run --json readings.csv     a line of JSON for each value
           gridseal import --seal 2026/*.csv")]
 pub(super) struct Import {
     /// The files.
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
-    /// Only read them, and book nothing.
+    /// Read the files, but book nothing.
     #[arg(long)]
     dry_run: bool,
     /// For programs: with --dry-run a line of JSON for each value, else the summary as JSON.
     #[arg(long)]
     json: bool,
-    /// Seal each epoch as soon as its values are booked. What is open stays in every node's memory.
+    /// Seal each epoch as soon as its values are booked. Unsealed epochs stay in every node's memory.
     #[arg(long, conflicts_with = "dry_run")]
     seal: bool,
-    /// Leave out rows that can't be read, and take the others.
+    /// Skip invalid rows instead of refusing the file.
     #[arg(long)]
     skip_bad: bool,
-    /// Name values that are more than a three-phase connection with such a fuse lets through. They are booked all the same.
+    /// Warn of values above the capacity of a three-phase connection with this fuse. They are still booked.
     #[arg(long, value_name = "AMPERES", default_value_t = 63, value_parser = clap::value_parser!(u32).range(1..))]
     fuse: u32,
     #[command(flatten)]
     labels: plan::Labels,
-    #[command(flatten, next_help_heading = "What a file doesn't say")]
+    #[command(flatten, next_help_heading = "File layout")]
     layout: layout::Layout,
-    /// Nodes to ask, as host:port; by default those of the cluster file.
+    /// Nodes to connect to, as host:port; by default those of the cluster file.
     #[arg(long, value_name = "URL", conflicts_with = "dry_run")]
     node: Vec<String>,
     /// The cluster file that names the nodes.
@@ -159,7 +159,7 @@ impl Import {
     }
 }
 
-/// Says what a file was, and what is worth knowing of it.
+/// Prints a file's summary, notes and invalid rows.
 fn describe(name: &str, summary: &Report) {
     text::note(&format!("{name}: {summary}"));
     if summary.rounding.abs() >= 1.0 {
@@ -170,7 +170,7 @@ fn describe(name: &str, summary: &Report) {
     }
     if summary.began_anew > 0 {
         text::note(&format!(
-            "  a counter began anew {} times: what flowed then isn't known",
+            "  a counter restarted {} times; the energy of those intervals is unknown",
             summary.began_anew
         ));
     }

@@ -1,4 +1,4 @@
-//! Keeps an import from running ahead of the nodes' archives: sealed epochs that aren't in files yet fill their memory.
+//! Throttles an import, because sealed epochs stay in memory until the nodes archive them.
 
 use std::collections::VecDeque;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Reads meter files, and shows how far it is where that takes a while.
+//! Reads meter files, with a progress display for large ones.
 
 use std::fs::File;
 use std::io::{self, Read};

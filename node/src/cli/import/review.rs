@@ -1,10 +1,10 @@
-//! What is odd in the values of all files together: hours that are missing, and more energy than a fuse lets through.
+//! Warns of gaps, and of values above a fuse's capacity, across all files.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use meters::{Clock, Covered, Summary, Value};
+use meters::{Clock, Coverage, Summary, Value};
 
 use super::super::table::thousands;
 use super::window::{are_namesakes, tidy};
@@ -22,7 +22,7 @@ pub(super) struct Review {
     /// The first values that are too large.
     spikes: Vec<Value>,
     too_large: usize,
-    covered: Covered,
+    covered: Coverage,
     zone: Option<String>,
     /// By meter: from the first epoch of the files that have it to their last.
     spans: BTreeMap<String, Range<u64>>,
@@ -43,7 +43,7 @@ impl Review {
             fuse,
             spikes: Vec::new(),
             too_large: 0,
-            covered: Covered::default(),
+            covered: Coverage::default(),
             zone: None,
             spans: BTreeMap::new(),
             may_overlap: false,

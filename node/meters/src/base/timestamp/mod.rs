@@ -1,4 +1,4 @@
-//! Dates and times as people write them, and the moment that they mean on a local clock.
+//! Parses dates and times, and converts local times to Unix seconds.
 
 use std::cell::Cell;
 
@@ -8,6 +8,16 @@ use jiff::{Span, Timestamp};
 
 mod verbose;
 pub(crate) use verbose::month;
+
+/// Which end of its interval a timestamp labels.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum IntervalLabel {
+    /// The start
+    Start,
+    /// The end
+    End,
+}
 
 /// Which part of `03/04/2026` is the day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
@@ -19,9 +29,9 @@ pub enum DateOrder {
     MonthFirst,
 }
 
-/// What one cell says of a moment.
+/// The date, time and offset in one cell.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct Written {
+pub(crate) struct ParsedTime {
     pub(crate) date: Option<Date>,
     /// Seconds since midnight: 86,400 for 24:00.
     pub(crate) seconds: Option<i64>,
@@ -77,7 +87,7 @@ impl Scanner<'_> {
     }
 }
 
-impl Written {
+impl ParsedTime {
     /// Reads a date, a time, or both; or where a span of time begins.
     pub(crate) fn parse(text: &str, order: Option<DateOrder>) -> Option<Self> {
         Self::plain(text, order).or_else(|| Self::plain(&verbose::plain(text)?, order))
@@ -217,7 +227,7 @@ fn ends(text: &str) -> Option<(&str, &str)> {
 }
 
 /// A spreadsheet's moment: days since 30 December 1899, here to the minute.
-fn counted(days: i64, fraction: &str) -> Option<Written> {
+fn counted(days: i64, fraction: &str) -> Option<ParsedTime> {
     const MINUTES: i64 = 24 * 60;
     // From 1990 to 2100: other numbers of five digits are no days.
     let is_day = (32_874..73_051).contains(&days);
@@ -231,10 +241,10 @@ fn counted(days: i64, fraction: &str) -> Option<Written> {
             Some((digits.parse::<i64>().ok()? * MINUTES + whole / 2) / whole)
         }
     };
-    Some(Written {
+    Some(ParsedTime {
         date: since.ok().filter(|_| is_day),
         seconds: minutes.map(|minutes| minutes * 60),
-        ..Written::default()
+        ..ParsedTime::default()
     })
     .filter(|written| written.date.is_some())
 }
@@ -344,8 +354,8 @@ fn offset(scan: &mut Scanner<'_>) -> Option<Option<Offset>> {
     Offset::from_seconds(minutes * 60).ok().map(Some)
 }
 
-/// What a local clock shows twice, or never, in the nights when it is changed.
-pub(crate) struct Clock {
+/// Converts local times, including those that a clock change repeats or skips.
+pub(crate) struct LocalTime {
     zone: TimeZone,
     /// The last lookup: all values of a row have the same time.
     last: Cell<Option<Lookup>>,
@@ -359,7 +369,7 @@ struct Lookup {
     seconds: Option<i64>,
 }
 
-impl Clock {
+impl LocalTime {
     pub(crate) fn new(zone: TimeZone) -> Self {
         Self {
             zone,
@@ -422,7 +432,7 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Option<Moment> {
-        Written::parse(text, None)?.moment(None)
+        ParsedTime::parse(text, None)?.moment(None)
     }
 
     #[test]
@@ -490,10 +500,10 @@ mod tests {
 
     #[test]
     fn a_date_that_could_be_two_says_so() {
-        assert!(Written::parse("03/04/2026", None).is_some_and(|w| w.either_way));
-        assert!(Written::parse("13/04/2026", None).is_some_and(|w| !w.either_way));
-        assert!(Written::parse("03.04.2026", None).is_some_and(|w| !w.either_way));
-        let march = Written::parse("03/04/2026", Some(DateOrder::MonthFirst)).and_then(|w| w.date);
+        assert!(ParsedTime::parse("03/04/2026", None).is_some_and(|w| w.either_way));
+        assert!(ParsedTime::parse("13/04/2026", None).is_some_and(|w| !w.either_way));
+        assert!(ParsedTime::parse("03.04.2026", None).is_some_and(|w| !w.either_way));
+        let march = ParsedTime::parse("03/04/2026", Some(DateOrder::MonthFirst)).and_then(|w| w.date);
         assert_eq!(march, Some(jiff::civil::date(2026, 3, 4)));
     }
 }

@@ -1,6 +1,6 @@
-//! Dates with words in them: weekdays, names of months, `Uhr`.
+//! Parses dates that contain words: weekdays, month names, `Uhr`.
 
-use crate::heading::words;
+use crate::base::text::words;
 
 /// Full names in many languages, without accents. A word matches if it is one of them, or its first three or more letters.
 const MONTHS: [&str; 12] = [

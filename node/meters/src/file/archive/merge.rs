@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::energy::EPOCH_SECONDS;
-use crate::error::Error;
-use crate::{Report, Value, limits};
+use crate::base::energy::EPOCH_SECONDS;
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::output::Value;
+use crate::output::report::Report;
 
 pub(super) struct Merge<'a> {
     sink: &'a mut dyn FnMut(Value),

@@ -6,14 +6,16 @@ use std::cell::RefCell;
 use std::io::Read;
 use std::path::Path;
 
-use crate::channels::Channels;
-use crate::collect::Collector;
-use crate::error::Error;
-use crate::format::{self, File};
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::file::detect::{self, File};
+use crate::formats::channels::Channels;
 use crate::heading::flow_of_title;
+use crate::input::zip::{Archive, damaged};
 use crate::options::Options;
-use crate::zipped::{Archive, damaged};
-use crate::{Report, Value, limits};
+use crate::output::Value;
+use crate::output::collector::Collector;
+use crate::output::report::Report;
 use merge::Merge;
 
 /// Extensions of files that accompany meter files.
@@ -46,7 +48,7 @@ pub(crate) fn read(
     let mut reader = Reader {
         channels: Channels::new(options, Collector::new(&mut standard), report),
         merge: &merge,
-        stem: crate::stem(name),
+        stem: crate::base::text::stem(name),
         has_meter_file: false,
         members: 0,
         unpacked: 0,
@@ -108,7 +110,7 @@ impl Reader<'_, '_> {
 
     fn file(&mut self, input: &mut dyn Read, path: &str, name: &str, level: u32) -> Result<(), Error> {
         let options = self.channels.options;
-        match format::open(input, options)? {
+        match detect::open(input, options)? {
             File::Archive(inner) => {
                 let folder = Path::new(path).with_extension("");
                 return self.archive(inner, &format!("{}/", folder.display()), level + 1);
@@ -118,7 +120,7 @@ impl Reader<'_, '_> {
                 let report = &mut *self.channels.report;
                 let earlier = report.problems.len();
                 let mut sink = |value| self.merge.borrow_mut().add(source, value);
-                format::read_table(rows, name, options, &mut sink, report)?;
+                detect::read_table(rows, name, options, &mut sink, report)?;
                 for problem in &mut report.problems[earlier..] {
                     problem.reason.insert_str(0, &format!("{path}: "));
                 }
@@ -151,7 +153,7 @@ fn file_name(archive: &str, path: &str) -> String {
 
 /// Whether a file in which nothing was recognised is prose by its name. Any other may be meter values in an unknown layout.
 fn is_note(name: &str) -> bool {
-    let name = crate::stem(name).to_lowercase();
+    let name = crate::base::text::stem(name).to_lowercase();
     [
         "readme", "liesmich", "lisezmoi", "license", "licence", "info", "note", "hinweis",
     ]

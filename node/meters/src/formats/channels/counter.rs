@@ -1,9 +1,9 @@
-//! From a counter's readings to the energy between them.
+//! Converts counter readings to energy per interval.
 
 use super::{Channel, Channels, Direction, Reading};
-use crate::energy::{Energy, Flow};
-use crate::error::Error;
-use crate::heading::Names;
+use crate::base::energy::{Energy, Flow};
+use crate::base::error::Error;
+use crate::base::timestamp::IntervalLabel;
 
 /// With this many readings, numbers that often fall are certainly not a counter's.
 const ENOUGH: usize = 8;
@@ -78,7 +78,7 @@ fn of_counter(
         }
         _ => {}
     }
-    let at_start = out.options.stamp == Some(Names::Start);
+    let at_start = out.options.stamp == Some(IntervalLabel::Start);
     let amounts = differences(channel, &readings, at_start, out);
     if amounts.is_empty() {
         out.report
@@ -112,7 +112,7 @@ fn differences(
             continue;
         }
         if reading.amount < before.amount && channel.direction != Direction::Net {
-            out.into.began_anew();
+            out.into.count_restart();
         } else {
             amounts.push(Reading {
                 start,

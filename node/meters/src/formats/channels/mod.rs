@@ -5,15 +5,15 @@ mod overlap;
 
 use std::collections::BTreeMap;
 
-use crate::Report;
-use crate::collect::Collector;
-use crate::energy::{Energy, Flow, Unit};
-use crate::error::{Error, Problem};
+use crate::base::energy::{Energy, Flow, Unit};
+use crate::base::error::{Error, Problem};
+use crate::base::limits;
+use crate::base::number::Decimal;
 use crate::heading::Heading;
-use crate::limits;
-use crate::number::Decimal;
-use crate::obis::Obis;
-use crate::options::{Options, Says};
+use crate::heading::obis::Obis;
+use crate::options::{Options, RegisterKind};
+use crate::output::collector::Collector;
+use crate::output::report::Report;
 use overlap::Taken;
 
 /// With more readings than this in memory, they are booked at the next boundary between meters.
@@ -143,7 +143,7 @@ impl<'a> Channels<'a> {
 
     /// The meter's id where the file has none.
     pub(crate) fn unnamed_meter(&mut self, file: &str) -> String {
-        let stem = || self.report.called.insert(crate::stem(file)).clone();
+        let stem = || self.report.called.insert(crate::base::text::stem(file)).clone();
         self.options.meter.clone().unwrap_or_else(stem)
     }
 
@@ -165,9 +165,9 @@ impl<'a> Channels<'a> {
             _ => Ok(separate(direction)),
         };
         let channel = match (self.options.registers.get(name), &default, self.options.flow) {
-            (Some(Says::Drawn), ..) => told(Direction::Drawn),
-            (Some(Says::FedIn), ..) => told(Direction::FedIn),
-            (Some(Says::Ignore), ..) => Err("the layout ignores it"),
+            (Some(RegisterKind::Drawn), ..) => told(Direction::Drawn),
+            (Some(RegisterKind::FedIn), ..) => told(Direction::FedIn),
+            (Some(RegisterKind::Ignore), ..) => Err("the layout ignores it"),
             (None, Some(default), _) => default.clone(),
             (None, None, Some(flow)) => Ok(separate(flow.into())),
             (None, None, None) => {
@@ -298,7 +298,7 @@ impl<'a> Channels<'a> {
             .values()
             .flatten()
             .try_for_each(|one| spread.add(one.seconds()))?;
-        let zone = crate::zone::named(&self.report.zone);
+        let zone = crate::base::zone::named(&self.report.zone);
         self.into.use_zone(zone.unwrap_or(jiff::tz::TimeZone::UTC));
         for ((meter, label), readings) in labels {
             self.book(&meter, &label, readings);

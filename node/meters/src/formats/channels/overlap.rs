@@ -1,4 +1,4 @@
-//! Where readings cover the same energy, one of them is taken.
+//! Chooses one of several readings that cover the same energy.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

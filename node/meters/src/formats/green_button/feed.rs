@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::error::Error;
-use crate::limits;
-use crate::number::Decimal;
-use crate::xml::{Element, Tag, Visitor};
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::base::number::Decimal;
+use crate::input::xml::{Element, Tag, Visitor};
 
 /// What the numbers of a block mean, in the codes of the ESPI schema. 0 is "not given".
 #[derive(Clone, Copy, Default, PartialEq, Eq)]

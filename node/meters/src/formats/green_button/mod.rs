@@ -5,11 +5,11 @@ mod feed;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
-use crate::channels::{Channel, Channels, Direction, Raw};
-use crate::energy::Unit;
-use crate::error::Error;
-use crate::options::Says;
-use crate::xml;
+use crate::base::energy::Unit;
+use crate::base::error::Error;
+use crate::formats::channels::{Channel, Channels, Direction, Raw};
+use crate::input::xml;
+use crate::options::RegisterKind;
 use feed::{Block, Entry, Feed, Links, ReadingType};
 
 const WATT_HOURS: i32 = 72;
@@ -64,7 +64,7 @@ pub(crate) fn read(input: &mut dyn Read, file: &str, out: &mut Channels<'_>) -> 
                 .any(has)
         {
             out.report.skip(name, "the sum of both directions");
-        } else if out.options.registers.get(&name) == Some(&Says::Ignore) {
+        } else if out.options.registers.get(&name) == Some(&RegisterKind::Ignore) {
             out.report.skip(name, "the layout ignores it");
         } else {
             let next = meters.len() + 1;

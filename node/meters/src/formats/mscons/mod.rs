@@ -7,12 +7,12 @@ use std::io::BufRead;
 
 use jiff::tz::TimeZone;
 
-use crate::channels::{Channels, ObisFields};
-use crate::edifact::{Segment, Segments};
-use crate::energy::Unit;
-use crate::error::Error;
-use crate::stamp::Clock;
-use crate::zone;
+use crate::base::energy::Unit;
+use crate::base::error::Error;
+use crate::base::timestamp::LocalTime;
+use crate::base::zone;
+use crate::formats::channels::{Channels, ObisFields};
+use crate::input::edifact::{Segment, Segments};
 use time::Times;
 
 /// From `UNH` to `UNT`.
@@ -223,7 +223,7 @@ impl Reader<'_, '_> {
                 quantity.fault = Some(fault);
             }
         } else if segment.part(1, 0) == "137" {
-            let utc = Clock::new(TimeZone::UTC);
+            let utc = LocalTime::new(TimeZone::UTC);
             message.issued = time::moment(segment.part(1, 1)).and_then(|at| time::seconds(at, None, &utc));
         } else if let Some(zone) = time::declared_zone(segment) {
             message.zone = Some(zone);

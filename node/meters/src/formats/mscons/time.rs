@@ -2,8 +2,8 @@
 
 use jiff::tz::TimeZone;
 
-use crate::edifact::Segment;
-use crate::stamp::{Clock, Moment, Written};
+use crate::base::timestamp::{LocalTime, Moment, ParsedTime};
+use crate::input::edifact::Segment;
 
 /// What the `DTM` segments of one group state.
 #[derive(Clone, Copy, Default)]
@@ -68,7 +68,7 @@ impl Times {
 }
 
 pub(super) fn moment(text: &str) -> Option<Moment> {
-    Written::parse(text, None)?.moment(None)
+    ParsedTime::parse(text, None)?.moment(None)
 }
 
 /// The offset that a message declares for all its times: `DTM+735:+0100:406`, or in hours `DTM+ZZZ:1:805`.
@@ -83,7 +83,7 @@ pub(super) fn declared_zone(segment: &Segment) -> Option<TimeZone> {
 }
 
 /// Unix seconds. Of a local time that occurs twice, this is the first that is not before `earliest`.
-pub(super) fn seconds(moment: Moment, earliest: Option<i64>, clock: &Clock) -> Option<i64> {
+pub(super) fn seconds(moment: Moment, earliest: Option<i64>, clock: &LocalTime) -> Option<i64> {
     match moment {
         Moment::Exact(seconds) => Some(seconds),
         Moment::Local(local) => {
@@ -94,7 +94,7 @@ pub(super) fn seconds(moment: Moment, earliest: Option<i64>, clock: &Clock) -> O
 }
 
 /// The end of an interval that starts at `start` Unix seconds.
-pub(super) fn end(start: i64, from: Moment, until: Moment, clock: &Clock) -> Option<i64> {
+pub(super) fn end(start: i64, from: Moment, until: Moment, clock: &LocalTime) -> Option<i64> {
     match (from, until) {
         // When clocks go back, the first 02:45 may be followed by 03:00 instead of 02:00.
         (Moment::Local(from), Moment::Local(until))

@@ -1,13 +1,13 @@
-//! What a `QTY` segment means: its channel, its unit and its time.
+//! Resolves the channel, unit and time of a `QTY` segment.
 
 use jiff::tz::TimeZone;
 
 use super::{Item, Quantity, Reader, Target, time};
-use crate::channels::{Channel, ObisFields, Raw};
-use crate::energy::Unit;
-use crate::error::Error;
-use crate::number::Decimal;
-use crate::stamp::{Clock, Moment};
+use crate::base::energy::Unit;
+use crate::base::error::Error;
+use crate::base::number::Decimal;
+use crate::base::timestamp::{LocalTime, Moment};
+use crate::formats::channels::{Channel, ObisFields, Raw};
 
 impl Reader<'_, '_> {
     pub(super) fn add(&mut self, quantity: &Quantity, item: &mut Item) -> Result<(), Error> {
@@ -170,7 +170,7 @@ impl Reader<'_, '_> {
     }
 
     /// The clock for these times.
-    fn clock(&mut self, moments: &[Option<Moment>]) -> Result<Clock, Error> {
+    fn clock(&mut self, moments: &[Option<Moment>]) -> Result<LocalTime, Error> {
         const FLAG: &str = "--time-zone, as in --time-zone Europe/Berlin or --time-zone UTC";
         let is_local = moments
             .iter()
@@ -180,8 +180,7 @@ impl Reader<'_, '_> {
             (Some(declared), _) => declared.clone(),
             (None, Some(name)) => {
                 self.out.report.zone.clone_from(name);
-                TimeZone::get(name)
-                    .map_err(|_| Error::ask(format!("no time zone is called {name:?}"), FLAG))?
+                TimeZone::get(name).map_err(|_| Error::ask(format!("unknown time zone {name:?}"), FLAG))?
             }
             (None, None) => {
                 "UTC".clone_into(&mut self.out.report.zone);
@@ -191,7 +190,7 @@ impl Reader<'_, '_> {
                 TimeZone::UTC
             }
         };
-        Ok(Clock::new(zone))
+        Ok(LocalTime::new(zone))
     }
 }
 

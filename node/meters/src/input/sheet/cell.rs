@@ -3,14 +3,14 @@
 use jiff::civil::{Date, DateTime};
 use jiff::{SignedDuration, Unit};
 
-use crate::number::Mark;
+use crate::base::number::DecimalMark;
 
 const DAY: i64 = 86_400;
 /// Numbers that may be unformatted dates: days since 1900, from 1990 to 2100.
 const SERIAL_DATES: std::ops::Range<f64> = 32_874.0..73_051.0;
 
 /// A number that reads the same with either decimal mark: 1.234 becomes `1234e-3`.
-pub(super) fn number(value: f64, mark: Option<Mark>) -> String {
+pub(super) fn number(value: f64, mark: Option<DecimalMark>) -> String {
     let mut text = value.to_string();
     if text
         .split_once('.')
@@ -26,7 +26,11 @@ pub(super) fn number(value: f64, mark: Option<Mark>) -> String {
     };
     if SERIAL_DATES.contains(&value) {
         // Dates need the mark. With a fourth digit after it, it cannot separate thousands.
-        let mark = if mark == Some(Mark::Comma) { ',' } else { '.' };
+        let mark = if mark == Some(DecimalMark::Comma) {
+            ','
+        } else {
+            '.'
+        };
         return format!("{whole}{mark}{fraction:0<4}");
     }
     let digits = format!("{whole}{fraction}");
@@ -61,7 +65,7 @@ pub(super) fn excel_time(moment: &calamine::ExcelDateTime) -> String {
     let date = i16::try_from(year)
         .ok()
         .and_then(|year| Date::new(year, i8::try_from(month).ok()?, i8::try_from(day).ok()?).ok());
-    let time = date.and_then(|date| crate::stamp::at(date, seconds));
+    let time = date.and_then(|date| crate::base::timestamp::at(date, seconds));
     match time {
         Some(time) if days.fract() == 0.0 => time.strftime("%Y-%m-%d").to_string(),
         Some(time) => time.strftime("%Y-%m-%d %H:%M:%S").to_string(),
@@ -103,7 +107,7 @@ mod tests {
     use calamine::{ExcelDateTime, ExcelDateTimeType};
 
     use super::*;
-    use crate::number::Decimal;
+    use crate::base::number::Decimal;
 
     #[test]
     fn numbers_read_the_same_with_either_mark() {
@@ -116,7 +120,7 @@ mod tests {
             (1200.0, 1_200_000_000),
             (46_174.125, 46_174_125_000),
         ] {
-            for mark in [Mark::Point, Mark::Comma] {
+            for mark in [DecimalMark::Point, DecimalMark::Comma] {
                 let text = number(value, Some(mark));
                 let read = Decimal::parse(&text, mark).and_then(|number| number.times(1_000_000));
                 assert_eq!(read, Some(millionths), "{text}");

@@ -5,12 +5,12 @@ use std::io::{Cursor, Read};
 use calamine::{Cell, Data, DataRef, Reader as _, Sheets, Xls, Xlsb, Xlsx};
 
 use super::{Sheet, cell};
-use crate::error::Error;
-use crate::limits;
-use crate::number::Mark;
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::base::number::DecimalMark;
+use crate::input::csv::Rows;
+use crate::input::zip::Archive;
 use crate::options::Options;
-use crate::rows::Rows;
-use crate::zipped::Archive;
 
 type Workbook = Sheets<Cursor<Vec<u8>>>;
 
@@ -42,7 +42,7 @@ pub(crate) fn xls(bytes: Vec<u8>, options: &Options) -> Result<Rows<'static>, Er
     )
 }
 
-fn rows(mut book: Workbook, mark: Option<Mark>) -> Result<Rows<'static>, Error> {
+fn rows(mut book: Workbook, mark: Option<DecimalMark>) -> Result<Rows<'static>, Error> {
     limits::SHEETS.check(book.sheets_metadata().len())?;
     let sheets = book.sheets_metadata().iter();
     let sheets = sheets.filter(|sheet| sheet.typ == calamine::SheetType::WorkSheet);
@@ -52,7 +52,7 @@ fn rows(mut book: Workbook, mark: Option<Mark>) -> Result<Rows<'static>, Error> 
     ))
 }
 
-fn load(book: &mut Workbook, name: &str, mark: Option<Mark>) -> Result<Sheet, Error> {
+fn load(book: &mut Workbook, name: &str, mark: Option<DecimalMark>) -> Result<Sheet, Error> {
     let mut sheet = Sheet::named(name);
     let mut set = |cell: Cell<DataRef<'_>>| {
         let (row, column) = cell.get_position();
@@ -84,7 +84,7 @@ fn load(book: &mut Workbook, name: &str, mark: Option<Mark>) -> Result<Sheet, Er
     Ok(sheet)
 }
 
-fn text(data: &Data, mark: Option<Mark>) -> String {
+fn text(data: &Data, mark: Option<DecimalMark>) -> String {
     match data {
         Data::Empty => String::new(),
         Data::Float(value) => cell::number(*value, mark),

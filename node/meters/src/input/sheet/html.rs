@@ -1,10 +1,10 @@
 //! HTML tables, which portals offer with the extension `xls`. Only rows, cells and their text are of interest.
 
 use super::Book;
-use crate::error::Error;
-use crate::limits;
-use crate::number::{Decimal, Mark};
-use crate::rows::Rows;
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::base::number::{Decimal, DecimalMark};
+use crate::input::csv::Rows;
 
 #[derive(Default)]
 struct Tables {
@@ -62,7 +62,7 @@ impl Tables {
             let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
             // A date or a meter's id applies to every row that it spans; an amount counts once.
             let is_amount = text.bytes().filter(u8::is_ascii_digit).count() < 10
-                && [Mark::Comma, Mark::Point]
+                && [DecimalMark::Comma, DecimalMark::Point]
                     .into_iter()
                     .any(|mark| Decimal::parse(&text, mark).is_some());
             let free_from = self.free_from.get(column as usize).copied().unwrap_or(0);

@@ -6,11 +6,11 @@ mod html;
 mod ods;
 mod spreadsheet_xml;
 
-use crate::error::Error;
-use crate::limits;
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::input::csv::{Row, Rows};
+use crate::input::zip::Archive;
 use crate::options::Options;
-use crate::rows::{Row, Rows};
-use crate::zipped::Archive;
 pub(crate) use excel::xls;
 pub(crate) use html::html;
 pub(crate) use spreadsheet_xml::spreadsheet_xml;
@@ -54,7 +54,7 @@ fn check_parts(archive: &Archive) -> Result<(), Error> {
     const SMALL: u64 = 16 << 20;
     let (mut packed, mut unpacked) = (0_u64, 0_u64);
     for index in 0..archive.len() {
-        let part = archive.by_index_data(index).map_err(crate::zipped::damaged)?;
+        let part = archive.by_index_data(index).map_err(crate::input::zip::damaged)?;
         let name = String::from_utf8_lossy(part.name_raw()).to_lowercase();
         if name.contains("sharedstrings") {
             limits::SHARED_STRINGS.check(part.size())?;

@@ -1,18 +1,18 @@
 //! OpenDocument spreadsheets. calamine would expand every repeated row and cell, which takes gigabytes for a tiny file.
 
 use super::{Book, cell};
-use crate::error::Error;
-use crate::limits;
-use crate::number::Mark;
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::base::number::DecimalMark;
+use crate::input::csv::Rows;
+use crate::input::xml::{self, Element, Tag, Visitor};
+use crate::input::zip::{self, Archive};
 use crate::options::Options;
-use crate::rows::Rows;
-use crate::xml::{self, Element, Tag, Visitor};
-use crate::zipped::{self, Archive};
 
 #[derive(Default)]
 struct Content {
     book: Book,
-    mark: Option<Mark>,
+    mark: Option<DecimalMark>,
     rows: std::ops::Range<u32>,
     columns: std::ops::Range<u32>,
     /// The current cell's typed value, and its displayed text.
@@ -25,7 +25,7 @@ pub(super) fn read(mut archive: Archive, options: &Options) -> Result<Rows<'stat
         mark: options.decimal,
         ..Content::default()
     };
-    let mut input = archive.by_name("content.xml").map_err(zipped::damaged)?;
+    let mut input = archive.by_name("content.xml").map_err(zip::damaged)?;
     xml::read(&mut input, &mut content)?;
     Ok(content.book.into_rows())
 }

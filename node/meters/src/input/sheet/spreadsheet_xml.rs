@@ -3,17 +3,17 @@
 use std::io::Read;
 
 use super::{Book, cell};
-use crate::error::Error;
-use crate::limits;
-use crate::number::Mark;
+use crate::base::error::Error;
+use crate::base::limits;
+use crate::base::number::DecimalMark;
+use crate::input::csv::Rows;
+use crate::input::xml::{self, Element, Tag, Visitor};
 use crate::options::Options;
-use crate::rows::Rows;
-use crate::xml::{self, Element, Tag, Visitor};
 
 #[derive(Default)]
 struct Workbook {
     book: Book,
-    mark: Option<Mark>,
+    mark: Option<DecimalMark>,
     /// Counted from 1.
     row: u32,
     column: u32,

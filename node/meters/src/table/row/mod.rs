@@ -1,22 +1,22 @@
-//! Rows of a table whose layout is known: their numbers, units and qualities.
+//! Parses the numbers, units and quality flags of rows whose layout is known.
 
 mod place;
 mod time;
 
 use std::collections::BTreeMap;
 
-use crate::Report;
-use crate::booking::Booking;
-use crate::energy::Unit;
-use crate::error::{Error, Problem};
-use crate::heading::{Heading, Names, is_estimate};
-use crate::layout::{Fill, Layout, Series, Title, When};
-use crate::number::{Decimal, Mark, is_number, is_present, is_said, split_unit};
+use crate::base::energy::Unit;
+use crate::base::error::{Error, Problem};
+use crate::base::number::{Decimal, DecimalMark, is_filled, is_number, is_present, split_unit};
+use crate::base::timestamp::{IntervalLabel, Moment, at};
+use crate::heading::rank::Measure;
+use crate::heading::{Heading, is_estimate};
+use crate::input::csv::Row;
+use crate::layout::{Fill, Layout, Series, TimeColumns, Title};
 use crate::options::Options;
-use crate::rank::Measure;
-use crate::register::{Output, Reading, Stamp};
-use crate::rows::Row;
-use crate::stamp::{Moment, at};
+use crate::output::report::Report;
+use crate::table::booking::Booking;
+use crate::table::register::{Output, Reading, Stamp};
 use place::Places;
 use time::Times;
 
@@ -41,7 +41,7 @@ impl<T: Copy> Cache<T> {
 }
 
 /// The values of a table.
-pub(crate) struct Values {
+pub(crate) struct RowReader {
     layout: Layout,
     fill: Fill,
     cells: Cells,
@@ -62,7 +62,7 @@ struct Cells {
     has_shared: bool,
 }
 
-impl Values {
+impl RowReader {
     /// `table` is the table's number in the file called `name`.
     pub(crate) fn new(
         layout: Layout,
@@ -132,7 +132,9 @@ impl Values {
     /// Accounts for a row without a time, if it has a number where values are.
     pub(crate) fn pass(&mut self, line: u64, cells: &[String], report: &mut Report) {
         let has_value = match &self.layout.when {
-            When::Day { times, .. } => times.columns.keys().any(|column| is_number(cell(cells, *column))),
+            TimeColumns::Day { times, .. } => {
+                times.columns.keys().any(|column| is_number(cell(cells, *column)))
+            }
             _ => self
                 .layout
                 .series
@@ -155,7 +157,7 @@ impl Values {
             return report.skip("rows of totals", "no time");
         }
         if text.contains(|c: char| c.is_ascii_digit()) {
-            let reason = format!("{text:?} is no time");
+            let reason = format!("{text:?} is not a valid time");
             self.doubtful.get_or_insert(Problem { line, reason });
         }
         report.skip(format!("line {line}"), "no time");
@@ -179,7 +181,7 @@ impl Cells {
             kind,
             unit,
         };
-        if let When::Day { date, times } = &layout.when {
+        if let TimeColumns::Day { date, times } = &layout.when {
             let (day, midnight) = time::midnight(layout, cell(cells, *date))?;
             for (column, seconds) in times
                 .columns
@@ -188,7 +190,7 @@ impl Cells {
             {
                 let local = at(day, *seconds).filter(|_| !times.is_counted);
                 let stamp = local.map_or(Stamp::From(midnight + seconds), |local| {
-                    Stamp::One(Moment::Local(local), Names::Start)
+                    Stamp::One(Moment::Local(local), IntervalLabel::Start)
                 });
                 self.value(&row, (*column, 0), stamp, out)?;
             }
@@ -231,19 +233,19 @@ impl Cells {
             return Ok(());
         };
         let heading = cell(&self.headings, column);
-        let mark = series.mark.or_else(|| Mark::proved_by(text));
+        let mark = series.mark.or_else(|| DecimalMark::proved_by(text));
         if mark.is_none() && text.contains([',', '.']) && is_number(text) {
             return Err(format!(
                 "{text:?} in {heading} could be a fraction or thousands: say --decimal comma or --decimal point"
             ));
         }
-        let amount = Decimal::parse(text, mark.unwrap_or(Mark::Point)).ok_or_else(|| {
-            let example = if series.mark == Some(Mark::Comma) {
+        let amount = Decimal::parse(text, mark.unwrap_or(DecimalMark::Point)).ok_or_else(|| {
+            let example = if series.mark == Some(DecimalMark::Comma) {
                 "1234,5"
             } else {
                 "1234.5"
             };
-            format!("{text:?} in {heading} is no number like {example}")
+            format!("{text:?} in {heading} is not a number like {example}")
         })?;
         let amount = match layout.peak {
             Some(peak) => amount.by(peak).ok_or("too many digits")?,
@@ -263,7 +265,7 @@ impl Cells {
             unit,
             estimated,
         };
-        let heading = if matches!(layout.when, When::Day { .. }) {
+        let heading = if matches!(layout.when, TimeColumns::Day { .. }) {
             ""
         } else {
             heading
@@ -283,7 +285,7 @@ impl Cells {
         report: &mut Report,
     ) -> Result<Option<Unit>, String> {
         let said = series.unit_column.map(|column| cell(row.cells, column).trim());
-        let Some(said) = said.filter(|said| is_said(said)) else {
+        let Some(said) = said.filter(|said| is_filled(said)) else {
             return row
                 .unit
                 .or(series.unit)
@@ -304,7 +306,7 @@ impl Cells {
             return self
                 .unit
                 .map(Some)
-                .ok_or_else(|| format!("{said:?} is no known unit: say --unit kWh, Wh, W or kW"));
+                .ok_or_else(|| format!("{said:?} is not a known unit: say --unit kWh, Wh, W or kW"));
         }
         report.skip(format!("values in {said}"), "not a unit of active energy");
         Ok(None)

@@ -1,15 +1,15 @@
-//! The register that a value belongs to, and whether its values bear out what was inferred about it.
+//! Assigns values to registers, and checks the inferred direction and counter mode against them.
 
 use std::collections::BTreeMap;
 
-use crate::Report;
-use crate::booking::{Booking, Source};
-use crate::energy::{Flow, Unit};
-use crate::error::Error;
+use crate::base::energy::{Flow, Unit};
+use crate::base::error::Error;
+use crate::heading::rank::{Form, Rank};
 use crate::heading::{Heading, flow_of_title};
-use crate::layout::{Counts, Layout, RowType, Series, When, counter};
-use crate::rank::{Form, Rank};
-use crate::register::{Meaning, Output, Register};
+use crate::layout::{Layout, RowMeaning, RowType, Series, TimeColumns, counter};
+use crate::output::report::Report;
+use crate::table::booking::{Booking, Source};
+use crate::table::register::{Output, Register, RegisterSettings};
 
 /// Where a register's direction comes from.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -37,7 +37,7 @@ struct Place {
 /// What is known of one type of row.
 pub(super) struct Kind {
     row: RowType,
-    counts: Result<Counts, String>,
+    counts: Result<RowMeaning, String>,
     /// For each series the places of its energy and of its power.
     places: Vec<[Option<usize>; 2]>,
 }
@@ -47,8 +47,8 @@ impl Kind {
     #[expect(clippy::option_option, reason = "a register need not name a unit")]
     pub(super) fn unit(&self) -> Result<Option<Option<Unit>>, String> {
         match &self.counts {
-            Ok(Counts::Energy { unit, .. }) => Ok(Some(*unit)),
-            Ok(Counts::Nothing { .. }) => Ok(None),
+            Ok(RowMeaning::Energy { unit, .. }) => Ok(Some(*unit)),
+            Ok(RowMeaning::Nothing { .. }) => Ok(None),
             Err(kind) => Err(format!(
                 "{kind:?} could be drawn, fed in or something else: say which in a layout's `registers`"
             )),
@@ -77,7 +77,7 @@ impl Places {
     pub(super) fn new(table: usize, meter: Option<&str>, file: &str) -> Self {
         Self {
             table,
-            meter: meter.map_or_else(|| crate::stem(file), str::to_owned),
+            meter: meter.map_or_else(|| crate::base::text::stem(file), str::to_owned),
             is_after_file: meter.is_none(),
             keys: BTreeMap::new(),
             key: String::new(),
@@ -91,13 +91,13 @@ impl Places {
     pub(super) fn kind(&mut self, layout: &Layout, cells: &[String], report: &mut Report) -> usize {
         self.key.clear();
         self.key
-            .extend(RowType::cells(&layout.beside, cells).flat_map(|cell| [cell, "\0"]));
+            .extend(RowType::cells(&layout.descriptors, cells).flat_map(|cell| [cell, "\0"]));
         if let Some(kind) = self.keys.get(&self.key) {
             return *kind;
         }
-        let row = RowType::of(&layout.beside, cells);
+        let row = RowType::of(&layout.descriptors, cells);
         let counts = layout.registers.counts(&row);
-        if let Ok(Counts::Nothing { what, reason }) = &counts {
+        if let Ok(RowMeaning::Nothing { what, reason }) = &counts {
             report.skip(what, *reason);
         }
         self.keys.insert(self.key.clone(), self.kinds.len());
@@ -142,7 +142,7 @@ impl Places {
     ) -> Place {
         let Kind { row, counts, .. } = &self.kinds[kind];
         let (of_row, is_stated, label, rank) = match counts {
-            Ok(Counts::Energy {
+            Ok(RowMeaning::Energy {
                 flow,
                 is_stated,
                 label,
@@ -238,7 +238,7 @@ impl Places {
                 .counters
                 .has(series.spare_for.unwrap_or(series.column), &row.register);
         Place {
-            register: Register::new(Meaning {
+            register: Register::new(RegisterSettings {
                 source,
                 flow,
                 positive_is_fed_in: series.positive_is_fed_in,
@@ -331,7 +331,7 @@ impl Place {
     fn check_counter(&self, layout: &Layout, is_alone: bool) -> Result<(), Error> {
         let (trend, is_counter) = (&self.register.trend, self.register.meaning.is_counter);
         let finding = match is_counter {
-            _ if layout.counters.is_stated || matches!(layout.when, When::Day { .. }) => return Ok(()),
+            _ if layout.counters.is_stated || matches!(layout.when, TimeColumns::Day { .. }) => return Ok(()),
             true if trend.is_erratic() && trend.falls >= 8 => "falls too often for a counter",
             false if trend.is_clearly_a_counter() && !self.is_power => "only ever rises like a counter",
             _ => return Ok(()),

@@ -1,12 +1,11 @@
-//! When the values of a row were.
+//! Parses a row's timestamps.
 
 use jiff::civil::Date;
 
 use super::cell;
-use crate::heading::Names;
-use crate::layout::{At, Layout, When, number_of_hour};
-use crate::register::Stamp;
-use crate::stamp::{Moment, Written, at};
+use crate::base::timestamp::{IntervalLabel, Moment, ParsedTime, at};
+use crate::layout::{Layout, TimeCell, TimeColumns, number_of_hour};
+use crate::table::register::Stamp;
 
 /// What is remembered from row to row.
 pub(super) struct Times {
@@ -26,19 +25,19 @@ impl Times {
 
     pub(super) fn stamp(&mut self, layout: &Layout, cells: &[String]) -> Result<Stamp, String> {
         Ok(match layout.when {
-            When::Between(start, end) => Stamp::Between(
+            TimeColumns::Between(start, end) => Stamp::Between(
                 self.moment(layout, start, cells)?,
                 self.moment(layout, end, cells)?,
             ),
-            When::One(at, names) => Stamp::One(self.moment(layout, at, cells)?, names),
-            When::Hour { date, hour, names } => {
+            TimeColumns::One(at, names) => Stamp::One(self.moment(layout, at, cells)?, names),
+            TimeColumns::Hour { date, hour, names } => {
                 self.hour(layout, cell(cells, date), cell(cells, hour), names)?
             }
-            When::Day { .. } => return Err("a row a day has no time of its own".to_owned()),
+            TimeColumns::Day { .. } => return Err("a row a day has no time of its own".to_owned()),
         })
     }
 
-    fn moment(&mut self, layout: &Layout, at: At, cells: &[String]) -> Result<Moment, String> {
+    fn moment(&mut self, layout: &Layout, at: TimeCell, cells: &[String]) -> Result<Moment, String> {
         let read = at.read(cells, layout.order);
         let moment = match read {
             Some((time, _)) if at.time == Some(at.date) => self.of_profile(time),
@@ -50,12 +49,12 @@ impl Times {
                 .filter(|time| *time != at.date)
                 .map(|time| cell(cells, time));
             let text = format!("{} {}", cell(cells, at.date), time.unwrap_or_default());
-            format!("{:?} is no time", text.trim_end())
+            format!("{:?} is not a valid time", text.trim_end())
         })
     }
 
     /// In a profile of times alone, a new day begins when they start again.
-    fn of_profile(&mut self, time: Written) -> Option<Moment> {
+    fn of_profile(&mut self, time: ParsedTime) -> Option<Moment> {
         let ((date, last), seconds) = (self.day?, time.seconds?);
         let date = if seconds < last {
             date.tomorrow().ok()?
@@ -63,7 +62,7 @@ impl Times {
             date
         };
         self.day = Some((date, seconds));
-        Written {
+        ParsedTime {
             date: Some(date),
             ..time
         }
@@ -71,14 +70,20 @@ impl Times {
     }
 
     /// The n-th hour of a day, which has 23 or 25 when clocks change. Some write 0 for the last.
-    fn hour(&mut self, layout: &Layout, date: &str, hour: &str, names: Names) -> Result<Stamp, String> {
+    fn hour(
+        &mut self,
+        layout: &Layout,
+        date: &str,
+        hour: &str,
+        names: IntervalLabel,
+    ) -> Result<Stamp, String> {
         let (day, midnight) = midnight(layout, date)?;
         let number = number_of_hour(hour).filter(|number| (0..=25).contains(number));
-        let number = number.ok_or_else(|| format!("{hour:?} is no hour of a day"))?;
-        if names == Names::Start {
+        let number = number.ok_or_else(|| format!("{hour:?} is not an hour of a day"))?;
+        if names == IntervalLabel::Start {
             let local = at(day, number * 3_600).filter(|_| number < 24);
-            let local = local.ok_or_else(|| format!("{hour:?} is no hour from 0 to 23"))?;
-            return Ok(Stamp::One(Moment::Local(local), Names::Start));
+            let local = local.ok_or_else(|| format!("{hour:?} is not an hour from 0 to 23"))?;
+            return Ok(Stamp::One(Moment::Local(local), IntervalLabel::Start));
         }
         let number = match self.hour {
             Some((last, before)) if number == 0 && last == day => before + 1,
@@ -91,13 +96,13 @@ impl Times {
 
 /// A day, and Unix seconds of its beginning.
 pub(super) fn midnight(layout: &Layout, date: &str) -> Result<(Date, i64), String> {
-    let day = Written::parse(date, layout.order).and_then(|written| written.date);
-    let day = day.ok_or_else(|| format!("{date:?} is no date"))?;
+    let day = ParsedTime::parse(date, layout.order).and_then(|written| written.date);
+    let day = day.ok_or_else(|| format!("{date:?} is not a valid date"))?;
     let start = layout
         .clock
         .seconds(day.to_datetime(jiff::civil::Time::midnight()), false);
     Ok((
         day,
-        start.ok_or_else(|| format!("{date:?} has no midnight by this clock"))?,
+        start.ok_or_else(|| format!("{date:?} has no midnight in this time zone"))?,
     ))
 }

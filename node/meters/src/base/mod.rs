@@ -1,0 +1,10 @@
+//! Numbers, units, times, limits and errors.
+
+pub(crate) mod energy;
+pub(crate) mod error;
+pub(crate) mod limits;
+pub(crate) mod number;
+pub(crate) mod text;
+pub(crate) mod timestamp;
+pub(crate) mod unit;
+pub(crate) mod zone;

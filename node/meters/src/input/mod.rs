@@ -1,0 +1,7 @@
+//! Parsers for file syntax, without knowledge of meters.
+
+pub(crate) mod csv;
+pub(crate) mod edifact;
+pub(crate) mod sheet;
+pub(crate) mod xml;
+pub(crate) mod zip;

@@ -1,0 +1,30 @@
+//! Collects, rounds and reports the values of a file.
+
+pub(crate) mod collector;
+pub(crate) mod coverage;
+pub(crate) mod repeats;
+pub(crate) mod report;
+pub(crate) mod rounding;
+pub(crate) mod summary;
+
+use std::sync::Arc;
+
+/// What a meter counted in one quarter-hour.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Value {
+    /// The meter's id, as the file has it.
+    #[serde(rename = "meterId")]
+    pub meter: Arc<str>,
+    /// `floor(unix seconds / 900)`
+    pub epoch: u64,
+    /// Watt-hours drawn from the grid; negative if fed in.
+    pub drawn: i64,
+    /// The heading or register, as the file has it.
+    pub label: Arc<str>,
+    /// Whether it is a substitute value, or interpolated from a longer interval.
+    pub estimated: bool,
+    /// Its first line in the file.
+    #[serde(skip)]
+    pub line: u64,
+}
