@@ -1,7 +1,7 @@
 //! The codes that any action may answer.
 
 /// Codes that any action may answer, with their status and meaning, for the document.
-pub(crate) const CODES: &[(u16, &str, &str)] = &[
+pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         400,
         "malformed_json",

@@ -31,45 +31,13 @@
 //! Absent on purpose: sockets, clocks and randomness (this runs in a simulator as it is); knowledge of Raft; EAF's
 //! `contract.process`, which counted energy on a contract by hand: here only sealing does.
 
-mod access;
-mod answer;
-mod asset;
-mod audit;
-mod balancing;
-mod body;
-mod breaking;
-mod browser;
-mod call;
-mod cluster;
-mod codes;
-mod contract;
-mod demometer;
-mod envelope;
-mod epochs;
-mod error;
-mod events;
-mod filter;
-mod health;
-mod ids;
-mod json;
-mod meritorder;
-mod metering;
-mod nodes;
+mod error_codes;
+mod http;
 mod openapi;
-mod outcome;
-mod page;
-mod paging;
-mod params;
-mod query;
-mod room;
-mod route;
-mod rows;
-mod settlement;
-mod stream;
+mod routes;
 #[cfg(test)]
 mod tests;
 mod wire;
-mod writer;
 
 use std::sync::Arc;
 
@@ -78,63 +46,26 @@ use axum::extract::{Request, State};
 use axum::http::Method;
 use axum::response::Response;
 use axum::routing::get;
-use ledger::Timestamp;
 use tokio::time::Instant;
 
 pub use crate::backend;
+use crate::backend::Backend;
 use crate::base::config::Cluster;
 use crate::metrics::Metrics;
-use backend::Backend;
-use call::Call;
-use error::Fault;
-use room::Room;
-use route::{Access, Route};
+use http::memory_budget::MemoryBudget;
+use http::spec::Access;
+use http::state::{Limits, Neighbours};
+use http::{ApiError, ApiRequest, ApiResponse, AppState, Route, csrf, ids};
+use routes::{events, fault_injection, health, stream, web_page};
 
-pub use route::takes_text;
-
-/// What one request may ask for.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Limits {
-    /// Largest body, in bytes.
-    pub(crate) body_bytes: usize,
-    /// Most settlements.
-    pub(crate) batch: usize,
-    /// How long an epoch lasts. No limit, but what those of new settlements follow from.
-    pub(crate) epoch_ms: i64,
-}
-
-/// What all requests share.
-#[derive(Clone)]
-pub(crate) struct Edge {
-    backend: Arc<dyn Backend>,
-    limits: Limits,
-    room: Room,
-    metrics: Arc<Metrics>,
-    neighbours: Arc<nodes::Neighbours>,
-}
-
-impl Edge {
-    fn now(&self) -> Timestamp {
-        self.backend.glance().now
-    }
-
-    /// What is answered instead.
-    fn fault(&self, fault: &Fault) -> Response {
-        let now = fault.now().unwrap_or_else(|| self.now());
-        let mut response = answer::json(fault.status().0, fault.body(now), now);
-        response.headers_mut().extend(fault.headers());
-        response
-    }
-}
+pub use routes::takes_text;
 
 /// Whether `service.action` changes nothing, however often it is asked. One that this build doesn't know may.
 pub fn reads(name: &str) -> bool {
     let route = name
         .split_once('.')
-        .and_then(|(service, action)| route::find(service, action));
-    route.is_some_and(|route| {
-        route.access != route::Access::Write && route.methods.list().contains(&Method::GET)
-    })
+        .and_then(|(service, action)| routes::find(service, action));
+    route.is_some_and(|route| route.access != Access::Write && route.methods.list().contains(&Method::GET))
 }
 
 /// All that a node serves over HTTP.
@@ -144,45 +75,49 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
         batch: cluster.limits.batch,
         epoch_ms: cluster.epoch_ms.cast_signed(),
     };
-    let edge = Edge {
+    let state = AppState {
         backend,
         limits,
-        room: Room::new(cluster.limits.memory_bytes),
+        budget: MemoryBudget::new(cluster.limits.memory_bytes),
         metrics: Arc::new(Metrics::new()),
-        neighbours: Arc::new(nodes::Neighbours::new(cluster)),
+        neighbours: Arc::new(Neighbours::new(cluster)),
     };
     Router::new()
-        .route("/", get(page::index))
-        .route("/page/{name}", get(page::file))
+        .route("/", get(web_page::index))
+        .route("/page/{name}", get(web_page::file))
         .route("/healthz", get(health::healthz))
         .route("/readyz", get(health::readyz))
         .route("/metrics", get(health::metrics))
         .route("/api/openapi.json", get(openapi::serve))
         .route(crate::base::stream_protocol::PATH, get(stream::open))
         .route(events::PATH, get(events::serve))
-        .route(breaking::PATH, get(breaking::look).post(breaking::order))
+        .route(
+            fault_injection::PATH,
+            get(fault_injection::list).post(fault_injection::inject),
+        )
         .method_not_allowed_fallback(dispatch)
         .fallback(dispatch)
-        .with_state(edge)
+        .with_state(state)
 }
 
 /// Everything under `/api/`, and what isn't there.
-async fn dispatch(State(edge): State<Edge>, request: Request) -> Response {
-    let begun = Instant::now();
+async fn dispatch(State(state): State<AppState>, request: Request) -> Response {
+    let started = Instant::now();
     let path = request.uri().path().to_owned();
     let found = find(&path, request.method());
     let action = found.as_ref().map_or("unknown", |route| route.name);
     let result = match found {
-        Ok(route) => respond(&edge, route, request).await,
-        Err(fault) => Err(fault),
+        Ok(route) => respond(&state, route, request).await,
+        Err(error) => Err(error),
     };
-    let response = result.unwrap_or_else(|fault| edge.fault(&fault));
-    edge.metrics
-        .answered(action, response.status().as_u16(), begun.elapsed());
+    let response = result.unwrap_or_else(|error| state.error_response(&error));
+    state
+        .metrics
+        .answered(action, response.status().as_u16(), started.elapsed());
     response
 }
 
-fn find(path: &str, method: &Method) -> Result<&'static Route, Fault> {
+fn find(path: &str, method: &Method) -> Result<&'static Route, ApiError> {
     let inner = path.strip_prefix("/api/");
     // What is outside is no action, but may have been meant as one.
     let mut parts = inner
@@ -190,33 +125,35 @@ fn find(path: &str, method: &Method) -> Result<&'static Route, Fault> {
         .trim_end_matches('/')
         .split('/');
     let (service, action) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
-    let route = route::find(service, action)
+    let route = routes::find(service, action)
         .filter(|_| inner.is_some() && parts.next().is_none())
-        .ok_or_else(|| Fault::NoSuchAction {
+        .ok_or_else(|| ApiError::NoSuchAction {
             name: path.chars().take(120).collect(),
-            hint: route::similar(service, action),
+            hint: routes::similar(service, action),
         })?;
     if !route.allows(method) {
-        return Err(Fault::Method {
-            route,
+        return Err(ApiError::Method {
+            action: route.name,
+            allowed: route.methods.list(),
             method: method.to_string(),
         });
     }
     Ok(route)
 }
 
-async fn respond(edge: &Edge, route: &'static Route, request: Request) -> Result<Response, Fault> {
-    let answer = perform(edge, route, request).await?;
+async fn respond(state: &AppState, route: &'static Route, request: Request) -> Result<Response, ApiError> {
+    let response = perform(state, route, request).await?;
     let done = route.access == Access::Write;
-    answer.respond(&edge.room, done, || edge.now()).await
+    response.respond(&state.budget, done, || state.now()).await
 }
 
-async fn perform(edge: &Edge, route: &'static Route, request: Request) -> Result<answer::Answer, Fault> {
+async fn perform(state: &AppState, route: &'static Route, request: Request) -> Result<ApiResponse, ApiError> {
     if route.access == Access::Write {
-        browser::may_write(request.headers())?;
+        csrf::may_write(request.headers())?;
     }
-    let (mut call, consistency) = Call::read(request, route, edge).await?;
-    call.settle(route.access, consistency).await?;
-    call.tidy_ids(route.access).await?;
-    (route.handler)(call).await
+    let (mut request, consistency) = ApiRequest::read(request, route.params, route.body, state).await?;
+    request.await_consistency(route.access, consistency).await?;
+    let (params, batch) = (&mut request.params, &mut request.batch);
+    ids::normalize_params(&*state.backend, params, batch, route.access).await?;
+    (route.handler)(request).await
 }

@@ -13,18 +13,17 @@ use axum::http::{HeaderValue, Method};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value, json};
 
-use super::Edge;
-use super::answer::NOW;
-use super::codes::CODES;
-use super::route::{self, Access, Body, Route};
+use crate::api::http::AppState;
+use crate::api::http::response::NOW;
+use crate::api::routes::{self, events};
 
 const SCHEMAS: &str = include_str!("schemas.json");
 
 /// `/api/openapi.json`.
-pub(crate) async fn serve(State(edge): State<Edge>) -> Response {
+pub(crate) async fn serve(State(state): State<AppState>) -> Response {
     let headers = [
         (CONTENT_TYPE, HeaderValue::from_static("application/json")),
-        (NOW, HeaderValue::from(edge.now().get())),
+        (NOW, HeaderValue::from(state.now().get())),
     ];
     (headers, DOCUMENT.as_str()).into_response()
 }
@@ -57,7 +56,7 @@ fn schema(text: &str) -> Value {
 /// The document.
 pub(crate) fn document() -> Value {
     let (mut paths, mut errors) = (Map::new(), Map::new());
-    for route in route::all() {
+    for route in routes::all() {
         let mut methods = Map::new();
         for method in route.methods.list() {
             let method = method.as_str().to_lowercase();
@@ -91,10 +90,10 @@ pub(crate) fn document() -> Value {
         "/api/openapi.json".to_owned(),
         plain("This document.", "application/json"),
     );
-    let mut events = operation(&super::events::ROUTE, "get", &mut errors);
+    let mut events = operation(&events::ROUTE, "get", &mut errors);
     events["tags"] = json!(["operation"]);
     events["responses"]["200"] = json!({ "description": "events, until the client or the node ends", "content": { "text/event-stream": {} } });
-    paths.insert(super::events::PATH.to_owned(), json!({ "get": events }));
+    paths.insert(events::PATH.to_owned(), json!({ "get": events }));
     json!({
         "openapi": "3.1.0",
         "info": {
@@ -194,7 +193,7 @@ fn body(route: &Route) -> Value {
         Body::Batch => json!({
             "application/json": { "schema": { "type": "array", "minItems": 1, "items": fields } },
             "application/x-ndjson": { "schema": fields },
-            super::body::PACKED: { "schema": { "type": "string", "format": "binary" } },
+            body::PACKED: { "schema": { "type": "string", "format": "binary" } },
         }),
         Body::Bytes => json!({
             "application/json": { "schema": fields },
@@ -222,13 +221,13 @@ fn responses(route: &Route, named: &mut Map<String, Value>) -> Value {
         }),
     );
     let mut errors: BTreeMap<u16, Vec<(&str, &str)>> = BTreeMap::new();
-    for (status, code, about) in CODES.iter().filter(|(_, code, _)| may(route, code)) {
+    for (status, code, about) in ERROR_CODES.iter().filter(|(_, code, _)| may(route, code)) {
         errors.entry(*status).or_default().push((code, about));
     }
     for code in route
         .refusals
         .iter()
-        .filter(|code| !CODES.iter().any(|(_, known, _)| known == *code))
+        .filter(|code| !ERROR_CODES.iter().any(|(_, known, _)| known == *code))
     {
         let status = if code.starts_with("unknown_") { 404 } else { 409 };
         errors.entry(status).or_default().push((code, ""));

@@ -4,12 +4,12 @@
 use ledger::base::units::MAX_SETTLEMENT;
 use ledger::{Action, Epoch, Ledger, ROOT, Refusal};
 
-use super::backend::Backend;
-use super::error::Fault;
+use super::error::ApiError;
+use crate::backend::Backend;
 use crate::runtime::status;
 
 /// What is wrong in a row: its place, the field, its value, and what would be right.
-type Wrong = (usize, &'static str, String, String);
+type BadRow = (usize, &'static str, String, String);
 
 /// The name of a field of a row in a batch.
 pub(crate) fn in_batch(row: usize, field: &str) -> String {
@@ -17,38 +17,38 @@ pub(crate) fn in_batch(row: usize, field: &str) -> String {
 }
 
 /// The name of a field of the only row there is.
-pub(crate) fn alone(_: usize, field: &str) -> String {
+pub(crate) fn single(_: usize, field: &str) -> String {
     field.to_owned()
 }
 
 /// Adds to a refusal what it is about. `action` is what was refused, read again from what was sent.
-pub(crate) fn explained(
-    fault: Fault,
+pub(crate) fn locate(
+    error: ApiError,
     backend: &dyn Backend,
     name: fn(usize, &str) -> String,
     action: impl FnOnce() -> Option<Action>,
-) -> Fault {
-    let found = match &fault {
-        Fault::Refused {
+) -> ApiError {
+    let found = match &error {
+        ApiError::Refused {
             refusal:
                 refusal @ (Refusal::OutOfRange { .. } | Refusal::RootIsNoMeter {} | Refusal::RulesTooOld { .. }),
             ..
-        } => action().and_then(|action| wrong(&status::read(backend.ledger()), &action, refusal)),
+        } => action().and_then(|action| bad_row(&status::read(backend.ledger()), &action, refusal)),
         _ => None,
     };
     match found {
-        Some((row, field, got, expected)) => Fault::RefusedRow {
+        Some((row, field, got, expected)) => ApiError::RefusedRow {
             field: name(row, field),
             got,
             expected,
-            refused: Box::new(fault),
+            refused: Box::new(error),
         },
-        None => fault,
+        None => error,
     }
 }
 
 /// The first row that has what was refused.
-fn wrong(ledger: &Ledger, action: &Action, refusal: &Refusal) -> Option<Wrong> {
+fn bad_row(ledger: &Ledger, action: &Action, refusal: &Refusal) -> Option<BadRow> {
     let is_refused = |name: &str| matches!(refusal, Refusal::OutOfRange { figure } if figure == name);
     let figure = |row, field, figure: i64| {
         let expected = format!("a number from -{MAX_SETTLEMENT} to {MAX_SETTLEMENT}");
@@ -99,8 +99,8 @@ fn wrong(ledger: &Ledger, action: &Action, refusal: &Refusal) -> Option<Wrong> {
         }
         Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
             let meters = ledger.roster(&batch.roster)?.len();
-            if let Some(wrong) = older(0, batch.epoch) {
-                return Some(wrong);
+            if let Some(invalid) = older(0, batch.epoch) {
+                return Some(invalid);
             }
             batch.rows.iter().enumerate().find_map(|(row, settlement)| {
                 if is_refused("place") {

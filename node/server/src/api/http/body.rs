@@ -1,7 +1,7 @@
 //! A request's body: how its bytes arrive, how they are packed, and what they say they are.
 //!
 //! What always holds: a body is kept only up to the configured size, packed and unpacked, and if it arrives within
-//! [`PATIENCE`]; what it is taken for is what its `Content-Type` says, never what it looks like.
+//! [`TIMEOUT`]; what it is taken for is what its `Content-Type` says, never what it looks like.
 
 use std::io::Read as _;
 use std::time::Duration;
@@ -13,11 +13,13 @@ use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 
-use super::error::Fault;
-use super::route::Body;
+use super::error::ApiError;
+use super::json::Json;
+use super::query::FORM;
+use super::spec::Body;
 
 /// How long a body may take to arrive.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// So much is read and thrown away behind a body that is too large: most clients send all of it before they listen, and would see the
 /// connection reset instead of the reason.
 const DISCARDED_BYTES: usize = 64 << 20;
@@ -26,8 +28,6 @@ const LARGE: usize = 16 << 10;
 
 /// The media type of a packed batch: the canonical bytes of a [`ledger::RosterBatch`].
 pub(crate) const PACKED: &str = "application/vnd.gridseal.batch";
-/// The media type of forms.
-pub(crate) const FORM: &str = "application/x-www-form-urlencoded";
 
 /// How long a body will be, as far as it says so; most that don't are shorter than this.
 pub(crate) fn announced(body: &HttpBody, limit: usize) -> usize {
@@ -36,7 +36,7 @@ pub(crate) fn announced(body: &HttpBody, limit: usize) -> usize {
 }
 
 /// The whole body, unpacked, of at most `limit` bytes.
-pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> Result<Bytes, Fault> {
+pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> Result<Bytes, ApiError> {
     let codings: Vec<_> = headers
         .get_all(CONTENT_ENCODING)
         .iter()
@@ -48,7 +48,7 @@ pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> R
         [] => false,
         [gzip] if matches!(gzip.as_str(), "gzip" | "x-gzip") => true,
         others => {
-            return Err(Fault::ContentCoding {
+            return Err(ApiError::ContentCoding {
                 got: others.join(", "),
             });
         }
@@ -61,33 +61,33 @@ pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> R
 }
 
 /// Unpacks no more than `limit` bytes, however many there are.
-fn unpack(bytes: &[u8], limit: usize) -> Result<Bytes, Fault> {
+fn unpack(bytes: &[u8], limit: usize) -> Result<Bytes, ApiError> {
     let mut unpacked = Vec::new();
     let most = limit as u64 + 1;
     match MultiGzDecoder::new(bytes).take(most).read_to_end(&mut unpacked) {
-        Err(error) => Err(Fault::Gzip(error.to_string())),
-        Ok(length) if length > limit => Err(Fault::BodyTooLarge { limit }),
+        Err(error) => Err(ApiError::Gzip(error.to_string())),
+        Ok(length) if length > limit => Err(ApiError::BodyTooLarge { limit }),
         Ok(_) => Ok(unpacked.into()),
     }
 }
 
-async fn collect(mut body: HttpBody, limit: usize, headers: &HeaderMap) -> Result<Bytes, Fault> {
+async fn collect(mut body: HttpBody, limit: usize, headers: &HeaderMap) -> Result<Bytes, ApiError> {
     // What says that it is too large isn't kept at all.
     if body.size_hint().lower() <= limit as u64 {
         let whole = Limited::new(&mut body, limit).collect();
-        match tokio::time::timeout(PATIENCE, whole).await {
+        match tokio::time::timeout(TIMEOUT, whole).await {
             Ok(Ok(collected)) => return Ok(collected.to_bytes()),
             Ok(Err(error)) if error.is::<LengthLimitError>() => {}
-            _ => return Err(Fault::BodyLost),
+            _ => return Err(ApiError::BodyLost),
         }
     }
     // Whoever waits for leave to send it need not.
     if !headers.contains_key(EXPECT) {
         let mut rest = Limited::new(body, DISCARDED_BYTES);
         let discarding = async { while let Some(Ok(_)) = rest.frame().await {} };
-        let _ = tokio::time::timeout(PATIENCE, discarding).await;
+        let _ = tokio::time::timeout(TIMEOUT, discarding).await;
     }
-    Err(Fault::BodyTooLarge { limit })
+    Err(ApiError::BodyTooLarge { limit })
 }
 
 /// What a body says it is.
@@ -127,11 +127,11 @@ impl Media {
         }
     }
 
-    pub(crate) fn refused_by(self, body: Body, headers: &HeaderMap) -> Fault {
+    pub(crate) fn refused_by(self, body: Body, headers: &HeaderMap) -> ApiError {
         let got = headers
             .get(CONTENT_TYPE)
             .map_or("of no type", |value| value.to_str().unwrap_or("unreadable"));
-        Fault::MediaType {
+        ApiError::MediaType {
             got: got.chars().take(80).collect(),
             expected: match body {
                 Body::Fields | Body::OpenFields => "application/json",

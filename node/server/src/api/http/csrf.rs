@@ -2,19 +2,19 @@
 
 use axum::http::HeaderMap;
 
-use super::error::Fault;
+use super::error::ApiError;
 
-fn said<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name).map(|value| value.to_str().unwrap_or_default())
 }
 
 /// Refuses to write for a page of another origin, and for a browser that fetches what its user may never open.
-pub(super) fn may_write(headers: &HeaderMap) -> Result<(), Fault> {
-    if is_of_foreign_page(headers) {
-        return Err(Fault::ForeignPage);
+pub(crate) fn may_write(headers: &HeaderMap) -> Result<(), ApiError> {
+    if is_cross_origin(headers) {
+        return Err(ApiError::ForeignPage);
     }
-    match is_guess(headers) {
-        true => Err(Fault::Prefetch),
+    match is_prefetch(headers) {
+        true => Err(ApiError::Prefetch),
         false => Ok(()),
     }
 }
@@ -22,12 +22,13 @@ pub(super) fn may_write(headers: &HeaderMap) -> Result<(), Fault> {
 /// Whether a browser asks on behalf of a page of another origin. It would keep the answer from the page, but the write would be
 /// done: any page that someone visits could settle at a node on the same machine. Browsers say where a request comes from
 /// (W3C Fetch Metadata, `Sec-Fetch-Site`; older ones RFC 6454, `Origin`), and nobody else does.
-fn is_of_foreign_page(headers: &HeaderMap) -> bool {
-    match (said(headers, "sec-fetch-site"), said(headers, "origin")) {
+fn is_cross_origin(headers: &HeaderMap) -> bool {
+    match (header(headers, "sec-fetch-site"), header(headers, "origin")) {
         (Some(site), _) => !matches!(site, "same-origin" | "none"),
         (None, Some(origin)) => {
             let host = origin.split_once("://").map(|(_, host)| host);
-            !host.is_some_and(|host| said(headers, "host").is_some_and(|own| own.eq_ignore_ascii_case(host)))
+            !host
+                .is_some_and(|host| header(headers, "host").is_some_and(|own| own.eq_ignore_ascii_case(host)))
         }
         (None, None) => false,
     }
@@ -35,10 +36,10 @@ fn is_of_foreign_page(headers: &HeaderMap) -> bool {
 
 /// Whether a browser fetches a page ahead, or for a preview, because its user may open it. It says so in `Sec-Purpose` (Fetch
 /// standard); older ones have headers of their own.
-fn is_guess(headers: &HeaderMap) -> bool {
+fn is_prefetch(headers: &HeaderMap) -> bool {
     ["sec-purpose", "purpose", "x-purpose", "x-moz"]
         .into_iter()
-        .filter_map(|name| said(headers, name))
+        .filter_map(|name| header(headers, name))
         .flat_map(|purposes| purposes.split([',', ';']))
         .any(|purpose| {
             ["prefetch", "prerender", "preview"]

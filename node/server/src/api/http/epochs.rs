@@ -9,9 +9,9 @@ use jiff::civil::{Date, DateTime};
 use jiff::tz::Offset;
 use ledger::{Action, Epoch, Timestamp};
 
-use super::error::Fault;
+use super::error::ApiError;
 use super::json::Json;
-use super::params::{self, Wrong, whole};
+use super::parse::{self, ParseError, whole};
 
 /// When the year 2201 begins, in milliseconds since 1970.
 const END_MS: i64 = 7_289_654_400_000;
@@ -24,22 +24,22 @@ fn last(epoch_ms: i64) -> i64 {
 }
 
 /// Reads the epoch of a new settlement.
-pub(crate) fn settled(epoch_ms: i64) -> impl Fn(&Json) -> Result<Epoch, Wrong> {
+pub(crate) fn settled(epoch_ms: i64) -> impl Fn(&Json) -> Result<Epoch, ParseError> {
     move |json| {
         let epoch = whole(0, last(epoch_ms))(json)?;
-        Epoch::new(epoch.unsigned_abs()).map_err(|error| Wrong::Range(error.to_string()))
+        Epoch::new(epoch.unsigned_abs()).map_err(|error| ParseError::Range(error.to_string()))
     }
 }
 
 /// Which epoch of a day is meant where no time is given.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum OfDay {
+pub(crate) enum DayEdge {
     First,
     Last,
 }
 
 /// Reads an epoch, or a date that lies in it.
-pub(crate) fn dated(epoch_ms: i64, of_day: OfDay) -> impl Fn(&Json) -> Result<Epoch, Wrong> {
+pub(crate) fn dated(epoch_ms: i64, of_day: DayEdge) -> impl Fn(&Json) -> Result<Epoch, ParseError> {
     move |json| {
         let date = match json {
             Json::Text(text) => date(text, of_day),
@@ -47,42 +47,42 @@ pub(crate) fn dated(epoch_ms: i64, of_day: OfDay) -> impl Fn(&Json) -> Result<Ep
         };
         let form = ", or a date such as 2026-12-01T00:00+01:00 (without an offset UTC)";
         match date {
-            None => params::epoch(json).map_err(|wrong| wrong.and(form)),
+            None => parse::epoch(json).map_err(|invalid| invalid.and(form)),
             Some(ms) => u64::try_from(ms.div_euclid(epoch_ms))
                 .ok()
                 .and_then(|epoch| Epoch::new(epoch).ok())
-                .ok_or_else(|| Wrong::Range(format!("an epoch{form}, not before 1970"))),
+                .ok_or_else(|| ParseError::Range(format!("an epoch{form}, not before 1970"))),
         }
     }
 }
 
 /// Reads a moment of our days: milliseconds since 1970, or a date.
-pub(crate) fn moment(json: &Json) -> Result<Timestamp, Wrong> {
+pub(crate) fn moment(json: &Json) -> Result<Timestamp, ParseError> {
     let date = match json {
-        Json::Text(text) => date(text, OfDay::First),
+        Json::Text(text) => date(text, DayEdge::First),
         _ => None,
     };
     let ms = date
         .filter(|ms| (BEGIN_MS..END_MS).contains(ms))
         .map_or_else(|| whole(BEGIN_MS, END_MS - 1)(json), Ok)
-        .map_err(|wrong| {
+        .map_err(|invalid| {
             let meant = whole(0, i64::MAX)(json).ok().and_then(time);
             let meant = meant.map(|(unit, ms)| format!(". It looks like Unix {unit}, which are {ms}"));
             let form = ": milliseconds since 1970, or a date such as 2026-12-01T00:00+01:00";
-            wrong.and(&(form.to_owned() + &meant.unwrap_or_default()))
+            invalid.and(&(form.to_owned() + &meant.unwrap_or_default()))
         })?;
-    let ms = u64::try_from(ms).map_err(|_| Wrong::Range("a time after 1970".to_owned()))?;
-    Timestamp::new(ms).map_err(|error| Wrong::Range(error.to_string()))
+    let ms = u64::try_from(ms).map_err(|_| ParseError::Range("a time after 1970".to_owned()))?;
+    Timestamp::new(ms).map_err(|error| ParseError::Range(error.to_string()))
 }
 
 /// The milliseconds since 1970 at a date.
-fn date(text: &str, of_day: OfDay) -> Option<i64> {
+fn date(text: &str, of_day: DayEdge) -> Option<i64> {
     let text = text.trim();
     let utc = |time: DateTime| Some(Offset::UTC.to_timestamp(time).ok()?.as_millisecond());
     if let (Ok(day), 10) = (text.parse::<Date>(), text.len()) {
         return match of_day {
-            OfDay::First => utc(day.into()),
-            OfDay::Last => Some(utc(day.tomorrow().ok()?.into())? - 1),
+            DayEdge::First => utc(day.into()),
+            DayEdge::Last => Some(utc(day.tomorrow().ok()?.into())? - 1),
         };
     }
     // In a query `+` is a space.
@@ -97,7 +97,7 @@ fn date(text: &str, of_day: OfDay) -> Option<i64> {
 }
 
 /// Refuses an action that would book beyond the year 2200.
-pub(crate) fn check(epoch_ms: i64, action: &Action) -> Result<(), Fault> {
+pub(crate) fn check(epoch_ms: i64, action: &Action) -> Result<(), ApiError> {
     let last = last(epoch_ms);
     let is_late = |epoch: Epoch| epoch.get() > last.unsigned_abs();
     let (field, epoch) = match action {
@@ -114,8 +114,10 @@ pub(crate) fn check(epoch_ms: i64, action: &Action) -> Result<(), Fault> {
         _ => return Ok(()),
     };
     let number = Json::Number(epoch.to_string());
-    let wrong = settled(epoch_ms)(&number).map_err(|wrong| wrong.and(&help(epoch_ms, &number)));
-    wrong.map(drop).map_err(|wrong| wrong.fault(field, &number))
+    let invalid = settled(epoch_ms)(&number).map_err(|invalid| invalid.and(&help(epoch_ms, &number)));
+    invalid
+        .map(drop)
+        .map_err(|invalid| invalid.into_api_error(field, &number))
 }
 
 /// What an epoch is, for whoever sent something else, and which one was probably meant.
@@ -159,10 +161,13 @@ mod tests {
             ("1970-01-01T00:30", 0),
             ("498912", 498_912),
         ] {
-            assert_eq!(read(text, OfDay::First).map(Epoch::get), Ok(first), "{text}");
+            assert_eq!(read(text, DayEdge::First).map(Epoch::get), Ok(first), "{text}");
         }
-        assert_eq!(read("2026-12-01", OfDay::Last).map(Epoch::get), Ok(498_935));
-        assert_eq!(read("2026-12-01T00:00", OfDay::Last).map(Epoch::get), Ok(498_912));
+        assert_eq!(read("2026-12-01", DayEdge::Last).map(Epoch::get), Ok(498_935));
+        assert_eq!(
+            read("2026-12-01T00:00", DayEdge::Last).map(Epoch::get),
+            Ok(498_912)
+        );
         for text in [
             "2026-13-01",
             "2026-02-30T00:00",
@@ -172,7 +177,7 @@ mod tests {
             "12:00",
             "-1",
         ] {
-            let wrong = read(text, OfDay::First).expect_err(text);
+            let invalid = read(text, DayEdge::First).expect_err(text);
             assert!(
                 format!("{wrong:?}").contains("2026-12-01T00:00+01:00"),
                 "{text}: {wrong:?}"
@@ -188,13 +193,13 @@ mod tests {
             let local = offset.to_datetime(moment).strftime("%Y-%m-%dT%H:%M").to_string();
             let sign = if ahead < 0 { '-' } else { '+' };
             let text = format!("{local}{sign}{:02}:{:02}", ahead.abs() / 60, ahead.abs() % 60);
-            prop_assert_eq!(date(&text, OfDay::First), Some(minute * 60_000), "{}", text);
+            prop_assert_eq!(date(&text, DayEdge::First), Some(minute * 60_000), "{}", text);
         }
 
         #[test]
         fn no_text_is_too_odd(text in "[-+:TZ 0-9.]{0,30}|\\PC{0,12}") {
             let sent = Json::Text(text);
-            let _ = (dated(900_000, OfDay::Last)(&sent), moment(&sent));
+            let _ = (dated(900_000, DayEdge::Last)(&sent), moment(&sent));
         }
     }
 

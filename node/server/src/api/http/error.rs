@@ -1,6 +1,6 @@
 //! Errors: from what went wrong to a status, once.
 //!
-//! A [`Fault`] says what; [`Fault::status`] is the only place that knows HTTP's numbers. The body is
+//! A [`ApiError`] says what; [`ApiError::status`] is the only place that knows HTTP's numbers. The body is
 //! `{"error": {"code", "message", "field"?, …}, "err"?, "now"}`: `code` is for programs and never changes, `message`
 //! is for people, `field` names the parameter, and what a refusal is about stands beside them (`assets`, `seal`, …).
 //! `err` is EAF's own string where EAF had one.
@@ -14,10 +14,9 @@ use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
 use ledger::{ROOT, Refusal, Timestamp};
 use serde_json::{Map, Value, json};
 
-use super::backend::{ChangeRefusal, Unanswered};
-use super::body::FORM;
-use super::route::{Route, nearest};
-use super::{json, query};
+use super::json::{self, Json};
+use super::query::{self, FORM};
+use crate::backend::{ChangeRefusal, Unanswered};
 use crate::base::stream_protocol::PROTOCOL;
 use crate::runtime::admin_command::NotDone;
 
@@ -29,7 +28,7 @@ const ADOPT: &str = "gridseal rules adopt 2";
 
 /// Why a request has no answer but this.
 #[derive(Debug)]
-pub(crate) enum Fault {
+pub(crate) enum ApiError {
     /// There is no such action.
     NoSuchAction {
         /// What was asked for.
@@ -40,7 +39,9 @@ pub(crate) enum Fault {
     /// Not with this method.
     Method {
         /// The action.
-        route: &'static Route,
+        action: &'static str,
+        /// The methods it accepts.
+        allowed: &'static [Method],
         /// What was used.
         method: String,
     },
@@ -154,7 +155,7 @@ pub(crate) enum Fault {
         /// What it should be.
         expected: String,
         /// The refusal.
-        refused: Box<Fault>,
+        refused: Box<ApiError>,
     },
     /// What is asked for belongs to rules that the cluster hasn't adopted.
     NotAdopted,
@@ -169,44 +170,44 @@ pub(crate) enum Fault {
     NotDone(NotDone),
 }
 
-impl From<Unanswered> for Fault {
+impl From<Unanswered> for ApiError {
     fn from(why: Unanswered) -> Self {
-        Fault::Unanswered(why)
+        ApiError::Unanswered(why)
     }
 }
 
-impl From<NotDone> for Fault {
+impl From<NotDone> for ApiError {
     fn from(why: NotDone) -> Self {
-        Fault::NotDone(why)
+        ApiError::NotDone(why)
     }
 }
 
-impl From<json::Malformed> for Fault {
+impl From<json::Malformed> for ApiError {
     fn from(malformed: json::Malformed) -> Self {
-        Fault::Json(malformed)
+        ApiError::Json(malformed)
     }
 }
 
-impl From<query::Malformed> for Fault {
+impl From<query::Malformed> for ApiError {
     fn from(malformed: query::Malformed) -> Self {
-        Fault::Query(malformed)
+        ApiError::Query(malformed)
     }
 }
 
-impl From<Refusal> for Fault {
+impl From<Refusal> for ApiError {
     fn from(refusal: Refusal) -> Self {
-        Fault::Refused { refusal, now: None }
+        ApiError::Refused { refusal, now: None }
     }
 }
 
-impl Fault {
+impl ApiError {
     /// The same for a client that chose an Idempotency-Key, and knows of no nonce.
-    pub(crate) fn of_key(self) -> Fault {
+    pub(crate) fn for_idempotency_key(self) -> ApiError {
         match self {
-            Fault::Refused {
+            ApiError::Refused {
                 refusal: Refusal::NonceReused {},
                 now,
-            } => Fault::KeyReused { now },
+            } => ApiError::KeyReused { now },
             other => other,
         }
     }
@@ -214,45 +215,45 @@ impl Fault {
     /// Status and code.
     pub(crate) fn status(&self) -> (StatusCode, &'static str) {
         match self {
-            Fault::Json(_) => (StatusCode::BAD_REQUEST, "malformed_json"),
-            Fault::Query(_) => (StatusCode::BAD_REQUEST, "malformed_query"),
-            Fault::NoSuchAction { .. } => (StatusCode::NOT_FOUND, "unknown_action"),
-            Fault::NotFound { code, .. } => (StatusCode::NOT_FOUND, code),
-            Fault::Method { .. } => (StatusCode::METHOD_NOT_ALLOWED, "method_not_allowed"),
-            Fault::ForeignPage => (StatusCode::FORBIDDEN, "foreign_page"),
-            Fault::Prefetch => (StatusCode::FORBIDDEN, "prefetch"),
-            Fault::Unbreakable { .. } => (StatusCode::FORBIDDEN, "unbreakable"),
-            Fault::Gzip(_) => (StatusCode::BAD_REQUEST, "malformed_gzip"),
-            Fault::ContentCoding { .. } => {
+            ApiError::Json(_) => (StatusCode::BAD_REQUEST, "malformed_json"),
+            ApiError::Query(_) => (StatusCode::BAD_REQUEST, "malformed_query"),
+            ApiError::NoSuchAction { .. } => (StatusCode::NOT_FOUND, "unknown_action"),
+            ApiError::NotFound { code, .. } => (StatusCode::NOT_FOUND, code),
+            ApiError::Method { .. } => (StatusCode::METHOD_NOT_ALLOWED, "method_not_allowed"),
+            ApiError::ForeignPage => (StatusCode::FORBIDDEN, "foreign_page"),
+            ApiError::Prefetch => (StatusCode::FORBIDDEN, "prefetch"),
+            ApiError::Unbreakable { .. } => (StatusCode::FORBIDDEN, "unbreakable"),
+            ApiError::Gzip(_) => (StatusCode::BAD_REQUEST, "malformed_gzip"),
+            ApiError::ContentCoding { .. } => {
                 (StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported_content_encoding")
             }
-            Fault::BodyLost => (StatusCode::REQUEST_TIMEOUT, "body_lost"),
-            Fault::NoUpgrade => (StatusCode::UPGRADE_REQUIRED, "upgrade_required"),
-            Fault::Frame { .. } => (StatusCode::BAD_REQUEST, "malformed_frame"),
-            Fault::BodyTooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "body_too_large"),
-            Fault::BatchTooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "batch_too_large"),
-            Fault::MediaType { .. } => (StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported_media_type"),
-            Fault::Missing { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "missing_parameter"),
-            Fault::Invalid { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "invalid_parameter"),
-            Fault::OutOfRange { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "out_of_range"),
-            Fault::Unknown { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "unknown_parameter"),
-            Fault::Alarm { .. }
-            | Fault::Refused {
+            ApiError::BodyLost => (StatusCode::REQUEST_TIMEOUT, "body_lost"),
+            ApiError::NoUpgrade => (StatusCode::UPGRADE_REQUIRED, "upgrade_required"),
+            ApiError::Frame { .. } => (StatusCode::BAD_REQUEST, "malformed_frame"),
+            ApiError::BodyTooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "body_too_large"),
+            ApiError::BatchTooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "batch_too_large"),
+            ApiError::MediaType { .. } => (StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported_media_type"),
+            ApiError::Missing { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "missing_parameter"),
+            ApiError::Invalid { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "invalid_parameter"),
+            ApiError::OutOfRange { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "out_of_range"),
+            ApiError::Unknown { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "unknown_parameter"),
+            ApiError::Alarm { .. }
+            | ApiError::Refused {
                 refusal: Refusal::DealFailed { .. },
                 ..
             } => (StatusCode::SERVICE_UNAVAILABLE, "alarm"),
-            Fault::Refused { refusal, .. } => (refused(refusal), refusal.code()),
-            Fault::RefusedRow { refused, .. } => refused.status(),
-            Fault::NotAdopted => (StatusCode::CONFLICT, "rules_too_old"),
-            Fault::KeyReused { .. } => (StatusCode::CONFLICT, "nonce_reused"),
-            Fault::NotDone(why) => match why {
+            ApiError::Refused { refusal, .. } => (refused(refusal), refusal.code()),
+            ApiError::RefusedRow { refused, .. } => refused.status(),
+            ApiError::NotAdopted => (StatusCode::CONFLICT, "rules_too_old"),
+            ApiError::KeyReused { .. } => (StatusCode::CONFLICT, "nonce_reused"),
+            ApiError::NotDone(why) => match why {
                 NotDone::Repeated => (StatusCode::CONFLICT, "order_repeated"),
                 NotDone::NotLeader { .. } => (StatusCode::CONFLICT, "not_leader"),
                 NotDone::Impossible(_) => (StatusCode::CONFLICT, "impossible"),
                 NotDone::Unknown(_) => (StatusCode::GATEWAY_TIMEOUT, "outcome_unknown"),
                 NotDone::Stopping => (StatusCode::SERVICE_UNAVAILABLE, "stopping"),
             },
-            Fault::Unanswered(why) => match why {
+            ApiError::Unanswered(why) => match why {
                 Unanswered::UnsignedRefused => (StatusCode::FORBIDDEN, "unsigned_refused"),
                 Unanswered::TooLarge => (StatusCode::PAYLOAD_TOO_LARGE, "action_too_large"),
                 Unanswered::Busy { .. } => (StatusCode::TOO_MANY_REQUESTS, "busy"),
@@ -276,67 +277,70 @@ impl Fault {
     /// In words.
     pub(crate) fn message(&self) -> String {
         match self {
-            Fault::NoSuchAction {
+            ApiError::NoSuchAction {
                 name,
                 hint: Some(hint),
             } => format!(
                 "there is no action {name}; did you mean /api/{}?",
                 hint.replace('.', "/")
             ),
-            Fault::NoSuchAction { name, hint: None } => {
+            ApiError::NoSuchAction { name, hint: None } => {
                 format!("there is no action {name}; /api/openapi.json lists all")
             }
-            Fault::Method { route, method } => {
+            ApiError::Method {
+                action,
+                allowed,
+                method,
+            } => {
                 format!(
-                    "{} is not asked with {method} but with {}",
-                    route.name,
-                    allowed(route).join(" or ")
+                    "{action} is not asked with {method} but with {}",
+                    names(allowed).join(" or ")
                 )
             }
-            Fault::ForeignPage => "a web page of another origin may not write here".to_owned(),
-            Fault::Unbreakable { why } => why.clone(),
-            Fault::Prefetch => "a browser that fetches ahead may not write here".to_owned(),
-            Fault::MediaType { got, expected } if got.starts_with(FORM) => format!(
+            ApiError::ForeignPage => "a web page of another origin may not write here".to_owned(),
+            ApiError::Unbreakable { why } => why.clone(),
+            ApiError::Prefetch => "a browser that fetches ahead may not write here".to_owned(),
+            ApiError::MediaType { got, expected } if got.starts_with(FORM) => format!(
                 "the body came as a form ({FORM}, which curl says unless told otherwise); expected {expected}, said in the \
                  header Content-Type"
             ),
-            Fault::MediaType { got, expected } => format!("the body is {got}, expected {expected}"),
-            Fault::ContentCoding { got } => {
+            ApiError::MediaType { got, expected } => format!("the body is {got}, expected {expected}"),
+            ApiError::ContentCoding { got } => {
                 format!("the body's Content-Encoding is {got}; expected gzip, or none")
             }
-            Fault::Gzip(error) => format!("the body is no gzip, as its Content-Encoding says: {error}"),
-            Fault::Json(malformed) => format!("the body is no JSON: {}", malformed.message),
-            Fault::Query(malformed) => format!("{}: {}", malformed.name, malformed.message),
-            Fault::BodyTooLarge { limit } => format!("the body is larger than {limit} bytes"),
-            Fault::BodyLost => "the body didn't arrive".to_owned(),
-            Fault::NoUpgrade => format!("ask with Connection: Upgrade and Upgrade: {PROTOCOL}"),
-            Fault::Frame { message } => message.clone(),
-            Fault::BatchTooLarge { count, limit } => {
+            ApiError::Gzip(error) => format!("the body is no gzip, as its Content-Encoding says: {error}"),
+            ApiError::Json(malformed) => format!("the body is no JSON: {}", malformed.message),
+            ApiError::Query(malformed) => format!("{}: {}", malformed.name, malformed.message),
+            ApiError::BodyTooLarge { limit } => format!("the body is larger than {limit} bytes"),
+            ApiError::BodyLost => "the body didn't arrive".to_owned(),
+            ApiError::NoUpgrade => format!("ask with Connection: Upgrade and Upgrade: {PROTOCOL}"),
+            ApiError::Frame { message } => message.clone(),
+            ApiError::BatchTooLarge { count, limit } => {
                 format!("the batch has {count} settlements; at most {limit} are taken at once")
             }
-            Fault::Missing { field, expected } => format!("{field} is missing; expected {expected}"),
-            Fault::Invalid { field, got, expected }
-            | Fault::OutOfRange { field, got, expected }
-            | Fault::RefusedRow {
+            ApiError::Missing { field, expected } => format!("{field} is missing; expected {expected}"),
+            ApiError::Invalid { field, got, expected }
+            | ApiError::OutOfRange { field, got, expected }
+            | ApiError::RefusedRow {
                 field, got, expected, ..
             } => format!("{field} is {got}; expected {expected}"),
-            Fault::Unknown { field, known } if known.is_empty() => {
+            ApiError::Unknown { field, known } if known.is_empty() => {
                 format!("{field} is no parameter of this action; it has none")
             }
-            Fault::Unknown { field, known } => {
+            ApiError::Unknown { field, known } => {
                 let all = known.join(", ");
-                match meant(field, known) {
+                match suggestion(field, known) {
                     Some(name) => {
                         format!("{field} is no parameter of this action; did you mean {name}? It has {all}")
                     }
                     None => format!("{field} is no parameter of this action; it has {all}"),
                 }
             }
-            Fault::NotFound { message, .. } => message.clone(),
-            Fault::Alarm { reason } => {
+            ApiError::NotFound { message, .. } => message.clone(),
+            ApiError::Alarm { reason } => {
                 format!("this node has an alarm and vouches for no seal; ask another: {reason}")
             }
-            Fault::Refused {
+            ApiError::Refused {
                 refusal:
                     refusal @ (Refusal::RootHasNoRule {}
                     | Refusal::RootIsNoMeter {}
@@ -344,41 +348,45 @@ impl Fault {
                     | Refusal::RootNotSealable {}),
                 ..
             } => format!("{refusal}: `{}` balances all others", ROOT.as_str()),
-            Fault::Refused { refusal, .. } => refusal.to_string(),
-            Fault::NotAdopted => {
+            ApiError::Refused { refusal, .. } => refusal.to_string(),
+            ApiError::NotAdopted => {
                 format!(
                     "the cluster works by older rules, which don't know this; an admin adopts the newest: {ADOPT}"
                 )
             }
-            Fault::KeyReused { .. } => {
+            ApiError::KeyReused { .. } => {
                 "the Idempotency-Key was used for another request within 15 minutes; choose another"
                     .to_owned()
             }
-            Fault::Unanswered(why) => why.to_string(),
-            Fault::NotDone(why) => why.to_string(),
+            ApiError::Unanswered(why) => why.to_string(),
+            ApiError::NotDone(why) => why.to_string(),
         }
     }
 
     /// What stands beside code and message.
     fn data(&self) -> Map<String, Value> {
         let data = match self {
-            Fault::NoSuchAction { hint: Some(hint), .. } => json!({ "hint": hint }),
-            Fault::MediaType { got, expected } => json!({ "got": got, "expected": expected }),
-            Fault::ContentCoding { got } => json!({ "got": got, "expected": "gzip" }),
-            Fault::BodyTooLarge { limit } | Fault::BatchTooLarge { limit, .. } => json!({ "limit": limit }),
-            Fault::Query(malformed) => json!({ "field": malformed.name }),
-            Fault::Missing { field, expected } => json!({ "field": field, "expected": expected }),
-            Fault::Invalid { field, got, expected } | Fault::OutOfRange { field, got, expected } => {
+            ApiError::NoSuchAction { hint: Some(hint), .. } => json!({ "hint": hint }),
+            ApiError::MediaType { got, expected } => json!({ "got": got, "expected": expected }),
+            ApiError::ContentCoding { got } => json!({ "got": got, "expected": "gzip" }),
+            ApiError::BodyTooLarge { limit } | ApiError::BatchTooLarge { limit, .. } => {
+                json!({ "limit": limit })
+            }
+            ApiError::Query(malformed) => json!({ "field": malformed.name }),
+            ApiError::Missing { field, expected } => json!({ "field": field, "expected": expected }),
+            ApiError::Invalid { field, got, expected } | ApiError::OutOfRange { field, got, expected } => {
                 json!({ "field": field, "got": got, "expected": expected })
             }
-            Fault::Unknown { field, known } => match meant(field, known) {
+            ApiError::Unknown { field, known } => match suggestion(field, known) {
                 Some(hint) => json!({ "field": field, "known": known, "hint": hint }),
                 None => json!({ "field": field, "known": known }),
             },
-            Fault::NotFound { field, .. } => json!({ "field": field }),
-            Fault::NotAdopted => json!({ "needed": ledger::state::rules_version::NEWEST, "command": ADOPT }),
-            Fault::Refused { refusal, .. } => refusal_data(refusal),
-            Fault::RefusedRow {
+            ApiError::NotFound { field, .. } => json!({ "field": field }),
+            ApiError::NotAdopted => {
+                json!({ "needed": ledger::state::rules_version::NEWEST, "command": ADOPT })
+            }
+            ApiError::Refused { refusal, .. } => refusal_data(refusal),
+            ApiError::RefusedRow {
                 field,
                 got,
                 expected,
@@ -388,7 +396,7 @@ impl Fault {
                 (data["field"], data["got"], data["expected"]) = (json!(field), json!(got), json!(expected));
                 data
             }
-            Fault::Unanswered(Unanswered::ChangeRefused(why)) => match why {
+            ApiError::Unanswered(Unanswered::ChangeRefused(why)) => match why {
                 ChangeRefusal::NoMajorityLeft { voters, silent } => {
                     json!({ "voters": voters, "silent": silent })
                 }
@@ -396,8 +404,8 @@ impl Fault {
                 | ChangeRefusal::UnknownNode { node }
                 | ChangeRefusal::BadAddress { node } => json!({ "node": node }),
             },
-            Fault::NotDone(NotDone::NotLeader { leader }) => json!({ "leader": leader }),
-            Fault::Unanswered(Unanswered::TooManyArchived { needed, most }) => {
+            ApiError::NotDone(NotDone::NotLeader { leader }) => json!({ "leader": leader }),
+            ApiError::Unanswered(Unanswered::TooManyArchived { needed, most }) => {
                 json!({ "needed": needed, "limit": most })
             }
             _ => json!({}),
@@ -411,14 +419,14 @@ impl Fault {
     /// The ledger's time that came with it, if any did.
     pub(crate) fn now(&self) -> Option<Timestamp> {
         match self {
-            Fault::Refused { now, .. } | Fault::KeyReused { now } => *now,
-            Fault::RefusedRow { refused, .. } => refused.now(),
+            ApiError::Refused { now, .. } | ApiError::KeyReused { now } => *now,
+            ApiError::RefusedRow { refused, .. } => refused.now(),
             _ => None,
         }
     }
 
     /// The `error` object.
-    pub(crate) fn error(&self) -> Value {
+    pub(crate) fn to_json(&self) -> Value {
         let mut error = self.data();
         error.insert("code".to_owned(), self.status().1.into());
         error.insert("message".to_owned(), self.message().into());
@@ -427,8 +435,8 @@ impl Fault {
 
     /// The body of the answer.
     pub(crate) fn body(&self, now: Timestamp) -> Value {
-        let mut body = json!({ "error": self.error(), "now": now.get() });
-        if let Fault::Refused {
+        let mut body = json!({ "error": self.to_json(), "now": now.get() });
+        if let ApiError::Refused {
             refusal: Refusal::AlreadySealed { .. },
             ..
         } = self
@@ -445,14 +453,16 @@ impl Fault {
             (RETRY_AFTER, HeaderValue::from(seconds.max(RETRY_AFTER_SECONDS)))
         };
         match self {
-            Fault::Method { route, .. } => HeaderValue::try_from(allowed(route).join(", "))
+            ApiError::Method { allowed, .. } => HeaderValue::try_from(names(allowed).join(", "))
                 .map(|value| vec![(ALLOW, value)])
                 .unwrap_or_default(),
-            Fault::ContentCoding { .. } => vec![(ACCEPT_ENCODING, HeaderValue::from_static("gzip"))],
-            Fault::Unanswered(Unanswered::Busy { retry_after } | Unanswered::ArchiveBusy { retry_after }) => {
+            ApiError::ContentCoding { .. } => vec![(ACCEPT_ENCODING, HeaderValue::from_static("gzip"))],
+            ApiError::Unanswered(
+                Unanswered::Busy { retry_after } | Unanswered::ArchiveBusy { retry_after },
+            ) => {
                 vec![retry(*retry_after)]
             }
-            Fault::NoUpgrade => vec![
+            ApiError::NoUpgrade => vec![
                 (CONNECTION, HeaderValue::from_static("upgrade")),
                 (UPGRADE, HeaderValue::from_static(PROTOCOL)),
             ],
@@ -464,13 +474,12 @@ impl Fault {
     }
 }
 
-/// The methods that an action may be asked with.
-fn allowed(route: &Route) -> Vec<&str> {
-    route.methods.list().iter().map(Method::as_str).collect()
+fn names(methods: &[Method]) -> Vec<&str> {
+    methods.iter().map(Method::as_str).collect()
 }
 
 /// The parameter that was probably meant by one that isn't there.
-fn meant(field: &str, known: &[&'static str]) -> Option<&'static str> {
+fn suggestion(field: &str, known: &[&'static str]) -> Option<&'static str> {
     let name = field.rsplit("].").next().unwrap_or_default();
     nearest(name, known.iter().copied(), 2)
 }

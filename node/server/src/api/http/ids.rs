@@ -5,16 +5,14 @@
 //! from a node that doesn't know it, is used as it was sent. What can't be changed, because it is signed or named by its
 //! digest, is refused where it would make a new id of another form.
 
-use std::sync::Arc;
-
 use ledger::{Action, AssetId, Ledger, Settlement};
 use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 
-use super::backend::Backend;
-use super::call::Call;
-use super::error::Fault;
+use super::error::ApiError;
 use super::json::Json;
-use super::route::Access;
+use super::params::Params;
+use super::spec::Access;
+use crate::backend::Backend;
 use crate::runtime::status;
 
 /// What an id is of.
@@ -23,7 +21,7 @@ enum Kind {
     Asset,
     Contract,
     /// An asset's, or any other text to look for.
-    Sought,
+    Search,
 }
 
 impl Kind {
@@ -32,14 +30,14 @@ impl Kind {
         match parameter {
             "assetId" | "partnerId" | "meterId" | "under" | "balancerule" => Some(Kind::Asset),
             "contractId" | "mol" => Some(Kind::Contract),
-            "q" => Some(Kind::Sought),
+            "q" => Some(Kind::Search),
             _ => None,
         }
     }
 
     fn has(self, ledger: &Ledger, id: &str) -> bool {
         match self {
-            Kind::Asset | Kind::Sought => id.parse().is_ok_and(|id: AssetId| ledger.asset(&id).is_some()),
+            Kind::Asset | Kind::Search => id.parse().is_ok_and(|id: AssetId| ledger.asset(&id).is_some()),
             Kind::Contract => id.parse().is_ok_and(|id| ledger.contract(&id).is_some()),
         }
     }
@@ -47,12 +45,12 @@ impl Kind {
 
 /// Whether a parameter has ids that are looked after here.
 #[cfg(test)]
-pub(super) fn has_ids(parameter: &str) -> bool {
+pub(crate) fn has_ids(parameter: &str) -> bool {
     Kind::of(parameter).is_some()
 }
 
 /// The form in which a new id is taken down; `None` if it has it.
-fn tidy(id: &str) -> Option<String> {
+fn normalized(id: &str) -> Option<String> {
     // Nearly all ids are of this kind, and each settlement has one.
     if let [first, .., last] = id.as_bytes()
         && first.is_ascii_graphic()
@@ -67,9 +65,9 @@ fn tidy(id: &str) -> Option<String> {
 
 /// What an id has to be replaced by, for the ledger doesn't have it as it was sent.
 fn replacement(ledger: &Ledger, kind: Kind, id: &str) -> Option<String> {
-    let tidy = tidy(id).filter(|_| !kind.has(ledger, id))?;
+    let normalized = normalized(id).filter(|_| !kind.has(ledger, id))?;
     // What is sought may be no id at all.
-    (kind != Kind::Sought || kind.has(ledger, &tidy)).then_some(tidy)
+    (kind != Kind::Search || kind.has(ledger, &normalized)).then_some(normalized)
 }
 
 /// Calls `each` with every id in a parameter.
@@ -78,53 +76,54 @@ fn in_json(kind: Kind, json: &mut Json, each: &mut dyn FnMut(Kind, &mut String))
         Json::Text(text) => each(kind, text),
         Json::List(items) => items.iter_mut().for_each(|item| in_json(kind, item, each)),
         // The other texts of a query are no ids.
-        Json::Object(fields) if kind != Kind::Sought => {
+        Json::Object(fields) if kind != Kind::Search => {
             fields.values_mut().for_each(|field| in_json(kind, field, each));
         }
         _ => {}
     }
 }
 
-impl Call {
-    fn each_id(&mut self, each: &mut dyn FnMut(Kind, &mut String)) {
-        for params in std::iter::once(&mut self.params).chain(&mut self.batch) {
+/// Normalizes every id in a request's parameters and in the items of its batch.
+pub(crate) async fn normalize_params(
+    backend: &dyn Backend,
+    params: &mut Params,
+    batch: &mut [Params],
+    access: Access,
+) -> Result<(), ApiError> {
+    let mut each_id = |each: &mut dyn FnMut(Kind, &mut String)| {
+        for params in std::iter::once(&mut *params).chain(&mut *batch) {
             for (name, value) in params.declared_mut() {
                 if let Some(kind) = Kind::of(name) {
                     in_json(kind, value, each);
                 }
             }
         }
+    };
+    let mut any = false;
+    each_id(&mut |_, id| any |= normalized(id).is_some());
+    if !any {
+        return Ok(());
     }
-
-    /// Gives all ids among the parameters the form in which the ledger has them or takes them down.
-    pub(crate) async fn tidy_ids(&mut self, access: Access) -> Result<(), Fault> {
-        let mut any = false;
-        self.each_id(&mut |_, id| any |= tidy(id).is_some());
-        if !any {
-            return Ok(());
-        }
-        // Another node may have taken the id down; a read has asked for that already.
-        if access == Access::Write {
-            self.backend.barrier().await?;
-        }
-        let backend = Arc::clone(&self.backend);
-        let ledger = status::read(backend.ledger());
-        self.each_id(&mut |kind, id| {
-            if let Some(tidy) = replacement(&ledger, kind, id) {
-                *id = tidy;
-            }
-        });
-        Ok(())
+    // The id may have been created through another node. A read has passed the barrier already.
+    if access == Access::Write {
+        backend.barrier().await?;
     }
+    let ledger = status::read(backend.ledger());
+    each_id(&mut |kind, id| {
+        if let Some(normalized) = replacement(&ledger, kind, id) {
+            *id = normalized;
+        }
+    });
+    Ok(())
 }
 
 /// What is wrong with the first id of another form out of which an action would make something new.
-fn untidy(action: &Action, has: &dyn Fn(Kind, &str) -> bool) -> Option<Fault> {
+fn first_unnormalized(action: &Action, has: &dyn Fn(Kind, &str) -> bool) -> Option<ApiError> {
     let check = |kind: Kind, id: &str, field: &dyn Fn() -> String| {
-        let tidy = tidy(id).filter(|_| !has(kind, id))?;
-        Some(Fault::Invalid {
+        let normalized = normalized(id).filter(|_| !has(kind, id))?;
+        Some(ApiError::Invalid {
             field: field(),
-            got: Json::Text(id.to_owned()).shown(),
+            got: Json::Text(id.to_owned()).excerpt(),
             expected: format!("{tidy:?}: new ids are composed (Unicode's NFC) and have no outer spaces"),
         })
     };
@@ -156,30 +155,33 @@ fn untidy(action: &Action, has: &dyn Fn(Kind, &str) -> bool) -> Option<Fault> {
 }
 
 /// Refuses an action that can't be changed and would make a new id of another form.
-pub(crate) async fn check(backend: &dyn Backend, action: &Action) -> Result<(), Fault> {
+pub(crate) async fn check(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
     // Nearly always there is none, and nobody need wait for the ledger.
-    if untidy(action, &|_, _| false).is_none() {
+    if first_unnormalized(action, &|_, _| false).is_none() {
         return Ok(());
     }
     // Another node may have taken the id down.
     backend.barrier().await?;
     let ledger = status::read(backend.ledger());
-    untidy(action, &|kind, id| kind.has(&ledger, id)).map_or(Ok(()), Err)
+    first_unnormalized(action, &|kind, id| kind.has(&ledger, id)).map_or(Ok(()), Err)
 }
 
 /// Gives the meters of settlements that nobody signed the form of ids.
-pub(crate) async fn tidy_meters(backend: &dyn Backend, settlements: &mut [Settlement]) -> Result<(), Fault> {
+pub(crate) async fn normalize_meters(
+    backend: &dyn Backend,
+    settlements: &mut [Settlement],
+) -> Result<(), ApiError> {
     if settlements
         .iter()
-        .all(|settlement| tidy(settlement.meter.as_str()).is_none())
+        .all(|settlement| normalized(settlement.meter.as_str()).is_none())
     {
         return Ok(());
     }
     backend.barrier().await?;
     let ledger = status::read(backend.ledger());
     for settlement in settlements {
-        let tidy = replacement(&ledger, Kind::Asset, settlement.meter.as_str());
-        if let Some(meter) = tidy.and_then(|id| id.parse().ok()) {
+        let normalized = replacement(&ledger, Kind::Asset, settlement.meter.as_str());
+        if let Some(meter) = normalized.and_then(|id| id.parse().ok()) {
             settlement.meter = meter;
         }
     }
@@ -202,15 +204,15 @@ mod tests {
             ("\u{212b}", Some("Å")),
             (" ", Some("")),
         ] {
-            assert_eq!(tidy(sent).as_deref(), form, "{sent:?}");
+            assert_eq!(normalized(sent).as_deref(), form, "{sent:?}");
         }
     }
 
     proptest! {
         #[test]
         fn a_tidy_id_stays_as_it_is(id in "[ \u{a0}a-cäÅ\u{300}-\u{345}\u{1100}-\u{11ff}\u{2000}-\u{2fff}]{0,12}|\\PC{0,20}") {
-            let form = tidy(&id).unwrap_or(id);
-            prop_assert_eq!(tidy(&form), None);
+            let form = normalized(&id).unwrap_or(id);
+            prop_assert_eq!(normalized(&form), None);
         }
     }
 }

@@ -102,7 +102,7 @@ impl Json {
     }
 
     /// The value for a message: short ones as they are, long ones cut.
-    pub(crate) fn shown(&self) -> String {
+    pub(crate) fn excerpt(&self) -> String {
         const LONGEST: usize = 40;
         let text = self.to_string();
         match text.char_indices().nth(LONGEST) {
@@ -282,6 +282,6 @@ mod tests {
     #[test]
     fn long_values_are_cut_between_characters() {
         let long = Json::Text("ä".repeat(1000));
-        assert_eq!(long.shown().chars().count(), 41);
+        assert_eq!(long.excerpt().chars().count(), 41);
     }
 }

@@ -1,6 +1,6 @@
 //! JSON that goes to the client as it is written: an answer of any length takes no more memory than a few pieces.
 //!
-//! Whoever writes waits in [`Writer::give`] until the client has taken what came before. What always holds: nothing is written
+//! Whoever writes waits in [`JsonWriter::flush_if_full`] until the client has taken what came before. What always holds: nothing is written
 //! while the ledger is held, for a client may take its time.
 
 use bytes::Bytes;
@@ -10,15 +10,15 @@ use futures::stream::{self, BoxStream};
 use futures::{FutureExt as _, SinkExt as _, StreamExt as _};
 use serde::Serialize;
 
-use super::error::Fault;
+use super::error::ApiError;
 use super::paging::Page;
 
 /// Bytes of a piece.
-const PIECE: usize = 64 << 10;
+const CHUNK_BYTES: usize = 64 << 10;
 
 /// A part of an answer.
 #[derive(Debug)]
-pub(crate) struct Piece {
+pub(crate) struct Chunk {
     /// Its text.
     pub(crate) text: Bytes,
     /// Where the list's next page begins, as far as it is known by now.
@@ -26,18 +26,18 @@ pub(crate) struct Piece {
 }
 
 /// An answer as it is written. An error is its end.
-pub(crate) type Pieces = BoxStream<'static, Result<Piece, Fault>>;
+pub(crate) type Chunks = BoxStream<'static, Result<Chunk, ApiError>>;
 
 /// What writes an answer.
-pub(crate) type Write = Box<dyn FnOnce(Writer) -> BoxFuture<'static, Result<(), Fault>> + Send>;
+pub(crate) type Write = Box<dyn FnOnce(JsonWriter) -> BoxFuture<'static, Result<(), ApiError>> + Send>;
 
 /// The pieces of what `write` writes, which is done as they are taken.
-pub(crate) fn pieces(write: Write) -> Pieces {
-    let (pieces, written) = mpsc::channel(0);
-    let writing = write(Writer {
+pub(crate) fn chunks(write: Write) -> Chunks {
+    let (chunks, written) = mpsc::channel(0);
+    let writing = write(JsonWriter {
         text: Vec::new(),
         before: b'[',
-        pieces,
+        chunks,
         next: None,
     });
     let end = writing
@@ -48,15 +48,15 @@ pub(crate) fn pieces(write: Write) -> Pieces {
 
 /// Where an answer is written to.
 #[derive(Debug)]
-pub(crate) struct Writer {
+pub(crate) struct JsonWriter {
     text: Vec<u8>,
     /// What stands before the text.
     before: u8,
-    pieces: mpsc::Sender<Piece>,
+    chunks: mpsc::Sender<Chunk>,
     next: Option<usize>,
 }
 
-impl Writer {
+impl JsonWriter {
     fn put(&mut self, value: &impl Serialize) {
         // A vector takes everything, and whatever is shown has names that are strings.
         let written = serde_json::to_writer(&mut self.text, value);
@@ -100,36 +100,36 @@ impl Writer {
     }
 
     /// Hands on what is written once it is a piece, and waits until it is taken.
-    pub(crate) async fn give(&mut self) -> Result<(), Fault> {
-        if self.text.len() >= PIECE {
-            self.hand_on().await;
+    pub(crate) async fn flush_if_full(&mut self) -> Result<(), ApiError> {
+        if self.text.len() >= CHUNK_BYTES {
+            self.flush().await;
             // Others wait for this thread.
             tokio::task::yield_now().await;
         }
         Ok(())
     }
 
-    async fn hand_on(&mut self) {
+    async fn flush(&mut self) {
         self.before = self.text.last().copied().unwrap_or(self.before);
-        let piece = Piece {
-            text: std::mem::replace(&mut self.text, Vec::with_capacity(PIECE)).into(),
+        let chunk = Chunk {
+            text: std::mem::replace(&mut self.text, Vec::with_capacity(CHUNK_BYTES)).into(),
             next: self.next,
         };
         // Who takes the pieces also polls this: if nobody does, this isn't reached.
-        let _ = self.pieces.send(piece).await;
+        let _ = self.chunks.send(chunk).await;
     }
 
     /// Hands on the rest.
-    pub(crate) async fn finish(mut self) -> Result<(), Fault> {
-        self.hand_on().await;
+    pub(crate) async fn finish(mut self) -> Result<(), ApiError> {
+        self.flush().await;
         Ok(())
     }
 
     /// Which of so many are on the page that was asked for; the answer says where the next one begins.
-    pub(crate) fn turn_to(&mut self, page: Page, len: usize) -> std::ops::Range<usize> {
-        let shown = page.of(len);
-        self.next = (shown.end < len).then_some(shown.end);
-        shown
+    pub(crate) fn select_page(&mut self, page: Page, len: usize) -> std::ops::Range<usize> {
+        let visible = page.of(len);
+        self.next = (visible.end < len).then_some(visible.end);
+        visible
     }
 
     /// Writes a list, or the page of it that was asked for, and nothing else. `item` writes the one at a place.
@@ -137,13 +137,13 @@ impl Writer {
         mut self,
         page: Page,
         len: usize,
-        item: impl Fn(&mut Writer, usize),
-    ) -> Result<(), Fault> {
-        let shown = self.turn_to(page, len);
+        item: impl Fn(&mut JsonWriter, usize),
+    ) -> Result<(), ApiError> {
+        let visible = self.select_page(page, len);
         self.begin(b'[');
-        for place in shown {
+        for place in visible {
             item(&mut self, place);
-            self.give().await?;
+            self.flush_if_full().await?;
         }
         self.end(b']');
         self.finish().await
@@ -160,18 +160,18 @@ mod tests {
     use super::*;
     use crate::api::backend::Unanswered;
 
-    async fn text(mut pieces: Pieces) -> Result<Vec<u8>, Fault> {
+    async fn text(mut chunks: Chunks) -> Result<Vec<u8>, ApiError> {
         let mut text = Vec::new();
-        while let Some(piece) = pieces.next().await {
-            text.extend_from_slice(&piece?.text);
+        while let Some(chunk) = chunks.next().await {
+            text.extend_from_slice(&chunk?.text);
         }
         Ok(text)
     }
 
     #[tokio::test]
     async fn what_is_written_is_json_wherever_it_is_cut() {
-        let long = "[".repeat(PIECE / 3);
-        let written = pieces(Box::new(|mut out| {
+        let long = "[".repeat(CHUNK_BYTES / 3);
+        let written = chunks(Box::new(|mut out| {
             async move {
                 out.begin(b'{');
                 out.field("a", &1);
@@ -182,7 +182,7 @@ mod tests {
                     out.field("n", &n);
                     out.field("text", &long);
                     out.end(b'}');
-                    out.give().await?;
+                    out.flush_if_full().await?;
                 }
                 out.end(b']');
                 out.name("none");
@@ -208,13 +208,13 @@ mod tests {
     async fn no_more_is_written_than_is_taken() {
         let rows = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&rows);
-        let row = move |out: &mut Writer, _| {
+        let row = move |out: &mut JsonWriter, _| {
             counted.fetch_add(1, Ordering::SeqCst);
-            out.item(&"x".repeat(PIECE));
+            out.item(&"x".repeat(CHUNK_BYTES));
         };
-        let mut pieces = pieces(Box::new(|out| out.list(Page::ALL, 100, row).boxed()));
+        let mut chunks = chunks(Box::new(|out| out.list(Page::ALL, 100, row).boxed()));
         for taken in 1..=100 {
-            assert!(pieces.next().await.is_some_and(|piece| piece.is_ok()));
+            assert!(chunks.next().await.is_some_and(|chunk| chunk.is_ok()));
             let rows = rows.load(Ordering::SeqCst);
             assert!(
                 (taken..=taken + 1).contains(&rows),
@@ -225,10 +225,10 @@ mod tests {
 
     #[tokio::test]
     async fn an_answer_that_can_t_be_finished_ends_with_why() {
-        let broken = pieces(Box::new(|mut out| {
+        let broken = chunks(Box::new(|mut out| {
             async move {
-                out.item(&"x".repeat(PIECE));
-                out.give().await?;
+                out.item(&"x".repeat(CHUNK_BYTES));
+                out.flush_if_full().await?;
                 Err(Unanswered::Stopping.into())
             }
             .boxed()

@@ -9,55 +9,53 @@ use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::backend::Unanswered;
+use crate::backend::Unanswered;
 
 /// Bytes are counted in these.
-const SHARE: usize = 1 << 10;
+const UNIT: usize = 1 << 10;
 /// What takes less isn't counted.
 const SMALL: usize = 64 << 10;
 /// How long a request waits: clients give up later, and are told when to come again.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The room of a node.
 #[derive(Clone, Debug)]
-pub(crate) struct Room {
+pub(crate) struct MemoryBudget {
     shares: Arc<Semaphore>,
     all: u32,
 }
 
 /// Room that a request has taken, until it is dropped.
 #[derive(Debug, Default)]
-pub(crate) struct Taken(#[expect(dead_code, reason = "it is held")] Option<OwnedSemaphorePermit>);
+pub(crate) struct Permit(#[expect(dead_code, reason = "it is held")] Option<OwnedSemaphorePermit>);
 
-impl Room {
+impl MemoryBudget {
     /// So many bytes.
-    pub(crate) fn new(bytes: usize) -> Room {
-        let all = u32::try_from(bytes / SHARE).unwrap_or(u32::MAX >> 3).max(1);
-        Room {
+    pub(crate) fn new(bytes: usize) -> MemoryBudget {
+        let all = u32::try_from(bytes / UNIT).unwrap_or(u32::MAX >> 3).max(1);
+        MemoryBudget {
             shares: Arc::new(Semaphore::new(all as usize)),
             all,
         }
     }
 
     /// Waits until there is room for so many bytes. Who wants more than there is at all gets all.
-    pub(crate) async fn wait(&self, bytes: usize) -> Taken {
+    pub(crate) async fn acquire(&self, bytes: usize) -> Permit {
         if bytes < SMALL {
-            return Taken::default();
+            return Permit::default();
         }
-        let shares = u32::try_from(bytes / SHARE).map_or(self.all, |shares| shares.min(self.all));
+        let shares = u32::try_from(bytes / UNIT).map_or(self.all, |shares| shares.min(self.all));
         // It is never closed.
-        Taken(Arc::clone(&self.shares).acquire_many_owned(shares).await.ok())
+        Permit(Arc::clone(&self.shares).acquire_many_owned(shares).await.ok())
     }
 
     /// The same, but not for ever.
     ///
     /// # Errors
     /// `Busy`.
-    pub(crate) async fn take(&self, bytes: usize) -> Result<Taken, Unanswered> {
-        let taken = tokio::time::timeout(PATIENCE, self.wait(bytes)).await;
-        taken.map_err(|_| Unanswered::Busy {
-            retry_after: PATIENCE,
-        })
+    pub(crate) async fn acquire_timeout(&self, bytes: usize) -> Result<Permit, Unanswered> {
+        let permit = tokio::time::timeout(TIMEOUT, self.acquire(bytes)).await;
+        permit.map_err(|_| Unanswered::Busy { retry_after: TIMEOUT })
     }
 }
 
@@ -67,26 +65,27 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn who_finds_no_room_waits_and_is_then_told_to_come_again() {
-        let room = Room::new(1 << 20);
-        let half = room.take(1 << 19).await.expect("room");
-        let more = room.take(usize::MAX).await.expect_err("no room for all");
-        assert_eq!(
-            more,
-            Unanswered::Busy {
-                retry_after: PATIENCE
-            }
-        );
-        let small = room.take(SMALL - 1).await;
-        let other = room.take(1 << 19).await;
+        let budget = MemoryBudget::new(1 << 20);
+        let half = budget.acquire_timeout(1 << 19).await.expect("room");
+        let more = budget
+            .acquire_timeout(usize::MAX)
+            .await
+            .expect_err("no room for all");
+        assert_eq!(more, Unanswered::Busy { retry_after: TIMEOUT });
+        let small = budget.acquire_timeout(SMALL - 1).await;
+        let other = budget.acquire_timeout(1 << 19).await;
         assert!(small.is_ok() && other.is_ok());
         let waiting = {
-            let room = room.clone();
-            tokio::spawn(async move { room.take(1 << 19).await.is_ok() })
+            let budget = budget.clone();
+            tokio::spawn(async move { budget.acquire_timeout(1 << 19).await.is_ok() })
         };
-        tokio::time::sleep(PATIENCE / 2).await;
+        tokio::time::sleep(TIMEOUT / 2).await;
         drop(half);
         assert!(waiting.await.expect("no panic"), "there was room in time");
         drop(other);
-        assert!(room.take(usize::MAX).await.is_ok(), "who wants too much gets all");
+        assert!(
+            budget.acquire_timeout(usize::MAX).await.is_ok(),
+            "who wants too much gets all"
+        );
     }
 }

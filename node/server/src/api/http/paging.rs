@@ -7,9 +7,10 @@ use std::ops::Range;
 
 use axum::http::HeaderName;
 
-use super::error::Fault;
-use super::params::{Params, page, whole};
-use super::route::{Param, optional, schema};
+use super::error::ApiError;
+use super::params::Params;
+use super::parse::{page, whole};
+use super::spec::{Param, optional, schema};
 
 /// The header that carries the next page's offset.
 pub(crate) const NEXT: HeaderName = HeaderName::from_static("gridseal-next");
@@ -39,12 +40,12 @@ impl Page {
     };
 
     /// What a request asks for: all, if it doesn't say.
-    pub(crate) fn asked(params: &Params) -> Result<Page, Fault> {
+    pub(crate) fn from_params(params: &Params) -> Result<Page, ApiError> {
         Page::within(params, usize::MAX, usize::MAX)
     }
 
     /// What a request asks for: `usual` if it doesn't say, and never more than `most`.
-    pub(crate) fn within(params: &Params, usual: usize, most: usize) -> Result<Page, Fault> {
+    pub(crate) fn within(params: &Params, usual: usize, most: usize) -> Result<Page, ApiError> {
         let offset = params.optional("offset", whole(0, i64::MAX))?.unwrap_or(0);
         Ok(Page {
             offset: usize::try_from(offset).unwrap_or(usize::MAX),
@@ -59,7 +60,7 @@ impl Page {
     }
 
     /// How many are left out, and how many come at most.
-    pub(crate) fn parts(self) -> (usize, usize) {
+    pub(crate) fn offset_and_limit(self) -> (usize, usize) {
         (self.offset, self.limit)
     }
 }
@@ -70,7 +71,7 @@ mod tests {
 
     #[test]
     fn pages_lie_within_the_list() {
-        for (offset, limit, len, shown) in [
+        for (offset, limit, len, visible) in [
             (0, usize::MAX, 7, 0..7),
             (2, 3, 7, 2..5),
             (5, 3, 7, 5..7),
@@ -78,7 +79,11 @@ mod tests {
             (usize::MAX, usize::MAX, 7, 7..7),
             (0, 1, 0, 0..0),
         ] {
-            assert_eq!(Page { offset, limit }.of(len), shown, "{offset} {limit} of {len}");
+            assert_eq!(
+                Page { offset, limit }.of(len),
+                visible,
+                "{offset} {limit} of {len}"
+            );
         }
     }
 }

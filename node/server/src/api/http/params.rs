@@ -1,100 +1,20 @@
-//! From what was sent to typed values that can't be wrong, or an error that names the field, what came, and
-//! what was expected.
-//!
-//! A reader is a function from [`Json`] to a value. Numbers may stand in strings everywhere, as EAF's clients and
-//! every query string send them; fractions of figures are rounded here and nowhere else, halves away from zero,
-//! and without floating point. `null` is the same as not given, and so is what JavaScript writes into a query for it.
+//! TODO
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use ledger::base::units::{DecimalError, EPOCHS, MAX_FIGURE, MAX_SETTLEMENT, round_decimal};
-use ledger::model::asset::AssetId;
-use ledger::model::balancing_rule::Rule;
-use ledger::model::contract::{ContractId, WHOLE_SHARE};
-use ledger::{Epoch, GramsCo2, Label, MicroCurrency, PublicKey, Wh};
+use ledger::Epoch;
 
-use super::epochs::{self, OfDay};
-use super::error::Fault;
+use super::epochs::{self, DayEdge};
+use super::error::ApiError;
 use super::json::Json;
-use super::route::{Body, Param, Route, schema};
-
-/// The last epoch there is.
-pub(crate) const LAST_EPOCH: i64 = EPOCHS.cast_signed() - 1;
-
-/// What a reader expected instead.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Wrong {
-    /// Something of another kind or form.
-    Expected(String),
-    /// A number within these bounds.
-    Range(String),
-    /// Something else in a part of the value.
-    Within {
-        /// Which part, as it is appended to the field's name.
-        part: String,
-        /// What came.
-        got: String,
-        /// What was expected there.
-        wrong: Box<Wrong>,
-    },
-}
-
-fn expected<T>(what: impl Display) -> Result<T, Wrong> {
-    Err(Wrong::Expected(what.to_string()))
-}
-
-impl Wrong {
-    fn expectation(&self) -> &str {
-        match self {
-            Wrong::Expected(what) | Wrong::Range(what) => what,
-            Wrong::Within { wrong, .. } => wrong.expectation(),
-        }
-    }
-
-    /// The same, and what else helps.
-    pub(crate) fn and(self, help: &str) -> Wrong {
-        match self {
-            Wrong::Expected(what) => Wrong::Expected(what + help),
-            Wrong::Range(what) => Wrong::Range(what + help),
-            within => within,
-        }
-    }
-
-    /// The fault about a field.
-    pub(crate) fn fault(self, field: String, got: &Json) -> Fault {
-        match self {
-            Wrong::Expected(expected) => Fault::Invalid {
-                field,
-                got: got.shown(),
-                expected,
-            },
-            Wrong::Range(expected) => Fault::OutOfRange {
-                field,
-                got: got.shown(),
-                expected,
-            },
-            Wrong::Within { part, got, wrong } => {
-                let field = field + &part;
-                match *wrong {
-                    Wrong::Expected(expected) => Fault::Invalid { field, got, expected },
-                    Wrong::Range(expected) => Fault::OutOfRange { field, got, expected },
-                    // Parts don't have parts; the outer name would do if they had.
-                    Wrong::Within { wrong, got, .. } => Fault::Invalid {
-                        field,
-                        got,
-                        expected: wrong.expectation().to_owned(),
-                    },
-                }
-            }
-        }
-    }
-}
+use super::parse::ParseError;
+use super::spec::{Body, Param, schema};
 
 /// The parameters of one request, or of one item of a batch.
 #[derive(Debug)]
 pub(crate) struct Params {
-    route: &'static Route,
+    declared: &'static [Param],
     /// What stands before each name in messages: `[3].` in a batch.
     prefix: String,
     fields: BTreeMap<String, Json>,
@@ -105,22 +25,23 @@ pub(crate) struct Params {
 impl Params {
     /// Takes the fields if the route has them all.
     pub(crate) fn new(
-        route: &'static Route,
+        declared: &'static [Param],
+        body: Body,
         prefix: String,
         fields: BTreeMap<String, Json>,
         epoch_ms: i64,
-    ) -> Result<Params, Fault> {
+    ) -> Result<Params, ApiError> {
         let params = Params {
-            route,
+            declared,
             prefix,
             fields,
             epoch_ms,
         };
-        if route.body != Body::OpenFields
-            && let Some(name) = params.fields.keys().find(|name| !route.declares(name))
+        if body != Body::OpenFields
+            && let Some(name) = params.fields.keys().find(|name| params.declared(name).is_none())
         {
-            let known = route.params.iter().map(|param| param.name).collect();
-            return Err(Fault::Unknown {
+            let known = declared.iter().map(|param| param.name).collect();
+            return Err(ApiError::Unknown {
                 field: params.name(name),
                 known,
             });
@@ -136,19 +57,17 @@ impl Params {
     pub(crate) fn optional<T>(
         &self,
         name: &'static str,
-        read: impl FnOnce(&Json) -> Result<T, Wrong>,
-    ) -> Result<Option<T>, Fault> {
-        debug_assert!(
-            self.route.declares(name),
-            "{} doesn't declare {name}",
-            self.route.name
-        );
+        read: impl FnOnce(&Json) -> Result<T, ParseError>,
+    ) -> Result<Option<T>, ApiError> {
+        debug_assert!(self.declared(name).is_some(), "the route doesn't declare {name}");
         match self.fields.get(name) {
             None | Some(Json::Null) => Ok(None),
             Some(value) => match read(value) {
                 Ok(value) => Ok(Some(value)),
                 Err(_) if *value == Json::Text("undefined".to_owned()) => Ok(None),
-                Err(wrong) => Err(wrong.and(&self.help(name, value)).fault(self.name(name), value)),
+                Err(invalid) => Err(invalid
+                    .and(&self.help(name, value))
+                    .into_api_error(self.name(name), value)),
             },
         }
     }
@@ -157,18 +76,18 @@ impl Params {
     pub(crate) fn required<T>(
         &self,
         name: &'static str,
-        read: impl Fn(&Json) -> Result<T, Wrong>,
-    ) -> Result<T, Fault> {
+        read: impl Fn(&Json) -> Result<T, ParseError>,
+    ) -> Result<T, ApiError> {
         match self.optional(name, &read)? {
             Some(value) => Ok(value),
             None => {
                 // No reader takes null, so it says what it wants instead.
                 let form = read(&Json::Null)
                     .err()
-                    .map(|wrong| wrong.and(&self.help(name, &Json::Null)));
-                let form = form.as_ref().map_or("", Wrong::expectation);
+                    .map(|invalid| invalid.and(&self.help(name, &Json::Null)));
+                let form = form.as_ref().map_or("", ParseError::expectation);
                 let about = self.declared(name).map_or("", |param| param.about);
-                Err(Fault::Missing {
+                Err(ApiError::Missing {
                     field: self.name(name),
                     expected: format!("{about} ({form})"),
                 })
@@ -177,7 +96,7 @@ impl Params {
     }
 
     fn declared(&self, name: &str) -> Option<&'static Param> {
-        self.route.params.iter().find(|param| param.name == name)
+        self.declared.iter().find(|param| param.name == name)
     }
 
     /// What helps with a value that isn't taken, beside what is expected.
@@ -195,346 +114,50 @@ impl Params {
     }
 
     /// The epoch of a new settlement.
-    pub(crate) fn settled_epoch(&self) -> Result<Epoch, Fault> {
+    pub(crate) fn settled_epoch(&self) -> Result<Epoch, ApiError> {
         self.required("epoch", epochs::settled(self.epoch_ms))
     }
 
     /// The epoch from which on terms hold, if one is given.
-    pub(crate) fn valid_from(&self) -> Result<Option<Epoch>, Fault> {
-        self.optional("valid_from", epochs::dated(self.epoch_ms, OfDay::First))
+    pub(crate) fn valid_from(&self) -> Result<Option<Epoch>, ApiError> {
+        self.optional("valid_from", epochs::dated(self.epoch_ms, DayEdge::First))
     }
 
     /// The last epoch in which terms hold, if one is given.
-    pub(crate) fn valid_until(&self) -> Result<Option<Epoch>, Fault> {
-        self.optional("valid_until", epochs::dated(self.epoch_ms, OfDay::Last))
+    pub(crate) fn valid_until(&self) -> Result<Option<Epoch>, ApiError> {
+        self.optional("valid_until", epochs::dated(self.epoch_ms, DayEdge::Last))
     }
 
     /// The epoch whose terms are asked for, if one is given.
-    pub(crate) fn terms_of(&self) -> Result<Option<Epoch>, Fault> {
-        self.optional("epoch", epochs::dated(self.epoch_ms, OfDay::First))
+    pub(crate) fn terms_of(&self) -> Result<Option<Epoch>, ApiError> {
+        self.optional("epoch", epochs::dated(self.epoch_ms, DayEdge::First))
     }
 
     /// What is given beside the declared parameters.
     pub(crate) fn others(&self) -> impl Iterator<Item = (&String, &Json)> {
-        self.fields.iter().filter(|(name, _)| !self.route.declares(name))
+        self.fields
+            .iter()
+            .filter(|(name, _)| self.declared(name).is_none())
     }
 
     /// The declared parameters, to be given another form.
     pub(crate) fn declared_mut(&mut self) -> impl Iterator<Item = (&String, &mut Json)> {
-        let route = self.route;
-        self.fields.iter_mut().filter(|(name, _)| route.declares(name))
+        let declared = self.declared;
+        self.fields
+            .iter_mut()
+            .filter(move |(name, _)| declared.iter().any(|param| param.name == *name))
     }
 
     /// A fault about one of the parameters.
-    pub(crate) fn invalid(&self, name: &'static str, expected: impl Display) -> Fault {
+    pub(crate) fn invalid(&self, name: &'static str, expected: impl Display) -> ApiError {
         let got = self
             .fields
             .get(name)
-            .map_or_else(|| "not given".to_owned(), Json::shown);
-        Fault::Invalid {
+            .map_or_else(|| "not given".to_owned(), Json::excerpt);
+        ApiError::Invalid {
             field: self.name(name),
             got,
             expected: expected.to_string(),
         }
-    }
-}
-
-/// Any text of at most 256 characters without control characters.
-pub(crate) fn text(json: &Json) -> Result<String, Wrong> {
-    const WHAT: &str = "a string of at most 256 characters, none of them a control character";
-    match json {
-        Json::Text(text) if text.chars().count() <= 256 && !text.chars().any(char::is_control) => {
-            Ok(text.clone())
-        }
-        _ => expected(WHAT),
-    }
-}
-
-/// Text of any length and kind; whoever takes it bounds it.
-pub(crate) fn string(json: &Json) -> Result<String, Wrong> {
-    match json {
-        Json::Text(text) => Ok(text.clone()),
-        _ => expected("a string"),
-    }
-}
-
-/// Yes or no; a query spells it.
-pub(crate) fn flag(json: &Json) -> Result<bool, Wrong> {
-    match json {
-        Json::Flag(flag) => Ok(*flag),
-        Json::Text(text) if text == "true" => Ok(true),
-        Json::Text(text) if text == "false" => Ok(false),
-        _ => expected("true or false"),
-    }
-}
-
-/// An asset's id.
-pub(crate) fn asset(json: &Json) -> Result<AssetId, Wrong> {
-    id(json)
-}
-
-/// A contract's id.
-pub(crate) fn contract(json: &Json) -> Result<ContractId, Wrong> {
-    id(json)
-}
-
-/// A settlement's label.
-pub(crate) fn label(json: &Json) -> Result<Label, Wrong> {
-    named(
-        json,
-        "a string of 1 to 128 characters, none of them a control character, the first no dot",
-    )
-}
-
-fn id<T>(json: &Json) -> Result<T, Wrong>
-where
-    T: for<'a> TryFrom<&'a str>,
-    for<'a> <T as TryFrom<&'a str>>::Error: Display,
-{
-    named(
-        json,
-        "a string of 1 to 128 characters, none of them a control character",
-    )
-}
-
-/// A name. Meters are often called by a number, which some clients then send as one; all of its digits count.
-fn named<T>(json: &Json, what: &str) -> Result<T, Wrong>
-where
-    T: for<'a> TryFrom<&'a str>,
-    for<'a> <T as TryFrom<&'a str>>::Error: Display,
-{
-    match json {
-        Json::Number(text) if !text.bytes().all(|b| b.is_ascii_digit()) => {
-            expected(format_args!("{what}, or a whole number with all its digits"))
-        }
-        Json::Text(text) | Json::Number(text) => match T::try_from(text.as_str()) {
-            Ok(name) => Ok(name),
-            Err(error) => expected(format_args!("{what}; {error}")),
-        },
-        _ => expected(what),
-    }
-}
-
-/// The text of a number, from a number or a string.
-fn number(json: &Json) -> Option<&str> {
-    match json {
-        Json::Number(text) | Json::Text(text) => Some(text),
-        _ => None,
-    }
-}
-
-/// A whole number within bounds; `5.0` is one, `5.5` is not.
-pub(crate) fn whole(min: i64, max: i64) -> impl Fn(&Json) -> Result<i64, Wrong> {
-    move |json| {
-        let what = || format!("a whole number from {min} to {max}");
-        let Some(text) = number(json) else {
-            return expected(what());
-        };
-        let (integer, fraction) = text.split_once('.').unwrap_or((text, "0"));
-        let digits = integer.strip_prefix('-').unwrap_or(integer);
-        let is_whole = !digits.is_empty()
-            && digits.bytes().all(|b| b.is_ascii_digit())
-            && !fraction.is_empty()
-            && fraction.bytes().all(|b| b == b'0');
-        if !is_whole {
-            return expected(what());
-        }
-        match integer.parse::<i64>() {
-            Ok(value) if (min..=max).contains(&value) => Ok(value),
-            _ => Err(Wrong::Range(what())),
-        }
-    }
-}
-
-/// A number within bounds, rounded to a whole one, halves away from zero.
-pub(crate) fn rounded(min: i64, max: i64) -> impl Fn(&Json) -> Result<i64, Wrong> {
-    move |json| {
-        let what = || format!("a number from {min} to {max}");
-        let Some(text) = number(json) else {
-            return expected(what());
-        };
-        match round_decimal(text) {
-            Ok(value) if (min..=max).contains(&value) => Ok(value),
-            Ok(_) | Err(DecimalError::TooLarge { .. }) => Err(Wrong::Range(what())),
-            // As people and spreadsheets write numbers: 1.234,5 or 500 Wh.
-            Err(DecimalError::Malformed { .. }) if text.contains(|c: char| c.is_numeric()) => {
-                expected(what() + ", written like -1234.5")
-            }
-            Err(DecimalError::Malformed { .. }) => expected(what()),
-        }
-    }
-}
-
-/// An epoch.
-pub(crate) fn epoch(json: &Json) -> Result<Epoch, Wrong> {
-    let value = whole(0, LAST_EPOCH)(json)?;
-    Epoch::new(value.unsigned_abs()).or_else(expected)
-}
-
-/// A figure of a settlement. What is beyond its bounds and still a figure, the ledger refuses.
-fn settled(json: &Json) -> Result<i64, Wrong> {
-    rounded(-MAX_FIGURE, MAX_FIGURE)(json).or_else(|_| rounded(-MAX_SETTLEMENT, MAX_SETTLEMENT)(json))
-}
-
-/// Watt-hours of a settlement, signed.
-pub(crate) fn signed_energy(json: &Json) -> Result<Wh, Wrong> {
-    Wh::new(settled(json)?).or_else(expected)
-}
-
-/// Grams of CO2 of a settlement, signed.
-pub(crate) fn co2(json: &Json) -> Result<GramsCo2, Wrong> {
-    GramsCo2::new(settled(json)?).or_else(expected)
-}
-
-/// Whether a number isn't 0, and less than 1 in magnitude.
-fn is_fraction(text: &str) -> bool {
-    let mantissa = text.split(['e', 'E']).next().unwrap_or_default();
-    mantissa.bytes().any(|b| matches!(b, b'1'..=b'9'))
-        && text.parse().is_ok_and(|number: f64| number.abs() < 1.0)
-}
-
-/// A part of everything, in millionths.
-pub(crate) fn share(json: &Json) -> Result<u32, Wrong> {
-    const WHAT: &str = "a number above 0 and at most 1, with up to six decimals: 0.25 is a quarter";
-    let Some(text) = number(json) else {
-        return expected(WHAT);
-    };
-    let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
-    let millionths = exponent
-        .parse::<i32>()
-        .ok()
-        .and_then(|exponent| round_decimal(&format!("{mantissa}e{}", exponent.saturating_add(6))).ok());
-    match millionths.map(u32::try_from) {
-        Some(Ok(share @ 1..=WHOLE_SHARE)) => Ok(share),
-        Some(_) => Err(Wrong::Range(WHAT.to_owned())),
-        None => expected(WHAT),
-    }
-}
-
-/// Watt-hours that are agreed on, not negative. Whoever writes 0.2 means kWh or MWh, and must not get a contract that delivers nothing.
-pub(crate) fn energy(json: &Json) -> Result<Wh, Wrong> {
-    match rounded(0, MAX_FIGURE)(json)? {
-        0 if number(json).is_some_and(is_fraction) => {
-            expected("watt-hours, at least 1, or 0: 0.2 kWh are 200")
-        }
-        energy => Wh::new(energy).or_else(expected),
-    }
-}
-
-/// Millionths of the currency, signed. Whoever writes 0.12 or 5e-05 means the currency itself, and must not get a price of 0.
-pub(crate) fn money(json: &Json) -> Result<MicroCurrency, Wrong> {
-    if number(json).is_some_and(is_fraction) {
-        return expected("whole millionths of the currency: 0.12 are 120000");
-    }
-    MicroCurrency::new(rounded(-MAX_FIGURE, MAX_FIGURE)(json)?).or_else(expected)
-}
-
-/// How many, at most; more is clamped, not refused.
-pub(crate) fn page(limit: usize) -> impl Fn(&Json) -> Result<usize, Wrong> {
-    move |json| {
-        // Many languages write large numbers as `1e+21`. What is that large is whole, and nearly is near enough.
-        let is_huge = || {
-            number(json)
-                .filter(|text| text.starts_with(|first: char| first.is_ascii_digit()))
-                .and_then(|text| text.parse::<f64>().ok())
-                .is_some_and(|value| value > MAX_FIGURE as f64)
-        };
-        match whole(1, i64::MAX)(json) {
-            Ok(value) => Ok(usize::try_from(value).unwrap_or(usize::MAX).min(limit)),
-            Err(_) if is_huge() => Ok(limit),
-            Err(_) => Err(Wrong::Expected(format!("a whole number from 1 to {limit}"))),
-        }
-    }
-}
-
-/// One of these words.
-pub(crate) fn word<T: Copy>(
-    all: &'static [T],
-    spell: fn(T) -> &'static str,
-) -> impl Fn(&Json) -> Result<T, Wrong> {
-    move |json| {
-        let found = match json {
-            Json::Text(text) => all.iter().copied().find(|word| spell(*word) == text),
-            _ => None,
-        };
-        let words = || {
-            all.iter()
-                .map(|word| format!("`{}`", spell(*word)))
-                .collect::<Vec<_>>()
-                .join(", ")
-        };
-        found.map_or_else(|| expected(format_args!("one of {}", words())), Ok)
-    }
-}
-
-/// A balancing rule: `{from?, to?}`. EAF's pages say beside them when they wrote it.
-pub(crate) fn rule(json: &Json) -> Result<Rule, Wrong> {
-    const WHAT: &str = "an object {from?, to?} of asset ids";
-    let Json::Object(fields) = json else {
-        return expected(WHAT);
-    };
-    let mut rule = Rule::default();
-    for (name, value) in fields {
-        let side = match name.as_str() {
-            "from" => &mut rule.from,
-            "to" => &mut rule.to,
-            "updated" => continue,
-            _ => {
-                let part = format!(".{}", name.chars().take(80).collect::<String>());
-                let wrong = Box::new(Wrong::Expected(WHAT.to_owned()));
-                return Err(Wrong::Within {
-                    part,
-                    got: value.shown(),
-                    wrong,
-                });
-            }
-        };
-        if *value != Json::Null {
-            *side = Some(asset(value).map_err(|wrong| Wrong::Within {
-                part: format!(".{name}"),
-                got: value.shown(),
-                wrong: Box::new(wrong),
-            })?);
-        }
-    }
-    Ok(rule)
-}
-
-/// A list of what `read` reads; a query's `a[0]=x&a[1]=y` is one.
-pub(crate) fn list<T>(
-    what: &'static str,
-    read: impl Fn(&Json) -> Result<T, Wrong>,
-) -> impl Fn(&Json) -> Result<Vec<T>, Wrong> {
-    move |json| {
-        let items: Vec<&Json> = match json {
-            Json::List(items) => items.iter().collect(),
-            Json::Object(fields) => (0..fields.len())
-                .map(|i| fields.get(&i.to_string()))
-                .collect::<Option<_>>()
-                .ok_or_else(|| Wrong::Expected(what.to_owned()))?,
-            _ => return expected(what),
-        };
-        items
-            .into_iter()
-            .enumerate()
-            .map(|(i, item)| {
-                read(item).map_err(|wrong| Wrong::Within {
-                    part: format!("[{i}]"),
-                    got: item.shown(),
-                    wrong: Box::new(wrong),
-                })
-            })
-            .collect()
-    }
-}
-
-/// A public key, in hexadecimal (64 digits) or base64url (43 characters, the `x` of its JWK).
-pub(crate) fn public_key(json: &Json) -> Result<PublicKey, Wrong> {
-    let text = string(json).unwrap_or_default();
-    let bytes =
-        ledger::crypto::jws::base64url_decode(&text).and_then(|bytes| <[u8; 32]>::try_from(bytes).ok());
-    match PublicKey::parse(&text).or_else(|| bytes.map(PublicKey)) {
-        Some(key) => Ok(key),
-        None => expected("an Ed25519 public key: 64 hexadecimal digits, or 43 characters of base64url"),
     }
 }

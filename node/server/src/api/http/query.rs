@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 
 use super::json::{Json, MAX_DEPTH};
 
+/// The media type of forms.
+pub(crate) const FORM: &str = "application/x-www-form-urlencoded";
 /// Values in one query.
 const MAX_VALUES: usize = 1000;
 

@@ -12,25 +12,25 @@ use ledger::crypto::digest::digest;
 use ledger::{Action, AssetId, Epoch, Ledger, Nonce, Outcome, Refusal};
 use parking_lot::RwLockReadGuard;
 
-use super::backend::{Backend, Receipt, Unanswered};
 use super::body::{self, Media};
-use super::error::Fault;
+use super::error::ApiError;
 use super::json::{Json, Malformed};
-use super::nodes::Neighbours;
+use super::memory_budget::Permit;
 use super::params::Params;
-use super::room::Taken;
-use super::route::{Access, Body, Route};
-use super::{Edge, Limits, epochs, ids, query};
+use super::spec::{Access, Body, Param};
+use super::state::{AppState, Limits, Neighbours};
+use super::{epochs, ids, query};
+use crate::backend::{Backend, Receipt, Unanswered};
 use crate::runtime::status;
 
 /// The header that makes an unsigned request exactly-once.
 pub(crate) const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
 /// A body that is understood takes so many times the memory of its text: a settlement of 75 bytes takes about a kilobyte.
-const UNDERSTOOD: usize = 16;
+const PARSED_SIZE_FACTOR: usize = 16;
 
 /// A request that was understood.
-pub(crate) struct Call {
+pub(crate) struct ApiRequest {
     /// The node.
     pub(crate) backend: Arc<dyn Backend>,
     /// The parameters; empty for a batch.
@@ -46,28 +46,35 @@ pub(crate) struct Call {
     /// The other nodes.
     pub(crate) neighbours: Arc<Neighbours>,
     /// Room for what came.
-    _taken: Taken,
+    _permit: Permit,
 }
 
-impl Call {
-    /// Reads a request for `route`.
+impl ApiRequest {
+    /// Parses a request for a route with these parameters and this kind of body.
     pub(crate) async fn read(
         request: Request,
-        route: &'static Route,
-        edge: &Edge,
-    ) -> Result<(Call, Consistency), Fault> {
-        let limits = edge.limits;
+        declared: &'static [Param],
+        kind: Body,
+        state: &AppState,
+    ) -> Result<(ApiRequest, Consistency), ApiError> {
+        let limits = state.limits;
         let (parts, body) = request.into_parts();
         let mut fields = query::parse(parts.uri.query().unwrap_or_default())?;
         let consistency = Consistency::take(&mut fields)?;
         let nonce = idempotency(&parts.headers)?;
-        let arriving = edge.room.take(body::announced(&body, limits.body_bytes)).await?;
+        let arriving = state
+            .budget
+            .acquire_timeout(body::announced(&body, limits.body_bytes))
+            .await?;
         let body = body::read(body, limits.body_bytes, &parts.headers).await?;
         drop(arriving);
-        let taken = edge.room.take(body.len() * UNDERSTOOD).await?;
+        let permit = state
+            .budget
+            .acquire_timeout(body.len() * PARSED_SIZE_FACTOR)
+            .await?;
         let mut batch = Vec::new();
         let mut bytes = None;
-        match (Media::of(&parts.headers), route.body) {
+        match (Media::of(&parts.headers), kind) {
             _ if body.is_empty() => {}
             (Media::Json, Body::Batch) => batch = items(&body)?,
             (Media::Lines, Body::Batch) => batch = lines(&body)?,
@@ -77,10 +84,10 @@ impl Call {
                 let text = std::str::from_utf8(&body).map_err(|_| form_is_not_text())?;
                 fields.extend(query::parse(text)?);
             }
-            (media, _) => return Err(media.refused_by(route.body, &parts.headers)),
+            (media, _) => return Err(media.refused_by(kind, &parts.headers)),
         }
         if batch.len() > limits.batch {
-            return Err(Fault::BatchTooLarge {
+            return Err(ApiError::BatchTooLarge {
                 count: batch.len(),
                 limit: limits.batch,
             });
@@ -88,34 +95,38 @@ impl Call {
         let batch = batch
             .into_iter()
             .enumerate()
-            .map(|(i, fields)| Params::new(route, format!("[{i}]."), fields, limits.epoch_ms))
+            .map(|(i, fields)| Params::new(declared, kind, format!("[{i}]."), fields, limits.epoch_ms))
             .collect::<Result<_, _>>()?;
-        if route.body == Body::Batch
+        if kind == Body::Batch
             && let Some(name) = fields.keys().next()
         {
-            return Err(Fault::Unknown {
+            return Err(ApiError::Unknown {
                 field: name.clone(),
                 known: vec!["consistency"],
             });
         }
-        let params = Params::new(route, String::new(), fields, limits.epoch_ms)?;
+        let params = Params::new(declared, kind, String::new(), fields, limits.epoch_ms)?;
         Ok((
-            Call {
-                backend: Arc::clone(&edge.backend),
+            ApiRequest {
+                backend: Arc::clone(&state.backend),
                 params,
                 batch,
                 bytes,
                 limits,
                 nonce,
-                neighbours: Arc::clone(&edge.neighbours),
-                _taken: taken,
+                neighbours: Arc::clone(&state.neighbours),
+                _permit: permit,
             },
             consistency,
         ))
     }
 
     /// Makes sure that what is read is what the client asked for.
-    pub(crate) async fn settle(&self, access: Access, consistency: Consistency) -> Result<(), Fault> {
+    pub(crate) async fn await_consistency(
+        &self,
+        access: Access,
+        consistency: Consistency,
+    ) -> Result<(), ApiError> {
         let reads = matches!(access, Access::Read | Access::ReadSealed);
         if reads && consistency == Consistency::Linearizable {
             self.backend.barrier().await?;
@@ -123,46 +134,46 @@ impl Call {
         if access == Access::ReadSealed
             && let Some(reason) = self.backend.status().alarms.into_iter().next()
         {
-            return Err(Fault::Alarm { reason });
+            return Err(ApiError::Alarm { reason });
         }
         Ok(())
     }
 
     /// Orders an action; a refusal is a fault.
-    pub(crate) async fn submit(&self, action: Action) -> Result<Receipt, Fault> {
+    pub(crate) async fn submit(&self, action: Action) -> Result<Receipt, ApiError> {
         self.submit_as(action, self.nonce).await
     }
 
     /// Orders another one, which the client's key doesn't name.
-    pub(crate) async fn submit_besides(&self, action: Action) -> Result<Receipt, Fault> {
+    pub(crate) async fn submit_without_key(&self, action: Action) -> Result<Receipt, ApiError> {
         self.submit_as(action, None).await
     }
 
-    async fn submit_as(&self, action: Action, nonce: Option<Nonce>) -> Result<Receipt, Fault> {
+    async fn submit_as(&self, action: Action, nonce: Option<Nonce>) -> Result<Receipt, ApiError> {
         admit(&*self.backend, self.limits, &action).await?;
-        accepted(self.backend.submit(action, nonce).await?).map_err(Fault::of_key)
+        accepted(self.backend.submit(action, nonce).await?).map_err(ApiError::for_idempotency_key)
     }
 
     /// The ledger, for a short look at one epoch, which may have to be fetched from the archive.
-    pub(crate) async fn ledger_at(&self, epoch: Epoch) -> Result<RwLockReadGuard<'_, Ledger>, Fault> {
+    pub(crate) async fn ledger_at(&self, epoch: Epoch) -> Result<RwLockReadGuard<'_, Ledger>, ApiError> {
         ledger_at(&*self.backend, epoch).await
     }
 
-    /// The ledger, for a short look. Of epochs in the archive it shows nothing: see [`Call::ledger_at`].
+    /// The ledger, for a short look. Of epochs in the archive it shows nothing: see [`ApiRequest::ledger_at`].
     pub(crate) fn ledger(&self) -> RwLockReadGuard<'_, Ledger> {
         status::read(self.backend.ledger())
     }
 }
 
 /// Refuses an action that the ledger would take and nobody can mean.
-pub(crate) async fn admit(backend: &dyn Backend, limits: Limits, action: &Action) -> Result<(), Fault> {
+pub(crate) async fn admit(backend: &dyn Backend, limits: Limits, action: &Action) -> Result<(), ApiError> {
     epochs::check(limits.epoch_ms, action)?;
     check_rules(backend, action).await?;
     ids::check(backend, action).await
 }
 
 /// Refuses what belongs to rules that aren't in force.
-async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), Fault> {
+async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
     let check = || status::read(backend.ledger()).check_rules(action);
     if check().is_err() {
         // Others may have adopted them.
@@ -171,16 +182,16 @@ async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), Fault
             // The first leader has yet to write the entry that names the rules.
             return Err(Unanswered::NoLeader.into());
         }
-        check().map_err(|_| Fault::NotAdopted)?;
+        check().map_err(|_| ApiError::NotAdopted)?;
     }
     Ok(())
 }
 
-/// What [`Call::ledger_at`] shows, for whoever writes an answer.
+/// What [`ApiRequest::ledger_at`] shows, for whoever writes an answer.
 pub(crate) async fn ledger_at(
     backend: &dyn Backend,
     epoch: Epoch,
-) -> Result<RwLockReadGuard<'_, Ledger>, Fault> {
+) -> Result<RwLockReadGuard<'_, Ledger>, ApiError> {
     loop {
         {
             let ledger = status::read(backend.ledger());
@@ -194,9 +205,9 @@ pub(crate) async fn ledger_at(
 }
 
 /// The receipt, unless the ledger said no.
-pub(crate) fn accepted(receipt: Receipt) -> Result<Receipt, Fault> {
+pub(crate) fn accepted(receipt: Receipt) -> Result<Receipt, ApiError> {
     match receipt.outcome {
-        Outcome::Refused { refusal } => Err(Fault::Refused {
+        Outcome::Refused { refusal } => Err(ApiError::Refused {
             refusal,
             now: Some(receipt.now),
         }),
@@ -205,7 +216,7 @@ pub(crate) fn accepted(receipt: Receipt) -> Result<Receipt, Fault> {
 }
 
 /// Refuses to read about an asset that isn't there.
-pub(crate) fn known(ledger: &Ledger, asset: &AssetId) -> Result<(), Fault> {
+pub(crate) fn require_asset(ledger: &Ledger, asset: &AssetId) -> Result<(), ApiError> {
     match ledger.asset(asset) {
         Some(_) => Ok(()),
         None => Err(Refusal::UnknownAsset { asset: asset.clone() }.into()),
@@ -222,14 +233,14 @@ pub(crate) enum Consistency {
 }
 
 impl Consistency {
-    fn take(fields: &mut BTreeMap<String, Json>) -> Result<Self, Fault> {
+    fn take(fields: &mut BTreeMap<String, Json>) -> Result<Self, ApiError> {
         match fields.remove("consistency") {
             None => Ok(Consistency::Linearizable),
             Some(Json::Text(text)) if text == "linearizable" => Ok(Consistency::Linearizable),
             Some(Json::Text(text)) if text == "local" => Ok(Consistency::Local),
-            Some(other) => Err(Fault::Invalid {
+            Some(other) => Err(ApiError::Invalid {
                 field: "consistency".to_owned(),
-                got: other.shown(),
+                got: other.excerpt(),
                 expected: "one of `linearizable`, `local`".to_owned(),
             }),
         }
@@ -237,7 +248,7 @@ impl Consistency {
 }
 
 /// The nonce of an Idempotency-Key: the first half of its digest, so that every node makes the same of it.
-fn idempotency(headers: &HeaderMap) -> Result<Option<Nonce>, Fault> {
+fn idempotency(headers: &HeaderMap) -> Result<Option<Nonce>, ApiError> {
     let Some(value) = headers.get(IDEMPOTENCY_KEY) else {
         return Ok(None);
     };
@@ -250,9 +261,9 @@ fn idempotency(headers: &HeaderMap) -> Result<Option<Nonce>, Fault> {
         .map(|key| unquoted(key).unwrap_or(key))
         .filter(|key| (1..=64).contains(&key.chars().count()));
     let Some(key) = key else {
-        return Err(Fault::Invalid {
+        return Err(ApiError::Invalid {
             field: "Idempotency-Key".to_owned(),
-            got: Json::Text(String::from_utf8_lossy(value.as_bytes()).into_owned()).shown(),
+            got: Json::Text(String::from_utf8_lossy(value.as_bytes()).into_owned()).excerpt(),
             expected: "a string of 1 to 64 characters".to_owned(),
         });
     };
@@ -271,30 +282,30 @@ fn looks_like_json(body: &[u8]) -> bool {
     matches!(body.trim_ascii_start().first(), Some(b'{' | b'['))
 }
 
-fn form_is_not_text() -> Fault {
-    Fault::Query(query::Malformed {
+fn form_is_not_text() -> ApiError {
+    ApiError::Query(query::Malformed {
         name: "the form".to_owned(),
         message: "it is not UTF-8",
     })
 }
 
-fn object(body: &[u8]) -> Result<BTreeMap<String, Json>, Fault> {
+fn object(body: &[u8]) -> Result<BTreeMap<String, Json>, ApiError> {
     match Json::parse(body)? {
         Json::Object(fields) => Ok(fields),
-        other => Err(not("body", &other, "a JSON object")),
+        other => Err(unexpected("body", &other, "a JSON object")),
     }
 }
 
-fn not(field: impl Into<String>, got: &Json, expected: &str) -> Fault {
-    let got = format!("{} ({})", got.kind(), got.shown());
-    Fault::Invalid {
+fn unexpected(field: impl Into<String>, got: &Json, expected: &str) -> ApiError {
+    let got = format!("{} ({})", got.kind(), got.excerpt());
+    ApiError::Invalid {
         field: field.into(),
         got,
         expected: expected.to_owned(),
     }
 }
 
-fn items(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, Fault> {
+fn items(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, ApiError> {
     let parsed = Json::parse(body).map_err(|mut error| {
         if error.message.starts_with("trailing characters") {
             error.message += "; if it has one object a line, its Content-Type is application/x-ndjson";
@@ -305,7 +316,7 @@ fn items(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, Fault> {
         Json::List(items) => items,
         other => {
             let expected = "a JSON array of objects, or NDJSON (application/x-ndjson)";
-            return Err(not("body", &other, expected));
+            return Err(unexpected("body", &other, expected));
         }
     };
     items
@@ -313,12 +324,12 @@ fn items(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, Fault> {
         .enumerate()
         .map(|(i, item)| match item {
             Json::Object(fields) => Ok(fields),
-            other => Err(not(format!("[{i}]"), &other, "a JSON object")),
+            other => Err(unexpected(format!("[{i}]"), &other, "a JSON object")),
         })
         .collect()
 }
 
-fn lines(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, Fault> {
+fn lines(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, ApiError> {
     let mut items = Vec::new();
     for (number, line) in body.split(|byte| *byte == b'\n').enumerate() {
         if line.trim_ascii().is_empty() {
@@ -329,7 +340,13 @@ fn lines(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, Fault> {
         })?;
         match json {
             Json::Object(fields) => items.push(fields),
-            other => return Err(not(format!("[{}]", items.len()), &other, "a JSON object a line")),
+            other => {
+                return Err(unexpected(
+                    format!("[{}]", items.len()),
+                    &other,
+                    "a JSON object a line",
+                ));
+            }
         }
     }
     Ok(items)

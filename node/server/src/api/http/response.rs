@@ -1,7 +1,7 @@
 //! An answer: JSON, and the ledger's time of which it is true.
 //!
 //! Short ones are a value. What grows with a group or with history is written piece by piece as the client takes it
-//! ([`super::writer`]); if it turns out to be short, it is sent like any other.
+//! ([`super::json_writer`]); if it turns out to be short, it is sent like any other.
 
 use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
@@ -11,11 +11,11 @@ use futures::{FutureExt as _, StreamExt as _, stream};
 use ledger::Timestamp;
 use serde_json::Value;
 
-use super::backend::Receipt;
-use super::error::Fault;
+use super::error::ApiError;
+use super::json_writer::{self, JsonWriter, Write};
+use super::memory_budget::MemoryBudget;
 use super::paging::NEXT;
-use super::room::Room;
-use super::writer::{self, Write, Writer};
+use crate::backend::Receipt;
 
 /// The header that carries the ledger's time in milliseconds, in every answer.
 pub(crate) const NOW: HeaderName = HeaderName::from_static("gridseal-now");
@@ -24,7 +24,7 @@ pub(crate) const NOW: HeaderName = HeaderName::from_static("gridseal-now");
 const ROW: usize = 100;
 
 /// What an action answers when it isn't refused.
-pub(crate) struct Answer {
+pub(crate) struct ApiResponse {
     body: Content,
     /// The ledger's time, where the action knows it better than the edge.
     pub(crate) now: Option<Timestamp>,
@@ -32,60 +32,63 @@ pub(crate) struct Answer {
 
 enum Content {
     Value(Value),
-    Written { bytes: usize, write: Write },
+    Streamed { bytes: usize, write: Write },
 }
 
-impl Answer {
+impl ApiResponse {
     /// The answer to an action that was ordered through the log.
-    pub(crate) fn to(receipt: &Receipt, body: impl Into<Answer>) -> Answer {
+    pub(crate) fn for_receipt(receipt: &Receipt, body: impl Into<ApiResponse>) -> ApiResponse {
         body.into().at(Some(receipt.now))
     }
 
     /// An answer that is written as it is taken, with at most so many rows in memory at once.
-    pub(crate) fn written<F>(rows: usize, write: impl FnOnce(Writer) -> F + Send + 'static) -> Answer
+    pub(crate) fn streamed<F>(
+        rows: usize,
+        write: impl FnOnce(JsonWriter) -> F + Send + 'static,
+    ) -> ApiResponse
     where
-        F: Future<Output = Result<(), Fault>> + Send + 'static,
+        F: Future<Output = Result<(), ApiError>> + Send + 'static,
     {
-        let body = Content::Written {
+        let body = Content::Streamed {
             bytes: rows.saturating_mul(ROW),
             write: Box::new(|out| write(out).boxed()),
         };
-        Answer { body, now: None }
+        ApiResponse { body, now: None }
     }
 
     /// The same, true of another time.
-    pub(crate) fn at(self, now: Option<Timestamp>) -> Answer {
-        Answer { now, ..self }
+    pub(crate) fn at(self, now: Option<Timestamp>) -> ApiResponse {
+        ApiResponse { now, ..self }
     }
 
     /// The response, once its beginning is there. What was `done` already is told however long there is no room for it.
     pub(crate) async fn respond(
         self,
-        room: &Room,
+        budget: &MemoryBudget,
         done: bool,
         now: impl Fn() -> Timestamp,
-    ) -> Result<Response, Fault> {
+    ) -> Result<Response, ApiError> {
         let now = || self.now.unwrap_or_else(&now);
         let (bytes, write) = match self.body {
             Content::Value(body) => return Ok(json(StatusCode::OK, body, now())),
-            Content::Written { bytes, write } => (bytes, write),
+            Content::Streamed { bytes, write } => (bytes, write),
         };
-        let taken = match done {
-            true => room.wait(bytes).await,
-            false => room.take(bytes).await?,
+        let permit = match done {
+            true => budget.acquire(bytes).await,
+            false => budget.acquire_timeout(bytes).await?,
         };
-        let mut pieces = writer::pieces(write);
-        let first = pieces.next().await.transpose()?;
-        let second = pieces.next().await.transpose()?;
-        let next = second.iter().chain(&first).find_map(|piece| piece.next);
+        let mut chunks = json_writer::chunks(write);
+        let first = chunks.next().await.transpose()?;
+        let second = chunks.next().await.transpose()?;
+        let next = second.iter().chain(&first).find_map(|chunk| chunk.next);
         let body = match second {
-            None => Body::from(first.map(|piece| piece.text).unwrap_or_default()),
+            None => Body::from(first.map(|chunk| chunk.text).unwrap_or_default()),
             second => {
-                let begun = stream::iter(first.into_iter().chain(second).map(Ok));
-                let text = begun.chain(pieces).map(move |piece| {
-                    let _held = &taken;
-                    piece.map(|piece| piece.text).map_err(|fault| {
-                        let why = fault.message();
+                let started = stream::iter(first.into_iter().chain(second).map(Ok));
+                let text = started.chain(chunks).map(move |chunk| {
+                    let _held = &permit;
+                    chunk.map(|chunk| chunk.text).map_err(|error| {
+                        let why = error.message();
                         tracing::warn!(why, "an answer broke off");
                         why
                     })
@@ -101,9 +104,9 @@ impl Answer {
     }
 }
 
-impl From<Value> for Answer {
+impl From<Value> for ApiResponse {
     fn from(body: Value) -> Self {
-        Answer {
+        ApiResponse {
             body: Content::Value(body),
             now: None,
         }

@@ -3,10 +3,8 @@
 use ledger::crypto::jws::{base64url, thumbprint};
 use serde_json::json;
 
-use super::answer::Answer;
-use super::call::Call;
-use super::error::Fault;
-use super::route::{Access, Body, Methods, Route};
+use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::keys::jwt;
 
 pub(crate) const ROUTES: &[Route] = &[
@@ -19,7 +17,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[],
         answer: r##"{"$ref":"#/components/schemas/Settings"}"##,
         refusals: &[],
-        handler: |call| Box::pin(settings(call)),
+        handler: |request| Box::pin(settings(request)),
     },
     Route {
         name: "access.publicKey",
@@ -30,12 +28,12 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[],
         answer: r##"{"$ref":"#/components/schemas/PublicKey"}"##,
         refusals: &[],
-        handler: |call| Box::pin(public_key(call)),
+        handler: |request| Box::pin(public_key(request)),
     },
 ];
 
-async fn settings(call: Call) -> Result<Answer, Fault> {
-    let ledger = call.ledger();
+async fn settings(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let ledger = request.ledger();
     let epoch_ms = ledger.epoch_ms().unwrap_or_default();
     Ok(json!({
         "EPOCH_DURATION": epoch_ms.to_string(),
@@ -47,8 +45,8 @@ async fn settings(call: Call) -> Result<Answer, Fault> {
     .into())
 }
 
-async fn public_key(call: Call) -> Result<Answer, Fault> {
-    let key = call.backend.node_key();
+async fn public_key(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let key = request.backend.node_key();
     // RFC 8410: SEQUENCE { SEQUENCE { OID 1.3.101.112 }, BIT STRING of the 32 bytes }.
     let mut der = vec![
         0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00,
@@ -63,7 +61,7 @@ async fn public_key(call: Call) -> Result<Answer, Fault> {
             "typ": jwt::TYP_SEAL,
             "issuer": jwt::issuer(&key),
             "subject": "EAF",
-            "audience": call.ledger().cluster(),
+            "audience": request.ledger().cluster(),
         },
     })
     .into())

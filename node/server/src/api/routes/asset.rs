@@ -5,18 +5,13 @@ use std::collections::BTreeMap;
 use ledger::model::asset::{Asset, AssetId};
 use ledger::model::balancing_rule::Rule;
 use ledger::{Action, Ledger};
-use regex::{Regex, RegexBuilder};
+use regex::Regex;
 use serde_json::Value;
 
-use super::answer::Answer;
-use super::call::{Call, known};
-use super::error::Fault;
-use super::filter::Filter;
-use super::json::Json;
-use super::paging::{OFFSET, Page};
-use super::params::{self, Params};
-use super::route::{Access, Body, EPOCH, Methods, Route, VALID_FROM, nearest, optional, required, schema};
-use super::{outcome, wire};
+use super::asset_filter::Filter;
+use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::http::{Json, Route, parse};
+use crate::api::wire;
 
 /// Assets in one answer.
 const LIMIT: usize = 10_000;
@@ -53,7 +48,7 @@ pub(crate) const ROUTES: &[Route] = &[
             "metadata_too_large",
             "rules_too_old",
         ],
-        handler: |call| Box::pin(upsert(call)),
+        handler: |request| Box::pin(upsert(request)),
     },
     Route {
         name: "asset.get",
@@ -68,7 +63,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"$ref":"#/components/schemas/Asset"}"##,
         refusals: &[],
-        handler: |call| Box::pin(get(call)),
+        handler: |request| Box::pin(get(request)),
     },
     Route {
         name: "asset.find",
@@ -88,7 +83,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Asset"}}"##,
         refusals: &[],
-        handler: |call| Box::pin(find(call)),
+        handler: |request| Box::pin(find(request)),
     },
     Route {
         name: "asset.query",
@@ -108,17 +103,17 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Asset"}}"##,
         refusals: &[],
-        handler: |call| Box::pin(query(call)),
+        handler: |request| Box::pin(query(request)),
     },
 ];
 
-async fn upsert(call: Call) -> Result<Answer, Fault> {
-    let params = &call.params;
+async fn upsert(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let params = &request.params;
     let mut metadata = BTreeMap::new();
     for (name, value) in params.others() {
         // Kept as a note it would do nothing, and nobody would know.
         if nearest(name, ["balancerule", "valid_from"].into_iter(), 2).is_some() {
-            return Err(Fault::Unknown {
+            return Err(ApiError::Unknown {
                 field: name.clone(),
                 known: vec!["assetId", "type", "balancerule", "valid_from"],
             });
@@ -126,8 +121,8 @@ async fn upsert(call: Call) -> Result<Answer, Fault> {
         let text = value.to_string();
         // It is given back as JSON, so what no JSON reader takes (1e999) isn't let in.
         if serde_json::from_str::<Value>(&text).is_err() {
-            let (field, got) = (name.clone(), value.shown());
-            return Err(Fault::Invalid {
+            let (field, got) = (name.clone(), value.excerpt());
+            return Err(ApiError::Invalid {
                 field,
                 got,
                 expected: "JSON whose numbers fit into a double".to_owned(),
@@ -135,9 +130,9 @@ async fn upsert(call: Call) -> Result<Answer, Fault> {
         }
         metadata.insert(name.clone(), text);
     }
-    let asset = params.required("assetId", params::asset)?;
-    let kind = params.optional("type", params::text)?;
-    let rule = params.optional("balancerule", params::rule)?;
+    let asset = params.required("assetId", parse::asset)?;
+    let kind = params.optional("type", parse::text)?;
+    let rule = params.optional("balancerule", parse::rule)?;
     let action = match params.valid_from()? {
         None => Action::UpsertAsset {
             asset,
@@ -153,23 +148,23 @@ async fn upsert(call: Call) -> Result<Answer, Fault> {
             valid_from,
         },
     };
-    let receipt = call.submit(action).await?;
-    outcome::answer(&call, receipt).await
+    let receipt = request.submit(action).await?;
+    outcome::response(&request, receipt).await
 }
 
-async fn get(call: Call) -> Result<Answer, Fault> {
-    let id: AssetId = call.params.required("assetId", params::asset)?;
-    let kind = call.params.optional("type", params::text)?;
-    let epoch = call.params.terms_of()?;
-    let ledger = call.ledger();
-    known(&ledger, &id)?;
+async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let id: AssetId = request.params.required("assetId", parse::asset)?;
+    let kind = request.params.optional("type", parse::text)?;
+    let epoch = request.params.terms_of()?;
+    let ledger = request.ledger();
+    require_asset(&ledger, &id)?;
     let rule = ledger.rule_in(&id, epoch.unwrap_or_else(|| ledger.epoch_now()));
     match ledger
         .asset(&id)
         .filter(|asset| kind.is_none() || asset.kind == kind)
     {
         Some(asset) => Ok(wire::asset(asset, &rule).into()),
-        None => Err(Fault::NotFound {
+        None => Err(ApiError::NotFound {
             code: "unknown_asset",
             message: format!("asset `{id}` is of another type"),
             field: "type",
@@ -177,41 +172,45 @@ async fn get(call: Call) -> Result<Answer, Fault> {
     }
 }
 
-async fn find(call: Call) -> Result<Answer, Fault> {
-    let params = &call.params;
-    let sought = sought(params)?;
-    let kind = params.optional("type", params::text)?;
+async fn find(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let params = &request.params;
+    let search_pattern = search_pattern(params)?;
+    let kind = params.optional("type", parse::text)?;
     let page = Page::within(params, 1000, LIMIT)?;
     let is_of_kind = move |asset: &Asset| kind.is_none() || asset.kind == kind;
     // Who knows the id gets that asset, however many there are.
-    if let Some(id) = sought
+    if let Some(id) = search_pattern
         .as_ref()
         .and_then(|(q, _)| AssetId::try_from(q.as_str()).ok())
     {
-        let ledger = call.ledger();
+        let ledger = request.ledger();
         if let Some(asset) = ledger.asset(&id) {
             let rule = ledger.rule_in(&id, ledger.epoch_now());
             let found = is_of_kind(asset).then(|| wire::asset(asset, &rule));
             return Ok(Value::from_iter(found).into());
         }
     }
-    Ok(list(call, page, move |asset, _| {
+    Ok(list(request, page, move |asset, _| {
         is_of_kind(asset)
-            && sought
+            && search_pattern
                 .as_ref()
                 .is_none_or(|(_, pattern)| pattern.is_match(asset.id.as_str()))
     }))
 }
 
 /// The answer with those assets that are meant, as they all are at one moment, each with its present rule.
-fn list(call: Call, page: Page, is_meant: impl Fn(&Asset, &Rule) -> bool + Send + 'static) -> Answer {
-    Answer::written(LIMIT, move |out| {
+fn list(
+    request: ApiRequest,
+    page: Page,
+    is_match: impl Fn(&Asset, &Rule) -> bool + Send + 'static,
+) -> ApiResponse {
+    ApiResponse::streamed(LIMIT, move |out| {
         let (assets, rules) = {
-            let ledger = call.ledger();
+            let ledger = request.ledger();
             (ledger.list_assets(), PresentRules::of(&ledger))
         };
         let found = raft::aside_if(assets.len() > MANY, || {
-            assets.only(|asset| is_meant(asset.as_ref(), rules.rule(asset.as_ref())))
+            assets.only(|asset| is_match(asset.as_ref(), rules.rule(asset.as_ref())))
         });
         out.list(page, found.len(), move |out, place| {
             let asset = found.at(place).as_ref();
@@ -234,8 +233,8 @@ impl PresentRules {
 }
 
 /// What `q` asks for, if it does: a name, and the same as a pattern of names.
-pub(crate) fn sought(params: &Params) -> Result<Option<(String, Regex)>, Fault> {
-    let q = params.optional("q", params::string)?.filter(|q| !q.is_empty());
+pub(crate) fn search_pattern(params: &Params) -> Result<Option<(String, Regex)>, ApiError> {
+    let q = params.optional("q", parse::string)?.filter(|q| !q.is_empty());
     q.map(|q| match pattern(&q) {
         Ok(pattern) => Ok((q, pattern)),
         Err(what) => Err(params.invalid("q", what)),
@@ -243,28 +242,12 @@ pub(crate) fn sought(params: &Params) -> Result<Option<(String, Regex)>, Fault> 
     .transpose()
 }
 
-/// A regular expression that can't cost more than its text is long.
-pub(crate) fn pattern(text: &str) -> Result<Regex, String> {
-    const WHAT: &str = "an exact id, or a regular expression of at most 256 characters";
-    if text.chars().count() > 256 {
-        return Err(WHAT.to_owned());
-    }
-    RegexBuilder::new(text)
-        .size_limit(1 << 20)
-        .build()
-        .map_err(|error| {
-            // The last line says what is wrong; those before draw it.
-            let error = error.to_string();
-            format!("{WHAT}: {}", error.lines().last().unwrap_or_default())
-        })
-}
-
-async fn query(call: Call) -> Result<Answer, Fault> {
-    let page = Page::within(&call.params, 1000, LIMIT)?;
-    let filter = call.params.required("q", |json: &Json| {
-        Filter::parse(json).map_err(params::Wrong::Expected)
+async fn query(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let page = Page::within(&request.params, 1000, LIMIT)?;
+    let filter = request.params.required("q", |json: &Json| {
+        Filter::parse(json).map_err(parse::ParseError::Expected)
     })?;
-    Ok(list(call, page, move |asset, rule| {
+    Ok(list(request, page, move |asset, rule| {
         filter.matches(&wire::asset(asset, rule))
     }))
 }

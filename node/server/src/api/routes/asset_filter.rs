@@ -12,11 +12,10 @@
 //! linear time: a query is held against every asset while nothing can be applied. Absent on purpose: `$where`
 //! and everything else that computes.
 
-use regex::Regex;
+use regex::{Regex, RegexBuilder};
 use serde_json::Value;
 
-use super::asset::pattern;
-use super::json::Json;
+use crate::api::http::Json;
 
 /// Values that one query may compare with.
 const VALUES: usize = 1_000;
@@ -28,12 +27,12 @@ const PATTERNS: usize = 16;
 pub(crate) struct Filter(Vec<Term>);
 
 /// What a query may still have.
-struct Allowance {
+struct Budget {
     values: usize,
     patterns: usize,
 }
 
-impl Allowance {
+impl Budget {
     fn values(&mut self, n: usize) -> Result<(), String> {
         let left = self.values.checked_sub(n);
         self.values = left.ok_or_else(|| format!("a query of at most {VALUES} conditions and values"))?;
@@ -69,14 +68,14 @@ enum Condition {
 impl Filter {
     /// Reads a query, or says what was expected.
     pub(crate) fn parse(json: &Json) -> Result<Filter, String> {
-        let allowed = &mut Allowance {
+        let allowed = &mut Budget {
             values: VALUES,
             patterns: PATTERNS,
         };
         Filter::read(json, allowed)
     }
 
-    fn read(json: &Json, allowed: &mut Allowance) -> Result<Filter, String> {
+    fn read(json: &Json, allowed: &mut Budget) -> Result<Filter, String> {
         let Json::Object(fields) = json else {
             return Err("a query object, as {\"balancerule.to\": \"g\"}".to_owned());
         };
@@ -127,6 +126,22 @@ impl Filter {
     }
 }
 
+/// A regular expression that can't cost more than its text is long.
+pub(crate) fn pattern(text: &str) -> Result<Regex, String> {
+    const WHAT: &str = "an exact id, or a regular expression of at most 256 characters";
+    if text.chars().count() > 256 {
+        return Err(WHAT.to_owned());
+    }
+    RegexBuilder::new(text)
+        .size_limit(1 << 20)
+        .build()
+        .map_err(|error| {
+            // The last line says what is wrong; those before draw it.
+            let error = error.to_string();
+            format!("{WHAT}: {}", error.lines().last().unwrap_or_default())
+        })
+}
+
 /// A list, or a query string's numbered fields.
 fn elements(json: &Json) -> Option<Vec<&Json>> {
     match json {
@@ -136,7 +151,7 @@ fn elements(json: &Json) -> Option<Vec<&Json>> {
     }
 }
 
-fn branches(name: &str, json: &Json, allowed: &mut Allowance) -> Result<Vec<Filter>, String> {
+fn branches(name: &str, json: &Json, allowed: &mut Budget) -> Result<Vec<Filter>, String> {
     let branches = elements(json).filter(|branches| !branches.is_empty());
     branches
         .ok_or_else(|| format!("a list of queries in {name}"))?
@@ -145,7 +160,7 @@ fn branches(name: &str, json: &Json, allowed: &mut Allowance) -> Result<Vec<Filt
         .collect()
 }
 
-fn conditions(json: &Json, allowed: &mut Allowance) -> Result<Vec<Condition>, String> {
+fn conditions(json: &Json, allowed: &mut Budget) -> Result<Vec<Condition>, String> {
     let Json::Object(fields) = json else {
         return Ok(vec![Condition::Equals(json.clone())]);
     };
@@ -257,7 +272,7 @@ mod tests {
         let many = |one: &str, n: usize| format!(r#"{{"$or":[{}]}}"#, vec![one; n].join(","));
         let values = |n: usize| format!(r#"{{"a":{{"$in":[{}]}}}}"#, vec!["1"; n].join(","));
         let asset = json!({"a": "x"});
-        for (filter, taken) in [
+        for (filter, permit) in [
             // The `$or` is a condition too.
             (many(r#"{"a":"y"}"#, VALUES - 1), true),
             (many(r#"{"a":"y"}"#, VALUES), false),
@@ -267,7 +282,7 @@ mod tests {
             (many(r#"{"a":{"$regex":"y"}}"#, PATTERNS + 1), false),
         ] {
             let found = matches(&filter, &asset);
-            assert_eq!(found.is_ok(), taken, "{:.80}: {found:?}", filter);
+            assert_eq!(found.is_ok(), permit, "{:.80}: {found:?}", filter);
         }
         let refused = matches(&many(r#"{"a":"y"}"#, VALUES), &asset).expect_err("too many");
         assert_eq!(refused, "a query of at most 1000 conditions and values");

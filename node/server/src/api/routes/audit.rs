@@ -7,13 +7,10 @@
 use ledger::{Action, PublicKey};
 use serde_json::json;
 
-use super::answer::Answer;
-use super::balancing::sealed::audit_id;
-use super::call::{Call, known};
-use super::error::Fault;
-use super::outcome;
-use super::params::{self, list, public_key, whole};
-use super::route::{Access, Body, Methods, Route, optional, required, schema};
+use crate::api::http::Route;
+use crate::api::http::parse::{self, list};
+use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::wire::outcome;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
@@ -29,7 +26,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"$ref":"#/components/schemas/Approval"}"##,
         refusals: &[],
-        handler: |call| Box::pin(request(call)),
+        handler: |request| Box::pin(request(request)),
     },
     Route {
         name: "audit.setRule",
@@ -49,7 +46,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"$ref":"#/components/schemas/Written"}"##,
         refusals: &["audit_rule_unsatisfiable", "not_admin"],
-        handler: |call| Box::pin(set_rule(call)),
+        handler: |request| Box::pin(set_rule(request)),
     },
     Route {
         name: "audit.approve",
@@ -63,30 +60,30 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"$ref":"#/components/schemas/Approved"}"##,
         refusals: &["not_auditor"],
-        handler: |call| Box::pin(approve(call)),
+        handler: |request| Box::pin(approve(request)),
     },
 ];
 
-async fn request(call: Call) -> Result<Answer, Fault> {
-    let asset = call.params.optional("assetId", params::asset)?;
-    let epoch = call.params.optional("epoch", params::epoch)?;
+async fn request(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset = request.params.optional("assetId", parse::asset)?;
+    let epoch = request.params.optional("epoch", parse::epoch)?;
     let Some((asset, epoch)) = asset.clone().zip(epoch) else {
         if asset.is_some() != epoch.is_some() {
             let field = if asset.is_some() { "epoch" } else { "assetId" };
             let expected = "both assetId and epoch, or neither".to_owned();
-            return Err(Fault::Missing {
+            return Err(ApiError::Missing {
                 field: field.to_owned(),
                 expected,
             });
         }
-        let id = ledger::crypto::jws::base64url(&call.backend.nonce()[..12]);
+        let id = ledger::crypto::jws::base64url(&request.backend.nonce()[..12]);
         return Ok(json!({
             "service": "audit", "success": true, "type": "approval", "payload": {}, "auditId": id,
         })
         .into());
     };
-    let ledger = call.ledger_at(epoch).await?;
-    known(&ledger, &asset)?;
+    let ledger = request.ledger_at(epoch).await?;
+    require_asset(&ledger, &asset)?;
     let rule = ledger
         .asset(&asset)
         .map(|asset| asset.audit.clone())
@@ -108,41 +105,41 @@ async fn request(call: Call) -> Result<Answer, Fault> {
     .into())
 }
 
-async fn set_rule(call: Call) -> Result<Answer, Fault> {
+async fn set_rule(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let keys = list(
         "a list of Ed25519 public keys, in hexadecimal or base64url",
         public_key,
     );
-    let auditors = match call.params.optional("auditors", &keys)? {
+    let auditors = match request.params.optional("auditors", &keys)? {
         Some(given) => given,
-        None => match gateways(&call).await? {
+        None => match gateways(&request).await? {
             Some(gateways) => gateways,
-            None => call.params.required("auditors", &keys)?,
+            None => request.params.required("auditors", &keys)?,
         },
     };
     let action = Action::SetAuditRule {
-        asset: call.params.required("assetId", params::asset)?,
-        approvals: u32::try_from(call.params.required("approvals", whole(0, 1000))?).unwrap_or(u32::MAX),
+        asset: request.params.required("assetId", parse::asset)?,
+        approvals: u32::try_from(request.params.required("approvals", whole(0, 1000))?).unwrap_or(u32::MAX),
         auditors: auditors.into_iter().collect(),
     };
-    let receipt = call.submit(action).await?;
-    outcome::answer(&call, receipt).await
+    let receipt = request.submit(action).await?;
+    outcome::response(&request, receipt).await
 }
 
 /// The gateways' keys, in a development cluster. A node that has just joined has to learn first which cluster it is.
-async fn gateways(call: &Call) -> Result<Option<Vec<PublicKey>>, Fault> {
-    let is_known = call.ledger().genesis().is_some();
+async fn gateways(request: &ApiRequest) -> Result<Option<Vec<PublicKey>>, ApiError> {
+    let is_known = request.ledger().genesis().is_some();
     if !is_known {
-        call.backend.barrier().await?;
+        request.backend.barrier().await?;
     }
-    let ledger = call.ledger();
+    let ledger = request.ledger();
     let development = ledger.genesis().filter(|genesis| genesis.development);
     Ok(development.map(|genesis| genesis.gateways.clone()))
 }
 
-async fn approve(call: Call) -> Result<Answer, Fault> {
-    let asset = call.params.required("assetId", params::asset)?;
-    let epoch = call.params.required("epoch", params::epoch)?;
-    let receipt = call.submit(Action::Approve { asset, epoch }).await?;
-    outcome::answer(&call, receipt).await
+async fn approve(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset = request.params.required("assetId", parse::asset)?;
+    let epoch = request.params.required("epoch", parse::epoch)?;
+    let receipt = request.submit(Action::Approve { asset, epoch }).await?;
+    outcome::response(&request, receipt).await
 }

@@ -6,18 +6,8 @@ use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Genesis, PublicKey, Refusal};
 use serde_json::{Value, json};
 
-use super::answer::Answer;
-use super::backend::Unanswered;
-use super::call::Call;
-use super::error::Fault;
-use super::paging::{OFFSET, Page};
-use super::params::{flag, string, whole};
-use super::route::{Access, Body, Methods, Route, optional, required, schema};
-use super::wire;
-use super::{health, outcome};
-use crate::keys::jwks;
-use crate::runtime::admin_command::{self, Done};
-use crate::runtime::status::Summary;
+use crate::api::http::Route;
+use crate::api::http::spec::{Access, Body, Methods};
 
 /// Blocks in one answer.
 const BLOCKS: usize = 1000;
@@ -37,7 +27,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[],
         answer: r##"{"$ref":"#/components/schemas/Status"}"##,
         refusals: &[],
-        handler: |call| Box::pin(status(call)),
+        handler: |request| Box::pin(status(request)),
     },
     Route {
         name: "cluster.blocks",
@@ -61,7 +51,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Block"}}"##,
         refusals: &[],
-        handler: |call| Box::pin(blocks(call)),
+        handler: |request| Box::pin(blocks(request)),
     },
     Route {
         name: "cluster.genesis",
@@ -72,7 +62,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[],
         answer: r##"{"$ref":"#/components/schemas/Genesis"}"##,
         refusals: &[],
-        handler: |call| Box::pin(genesis(call)),
+        handler: |request| Box::pin(genesis(request)),
     },
     Route {
         name: "cluster.voters",
@@ -88,7 +78,7 @@ pub(crate) const ROUTES: &[Route] = &[
         )],
         answer: r##"{"$ref":"#/components/schemas/Keys"}"##,
         refusals: &["unknown_block"],
-        handler: |call| Box::pin(voters(call)),
+        handler: |request| Box::pin(voters(request)),
     },
     Route {
         name: "cluster.order",
@@ -116,7 +106,7 @@ pub(crate) const ROUTES: &[Route] = &[
             "stopping",
             "outcome_unknown",
         ],
-        handler: |call| Box::pin(order(call)),
+        handler: |request| Box::pin(order(request)),
     },
     Route {
         name: "cluster.adoptRules",
@@ -128,12 +118,12 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[required("rules", schema::COUNT, "the number of the rules: 2")],
         answer: r##"{"$ref":"#/components/schemas/Rules"}"##,
         refusals: &["rules_go_forward", "rules_unknown_to", "not_admin"],
-        handler: |call| Box::pin(adopt_rules(call)),
+        handler: |request| Box::pin(adopt_rules(request)),
     },
 ];
 
 /// Where the node stands, with the ledger's digest at the very index it is of.
-pub(crate) fn status_json(backend: &dyn super::backend::Backend) -> Value {
+pub(crate) fn status_json(backend: &dyn Backend) -> Value {
     let status = backend.status();
     let ledger = backend.glance();
     let (health, key) = (backend.health(), backend.node_key());
@@ -174,31 +164,34 @@ pub(crate) fn status_json(backend: &dyn super::backend::Backend) -> Value {
     })
 }
 
-async fn status(call: Call) -> Result<Answer, Fault> {
-    Ok(status_json(&*call.backend).into())
+async fn status(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    Ok(status_json(&*request.backend).into())
 }
 
-async fn blocks(call: Call) -> Result<Answer, Fault> {
-    let from = call.params.optional("from", whole(0, MAX_FIGURE))?.unwrap_or(0);
-    let page = Page::within(&call.params, 100, BLOCKS)?;
-    let newest = call.params.optional("newest", flag)?.unwrap_or(false);
-    Ok(Answer::written(BLOCKS, move |out| {
-        let (offset, limit) = page.parts();
+async fn blocks(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let from = request
+        .params
+        .optional("from", whole(0, MAX_FIGURE))?
+        .unwrap_or(0);
+    let page = Page::within(&request.params, 100, BLOCKS)?;
+    let newest = request.params.optional("newest", flag)?.unwrap_or(false);
+    Ok(ApiResponse::streamed(BLOCKS, move |out| {
+        let (offset, limit) = page.offset_and_limit();
         // One more tells whether there are more.
         let reach = offset.saturating_add(limit + 1);
         let (blocks, len) = {
-            let ledger = call.ledger();
+            let ledger = request.ledger();
             let blocks = match newest {
                 true => ledger.newest_blocks(from.unsigned_abs(), reach),
                 false => ledger.blocks(from.unsigned_abs(), reach).collect(),
             };
-            let (len, shown) = (blocks.len(), page.of(blocks.len()));
-            let shown = match newest {
-                true => len - shown.end..len - shown.start,
-                false => shown,
+            let (len, visible) = (blocks.len(), page.of(blocks.len()));
+            let visible = match newest {
+                true => len - visible.end..len - visible.start,
+                false => visible,
             };
             (
-                blocks[shown]
+                blocks[visible]
                     .iter()
                     .copied()
                     .map(|block| wire::block(&Summary::of(block)))
@@ -210,9 +203,9 @@ async fn blocks(call: Call) -> Result<Answer, Fault> {
     }))
 }
 
-async fn voters(call: Call) -> Result<Answer, Fault> {
-    let index = call.params.optional("block", whole(0, MAX_FIGURE))?;
-    let ledger = call.ledger();
+async fn voters(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let index = request.params.optional("block", whole(0, MAX_FIGURE))?;
+    let ledger = request.ledger();
     let voters = match index.map(i64::unsigned_abs) {
         None => ledger.voters(),
         Some(index) => match ledger.block(index) {
@@ -226,40 +219,40 @@ async fn voters(call: Call) -> Result<Answer, Fault> {
     Ok(jwks::set(keys).into())
 }
 
-async fn genesis(call: Call) -> Result<Answer, Fault> {
-    match call.ledger().genesis() {
+async fn genesis(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    match request.ledger().genesis() {
         Some(genesis) => Ok(render(genesis).into()),
         // Before the first entry there is no cluster to speak of.
         None => Err(Unanswered::NoLeader.into()),
     }
 }
 
-async fn order(call: Call) -> Result<Answer, Fault> {
-    let token = call.params.required("order", string)?;
+async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let token = request.params.required("order", string)?;
     let (node, read) = {
-        let ledger = call.ledger();
-        let node = call.backend.status().node;
+        let ledger = request.ledger();
+        let node = request.backend.status().node;
         // Before the first entry nobody is known to be an admin.
         let genesis = ledger.genesis().ok_or(Unanswered::NoLeader)?;
         (node, admin_command::read(&token, node, genesis, ledger.now())?)
     };
-    let order = read.ok_or_else(|| Fault::Invalid {
+    let order = read.ok_or_else(|| ApiError::Invalid {
         field: "order".to_owned(),
         got: format!("{} bytes", token.len()),
         expected: format!("a compact JWS with an order to node {node} of this cluster"),
     })?;
-    Ok(match call.backend.obey(order).await? {
+    Ok(match request.backend.obey(order).await? {
         Done::Leads(leader) => json!({ "leader": leader }),
         Done::Snapshot(index) => json!({ "snapshot": index }),
     }
     .into())
 }
 
-async fn adopt_rules(call: Call) -> Result<Answer, Fault> {
-    let rules = call.params.required("rules", whole(1, NEWEST.into()))?;
+async fn adopt_rules(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let rules = request.params.required("rules", whole(1, NEWEST.into()))?;
     let rules = u32::try_from(rules).unwrap_or(NEWEST);
-    let receipt = call.submit(Action::AdoptRules { rules }).await?;
-    outcome::answer(&call, receipt).await
+    let receipt = request.submit(Action::AdoptRules { rules }).await?;
+    outcome::response(&request, receipt).await
 }
 
 /// The form in which [`crate::keys::identity::read_genesis`] reads it back.

@@ -6,20 +6,11 @@ use futures::future::join_all;
 use ledger::NodeId;
 use serde::Serialize;
 use serde_json::{Value, json};
-use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
-use super::answer::Answer;
-use super::backend::Backend;
-use super::call::Call;
-use super::cluster::status_json;
-use super::error::Fault;
-use super::route::{Access, Body, Methods, Route};
-use crate::base::config::Cluster;
-use crate::client::{Ask, Client};
+use crate::api::http::Route;
+use crate::api::http::spec::{Access, Body, Methods};
 
-/// How long a node may take to say how it is: one that is well does so at once.
-const PATIENCE: Duration = Duration::from_millis(700);
 /// What was asked for one client is as good for the next.
 const FRESH: Duration = Duration::from_millis(500);
 
@@ -33,30 +24,13 @@ pub(crate) const ROUTES: &[Route] = &[Route {
     params: &[],
     answer: r##"{"$ref":"#/components/schemas/Nodes"}"##,
     refusals: &[],
-    handler: |call| Box::pin(nodes(call)),
+    handler: |request| Box::pin(nodes(request)),
 }];
 
-/// The nodes of the cluster file.
-#[derive(Debug)]
-pub(crate) struct Neighbours {
-    ids: Vec<NodeId>,
-    client: Client,
-    /// The last answer, and when it was asked for.
-    last: Mutex<Option<(Instant, Value)>>,
-}
-
 impl Neighbours {
-    pub(crate) fn new(cluster: &Cluster) -> Neighbours {
-        Neighbours {
-            ids: cluster.nodes.iter().map(|node| node.id).collect(),
-            client: Client::new(cluster.nodes.iter().map(|node| node.api.clone()), PATIENCE),
-            last: Mutex::new(None),
-        }
-    }
-
     async fn ask(&self, place: usize, ask: &Ask) -> Result<Value, String> {
-        match timeout(PATIENCE, self.client.ask(place, ask)).await {
-            Err(_) => Err(format!("no answer within {} ms", PATIENCE.as_millis())),
+        match timeout(Self::TIMEOUT, self.client.ask(place, ask)).await {
+            Err(_) => Err(format!("no answer within {} ms", Self::TIMEOUT.as_millis())),
             Ok(Err(error)) => Err(error.to_string()),
             Ok(Ok(Err(silence))) => Err(silence),
             Ok(Ok(Ok(answer))) if answer.is_ok() => Ok(answer.body),
@@ -193,8 +167,8 @@ fn named(nodes: &[NodeId]) -> String {
     }
 }
 
-async fn nodes(call: Call) -> Result<Answer, Fault> {
-    let neighbours = &call.neighbours;
+async fn nodes(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let neighbours = &request.neighbours;
     // Whoever comes meanwhile waits for the same answer.
     let mut last = neighbours.last.lock().await;
     if let Some((asked, value)) = &*last
@@ -203,7 +177,7 @@ async fn nodes(call: Call) -> Result<Answer, Fault> {
         return Ok(value.clone().into());
     }
     let asked = Instant::now();
-    let backend: &dyn Backend = &*call.backend;
+    let backend: &dyn Backend = &*request.backend;
     let value = neighbours.look(&status_json(backend)).await;
     *last = Some((asked, value.clone()));
     Ok(value.into())

@@ -8,13 +8,13 @@ use ledger::query::listing::Listing;
 use ledger::{Action, Outcome, Refusal, Wh};
 use serde_json::json;
 
-use super::answer::Answer;
-use super::call::{Call, half};
-use super::error::Fault;
-use super::paging::{OFFSET, Page};
-use super::params::{self, Params, rounded, whole, word};
-use super::route::{Access, Body, EPOCH, Methods, Param, Route, VALID_FROM, optional, required, schema};
-use super::{outcome, wire};
+use crate::api::http::paging::OFFSET;
+use crate::api::http::params::Params;
+use crate::api::http::parse::{self, rounded, whole, word};
+use crate::api::http::request::half;
+use crate::api::http::spec::{Access, Body, EPOCH, Methods, Param, VALID_FROM, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
+use crate::api::wire::{self, outcome};
 
 /// Contracts in one answer.
 const LIMIT: usize = 10_000;
@@ -34,7 +34,7 @@ const CONTRACT: &[Param] = &[required("contractId", schema::ID, "the contract"),
 const fn change(
     name: &'static str,
     about: &'static str,
-    handler: fn(Call) -> futures::future::BoxFuture<'static, Result<Answer, Fault>>,
+    handler: fn(ApiRequest) -> futures::future::BoxFuture<'static, Result<ApiResponse, ApiError>>,
 ) -> Route {
     Route {
         name,
@@ -111,7 +111,7 @@ pub(crate) const ROUTES: &[Route] = &[
             "root_is_no_party",
             "rules_too_old",
         ],
-        handler: |call| Box::pin(add(call)),
+        handler: |request| Box::pin(add(request)),
     },
     Route {
         name: "contract.get",
@@ -122,7 +122,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[required("contractId", schema::ID, "the contract"), EPOCH],
         answer: r##"{"$ref":"#/components/schemas/Contract"}"##,
         refusals: &["unknown_contract"],
-        handler: |call| Box::pin(get(call)),
+        handler: |request| Box::pin(get(request)),
     },
     Route {
         name: "contract.list",
@@ -144,30 +144,32 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Contract"}}"##,
         refusals: &[],
-        handler: |call| Box::pin(list(call)),
+        handler: |request| Box::pin(list(request)),
     },
     change(
         "contract.confirm",
         "A proposed contract becomes active.",
-        |call| Box::pin(make(call, Change::Confirm)),
+        |request| Box::pin(make(request, Change::Confirm)),
     ),
     change(
         "contract.suspend",
         "An active contract is not served for now.",
-        |call| Box::pin(make(call, Change::Suspend)),
+        |request| Box::pin(make(request, Change::Suspend)),
     ),
     change(
         "contract.activate",
         "A suspended contract is served again.",
-        |call| Box::pin(make(call, Change::Activate)),
+        |request| Box::pin(make(request, Change::Activate)),
     ),
-    change("contract.cancel", "A contract is never served again.", |call| {
-        Box::pin(make(call, Change::Cancel))
-    }),
+    change(
+        "contract.cancel",
+        "A contract is never served again.",
+        |request| Box::pin(make(request, Change::Cancel)),
+    ),
 ];
 
-async fn add(call: Call) -> Result<Answer, Fault> {
-    let params = &call.params;
+async fn add(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let params = &request.params;
     let words = word(Status::ALL, Status::as_str);
     let (valid_from, valid_until) = (params.valid_from()?, params.valid_until()?);
     if valid_from
@@ -178,21 +180,21 @@ async fn add(call: Call) -> Result<Answer, Fault> {
     }
     params.optional("balanced", rounded(0, 0))?;
     let terms = Terms {
-        id: match params.optional("contractId", params::contract)? {
+        id: match params.optional("contractId", parse::contract)? {
             Some(id) => id,
-            None => made_id(&call)?,
+            None => made_id(&request)?,
         },
-        asset: params.required("assetId", params::asset)?,
-        partner: params.required("partnerId", params::asset)?,
+        asset: params.required("assetId", parse::asset)?,
+        partner: params.required("partnerId", parse::asset)?,
         direction: params.required("direction", word(Direction::ALL, Direction::as_str))?,
         delivery: delivery(params)?,
-        energy: params.required("energy", params::energy)?,
-        load_min: params.optional("load_min", params::energy)?.unwrap_or(Wh::ZERO),
-        load_max: params.optional("load_max", params::energy)?,
-        energy_total: params.optional("energy_total", params::energy)?,
+        energy: params.required("energy", parse::energy)?,
+        load_min: params.optional("load_min", parse::energy)?.unwrap_or(Wh::ZERO),
+        load_max: params.optional("load_max", parse::energy)?,
+        energy_total: params.optional("energy_total", parse::energy)?,
         valid_from,
         valid_until,
-        price: params.optional("price", params::money)?.unwrap_or_default(),
+        price: params.optional("price", parse::money)?.unwrap_or_default(),
     };
     let action = Action::AddContract {
         terms,
@@ -201,19 +203,19 @@ async fn add(call: Call) -> Result<Answer, Fault> {
             .optional("priority", whole(-MAX_FIGURE, MAX_FIGURE))?
             .unwrap_or(1),
     };
-    let receipt = call.submit(action).await?;
+    let receipt = request.submit(action).await?;
     let (Outcome::Contract { index, contract } | Outcome::ContractFrom { index, contract, .. }) =
         &receipt.outcome
     else {
-        return outcome::answer(&call, receipt).await;
+        return outcome::response(&request, receipt).await;
     };
     let mut body = wire::contract(contract);
     body["index"] = json!(index);
-    let partners = call.ledger().list_contracts_of(&contract.terms.partner);
+    let partners = request.ledger().list_contracts_of(&contract.terms.partner);
     if let Some(note) = note(contract, partners) {
         body["note"] = json!(note);
     }
-    Ok(Answer::to(&receipt, body))
+    Ok(ApiResponse::for_receipt(&receipt, body))
 }
 
 /// What may surprise whoever made this contract; `partners` are the partner's own.
@@ -242,9 +244,9 @@ fn note(made: &Contract, partners: Listing<Record>) -> Option<String> {
 }
 
 /// How the quantity is found, and which share is whose.
-fn delivery(params: &Params) -> Result<Delivery, Fault> {
+fn delivery(params: &Params) -> Result<Delivery, ApiError> {
     let delivery = params.optional("delivery", word(DELIVERIES, Delivery::as_str))?;
-    let share = params.optional("share", params::share)?;
+    let share = params.optional("share", parse::share)?;
     match (delivery.unwrap_or(Delivery::AsAvailable), share) {
         (Delivery::Shared { .. }, share) => Ok(Delivery::Shared { share }),
         (other, Some(_)) => Err(params.invalid(
@@ -256,16 +258,16 @@ fn delivery(params: &Params) -> Result<Delivery, Fault> {
 }
 
 /// 16 url-safe characters. A retry with the same Idempotency-Key makes the same id, or it would be another action.
-fn made_id(call: &Call) -> Result<ContractId, Fault> {
-    let nonce = call.nonce.unwrap_or_else(|| call.backend.nonce());
+fn made_id(request: &ApiRequest) -> Result<ContractId, ApiError> {
+    let nonce = request.nonce.unwrap_or_else(|| request.backend.nonce());
     let id = base64url(&half(&digest("contract-id", &nonce))[..12]);
-    ContractId::try_from(id.as_str()).map_err(|what| call.params.invalid("contractId", what))
+    ContractId::try_from(id.as_str()).map_err(|what| request.params.invalid("contractId", what))
 }
 
-async fn get(call: Call) -> Result<Answer, Fault> {
-    let id = call.params.required("contractId", params::contract)?;
-    let epoch = call.params.terms_of()?;
-    let ledger = call.ledger();
+async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let id = request.params.required("contractId", parse::contract)?;
+    let epoch = request.params.terms_of()?;
+    let ledger = request.ledger();
     match ledger.contract_in(&id, epoch.unwrap_or_else(|| ledger.epoch_now())) {
         Some(contract) => {
             let mut body = wire::contract(&contract);
@@ -276,16 +278,16 @@ async fn get(call: Call) -> Result<Answer, Fault> {
     }
 }
 
-async fn list(call: Call) -> Result<Answer, Fault> {
-    let params = &call.params;
-    let asset = params.optional("assetId", params::asset)?;
-    let partner = params.optional("partnerId", params::asset)?;
+async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let params = &request.params;
+    let asset = params.optional("assetId", parse::asset)?;
+    let partner = params.optional("partnerId", parse::asset)?;
     let status = params.optional("status", word(Status::ALL, Status::as_str))?;
     let epoch = params.terms_of()?;
     let page = Page::within(params, 1000, LIMIT)?;
-    Ok(Answer::written(LIMIT, move |out| {
+    Ok(ApiResponse::streamed(LIMIT, move |out| {
         let (contracts, epoch) = {
-            let ledger = call.ledger();
+            let ledger = request.ledger();
             (
                 ledger.list_contracts(),
                 epoch.unwrap_or_else(|| ledger.epoch_now()),
@@ -303,9 +305,9 @@ async fn list(call: Call) -> Result<Answer, Fault> {
     }))
 }
 
-async fn make(call: Call, change: Change) -> Result<Answer, Fault> {
-    let contract = call.params.required("contractId", params::contract)?;
-    let action = match call.params.valid_from()? {
+async fn make(request: ApiRequest, change: Change) -> Result<ApiResponse, ApiError> {
+    let contract = request.params.required("contractId", parse::contract)?;
+    let action = match request.params.valid_from()? {
         None => Action::ChangeContract { contract, change },
         Some(valid_from) => Action::ChangeContractFrom {
             contract,
@@ -313,6 +315,6 @@ async fn make(call: Call, change: Change) -> Result<Answer, Fault> {
             valid_from,
         },
     };
-    let receipt = call.submit(action).await?;
-    outcome::answer(&call, receipt).await
+    let receipt = request.submit(action).await?;
+    outcome::response(&request, receipt).await
 }

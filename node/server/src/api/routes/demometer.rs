@@ -13,11 +13,8 @@ use ledger::crypto::digest::digest;
 use ledger::{Action, AssetId, Epoch, GramsCo2, Label, Ledger, Settlement, Wh};
 use serde_json::{Value, json};
 
-use super::answer::Answer;
-use super::call::{Call, accepted};
-use super::error::Fault;
-use super::params::{self, Wrong, rounded};
-use super::route::{Access, Body, Methods, Route, optional, required, schema};
+use crate::api::http::Route;
+use crate::api::http::spec::{Access, Body, Methods};
 
 /// A quarter of an hour, in milliseconds.
 const QUARTER_MS: u64 = 900_000;
@@ -55,7 +52,7 @@ pub(crate) const ROUTES: &[Route] = &[Route {
         "archive_busy",
         "too_many_archived",
     ],
-    handler: |call| Box::pin(populate(call)),
+    handler: |request| Box::pin(populate(request)),
 }];
 
 /// A quarter of an hour of the household.
@@ -109,19 +106,19 @@ fn reported(ledger: &Ledger, meter: &AssetId, epoch: Epoch) -> bool {
         .any(|statement| statement.meter() == Some(meter))
 }
 
-async fn populate(call: Call) -> Result<Answer, Fault> {
-    let meter = call.params.required("meterId", params::asset)?;
+async fn populate(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let meter = request.params.required("meterId", parse::asset)?;
     // As much as keeps every reading within what a settlement may have.
-    let kwha = call
+    let kwha = request
         .params
         .optional("kwha", rounded(0, MAX_SETTLEMENT / 1000))?
         .unwrap_or(KWH);
     // What was populated through another node must be seen here, or it would be booked again.
-    call.backend.barrier().await?;
-    let label = Label::try_from(LABEL).map_err(|what| call.params.invalid("meterId", what))?;
+    request.backend.barrier().await?;
+    let label = Label::try_from(LABEL).map_err(|what| request.params.invalid("meterId", what))?;
     let (quarters, booked) = {
         let quarters = {
-            let ledger = call.ledger();
+            let ledger = request.ledger();
             let epoch_ms = ledger.epoch_ms().unwrap_or(QUARTER_MS);
             quarters(&meter, kwha, ledger.now().get(), epoch_ms)
         };
@@ -131,7 +128,7 @@ async fn populate(call: Call) -> Result<Answer, Fault> {
         }
         let mut booked = BTreeMap::new();
         for (epoch, energy) in epochs {
-            let ledger = call.ledger_at(epoch).await?;
+            let ledger = request.ledger_at(epoch).await?;
             if !reported(&ledger, &meter, epoch) {
                 booked.insert(epoch, energy);
             }
@@ -141,17 +138,17 @@ async fn populate(call: Call) -> Result<Answer, Fault> {
     let settlements = booked
         .iter()
         .map(|(epoch, energy)| {
-            let consumption = Wh::new(*energy).map_err(|error| Wrong::Range(error.to_string()));
+            let consumption = Wh::new(*energy).map_err(|error| ParseError::Range(error.to_string()));
             Ok(Settlement {
                 meter: meter.clone(),
                 epoch: *epoch,
-                consumption: consumption.map_err(|_| call.params.invalid("kwha", "less"))?,
+                consumption: consumption.map_err(|_| request.params.invalid("kwha", "less"))?,
                 label: label.clone(),
                 co2eq: GramsCo2::ZERO,
                 autoseal: None,
             })
         })
-        .collect::<Result<Vec<_>, Fault>>()?;
+        .collect::<Result<Vec<_>, ApiError>>()?;
     let now = match settlements.is_empty() {
         true => None,
         false => {
@@ -159,7 +156,7 @@ async fn populate(call: Call) -> Result<Answer, Fault> {
             // Its name is what it does: two who ask at the same moment book it once.
             let name = digest("demometer.nonce", &action.to_bytes()).0;
             let nonce = name.first_chunk().copied();
-            Some(accepted(call.backend.submit(action, nonce).await?)?.now)
+            Some(accepted(request.backend.submit(action, nonce).await?)?.now)
         }
     };
     let mut total = 0;
@@ -174,7 +171,7 @@ async fn populate(call: Call) -> Result<Answer, Fault> {
             "processed": booked.contains_key(&quarter.epoch),
         })
     });
-    Ok(Answer::from(Value::from_iter(readings)).at(now))
+    Ok(ApiResponse::from(Value::from_iter(readings)).at(now))
 }
 
 #[cfg(test)]

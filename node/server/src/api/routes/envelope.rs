@@ -7,13 +7,10 @@ use ledger::Envelope;
 use ledger::base::canonical::Canonical;
 use ledger::crypto::jws::base64url_decode;
 
-use super::answer::Answer;
-use super::call::{Call, accepted, admit};
-use super::error::Fault;
-use super::outcome::Settled;
-use super::params::{self, Wrong};
-use super::route::{Access, Body, Methods, Route, optional};
-use super::{outcome, rows};
+use crate::api::http::request::{accepted, admit};
+use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::http::{Route, batch_errors};
+use crate::api::wire::outcome::{self, Submitted};
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "envelope.submit",
@@ -37,31 +34,31 @@ pub(crate) const ROUTES: &[Route] = &[Route {
         "unknown_node",
         "bad_address",
     ],
-    handler: |call| Box::pin(submit(call)),
+    handler: |request| Box::pin(submit(request)),
 }];
 
 const EXPECTED: &str =
     "the canonical bytes of a signed envelope: signer, nonce, not_after, action, signature";
 
-async fn submit(call: Call) -> Result<Answer, Fault> {
-    let read = |json: &super::json::Json| {
-        let bytes = base64url_decode(&params::string(json)?);
-        bytes.ok_or_else(|| Wrong::Expected(format!("in base64url without padding, {EXPECTED}")))
+async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let read = |json: &Json| {
+        let bytes = base64url_decode(&parse::string(json)?);
+        bytes.ok_or_else(|| ParseError::Expected(format!("in base64url without padding, {EXPECTED}")))
     };
-    let bytes = match &call.bytes {
+    let bytes = match &request.bytes {
         Some(bytes) => bytes.to_vec(),
-        None => call.params.required("envelope", read)?,
+        None => request.params.required("envelope", read)?,
     };
-    let envelope = Envelope::from_bytes(&bytes).map_err(|error| Fault::Invalid {
+    let envelope = Envelope::from_bytes(&bytes).map_err(|error| ApiError::Invalid {
         field: "envelope".to_owned(),
         got: format!("{} bytes", bytes.len()),
         expected: format!("{EXPECTED} ({error})"),
     })?;
-    let settled = Settled::signed(&envelope.action);
-    admit(&*call.backend, call.limits, &envelope.action).await?;
-    let receipt = accepted(call.backend.submit_envelope(envelope).await?).map_err(|fault| {
+    let settled = Submitted::signed(&envelope.action);
+    admit(&*request.backend, request.limits, &envelope.action).await?;
+    let receipt = accepted(request.backend.submit_envelope(envelope).await?).map_err(|error| {
         let again = || Envelope::from_bytes(&bytes).ok().map(|envelope| envelope.action);
-        rows::explained(fault, &*call.backend, rows::in_batch, again)
+        batch_errors::locate(error, &*request.backend, batch_errors::in_batch, again)
     })?;
-    outcome::settled(&call, receipt, settled).await
+    outcome::settlement_response(&request, receipt, settled).await
 }

@@ -24,13 +24,13 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
-use super::answer::{Answer, NOW};
-use super::backend::{Backend, Unanswered};
-use super::error::Fault;
-use super::json::Json;
-use super::params::{self, Params, Wrong};
-use super::route::{Access, Body, Methods, Route, optional, schema};
-use super::{Edge, body, query, wire};
+use crate::api::http::params::Params;
+use crate::api::http::parse::{self, ParseError};
+use crate::api::http::response::NOW;
+use crate::api::http::spec::{Access, Body, Methods, optional, schema};
+use crate::api::http::{ApiError, ApiResponse, AppState, Json, Route, body, query};
+use crate::api::wire;
+use crate::backend::{Backend, Unanswered};
 use crate::runtime::events::{EventId, Happened, Heard, Listener};
 use crate::runtime::status;
 
@@ -44,7 +44,7 @@ const QUIET: Duration = Duration::from_secs(15);
 /// Epochs that change are told of no more often.
 const PACE: Duration = Duration::from_secs(1);
 /// Bytes of a piece.
-const PIECE: usize = 64 << 10;
+const CHUNK_BYTES: usize = 64 << 10;
 /// Statements that are read from the ledger at once.
 const READ: u32 = 1000;
 
@@ -66,12 +66,12 @@ pub(crate) const ROUTE: Route = Route {
     ],
     answer: "{}",
     refusals: &[],
-    handler: |_| async { Ok(Answer::from(Value::Null)) }.boxed(),
+    handler: |_| async { Ok(ApiResponse::from(Value::Null)) }.boxed(),
 };
 
 /// What one listener wants.
 #[derive(Debug)]
-struct Wanted {
+struct EventFilter {
     kinds: Vec<Kind>,
     asset: Option<AssetId>,
     epoch: Option<Epoch>,
@@ -100,8 +100,8 @@ const KINDS: [(&str, Kind); 6] = [
     ("epochs", Kind::Epochs),
 ];
 
-fn kinds(given: &Json) -> Result<Vec<Kind>, Wrong> {
-    let text = params::string(given)?;
+fn kinds(given: &Json) -> Result<Vec<Kind>, ParseError> {
+    let text = parse::string(given)?;
     let kind = |name: &str| {
         KINDS
             .iter()
@@ -111,19 +111,25 @@ fn kinds(given: &Json) -> Result<Vec<Kind>, Wrong> {
     let kinds: Option<Vec<Kind>> = text.split(',').map(kind).collect();
     kinds.ok_or_else(|| {
         let names = KINDS.map(|(name, _)| name).join(", ");
-        Wrong::Expected(format!("some of {names}, with commas between them"))
+        ParseError::Expected(format!("some of {names}, with commas between them"))
     })
 }
 
-impl Wanted {
-    fn read(edge: &Edge, request: &Request) -> Result<Wanted, Fault> {
+impl EventFilter {
+    fn read(state: &AppState, request: &Request) -> Result<EventFilter, ApiError> {
         let fields = query::parse(request.uri().query().unwrap_or_default())?;
-        let params = Params::new(&ROUTE, String::new(), fields, edge.limits.epoch_ms)?;
+        let params = Params::new(
+            ROUTE.params,
+            ROUTE.body,
+            String::new(),
+            fields,
+            state.limits.epoch_ms,
+        )?;
         let usual = || KINDS[..5].iter().map(|(_, kind)| *kind).collect();
-        Ok(Wanted {
+        Ok(EventFilter {
             kinds: params.optional("kinds", kinds)?.unwrap_or_else(usual),
-            asset: params.optional("assetId", params::asset)?,
-            epoch: params.optional("epoch", params::epoch)?,
+            asset: params.optional("assetId", parse::asset)?,
+            epoch: params.optional("epoch", parse::epoch)?,
             positions: body::accepts(request.headers(), "text/event-stream"),
         })
     }
@@ -133,11 +139,11 @@ impl Wanted {
     }
 
     fn is_of(&self, epoch: Epoch) -> bool {
-        self.epoch.is_none_or(|wanted| wanted == epoch)
+        self.epoch.is_none_or(|filter| filter == epoch)
     }
 
     fn has(&self, asset: &AssetId) -> bool {
-        self.asset.as_ref().is_none_or(|wanted| wanted == asset)
+        self.asset.as_ref().is_none_or(|filter| filter == asset)
     }
 }
 
@@ -148,50 +154,50 @@ fn last(headers: &HeaderMap) -> Option<EventId> {
 }
 
 /// Answers `GET /api/events`.
-pub(super) async fn serve(State(edge): State<Edge>, request: Request) -> Response {
-    let begun = Instant::now();
-    let response = match Wanted::read(&edge, &request) {
-        Ok(wanted) => listen(&edge, wanted, last(request.headers())),
-        Err(fault) => edge.fault(&fault),
+pub(crate) async fn serve(State(state): State<AppState>, request: Request) -> Response {
+    let started = Instant::now();
+    let response = match EventFilter::read(&state, &request) {
+        Ok(filter) => listen(&state, filter, last(request.headers())),
+        Err(error) => state.error_response(&error),
     };
     let status = response.status().as_u16();
-    edge.metrics.answered(ROUTE.name, status, begun.elapsed());
+    state.metrics.answered(ROUTE.name, status, started.elapsed());
     response
 }
 
-fn listen(edge: &Edge, wanted: Wanted, after: Option<EventId>) -> Response {
-    let events = edge.backend.events();
+fn listen(state: &AppState, filter: EventFilter, after: Option<EventId>) -> Response {
+    let events = state.backend.events();
     let listener = after.map_or_else(|| events.listen(None), |after| events.resume(after));
-    let (out, pieces) = mpsc::channel(0);
-    let telling = Teller {
-        backend: Arc::clone(&edge.backend),
-        wanted,
+    let (out, chunks) = mpsc::channel(0);
+    let writer = EventWriter {
+        backend: Arc::clone(&state.backend),
+        filter,
         out,
         text: String::new(),
         last_event: 0,
         written: Instant::now(),
         changed: None,
-        told: Instant::now(),
+        epochs_sent: Instant::now(),
     };
     // Whoever takes the pieces also has them written.
-    let telling = telling.tell(listener).into_stream();
-    let end = telling.filter_map(|_| std::future::ready(None));
-    let pieces = stream::select(pieces, end).map(Ok::<Bytes, std::convert::Infallible>);
-    let mut response = Response::new(Content::from_stream(pieces));
+    let writer = writer.run(listener).into_stream();
+    let end = writer.filter_map(|_| std::future::ready(None));
+    let chunks = stream::select(chunks, end).map(Ok::<Bytes, std::convert::Infallible>);
+    let mut response = Response::new(Content::from_stream(chunks));
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    headers.insert(NOW, HeaderValue::from(edge.now().get()));
+    headers.insert(NOW, HeaderValue::from(state.now().get()));
     response
 }
 
 /// Nobody takes what is written.
-struct Gone;
+struct Disconnected;
 
 /// Writes what one listener hears.
-struct Teller {
+struct EventWriter {
     backend: Arc<dyn Backend>,
-    wanted: Wanted,
+    filter: EventFilter,
     out: mpsc::Sender<Bytes>,
     text: String,
     /// Where the last event begins in `text`.
@@ -201,11 +207,11 @@ struct Teller {
     /// The first and the last epoch that changed and weren't told of.
     changed: Option<(Epoch, Epoch)>,
     /// When epochs were last told of.
-    told: Instant,
+    epochs_sent: Instant,
 }
 
-impl Teller {
-    async fn tell(mut self, mut listener: Listener) -> Result<(), Gone> {
+impl EventWriter {
+    async fn run(mut self, mut listener: Listener) -> Result<(), Disconnected> {
         let status = self.backend.status();
         self.event(
             Kind::Leader,
@@ -215,11 +221,11 @@ impl Teller {
             self.event(Kind::Alarm, &json!({ "message": message }));
         }
         // The books of such a node aren't to be believed.
-        let mut is_wrong = !status.alarms.is_empty();
-        self.hand_on(listener.id()).await?;
+        let mut has_alarm = !status.alarms.is_empty();
+        self.flush(listener.id()).await?;
         self.check_position(&mut listener).await?;
         loop {
-            let due = self.changed.map(|_| self.told + PACE);
+            let due = self.changed.map(|_| self.epochs_sent + PACE);
             let quiet = self.written + QUIET;
             let heard = timeout_at(due.unwrap_or(quiet).min(quiet), listener.next()).await;
             match heard {
@@ -232,33 +238,33 @@ impl Teller {
                     self.event(Kind::Leader, &json!({ "leader": leader, "term": term }));
                 }
                 Ok(Some(Heard::Happened(Happened::Alarm(message)))) => {
-                    is_wrong = true;
+                    has_alarm = true;
                     self.event(Kind::Alarm, &json!({ "message": message }));
                 }
                 Ok(Some(Heard::Happened(Happened::Applied(applied)))) => {
-                    if !is_wrong {
+                    if !has_alarm {
                         self.entry(&applied).await?;
                     }
                 }
             }
-            if self.told.elapsed() >= PACE
+            if self.epochs_sent.elapsed() >= PACE
                 && let Some((first, last)) = self.changed.take()
             {
                 self.event(Kind::Epochs, &json!({ "first": first, "last": last }));
-                self.told = Instant::now();
+                self.epochs_sent = Instant::now();
             }
             if !self.text.is_empty() || self.written.elapsed() >= QUIET {
-                self.hand_on(listener.id()).await?;
+                self.flush(listener.id()).await?;
             }
         }
     }
 
     /// A client may know more than this node does. If it knows more than the cluster has committed, its history was rolled back.
-    async fn check_position(&mut self, listener: &mut Listener) -> Result<(), Gone> {
+    async fn check_position(&mut self, listener: &mut Listener) -> Result<(), Disconnected> {
         let position = listener.position();
         while position > self.backend.glance().applied {
             match self.backend.barrier().await {
-                Err(Unanswered::NoLeader) => self.hand_on(listener.id()).await?,
+                Err(Unanswered::NoLeader) => self.flush(listener.id()).await?,
                 Ok(()) if position > self.backend.glance().applied => {
                     listener.skip();
                     break;
@@ -270,7 +276,7 @@ impl Teller {
     }
 
     fn event(&mut self, kind: Kind, data: &impl Serialize) {
-        if kind != Kind::Gap && !self.wanted.wants(kind) {
+        if kind != Kind::Gap && !self.filter.wants(kind) {
             return;
         }
         let name = KINDS
@@ -284,10 +290,10 @@ impl Teller {
     }
 
     /// Sends all that is written, with `id` as the id of its last event.
-    async fn hand_on(&mut self, id: EventId) -> Result<(), Gone> {
+    async fn flush(&mut self, id: EventId) -> Result<(), Disconnected> {
         let mut text = std::mem::take(&mut self.text);
         // Without its blank line the last event takes another field.
-        if text.pop().is_none() && self.wanted.positions {
+        if text.pop().is_none() && self.filter.positions {
             text = format!("event: position\ndata: {}\n", json!({ "applied": id.index }));
         }
         text.push_str(&format!("id: {id}\n\n"));
@@ -295,8 +301,8 @@ impl Teller {
     }
 
     /// Sends a piece of a long entry. The last event stays behind: it may have to carry the id.
-    async fn give(&mut self) -> Result<(), Gone> {
-        if self.last_event < PIECE {
+    async fn flush_if_full(&mut self) -> Result<(), Disconnected> {
+        if self.last_event < CHUNK_BYTES {
             return Ok(());
         }
         let last = self.text.split_off(self.last_event);
@@ -304,13 +310,13 @@ impl Teller {
         self.send(text).await
     }
 
-    async fn send(&mut self, text: String) -> Result<(), Gone> {
+    async fn send(&mut self, text: String) -> Result<(), Disconnected> {
         self.last_event = 0;
         self.written = Instant::now();
-        self.out.send(text.into()).await.map_err(|_| Gone)
+        self.out.send(text.into()).await.map_err(|_| Disconnected)
     }
 
-    async fn entry(&mut self, applied: &Applied) -> Result<(), Gone> {
+    async fn entry(&mut self, applied: &Applied) -> Result<(), Disconnected> {
         for event in &applied.events {
             match event {
                 Event::Booked { statement } => {
@@ -325,7 +331,7 @@ impl Teller {
                     ..
                 } => {
                     self.touch(*epoch);
-                    if self.wanted.wants(Kind::Statement) && self.wanted.is_of(*epoch) {
+                    if self.filter.wants(Kind::Statement) && self.filter.is_of(*epoch) {
                         self.batch(*epoch, *index, *first, *count).await?;
                     }
                 }
@@ -338,7 +344,7 @@ impl Teller {
                 }
                 _ => {}
             }
-            self.give().await?;
+            self.flush_if_full().await?;
         }
         if let Some(block) = applied.certified.last() {
             self.event(Kind::Certificate, &json!({ "block": block }));
@@ -347,23 +353,23 @@ impl Teller {
     }
 
     fn touch(&mut self, epoch: Epoch) {
-        if self.wanted.wants(Kind::Epochs) {
+        if self.filter.wants(Kind::Epochs) {
             let (first, last) = self.changed.unwrap_or((epoch, epoch));
             self.changed = Some((first.min(epoch), last.max(epoch)));
         }
     }
 
     fn statement(&mut self, statement: &Statement) {
-        if self.wanted.wants(Kind::Statement)
-            && self.wanted.is_of(statement.epoch)
-            && (self.wanted.has(&statement.from) || self.wanted.has(&statement.to))
+        if self.filter.wants(Kind::Statement)
+            && self.filter.is_of(statement.epoch)
+            && (self.filter.has(&statement.from) || self.filter.has(&statement.to))
         {
             self.event(Kind::Statement, &wire::statement(statement));
         }
     }
 
     fn seal(&mut self, seal: &Seal, digest: &ledger::Digest, block: u64) {
-        if self.wanted.wants(Kind::Seal) && self.wanted.is_of(seal.epoch) && self.wanted.has(&seal.asset) {
+        if self.filter.wants(Kind::Seal) && self.filter.is_of(seal.epoch) && self.filter.has(&seal.asset) {
             let data = json!({
                 "assetId": seal.asset, "epoch": seal.epoch, "version": seal.version, "digest": digest, "block": block,
                 "in": seal.energy_in, "out": seal.energy_out,
@@ -373,7 +379,7 @@ impl Teller {
     }
 
     /// The statements of a packed batch, which the ledger has.
-    async fn batch(&mut self, epoch: Epoch, index: u64, first: u32, count: u32) -> Result<(), Gone> {
+    async fn batch(&mut self, epoch: Epoch, index: u64, first: u32, count: u32) -> Result<(), Disconnected> {
         let end = first.saturating_add(count);
         for begin in (first..end).step_by(READ as usize) {
             let some = READ.min(end - begin);
@@ -390,7 +396,7 @@ impl Teller {
             for statement in &statements {
                 self.statement(statement);
             }
-            self.give().await?;
+            self.flush_if_full().await?;
         }
         Ok(())
     }

@@ -13,26 +13,25 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use serde_json::json;
 
-use super::error::Fault;
-use super::{Edge, answer, browser};
+use crate::api::http::AppState;
 use crate::fault_injection::Order;
 use crate::runtime::listen::From;
 
 /// Where it is served.
-pub(super) const PATH: &str = "/api/break";
+pub(crate) const PATH: &str = "/api/break";
 
 /// What is broken.
-pub(super) async fn look(
-    State(edge): State<Edge>,
+pub(crate) async fn list(
+    State(state): State<AppState>,
     from: Option<Extension<From>>,
     headers: HeaderMap,
 ) -> Response {
-    ask(&edge, from, &headers, Ok(None)).await
+    handle(&state, from, &headers, Ok(None)).await
 }
 
 /// Breaks or mends a node, or the link between two.
-pub(super) async fn order(
-    State(edge): State<Edge>,
+pub(crate) async fn inject(
+    State(state): State<AppState>,
     from: Option<Extension<From>>,
     headers: HeaderMap,
     order: Result<Json<Order>, JsonRejection>,
@@ -40,57 +39,57 @@ pub(super) async fn order(
     let expected = "{\"node\": 2, \"harm\": …}, with one of cut, deaf, mute, slow, wrong, stop, kill, mend; and \"other\": 3 for the \
                     link to that node alone";
     let order = order.map(|Json(order)| Some(order));
-    let order = order.map_err(|_| Fault::Invalid {
+    let order = order.map_err(|_| ApiError::Invalid {
         field: "body".to_owned(),
         got: "something else".to_owned(),
         expected: expected.to_owned(),
     });
-    ask(&edge, from, &headers, order).await
+    handle(&state, from, &headers, order).await
 }
 
-async fn ask(
-    edge: &Edge,
+async fn handle(
+    state: &AppState,
     from: Option<Extension<From>>,
     headers: &HeaderMap,
-    order: Result<Option<Order>, Fault>,
+    order: Result<Option<Order>, ApiError>,
 ) -> Response {
     let from = from.as_ref().map_or("", |Extension(From(from))| from);
-    match answered(edge, from, headers, order).await {
+    match forward(state, from, headers, order).await {
         Ok(broken) => broken,
-        Err(fault) => edge.fault(&fault),
+        Err(error) => state.error_response(&error),
     }
 }
 
-async fn answered(
-    edge: &Edge,
+async fn forward(
+    state: &AppState,
     from: &str,
     headers: &HeaderMap,
-    order: Result<Option<Order>, Fault>,
-) -> Result<Response, Fault> {
-    let refused = |why: &str| Fault::Unbreakable { why: why.to_owned() };
-    browser::may_write(headers)?;
-    if !is_here(from) || !is_named_here(headers) {
+    order: Result<Option<Order>, ApiError>,
+) -> Result<Response, ApiError> {
+    let refused = |why: &str| ApiError::Unbreakable { why: why.to_owned() };
+    csrf::may_write(headers)?;
+    if !is_loopback(from) || !has_loopback_host(headers) {
         return Err(refused(
             "only from this machine, and under one of its own names, as 127.0.0.1",
         ));
     }
-    let Some(parent) = edge.backend.parent() else {
+    let Some(parent) = state.backend.parent() else {
         return Err(refused(
             "only a development cluster that `gridseal up` started can be broken on purpose",
         ));
     };
     let broken = parent.ask(order?).await.map_err(|why| refused(&why))?;
-    let body = json!({ "nodes": broken.nodes, "links": broken.links, "here": edge.backend.status().node });
-    Ok(answer::json(StatusCode::OK, body, edge.now()))
+    let body = json!({ "nodes": broken.nodes, "links": broken.links, "here": state.backend.status().node });
+    Ok(response::json(StatusCode::OK, body, state.now()))
 }
 
-fn is_here(from: &str) -> bool {
+fn is_loopback(from: &str) -> bool {
     from.parse::<SocketAddr>()
         .is_ok_and(|from| from.ip().to_canonical().is_loopback())
 }
 
 /// Whether the request names this machine by a name that nobody else can point at it.
-fn is_named_here(headers: &HeaderMap) -> bool {
+fn has_loopback_host(headers: &HeaderMap) -> bool {
     let host = headers
         .get(HOST)
         .and_then(|host| host.to_str().ok())
@@ -125,16 +124,16 @@ mod tests {
             ("0.0.0.0:3000", false),
         ] {
             let headers = HeaderMap::from_iter([(HOST, host.parse().expect("a value"))]);
-            assert_eq!(is_named_here(&headers), is, "{host}");
+            assert_eq!(has_loopback_host(&headers), is, "{host}");
         }
-        assert!(!is_named_here(&HeaderMap::new()));
+        assert!(!has_loopback_host(&HeaderMap::new()));
         for (from, is) in [
             ("127.0.0.1:5", true),
             ("[::ffff:127.0.0.1]:5", true),
             ("192.168.1.7:5", false),
             ("", false),
         ] {
-            assert_eq!(is_here(from), is, "{from}");
+            assert_eq!(is_loopback(from), is, "{from}");
         }
     }
 }

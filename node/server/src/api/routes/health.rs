@@ -9,9 +9,8 @@ use axum::response::{IntoResponse, Response};
 use ledger::NodeId;
 use serde_json::json;
 
-use super::Edge;
-use super::answer::{self, NOW};
-use super::backend::{Health, NodeStatus, Unanswered};
+use crate::api::http::response::NOW;
+use crate::backend::{Health, NodeStatus, Unanswered};
 use crate::metrics::prometheus_text;
 use crate::runtime::status::Glance;
 
@@ -58,47 +57,46 @@ fn no_majority(voters: &[NodeId], silent_for: Duration) -> String {
 }
 
 /// The process lives.
-pub(crate) async fn healthz(State(edge): State<Edge>) -> Response {
-    answer::json(StatusCode::OK, json!({ "alive": true }), edge.now())
+pub(crate) async fn healthz(State(state): State<AppState>) -> Response {
+    response::json(StatusCode::OK, json!({ "alive": true }), state.now())
 }
 
 /// The node can take work: it has a leader, has applied the genesis and what was committed when it started, and has no alarm.
-pub(crate) async fn readyz(State(edge): State<Edge>) -> Response {
+pub(crate) async fn readyz(State(state): State<AppState>) -> Response {
     let missing = missing(
-        &edge.backend.status(),
-        &edge.backend.glance(),
-        &edge.backend.health(),
+        &state.backend.status(),
+        &state.backend.glance(),
+        &state.backend.health(),
     );
     let status = if missing.is_empty() {
         StatusCode::OK
     } else {
         StatusCode::SERVICE_UNAVAILABLE
     };
-    answer::json(
+    response::json(
         status,
         json!({ "ready": missing.is_empty(), "missing": missing }),
-        edge.now(),
+        state.now(),
     )
 }
 
 /// The metrics as OpenMetrics, or in Prometheus's text format (which `promtool` reads) for a client whose `Accept` doesn't name OpenMetrics.
-pub(crate) async fn metrics(State(edge): State<Edge>, headers: HeaderMap) -> Response {
+pub(crate) async fn metrics(State(state): State<AppState>, headers: HeaderMap) -> Response {
     let ready = missing(
-        &edge.backend.status(),
-        &edge.backend.glance(),
-        &edge.backend.health(),
+        &state.backend.status(),
+        &state.backend.glance(),
+        &state.backend.health(),
     )
     .is_empty();
-    let text = edge.metrics.text(&*edge.backend, ready);
-    let (kind, text) = match !headers.contains_key(ACCEPT)
-        || super::body::accepts(&headers, "application/openmetrics-text")
-    {
-        true => ("application/openmetrics-text; version=1.0.0; charset=utf-8", text),
-        false => ("text/plain; version=0.0.4; charset=utf-8", prometheus_text(&text)),
-    };
+    let text = state.metrics.text(&*state.backend, ready);
+    let (kind, text) =
+        match !headers.contains_key(ACCEPT) || body::accepts(&headers, "application/openmetrics-text") {
+            true => ("application/openmetrics-text; version=1.0.0; charset=utf-8", text),
+            false => ("text/plain; version=0.0.4; charset=utf-8", prometheus_text(&text)),
+        };
     let kind = HeaderValue::from_static(kind);
     (
-        [(CONTENT_TYPE, kind), (NOW, HeaderValue::from(edge.now().get()))],
+        [(CONTENT_TYPE, kind), (NOW, HeaderValue::from(state.now().get()))],
         text,
     )
         .into_response()

@@ -3,14 +3,12 @@
 use ledger::Action;
 use ledger::model::contract::ContractId;
 
-use super::answer::Answer;
-use super::call::{Call, known};
-use super::error::Fault;
-use super::json::Json;
-use super::paging::{LIMIT, OFFSET, Page};
-use super::params::{self, Wrong, list};
-use super::route::{Access, Body, EPOCH, Methods, Route, VALID_FROM, required, schema};
-use super::{outcome, wire};
+use crate::api::http::paging::{LIMIT, OFFSET};
+use crate::api::http::parse::{self, ParseError, list};
+use crate::api::http::request::require_asset;
+use crate::api::http::spec::{Access, Body, EPOCH, Methods, VALID_FROM, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route};
+use crate::api::wire::{self, outcome};
 
 const ANSWER: &str = r##"{"type":"array","items":{"$ref":"#/components/schemas/Contract"}}"##;
 
@@ -24,7 +22,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[required("assetId", schema::ID, "the asset"), EPOCH, OFFSET, LIMIT],
         answer: ANSWER,
         refusals: &[],
-        handler: |call| Box::pin(get(call)),
+        handler: |request| Box::pin(get(request)),
     },
     Route {
         name: "meritorder.set",
@@ -48,19 +46,19 @@ pub(crate) const ROUTES: &[Route] = &[
             "repeated_contract",
             "rules_too_old",
         ],
-        handler: |call| Box::pin(set(call)),
+        handler: |request| Box::pin(set(request)),
     },
 ];
 
-async fn get(call: Call) -> Result<Answer, Fault> {
-    let asset = call.params.required("assetId", params::asset)?;
-    let page = Page::asked(&call.params)?;
-    let epoch = call.params.terms_of()?;
-    known(&call.ledger(), &asset)?;
-    let epoch = epoch.unwrap_or_else(|| call.ledger().epoch_now());
-    let order = call.ledger_at(epoch).await?.order_in(epoch);
-    Ok(Answer::written(0, move |out| {
-        let contracts = call.ledger().list_contracts_of(&asset).by_rank(order);
+async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset = request.params.required("assetId", parse::asset)?;
+    let page = Page::from_params(&request.params)?;
+    let epoch = request.params.terms_of()?;
+    require_asset(&request.ledger(), &asset)?;
+    let epoch = epoch.unwrap_or_else(|| request.ledger().epoch_now());
+    let order = request.ledger_at(epoch).await?.order_in(epoch);
+    Ok(ApiResponse::streamed(0, move |out| {
+        let contracts = request.ledger().list_contracts_of(&asset).by_rank(order);
         out.list(page, contracts.len(), move |out, place| {
             out.item(&wire::listed(&contracts, place, epoch));
         })
@@ -68,24 +66,24 @@ async fn get(call: Call) -> Result<Answer, Fault> {
 }
 
 /// EAF's clients send whole contracts; what counts is which.
-fn named(json: &Json) -> Result<ContractId, Wrong> {
+fn named(json: &Json) -> Result<ContractId, ParseError> {
     const WHAT: &str = "a contract id, or a contract with its `contractId`";
     match json {
         Json::Object(fields) => match fields.get("contractId") {
-            Some(id) => params::contract(id),
-            None => Err(Wrong::Expected(WHAT.to_owned())),
+            Some(id) => parse::contract(id),
+            None => Err(ParseError::Expected(WHAT.to_owned())),
         },
-        Json::Text(_) | Json::Number(_) => params::contract(json),
-        _ => Err(Wrong::Expected(WHAT.to_owned())),
+        Json::Text(_) | Json::Number(_) => parse::contract(json),
+        _ => Err(ParseError::Expected(WHAT.to_owned())),
     }
 }
 
-async fn set(call: Call) -> Result<Answer, Fault> {
-    let asset = call.params.required("assetId", params::asset)?;
-    let contracts = call
+async fn set(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset = request.params.required("assetId", parse::asset)?;
+    let contracts = request
         .params
         .required("mol", list("a list of contracts or contract ids", named))?;
-    let action = match call.params.valid_from()? {
+    let action = match request.params.valid_from()? {
         None => Action::SetMeritOrder { asset, contracts },
         Some(valid_from) => Action::SetMeritOrderFrom {
             asset,
@@ -93,6 +91,6 @@ async fn set(call: Call) -> Result<Answer, Fault> {
             valid_from,
         },
     };
-    let receipt = call.submit(action).await?;
-    outcome::answer(&call, receipt).await
+    let receipt = request.submit(action).await?;
+    outcome::response(&request, receipt).await
 }

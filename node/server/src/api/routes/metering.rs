@@ -8,15 +8,10 @@ use ledger::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
 use ledger::{Action, AssetId, Ledger, Timestamp, Wh};
 use serde_json::{Value, json};
 
-use super::answer::Answer;
-use super::asset::sought;
-use super::backend::Unanswered;
-use super::call::Call;
-use super::epochs;
-use super::error::Fault;
-use super::params;
-use super::route::{Access, Body, Methods, Route, optional, required, schema};
-use super::{outcome, rows, wire};
+use super::asset::search_pattern;
+use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::api::wire;
 
 /// Meters in one answer.
 const NEWEST: usize = 50;
@@ -49,7 +44,7 @@ pub(crate) const ROUTES: &[Route] = &[
             "rules_too_old",
             "archive_busy",
         ],
-        handler: |call| Box::pin(update(call)),
+        handler: |request| Box::pin(update(request)),
     },
     Route {
         name: "metering.lastReading",
@@ -60,7 +55,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[required("meterId", schema::ID, "the meter")],
         answer: r##"{"oneOf":[{"$ref":"#/components/schemas/CounterReading"},{"type":"null"}]}"##,
         refusals: &[],
-        handler: |call| Box::pin(last(call)),
+        handler: |request| Box::pin(last(request)),
     },
     Route {
         name: "metering.assets",
@@ -75,7 +70,7 @@ pub(crate) const ROUTES: &[Route] = &[
         )],
         answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/CounterReading"}}"##,
         refusals: &[],
-        handler: |call| Box::pin(assets(call)),
+        handler: |request| Box::pin(assets(request)),
     },
 ];
 
@@ -108,59 +103,62 @@ fn stage(ledger: &Ledger, asked: &Action, most_archived: usize) -> Option<Action
     })
 }
 
-async fn update(call: Call) -> Result<Answer, Fault> {
-    let params = &call.params;
+async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let params = &request.params;
     let asked = Action::UpdateReading {
-        meter: params.required("meterId", params::asset)?,
+        meter: params.required("meterId", parse::asset)?,
         time: params.optional("time", epochs::moment)?,
-        reading: params.required("reading", params::energy)?,
+        reading: params.required("reading", parse::energy)?,
         stage: false,
     };
     // Another node may have taken down the last one.
-    call.backend.barrier().await?;
+    request.backend.barrier().await?;
     let mut most_archived = usize::MAX;
     loop {
-        let stage = stage(&call.ledger(), &asked, most_archived);
+        let stage = stage(&request.ledger(), &asked, most_archived);
         let submitted = match &stage {
-            Some(stage) => call.submit_besides(stage.clone()).await,
-            None => call.submit(asked.clone()).await,
+            Some(stage) => request.submit_without_key(stage.clone()).await,
+            None => request.submit(asked.clone()).await,
         };
         match submitted {
             Ok(_) if stage.is_some() => {}
-            Ok(receipt) => return outcome::answer(&call, receipt).await,
-            Err(Fault::Unanswered(Unanswered::TooManyArchived { most, .. })) if most < most_archived => {
+            Ok(receipt) => return outcome::response(&request, receipt).await,
+            Err(ApiError::Unanswered(Unanswered::TooManyArchived { most, .. })) if most < most_archived => {
                 most_archived = most;
             }
-            Err(fault) => {
-                return Err(rows::explained(fault, &*call.backend, rows::alone, || {
-                    Some(asked)
-                }));
+            Err(error) => {
+                return Err(batch_errors::locate(
+                    error,
+                    &*request.backend,
+                    batch_errors::single,
+                    || Some(asked),
+                ));
             }
         }
     }
 }
 
-async fn last(call: Call) -> Result<Answer, Fault> {
-    let meter = call.params.required("meterId", params::asset)?;
-    let ledger = call.ledger();
+async fn last(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let meter = request.params.required("meterId", parse::asset)?;
+    let ledger = request.ledger();
     let last = ledger.last_reading(&meter);
     Ok(json!(last.map(|last| wire::reading(&meter, last, !last.stage))).into())
 }
 
-async fn assets(call: Call) -> Result<Answer, Fault> {
-    let sought = sought(&call.params)?;
-    let ledger = call.ledger();
-    let is_meant = |meter: &AssetId| {
-        sought
+async fn assets(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let search_pattern = search_pattern(&request.params)?;
+    let ledger = request.ledger();
+    let is_match = |meter: &AssetId| {
+        search_pattern
             .as_ref()
             .is_none_or(|(q, pattern)| q == meter.as_str() || pattern.is_match(meter.as_str()))
     };
     let mut found: Vec<(&AssetId, &Reading)> =
-        ledger.readings().filter(|(meter, _)| is_meant(meter)).collect();
+        ledger.readings().filter(|(meter, _)| is_match(meter)).collect();
     found.sort_by_key(|(meter, reading)| (std::cmp::Reverse(reading.time), *meter));
     found.truncate(NEWEST);
-    let shown = found
+    let visible = found
         .into_iter()
         .map(|(meter, reading)| wire::reading(meter, reading, !reading.stage));
-    Ok(Value::from_iter(shown).into())
+    Ok(Value::from_iter(visible).into())
 }

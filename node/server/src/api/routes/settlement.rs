@@ -4,11 +4,9 @@
 
 use serde_json::{Map, Value};
 
-use super::answer::Answer;
-use super::call::Call;
-use super::error::Fault;
-use super::params::{rounded, whole};
-use super::route::{Access, Body, Methods, Route, required, schema};
+use crate::api::http::Route;
+use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::wire;
 use ledger::base::units::MAX_SETTLEMENT;
 use ledger::model::statement::LABELS_OF_READINGS;
 use ledger::model::tariff;
@@ -31,26 +29,26 @@ pub(crate) const ROUTES: &[Route] = &[Route {
     ],
     answer: r##"{"$ref":"#/components/schemas/Tariffs"}"##,
     refusals: &[],
-    handler: |call| Box::pin(retrieve(call)),
+    handler: |request| Box::pin(retrieve(request)),
 }];
 
-async fn retrieve(call: Call) -> Result<Answer, Fault> {
-    let consumption = call
+async fn retrieve(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let consumption = request
         .params
         .required("consumption", rounded(-MAX_SETTLEMENT, MAX_SETTLEMENT))?;
-    let start = call.params.required("startTime", whole(0, LATEST))?;
-    let end = call.params.required("endTime", whole(0, LATEST))?;
+    let start = request.params.required("startTime", whole(0, LATEST))?;
+    let end = request.params.required("endTime", whole(0, LATEST))?;
     if end <= start {
-        return Err(call.params.invalid("endTime", "a time after startTime"));
+        return Err(request.params.invalid("endTime", "a time after startTime"));
     }
     let consumption = i128::from(consumption);
     let split = tariff::split(consumption, start.unsigned_abs(), end.unsigned_abs());
     let mut body = Map::new();
     for (label, share) in LABELS_OF_READINGS.iter().zip(split) {
         if share != 0 {
-            body.insert(label.to_string(), super::wire::sum(share));
+            body.insert(label.to_string(), wire::sum(share));
         }
     }
-    body.insert("co2eq".to_owned(), super::wire::sum(tariff::co2(consumption)));
+    body.insert("co2eq".to_owned(), wire::sum(tariff::co2(consumption)));
     Ok(Value::Object(body).into())
 }

@@ -22,11 +22,10 @@ use ledger::{Action, Envelope, Outcome};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep};
 
-use super::answer::NOW;
-use super::backend::Receipt;
-use super::call::{accepted, admit};
-use super::error::Fault;
-use super::{Edge, ids, rows};
+use crate::api::http::request::{accepted, admit};
+use crate::api::http::response::NOW;
+use crate::api::http::{ApiError, AppState, batch_errors, ids};
+use crate::backend::Receipt;
 use crate::base::stream_protocol::{self, Frame, PROTOCOL, Question, Reply};
 use crate::runtime::listen::SILENCE;
 
@@ -40,15 +39,15 @@ const READ: usize = 64 << 10;
 const SLOWEST: usize = 64 << 10;
 
 /// Answers `GET /api/stream`.
-pub(super) async fn open(State(edge): State<Edge>, mut request: Request) -> Response {
+pub(crate) async fn open(State(state): State<AppState>, mut request: Request) -> Response {
     if request.method() != Method::GET || !wants_stream(request.headers()) {
-        return edge.fault(&Fault::NoUpgrade);
+        return state.error_response(&ApiError::NoUpgrade);
     }
     let upgrade = hyper::upgrade::on(&mut request);
-    let now = HeaderValue::from(edge.now().get());
+    let now = HeaderValue::from(state.now().get());
     tokio::spawn(async move {
         let served = match upgrade.await {
-            Ok(upgraded) => serve(edge, TokioIo::new(upgraded)).await,
+            Ok(upgraded) => serve(state, TokioIo::new(upgraded)).await,
             Err(error) => Err(io::Error::other(error)),
         };
         if let Err(error) = served {
@@ -65,20 +64,20 @@ pub(super) async fn open(State(edge): State<Edge>, mut request: Request) -> Resp
 }
 
 fn wants_stream(headers: &HeaderMap) -> bool {
-    let wanted = headers.get(UPGRADE).and_then(|value| value.to_str().ok());
-    wanted.is_some_and(|wanted| wanted.trim().eq_ignore_ascii_case(PROTOCOL))
+    let filter = headers.get(UPGRADE).and_then(|value| value.to_str().ok());
+    filter.is_some_and(|filter| filter.trim().eq_ignore_ascii_case(PROTOCOL))
 }
 
 /// What became of one question: its number, its bytes, and the answer.
-type Answered = (u64, usize, Reply);
+type Completed = (u64, usize, Reply);
 
 /// One connection.
 struct Connection<S> {
-    edge: Edge,
+    state: AppState,
     io: S,
     inbox: BytesMut,
     outbox: BytesMut,
-    open: FuturesUnordered<BoxFuture<'static, Answered>>,
+    open: FuturesUnordered<BoxFuture<'static, Completed>>,
     /// Bytes of the open questions.
     open_bytes: usize,
     /// No question follows: the client has closed its side, or sent what is no frame.
@@ -93,9 +92,9 @@ struct Connection<S> {
 ///
 /// # Errors
 /// What broke the connection.
-pub(super) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(edge: Edge, io: S) -> io::Result<()> {
+pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(state: AppState, io: S) -> io::Result<()> {
     let mut connection = Connection {
-        edge,
+        state,
         io,
         inbox: BytesMut::new(),
         outbox: BytesMut::new(),
@@ -124,23 +123,23 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             }
             // Round again as long as this made room for what was left lying; else something that was just polled
             // will wake this task.
-            if starved || !self.has_room() {
+            if starved || !self.has_capacity() {
                 let silent = self.silence.as_mut().poll(cx);
                 return silent.map(|()| Err(io::ErrorKind::TimedOut.into()));
             }
         }
     }
 
-    fn has_room(&self) -> bool {
+    fn has_capacity(&self) -> bool {
         self.open.len() < WINDOW
             && self.outbox.len() < UNREAD
-            && self.open_bytes < 2 * self.edge.limits.body_bytes
+            && self.open_bytes < 2 * self.state.limits.body_bytes
     }
 
     /// Takes questions while there is room; whether it ran out of them.
     fn poll_questions(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
-        while !self.last && self.has_room() {
-            match stream_protocol::take(&mut self.inbox, self.edge.limits.body_bytes) {
+        while !self.last && self.has_capacity() {
+            match stream_protocol::take(&mut self.inbox, self.state.limits.body_bytes) {
                 Ok(Some(frame)) => self.ask(frame),
                 Ok(None) => {
                     self.inbox.reserve(READ);
@@ -151,10 +150,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                     }
                 }
                 Err(no_frame) => {
-                    let fault = Fault::Frame {
+                    let error = ApiError::Frame {
                         message: no_frame.to_string(),
                     };
-                    failed(&self.edge, &fault).put(0, &mut self.outbox);
+                    failed(&self.state, &error).put(0, &mut self.outbox);
                     self.last = true;
                 }
             }
@@ -174,26 +173,26 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     fn ask(&mut self, frame: Frame) {
         let (number, bytes) = (frame.number, frame.content.len());
         let Some(question) = Question::read(frame) else {
-            let fault = Fault::Frame {
+            let error = ApiError::Frame {
                 message: "neither settlements nor an envelope".to_owned(),
             };
-            failed(&self.edge, &fault).put(number, &mut self.outbox);
+            failed(&self.state, &error).put(number, &mut self.outbox);
             self.last = true;
             return;
         };
         self.open_bytes += bytes;
-        let edge = self.edge.clone();
+        let state = self.state.clone();
         self.open.push(Box::pin(async move {
-            let begun = Instant::now();
+            let started = Instant::now();
             let (name, result) = match question {
-                Question::Settle { nonce, action } => ("stream.settle", settle(&edge, nonce, &action).await),
-                Question::Envelope(bytes) => ("stream.envelope", envelope(&edge, &bytes).await),
+                Question::Settle { nonce, action } => ("stream.settle", settle(&state, nonce, &action).await),
+                Question::Envelope(bytes) => ("stream.envelope", envelope(&state, &bytes).await),
             };
             let (status, reply) = match result {
                 Ok(receipt) => (StatusCode::OK, done(&receipt)),
-                Err(fault) => (fault.status().0, failed(&edge, &fault)),
+                Err(error) => (error.status().0, failed(&state, &error)),
             };
-            edge.metrics.answered(name, status.as_u16(), begun.elapsed());
+            state.metrics.answered(name, status.as_u16(), started.elapsed());
             (number, bytes, reply)
         }));
     }
@@ -214,16 +213,16 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 }
 
-async fn settle(edge: &Edge, nonce: Option<ledger::Nonce>, bytes: &[u8]) -> Result<Receipt, Fault> {
+async fn settle(state: &AppState, nonce: Option<ledger::Nonce>, bytes: &[u8]) -> Result<Receipt, ApiError> {
     let mut action = Action::from_bytes(bytes)
         .map_err(|error| malformed("settlements", bytes, &format!("a canonical Settle ({error})")))?;
     match &mut action {
         Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
-            bounded(edge, settlements.len())?;
-            ids::tidy_meters(&*edge.backend, settlements).await?;
+            bounded(state, settlements.len())?;
+            ids::normalize_meters(&*state.backend, settlements).await?;
         }
         Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
-            bounded(edge, batch.rows.len())?
+            bounded(state, batch.rows.len())?
         }
         _ => {
             return Err(malformed(
@@ -233,41 +232,41 @@ async fn settle(edge: &Edge, nonce: Option<ledger::Nonce>, bytes: &[u8]) -> Resu
             ));
         }
     }
-    admit(&*edge.backend, edge.limits, &action).await?;
-    accepted(edge.backend.submit(action, nonce).await?)
-        .map_err(|fault| explained(fault, edge, || Action::from_bytes(bytes).ok()))
+    admit(&*state.backend, state.limits, &action).await?;
+    accepted(state.backend.submit(action, nonce).await?)
+        .map_err(|error| locate(error, state, || Action::from_bytes(bytes).ok()))
 }
 
-fn explained(fault: Fault, edge: &Edge, action: impl FnOnce() -> Option<Action>) -> Fault {
-    rows::explained(fault, &*edge.backend, rows::in_batch, action)
+fn locate(error: ApiError, state: &AppState, action: impl FnOnce() -> Option<Action>) -> ApiError {
+    batch_errors::locate(error, &*state.backend, batch_errors::in_batch, action)
 }
 
-async fn envelope(edge: &Edge, bytes: &[u8]) -> Result<Receipt, Fault> {
+async fn envelope(state: &AppState, bytes: &[u8]) -> Result<Receipt, ApiError> {
     let envelope = Envelope::from_bytes(bytes)
         .map_err(|error| malformed("envelope", bytes, &format!("a canonical envelope ({error})")))?;
-    admit(&*edge.backend, edge.limits, &envelope.action).await?;
-    accepted(edge.backend.submit_envelope(envelope).await?).map_err(|fault| {
+    admit(&*state.backend, state.limits, &envelope.action).await?;
+    accepted(state.backend.submit_envelope(envelope).await?).map_err(|error| {
         let again = || Envelope::from_bytes(bytes).ok().map(|envelope| envelope.action);
-        explained(fault, edge, again)
+        locate(error, state, again)
     })
 }
 
-fn bounded(edge: &Edge, count: usize) -> Result<(), Fault> {
-    let limit = edge.limits.batch;
+fn bounded(state: &AppState, count: usize) -> Result<(), ApiError> {
+    let limit = state.limits.batch;
     if count == 0 {
-        return Err(Fault::Missing {
+        return Err(ApiError::Missing {
             field: "settlements".to_owned(),
             expected: "at least one settlement".to_owned(),
         });
     }
     if count > limit {
-        return Err(Fault::BatchTooLarge { count, limit });
+        return Err(ApiError::BatchTooLarge { count, limit });
     }
     Ok(())
 }
 
-fn malformed(field: &str, bytes: &[u8], expected: &str) -> Fault {
-    Fault::Invalid {
+fn malformed(field: &str, bytes: &[u8], expected: &str) -> ApiError {
+    ApiError::Invalid {
         field: field.to_owned(),
         got: format!("{} bytes", bytes.len()),
         expected: expected.to_owned(),
@@ -287,12 +286,12 @@ fn done(receipt: &Receipt) -> Reply {
     }
 }
 
-fn failed(edge: &Edge, fault: &Fault) -> Reply {
-    let (status, code) = fault.status();
+fn failed(state: &AppState, error: &ApiError) -> Reply {
+    let (status, code) = error.status();
     Reply::Failed {
         status: status.as_u16(),
-        now: fault.now().unwrap_or_else(|| edge.now()),
+        now: error.now().unwrap_or_else(|| state.now()),
         code: code.to_owned(),
-        message: fault.message(),
+        message: error.message(),
     }
 }

@@ -9,28 +9,25 @@ use axum::http::header::{
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 
-use super::Edge;
-use super::answer::NOW;
-
-const INDEX: &str = include_str!("../page/index.html");
+const INDEX: &str = include_str!("../../page/index.html");
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
 /// The other files: name, type, content.
 const FILES: &[(&str, &str, &str)] = &[
-    ("asset.js", SCRIPT, include_str!("../page/asset.js")),
-    ("base.js", SCRIPT, include_str!("../page/base.js")),
-    ("break.js", SCRIPT, include_str!("../page/break.js")),
-    ("chart.js", SCRIPT, include_str!("../page/chart.js")),
-    ("epoch.js", SCRIPT, include_str!("../page/epoch.js")),
-    ("icon.svg", "image/svg+xml", include_str!("../page/icon.svg")),
-    ("main.js", SCRIPT, include_str!("../page/main.js")),
-    ("overview.js", SCRIPT, include_str!("../page/overview.js")),
+    ("asset.js", SCRIPT, include_str!("../../page/asset.js")),
+    ("base.js", SCRIPT, include_str!("../../page/base.js")),
+    ("break.js", SCRIPT, include_str!("../../page/break.js")),
+    ("chart.js", SCRIPT, include_str!("../../page/chart.js")),
+    ("epoch.js", SCRIPT, include_str!("../../page/epoch.js")),
+    ("icon.svg", "image/svg+xml", include_str!("../../page/icon.svg")),
+    ("main.js", SCRIPT, include_str!("../../page/main.js")),
+    ("overview.js", SCRIPT, include_str!("../../page/overview.js")),
     (
         "style.css",
         "text/css; charset=utf-8",
-        include_str!("../page/style.css"),
+        include_str!("../../page/style.css"),
     ),
-    ("verify.js", SCRIPT, include_str!("../page/verify.js")),
+    ("verify.js", SCRIPT, include_str!("../../page/verify.js")),
 ];
 
 /// The library for charts. It is large, and changes only with its version, which is in its address.
@@ -41,15 +38,15 @@ const POLICY: &str = "default-src 'none'; connect-src 'self'; script-src 'self';
                       img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 /// The page.
-pub(super) async fn index(State(edge): State<Edge>) -> Response {
-    serve(&edge, "text/html; charset=utf-8", INDEX, "no-cache")
+pub(crate) async fn index(State(state): State<AppState>) -> Response {
+    serve(&state, "text/html; charset=utf-8", INDEX, "no-cache")
 }
 
 /// What it loads.
-pub(super) async fn file(State(edge): State<Edge>, Path(name): Path<String>) -> Response {
+pub(crate) async fn file(State(state): State<AppState>, Path(name): Path<String>) -> Response {
     if name == CHARTS {
         let mut library = serve(
-            &edge,
+            &state,
             SCRIPT,
             charts::PACKED,
             "public, max-age=31536000, immutable",
@@ -60,19 +57,19 @@ pub(super) async fn file(State(edge): State<Edge>, Path(name): Path<String>) -> 
         return library;
     }
     match FILES.iter().find(|(known, ..)| *known == name) {
-        Some((_, kind, content)) => serve(&edge, kind, *content, "no-cache"),
+        Some((_, kind, content)) => serve(&state, kind, *content, "no-cache"),
         None => StatusCode::NOT_FOUND.into_response(),
     }
 }
 
-fn serve(edge: &Edge, kind: &'static str, content: impl Into<Body>, keep: &'static str) -> Response {
+fn serve(state: &AppState, kind: &'static str, content: impl Into<Body>, keep: &'static str) -> Response {
     let fixed = |name: HeaderName, value| (name, HeaderValue::from_static(value));
     let headers = [
         fixed(CONTENT_TYPE, kind),
         fixed(CACHE_CONTROL, keep),
         fixed(CONTENT_SECURITY_POLICY, POLICY),
         fixed(X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        (NOW, HeaderValue::from(edge.now().get())),
+        (NOW, HeaderValue::from(state.now().get())),
     ];
     (headers, content.into()).into_response()
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::Client;
-use super::lesson::taught;
+use super::tutorial::taught;
 
 /// `from → to energy` of each flow within a group.
 fn flows(client: &Client, group: Option<&str>, limit: usize) -> Vec<String> {

@@ -3,10 +3,11 @@
 use serde_json::{Value, json};
 
 use super::{Client, Got};
-use crate::api::backend::Unanswered;
-use crate::api::codes::CODES;
-use crate::api::error::Fault;
-use crate::api::route::{self, Access, Body, schema};
+use crate::api::error_codes::ERROR_CODES;
+use crate::api::http::ApiError;
+use crate::api::http::spec::{Access, Body, schema};
+use crate::api::routes;
+use crate::backend::Unanswered;
 
 /// An input that each action takes, but for what the ledger says to it.
 pub(super) fn good(action: &str) -> Value {
@@ -93,7 +94,7 @@ fn each_action_refuses_each_bad_parameter_and_names_it() {
     let client = prepared();
     let state = client.solo.ledger.read().state();
     let mut tried = 0;
-    for route in route::all().filter(|route| matches!(route.body, Body::Fields | Body::OpenFields)) {
+    for route in routes::all().filter(|route| matches!(route.body, Body::Fields | Body::OpenFields)) {
         for param in route.params {
             let schema: Value = serde_json::from_str(param.schema).expect("JSON");
             if param.schema == schema::ANY {
@@ -173,7 +174,7 @@ fn each_action_refuses_each_bad_parameter_and_names_it() {
 #[test]
 fn unknown_parameters_are_named_except_where_they_are_kept() {
     let client = prepared();
-    for route in route::all().filter(|route| matches!(route.body, Body::Fields | Body::OpenFields)) {
+    for route in routes::all().filter(|route| matches!(route.body, Body::Fields | Body::OpenFields)) {
         let mut body = good(route.name);
         body["nonsense"] = json!(1);
         let got = client.post(route.name, &body);
@@ -192,7 +193,7 @@ fn unknown_parameters_are_named_except_where_they_are_kept() {
 #[test]
 fn what_is_no_json_is_refused_with_its_place() {
     let client = prepared();
-    for route in route::all() {
+    for route in routes::all() {
         let path = format!("/api/{}/{}", route.service(), route.action());
         let got = client.raw(
             "POST",
@@ -217,7 +218,7 @@ fn what_is_no_json_is_refused_with_its_place() {
 #[test]
 fn bodies_of_other_kinds_are_refused() {
     let client = prepared();
-    for route in route::all() {
+    for route in routes::all() {
         let path = format!("/api/{}/{}", route.service(), route.action());
         for kind in ["text/xml", "multipart/form-data; boundary=x", "nonsense"] {
             let got = client.raw("POST", &path, &[("content-type", kind)], "<a/>");
@@ -405,54 +406,54 @@ fn queries_and_forms_are_parameters_and_the_body_wins() {
 
 #[test]
 fn codes_that_are_documented_are_those_that_are_answered() {
-    let refused = |refusal: ledger::Refusal| Fault::from(refusal);
+    let refused = |refusal: ledger::Refusal| ApiError::from(refusal);
     let name = || "x".to_owned();
     let route = route::find("asset", "get").expect("a route");
     let expected = name();
     let faults = [
-        Fault::Json(crate::api::json::Malformed { message: name() }),
-        Fault::Query(crate::api::query::Malformed {
+        ApiError::Json(crate::api::http::json::Malformed { message: name() }),
+        ApiError::Query(crate::api::http::query::Malformed {
             name: name(),
             message: "x",
         }),
-        Fault::NoSuchAction {
+        ApiError::NoSuchAction {
             name: name(),
             hint: None,
         },
-        Fault::Method {
+        ApiError::Method {
             route,
             method: name(),
         },
-        Fault::ForeignPage,
-        Fault::Prefetch,
-        Fault::Gzip(name()),
-        Fault::ContentCoding { got: name() },
-        Fault::BodyLost,
-        Fault::BodyTooLarge { limit: 1 },
-        Fault::BatchTooLarge { count: 2, limit: 1 },
-        Fault::MediaType {
+        ApiError::ForeignPage,
+        ApiError::Prefetch,
+        ApiError::Gzip(name()),
+        ApiError::ContentCoding { got: name() },
+        ApiError::BodyLost,
+        ApiError::BodyTooLarge { limit: 1 },
+        ApiError::BatchTooLarge { count: 2, limit: 1 },
+        ApiError::MediaType {
             got: name(),
             expected: "y",
         },
-        Fault::Missing {
+        ApiError::Missing {
             field: name(),
             expected: expected.clone(),
         },
-        Fault::Invalid {
+        ApiError::Invalid {
             field: name(),
             got: name(),
             expected: expected.clone(),
         },
-        Fault::OutOfRange {
+        ApiError::OutOfRange {
             field: name(),
             got: name(),
             expected,
         },
-        Fault::Unknown {
+        ApiError::Unknown {
             field: name(),
             known: vec![],
         },
-        Fault::Alarm { reason: name() },
+        ApiError::Alarm { reason: name() },
         Unanswered::UnsignedRefused.into(),
         Unanswered::TooLarge.into(),
         Unanswered::TooManyArchived { needed: 2, most: 1 }.into(),
@@ -475,7 +476,7 @@ fn codes_that_are_documented_are_those_that_are_answered() {
     ];
     for fault in faults {
         let (status, code) = fault.status();
-        let known = CODES
+        let known = ERROR_CODES
             .iter()
             .any(|(known, name, _)| (*known, *name) == (status.as_u16(), code));
         assert!(known, "{status} {code} is not in the table");
@@ -487,5 +488,10 @@ fn codes_that_are_documented_are_those_that_are_answered() {
                 .is_empty()
         );
     }
-    assert!(route::all().filter(|route| route.access == Access::Write).count() > 15);
+    assert!(
+        routes::all()
+            .filter(|route| route.access == Access::Write)
+            .count()
+            > 15
+    );
 }

@@ -4,7 +4,7 @@ use ledger::base::canonical::Canonical;
 use serde_json::{Value, json};
 
 use super::Client;
-use super::lesson::taught;
+use super::tutorial::taught;
 use crate::runtime::events::Happened;
 
 /// What a listener gets who had everything up to the entry `after`: names and data, and the last position. The node then ends.

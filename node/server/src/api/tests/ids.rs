@@ -131,10 +131,11 @@ fn a_whole_number_is_an_id_with_all_its_digits() {
 
 #[test]
 fn every_parameter_that_is_an_id_is_known_as_one() {
-    use crate::api::route::{self, schema};
-    for route in route::all() {
+    use crate::api::http::spec::schema;
+    use crate::api::routes;
+    for route in routes::all() {
         for param in route.params.iter().filter(|param| param.schema == schema::ID) {
-            let known = crate::api::ids::has_ids(param.name) || param.name == "label";
+            let known = crate::api::http::ids::has_ids(param.name) || param.name == "label";
             assert!(known, "{} of {}", param.name, route.name);
         }
     }

@@ -4,7 +4,8 @@ use serde_json::{Value, json};
 
 use super::Client;
 use super::errors::{good, is_error, prepared};
-use crate::api::route::{self, Access, Methods};
+use crate::api::http::spec::{Access, Methods};
+use crate::api::routes;
 
 #[test]
 fn pages_of_other_origins_may_read_and_not_write() {
@@ -65,7 +66,7 @@ fn pages_of_other_origins_may_read_and_not_write() {
 #[test]
 fn methods_that_are_not_served_say_which_are() {
     let client = prepared();
-    for route in route::all() {
+    for route in routes::all() {
         let path = format!("/api/{}/{}", route.service(), route.action());
         for method in ["GET", "PUT", "DELETE", "PATCH", "OPTIONS"] {
             let allowed = match route.methods {
@@ -127,7 +128,7 @@ fn only_who_means_to_write_writes() {
     );
     let state = || client.solo.ledger.read().state();
     let mut written = 0;
-    for route in route::all() {
+    for route in routes::all() {
         let query = in_query(&good(route.name));
         let path = format!("/api/{}/{}?{query}", route.service(), route.action());
         let before = state();

@@ -6,9 +6,9 @@ use ed25519_dalek::SigningKey;
 use ledger::Ledger;
 use serde_json::json;
 
-use super::lesson::taught;
+use super::tutorial::taught;
 use super::{Client, NODE, key};
-use crate::api::backend::{NodeStatus, Unanswered};
+use crate::backend::{NodeStatus, Unanswered};
 use crate::runtime::admin_command::Task;
 
 #[test]

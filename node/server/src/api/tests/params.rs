@@ -4,17 +4,20 @@ use ledger::base::units::MAX_FIGURE;
 use ledger::{AssetId, Epoch, MicroCurrency, PublicKey, Wh};
 use proptest::{prop_assert, prop_assert_eq, proptest};
 
-use crate::api::json::Json;
-use crate::api::params::*;
+use crate::api::http::Json;
+use crate::api::http::parse::*;
 
-fn read<T>(reader: impl Fn(&Json) -> Result<T, Wrong>, text: &str) -> Result<T, Wrong> {
+fn read<T>(reader: impl Fn(&Json) -> Result<T, ParseError>, text: &str) -> Result<T, ParseError> {
     reader(&Json::parse(text.as_bytes()).expect("the test's JSON"))
 }
 
 #[test]
 fn a_price_in_the_currency_itself_is_no_price_of_zero() {
     for text in ["0.12", "\"0.12\"", "-0.5", "\".9\"", "5e-05", "1E-400"] {
-        assert!(matches!(read(money, text), Err(Wrong::Expected(_))), "{text}");
+        assert!(
+            matches!(read(money, text), Err(ParseError::Expected(_))),
+            "{text}"
+        );
     }
     for (text, price) in [("0", 0), ("0.0", 0), ("120000", 120_000), ("10.4", 10)] {
         assert_eq!(read(money, text).map(MicroCurrency::get), Ok(price), "{text}");
@@ -35,17 +38,20 @@ fn numbers_may_stand_in_strings_and_nothing_else_does() {
     for text in [
         "13.37", "\"abc\"", "\"\"", "null", "true", "[1]", "{}", "1e3", "\" 1\"", "\"1,5\"", "\"+1\"",
     ] {
-        assert!(matches!(read(epoch, text), Err(Wrong::Expected(_))), "{text}");
+        assert!(
+            matches!(read(epoch, text), Err(ParseError::Expected(_))),
+            "{text}"
+        );
     }
     for text in ["-1", "1099511627776", "99999999999999999999999", "\"-5\""] {
-        assert!(matches!(read(epoch, text), Err(Wrong::Range(_))), "{text}");
+        assert!(matches!(read(epoch, text), Err(ParseError::Range(_))), "{text}");
     }
 }
 
 #[test]
 fn numbers_as_spreadsheets_write_them_are_explained() {
     for text in ["1.234,5", "1,5", "1 234", "12 kWh", "1'000"] {
-        let Err(Wrong::Expected(expected)) = signed_energy(&Json::Text(text.to_owned())) else {
+        let Err(ParseError::Expected(expected)) = signed_energy(&Json::Text(text.to_owned())) else {
             panic!("{text} was taken")
         };
         assert!(expected.contains("1234.5"), "{text}: {expected}");
@@ -66,23 +72,26 @@ fn figures_are_rounded_once_and_exactly() {
     }
     for text in ["9007199254740992", "-1e16", "1e400"] {
         assert!(
-            matches!(read(signed_energy, text), Err(Wrong::Range(_))),
+            matches!(read(signed_energy, text), Err(ParseError::Range(_))),
             "{text}"
         );
     }
     for text in ["\"NaN\"", "\"\"", "null", "false", "[]"] {
         assert!(
-            matches!(read(signed_energy, text), Err(Wrong::Expected(_))),
+            matches!(read(signed_energy, text), Err(ParseError::Expected(_))),
             "{text}"
         );
     }
-    assert!(matches!(read(energy, "-1"), Err(Wrong::Range(_))));
+    assert!(matches!(read(energy, "-1"), Err(ParseError::Range(_))));
     // What is agreed on is none of the ledger's 0 unless 0 was said.
     for (text, value) in [("0", 0), ("\"0.00\"", 0), ("0.5", 1), ("7.4", 7)] {
         assert_eq!(read(energy, text).map(Wh::get), Ok(value), "{text}");
     }
     for text in ["0.4", "-0.4", "\"2e-3\""] {
-        assert!(matches!(read(energy, text), Err(Wrong::Expected(_))), "{text}");
+        assert!(
+            matches!(read(energy, text), Err(ParseError::Expected(_))),
+            "{text}"
+        );
     }
 }
 
@@ -104,7 +113,10 @@ proptest! {
 fn names_are_strings_within_bounds() {
     assert!(read(asset, "\"a\"").is_ok() && read(asset, "7").is_ok());
     for text in ["\"\"", "7.0", "-7", "null", "\"a\\u0000\"", "{}"] {
-        assert!(matches!(read(asset, text), Err(Wrong::Expected(_))), "{text}");
+        assert!(
+            matches!(read(asset, text), Err(ParseError::Expected(_))),
+            "{text}"
+        );
     }
     assert!(read(asset, &format!("\"{}\"", "ä".repeat(128))).is_ok());
     assert!(read(asset, &format!("\"{}\"", "ä".repeat(129))).is_err());
@@ -123,12 +135,12 @@ fn rules_name_what_is_wrong_in_them() {
         (r#"{"from":""}"#, ".from"),
         (r#"{"via":"x"}"#, ".via"),
     ] {
-        let Err(Wrong::Within { part: at, .. }) = read(rule, text) else {
+        let Err(ParseError::Within { part: at, .. }) = read(rule, text) else {
             panic!("{text} was taken")
         };
         assert_eq!(at, part);
     }
-    assert!(matches!(read(rule, "\"x\""), Err(Wrong::Expected(_))));
+    assert!(matches!(read(rule, "\"x\""), Err(ParseError::Expected(_))));
 }
 
 #[test]
@@ -148,7 +160,7 @@ fn lists_come_from_json_and_from_queries() {
         read.map(|ids| ids.iter().map(ToString::to_string).collect()),
         Ok(expected)
     );
-    assert!(matches!(names(r#"["a",""]"#), Err(Wrong::Within { part, .. }) if part == "[1]"));
+    assert!(matches!(names(r#"["a",""]"#), Err(ParseError::Within { part, .. }) if part == "[1]"));
 }
 
 #[test]

@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::lesson::taught;
+use super::tutorial::taught;
 use super::{Client, key};
-use crate::api::{openapi, route};
+use crate::api::{openapi, routes};
 use crate::runtime::admin_command::Task;
 
 /// Holds a value against a schema: the part of JSON Schema that the document uses.
@@ -78,7 +78,7 @@ fn holds(schema: &Value, value: &Value, document: &Value, at: &str) -> Result<()
 
 fn check(client: &Client, action: &str, body: Value) -> Value {
     let document = openapi::document();
-    let route = route::all().find(|route| route.name == action).expect(action);
+    let route = routes::all().find(|route| route.name == action).expect(action);
     let schema: Value = serde_json::from_str(route.answer).expect("JSON");
     let answer = client.done(action, body);
     holds(&schema, &answer, &document, action).expect("the promised shape");
@@ -224,7 +224,7 @@ fn every_answer_is_as_promised() {
         self::check(&client, action, body);
         seen.push(action);
     }
-    for route in route::all() {
+    for route in routes::all() {
         // envelope.submit is held against the actions' own answers elsewhere.
         assert!(
             seen.contains(&route.name) || route.name == "envelope.submit",

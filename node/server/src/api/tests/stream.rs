@@ -11,10 +11,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use tokio::time::Instant;
 
 use super::{Client, Solo, key};
-use crate::api::backend::Unanswered;
-use crate::api::nodes::Neighbours;
-use crate::api::room::Room;
-use crate::api::{Edge, Limits, stream};
+use crate::api::http::AppState;
+use crate::api::http::memory_budget::MemoryBudget;
+use crate::api::http::state::{Limits, Neighbours};
+use crate::api::routes::stream;
+use crate::backend::Unanswered;
 use crate::base::config::Cluster;
 use crate::base::stream_protocol::{Question, Reply, take};
 use crate::client::stream::StreamClient;
@@ -64,9 +65,9 @@ fn open(solo: &Arc<Solo>) -> DuplexStream {
 
 fn open_within(solo: &Arc<Solo>, limits: Limits) -> DuplexStream {
     let (near, far) = tokio::io::duplex(1 << 10);
-    let edge = Edge {
-        room: Room::new(1 << 20),
-        backend: Arc::clone(solo) as Arc<dyn crate::api::backend::Backend>,
+    let edge = AppState {
+        budget: MemoryBudget::new(1 << 20),
+        backend: Arc::clone(solo) as Arc<dyn Backend>,
         limits,
         metrics: Arc::new(Metrics::new()),
         neighbours: Arc::new(Neighbours::new(&Cluster::shipped())),

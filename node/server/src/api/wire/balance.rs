@@ -4,32 +4,32 @@ use ledger::Ledger;
 use ledger::{AssetId, Epoch};
 use serde_json::{Map, Value};
 
+use super::journal_reader::JournalPrefix;
 use super::peers::Peers;
-use super::prefix::Prefix;
-use crate::api::backend::Backend;
-use crate::api::error::Fault;
-use crate::api::wire;
-use crate::api::writer::Writer;
+use super::records;
+use crate::api::http::ApiError;
+use crate::api::http::json_writer::JsonWriter;
+use crate::backend::Backend;
 
 /// A balance over more statements than this lists neither them nor the peers, where there are many balances in one answer.
 pub(crate) const LISTED: usize = 1_000;
 
 /// A balance.
 #[derive(Debug)]
-pub(crate) struct Shown {
+pub(crate) struct Balance {
     /// What it says beside the lists.
-    pub(super) fields: Map<String, Value>,
-    statements: Prefix,
+    pub(crate) fields: Map<String, Value>,
+    statements: JournalPrefix,
 }
 
-impl Shown {
+impl Balance {
     /// A balance with these fields, over the first `len` statements of its journal.
-    pub(super) fn new(
+    pub(crate) fn new(
         ledger: &Ledger,
         (asset, epoch): (&AssetId, Epoch),
         len: usize,
         fields: Value,
-    ) -> Shown {
+    ) -> Balance {
         let mut fields = match fields {
             Value::Object(fields) => fields,
             _ => Map::new(),
@@ -37,9 +37,9 @@ impl Shown {
         for list in ["peers", "transactions"] {
             fields.insert(list.to_owned(), Value::Null);
         }
-        Shown {
+        Balance {
             fields,
-            statements: Prefix::of(ledger, asset, epoch, len),
+            statements: JournalPrefix::of(ledger, asset, epoch, len),
         }
     }
 
@@ -56,7 +56,7 @@ impl Shown {
     }
 
     /// Writes it, its fields in the order of their names.
-    pub(crate) async fn write(self, backend: &dyn Backend, out: &mut Writer) -> Result<(), Fault> {
+    pub(crate) async fn write(self, backend: &dyn Backend, out: &mut JsonWriter) -> Result<(), ApiError> {
         let listed = match self.fields.contains_key("omitted") {
             true => 0..0,
             false => 0..self.len(),
@@ -79,8 +79,8 @@ impl Shown {
                     let mut parts = self.statements.read(backend, listed.clone());
                     while let Some((_, part)) = parts.next().await? {
                         for statement in &*part {
-                            out.item(&wire::statement(statement));
-                            out.give().await?;
+                            out.item(&records::statement(statement));
+                            out.flush_if_full().await?;
                         }
                     }
                     out.end(b']');
@@ -89,6 +89,6 @@ impl Shown {
             }
         }
         out.end(b'}');
-        out.give().await
+        out.flush_if_full().await
     }
 }

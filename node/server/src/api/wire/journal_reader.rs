@@ -8,9 +8,9 @@ use std::ops::Range;
 
 use ledger::{AssetId, Epoch, Ledger, Statement};
 
-use crate::api::backend::Backend;
-use crate::api::call::ledger_at;
-use crate::api::error::Fault;
+use crate::api::http::ApiError;
+use crate::api::http::request::ledger_at;
+use crate::backend::Backend;
 
 /// Statements that are read at once: the ledger can't change meanwhile.
 const AT_ONCE: usize = 1_000;
@@ -19,7 +19,7 @@ const ARCHIVED_AT_ONCE: usize = 50_000;
 
 /// Some of a journal's first statements.
 #[derive(Debug)]
-pub(crate) struct Prefix {
+pub(crate) struct JournalPrefix {
     pub(crate) asset: AssetId,
     pub(crate) epoch: Epoch,
     /// How many there are.
@@ -30,14 +30,14 @@ pub(crate) struct Prefix {
     few: Vec<Statement>,
 }
 
-impl Prefix {
+impl JournalPrefix {
     /// The first `len`.
-    pub(crate) fn of(ledger: &Ledger, asset: &AssetId, epoch: Epoch, len: usize) -> Prefix {
+    pub(crate) fn of(ledger: &Ledger, asset: &AssetId, epoch: Epoch, len: usize) -> JournalPrefix {
         let few = match len {
             0..=AT_ONCE => read(ledger, asset, epoch, 0..len),
             _ => Vec::new(),
         };
-        Prefix {
+        JournalPrefix {
             asset: asset.clone(),
             epoch,
             len,
@@ -47,13 +47,13 @@ impl Prefix {
     }
 
     /// All there are at this moment.
-    pub(crate) fn all(ledger: &Ledger, asset: &AssetId, epoch: Epoch) -> Prefix {
-        Prefix::of(ledger, asset, epoch, ledger.journal_len(asset, epoch))
+    pub(crate) fn all(ledger: &Ledger, asset: &AssetId, epoch: Epoch) -> JournalPrefix {
+        JournalPrefix::of(ledger, asset, epoch, ledger.journal_len(asset, epoch))
     }
 
     /// Reads some of them, part by part.
-    pub(crate) fn read<'a>(&'a self, backend: &'a dyn Backend, places: Range<usize>) -> Parts<'a> {
-        Parts {
+    pub(crate) fn read<'a>(&'a self, backend: &'a dyn Backend, places: Range<usize>) -> Batches<'a> {
+        Batches {
             prefix: self,
             backend,
             places,
@@ -62,15 +62,15 @@ impl Prefix {
 }
 
 /// What is still to be read.
-pub(crate) struct Parts<'a> {
-    prefix: &'a Prefix,
+pub(crate) struct Batches<'a> {
+    prefix: &'a JournalPrefix,
     backend: &'a dyn Backend,
     places: Range<usize>,
 }
 
-impl<'a> Parts<'a> {
+impl<'a> Batches<'a> {
     /// The next part, with the place of its first statement; `None` behind the last.
-    pub(crate) async fn next(&mut self) -> Result<Option<(usize, Cow<'a, [Statement]>)>, Fault> {
+    pub(crate) async fn next(&mut self) -> Result<Option<(usize, Cow<'a, [Statement]>)>, ApiError> {
         let begin = self.places.start;
         if self.places.is_empty() {
             return Ok(None);

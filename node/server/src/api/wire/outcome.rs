@@ -10,62 +10,63 @@ use ledger::{Action, Epoch, Ledger, Outcome, Settlement, Statement, StatementId}
 use parking_lot::RwLockReadGuard;
 use serde_json::{Value, json};
 
-use super::answer::Answer;
-use super::backend::{Backend, Receipt, Unanswered};
-use super::balancing::sealed;
-use super::call::{self, Call};
-use super::error::Fault;
-use super::wire;
-use super::writer::Writer;
+use super::{records, sealed};
+use crate::api::http::json_writer::JsonWriter;
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, request};
+use crate::backend::{Backend, Receipt, Unanswered};
 
 /// What was asked of settlements: their outcome doesn't say it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Settled {
+pub(crate) enum Submitted {
     /// One, of this epoch: its statements are shown.
-    Alone(Epoch),
+    Single(Epoch),
     /// So many; of totals also in which epochs.
     Many(usize, BTreeSet<Epoch>),
 }
 
-impl Settled {
+impl Submitted {
     /// How many an action has.
-    pub(crate) fn many(action: &Action) -> Settled {
+    pub(crate) fn many(action: &Action) -> Submitted {
         match action {
-            Action::Settle { settlements } => Settled::Many(settlements.len(), BTreeSet::new()),
-            Action::SettleRoster { batch } => Settled::Many(batch.rows.len(), BTreeSet::new()),
+            Action::Settle { settlements } => Submitted::Many(settlements.len(), BTreeSet::new()),
+            Action::SettleRoster { batch } => Submitted::Many(batch.rows.len(), BTreeSet::new()),
             Action::SetTotals { totals } => {
                 let epochs = totals.iter().map(|total| total.epoch);
-                Settled::Many(totals.len(), epochs.collect())
+                Submitted::Many(totals.len(), epochs.collect())
             }
-            Action::SetRosterTotals { batch } => Settled::Many(batch.rows.len(), [batch.epoch].into()),
-            _ => Settled::Many(0, BTreeSet::new()),
+            Action::SetRosterTotals { batch } => Submitted::Many(batch.rows.len(), [batch.epoch].into()),
+            _ => Submitted::Many(0, BTreeSet::new()),
         }
     }
 
     /// The same of a signed action, whose answer is that of the single settlement if it is one.
-    pub(crate) fn signed(action: &Action) -> Settled {
+    pub(crate) fn signed(action: &Action) -> Submitted {
         match action {
             Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
                 match settlements.as_slice() {
-                    [Settlement { epoch, .. }] => Settled::Alone(*epoch),
-                    _ => Settled::many(action),
+                    [Settlement { epoch, .. }] => Submitted::Single(*epoch),
+                    _ => Submitted::many(action),
                 }
             }
-            _ => Settled::many(action),
+            _ => Submitted::many(action),
         }
     }
 }
 
 /// The answer to a receipt that is no refusal.
-pub(crate) async fn answer(call: &Call, receipt: Receipt) -> Result<Answer, Fault> {
-    settled(call, receipt, Settled::Many(0, BTreeSet::new())).await
+pub(crate) async fn response(request: &ApiRequest, receipt: Receipt) -> Result<ApiResponse, ApiError> {
+    settlement_response(request, receipt, Submitted::Many(0, BTreeSet::new())).await
 }
 
 /// The answer to a receipt that is no refusal, of settlements that were asked for so.
-pub(crate) async fn settled(call: &Call, receipt: Receipt, asked: Settled) -> Result<Answer, Fault> {
+pub(crate) async fn settlement_response(
+    request: &ApiRequest,
+    receipt: Receipt,
+    submitted: Submitted,
+) -> Result<ApiResponse, ApiError> {
     let body = match &receipt.outcome {
         Outcome::Refused { refusal } => {
-            return Err(Fault::Refused {
+            return Err(ApiError::Refused {
                 refusal: refusal.clone(),
                 now: Some(receipt.now),
             });
@@ -82,7 +83,7 @@ pub(crate) async fn settled(call: &Call, receipt: Receipt, asked: Settled) -> Re
             contract,
             valid_from,
         } => {
-            let mut body = wire::contract_from(contract, *valid_from);
+            let mut body = records::contract_from(contract, *valid_from);
             body["index"] = json!(index);
             body
         }
@@ -93,7 +94,7 @@ pub(crate) async fn settled(call: &Call, receipt: Receipt, asked: Settled) -> Re
         } => {
             let contracts = contracts.iter();
             contracts
-                .map(|contract| wire::contract_from(contract, *valid_from))
+                .map(|contract| records::contract_from(contract, *valid_from))
                 .collect()
         }
         Outcome::Totals {
@@ -102,17 +103,17 @@ pub(crate) async fn settled(call: &Call, receipt: Receipt, asked: Settled) -> Re
             count,
             booked,
             late,
-        } => match asked {
-            Settled::Alone(epoch) => {
-                let ledger = ledger_at(&*call.backend, epoch).await?;
+        } => match submitted {
+            Submitted::Single(epoch) => {
+                let ledger = ledger_at(&*request.backend, epoch).await?;
                 let booked: Vec<Statement> = ledger.booked(epoch, *index, *first, *count).collect();
-                let statements: Vec<_> = booked.iter().map(wire::statement).collect();
+                let statements: Vec<_> = booked.iter().map(records::statement).collect();
                 json!({ "statements": statements, "index": index })
             }
-            Settled::Many(accepted, epochs) => {
+            Submitted::Many(accepted, epochs) => {
                 let mut corrected = 0;
                 for epoch in epochs.into_iter().filter(|_| *booked > 0) {
-                    let ledger = ledger_at(&*call.backend, epoch).await?;
+                    let ledger = ledger_at(&*request.backend, epoch).await?;
                     corrected += ledger.corrected(epoch, *index, *first, *count);
                 }
                 json!({
@@ -131,7 +132,7 @@ pub(crate) async fn settled(call: &Call, receipt: Receipt, asked: Settled) -> Re
             reading,
             processed,
         } => {
-            let mut body = wire::reading(meter, reading, *processed);
+            let mut body = records::reading(meter, reading, *processed);
             body["index"] = json!(index);
             body
         }
@@ -139,27 +140,27 @@ pub(crate) async fn settled(call: &Call, receipt: Receipt, asked: Settled) -> Re
         Outcome::Roster { index, roster } => json!({ "roster": roster, "index": index }),
         Outcome::Approved { index, approvals } => json!({ "index": index, "approvals": approvals }),
         Outcome::Contract { index, contract } => {
-            let mut body = wire::contract(contract);
+            let mut body = records::contract(contract);
             body["index"] = json!(index);
             body
         }
-        Outcome::MeritOrder { contracts, .. } => contracts.iter().map(wire::contract).collect(),
+        Outcome::MeritOrder { contracts, .. } => contracts.iter().map(records::contract).collect(),
         Outcome::Settled {
             index,
             first,
             count,
             autoseals,
         } => {
-            if let Settled::Alone(epoch) = asked {
+            if let Submitted::Single(epoch) = submitted {
                 let (index, position) = (*index, *first);
                 let id = StatementId { index, position };
-                let statement = ledger_at(&*call.backend, epoch).await?.statement(epoch, id);
+                let statement = ledger_at(&*request.backend, epoch).await?.statement(epoch, id);
                 let mut body =
-                    json!({ "statement": statement.as_ref().map(wire::statement), "index": index });
+                    json!({ "statement": statement.as_ref().map(records::statement), "index": index });
                 if let Some(sealed) = autoseals.first() {
                     body["autoseal"] = autoseal(sealed);
                 }
-                return Ok(Answer::to(&receipt, body));
+                return Ok(ApiResponse::for_receipt(&receipt, body));
             }
             let mut body = json!({ "accepted": count, "index": index });
             if !autoseals.is_empty() {
@@ -168,30 +169,35 @@ pub(crate) async fn settled(call: &Call, receipt: Receipt, asked: Settled) -> Re
             body
         }
         Outcome::Sealed { index, seal } => {
-            let (backend, seal) = (Arc::clone(&call.backend), seal.clone());
+            let (backend, seal) = (Arc::clone(&request.backend), seal.clone());
             let signed = backend.signed(*index).await;
             let statements = ledger_at(&*backend, seal.epoch)
                 .await?
                 .journal_len(&seal.asset, seal.epoch);
-            let answer = Answer::written(statements, move |mut out| async move {
-                show(&*backend, &seal, signed, &mut out).await?;
+            let answer = ApiResponse::streamed(statements, move |mut out| async move {
+                write_seal(&*backend, &seal, signed, &mut out).await?;
                 out.finish().await
             });
-            return Ok(Answer::to(&receipt, answer));
+            return Ok(ApiResponse::for_receipt(&receipt, answer));
         }
-        Outcome::EpochSealed { .. } => return epoch_sealed(call, receipt, Detail::Full).await,
+        Outcome::EpochSealed { .. } => return epoch_sealed(request, receipt, Detail::Full).await,
     };
-    Ok(Answer::to(&receipt, body))
+    Ok(ApiResponse::for_receipt(&receipt, body))
 }
 
 /// The ledger, to show what was just done. If it can't be shown, nothing must say that it was not done.
-async fn ledger_at(backend: &dyn Backend, epoch: Epoch) -> Result<RwLockReadGuard<'_, Ledger>, Fault> {
-    let shown = call::ledger_at(backend, epoch).await;
-    shown.map_err(|_| Fault::Unanswered(Unanswered::Unknown))
+async fn ledger_at(backend: &dyn Backend, epoch: Epoch) -> Result<RwLockReadGuard<'_, Ledger>, ApiError> {
+    let visible = request::ledger_at(backend, epoch).await;
+    visible.map_err(|_| ApiError::Unanswered(Unanswered::Unknown))
 }
 
 /// Writes a seal that was just made, with this node's token if it signed the block.
-async fn show(backend: &dyn Backend, seal: &SealRef, signed: bool, out: &mut Writer) -> Result<(), Fault> {
+async fn write_seal(
+    backend: &dyn Backend,
+    seal: &SealRef,
+    signed: bool,
+    out: &mut JsonWriter,
+) -> Result<(), ApiError> {
     let sealed = {
         let ledger = ledger_at(backend, seal.epoch).await?;
         let record = ledger.seal_record(&seal.asset, seal.epoch, Some(seal.version));
@@ -200,7 +206,7 @@ async fn show(backend: &dyn Backend, seal: &SealRef, signed: bool, out: &mut Wri
     // Seals are immutable and this one is applied, so there is a record of it.
     let Some(sealed) = sealed else { return Ok(()) };
     let written = sealed.finish(backend, signed).write(backend, out).await;
-    written.map_err(|_| Fault::Unanswered(Unanswered::Unknown))
+    written.map_err(|_| ApiError::Unanswered(Unanswered::Unknown))
 }
 
 /// How much of each seal an answer says.
@@ -213,20 +219,24 @@ pub(crate) enum Detail {
 }
 
 /// The answer to a whole-epoch sealing.
-pub(crate) async fn epoch_sealed(call: &Call, receipt: Receipt, detail: Detail) -> Result<Answer, Fault> {
+pub(crate) async fn epoch_sealed(
+    request: &ApiRequest,
+    receipt: Receipt,
+    detail: Detail,
+) -> Result<ApiResponse, ApiError> {
     let Outcome::EpochSealed { index, seals, held } = receipt.outcome else {
-        return Box::pin(answer(call, receipt)).await;
+        return Box::pin(response(request, receipt)).await;
     };
-    let backend = Arc::clone(&call.backend);
+    let backend = Arc::clone(&request.backend);
     let signed = detail == Detail::Full && !seals.is_empty() && backend.signed(index).await;
-    let written = Answer::written(seals.len(), move |mut out| async move {
+    let written = ApiResponse::streamed(seals.len(), move |mut out| async move {
         out.begin(b'{');
         out.field("block", &(!seals.is_empty()).then_some(index));
         out.name("held");
         out.begin(b'[');
         for Held { asset, refusal } in &held {
-            out.item(&wire::held(asset, refusal));
-            out.give().await?;
+            out.item(&records::held(asset, refusal));
+            out.flush_if_full().await?;
         }
         out.end(b']');
         out.field("index", &index);
@@ -234,16 +244,16 @@ pub(crate) async fn epoch_sealed(call: &Call, receipt: Receipt, detail: Detail) 
         out.begin(b'[');
         for seal in seals.iter() {
             match detail {
-                Detail::Full => show(&*backend, seal, signed, &mut out).await?,
+                Detail::Full => write_seal(&*backend, seal, signed, &mut out).await?,
                 Detail::Brief => {
                     let ledger = ledger_at(&*backend, seal.epoch).await?;
                     let record = ledger.seal_record(&seal.asset, seal.epoch, Some(seal.version));
                     record
                         .iter()
-                        .for_each(|record| out.item(&wire::seal_name(record)));
+                        .for_each(|record| out.item(&records::seal_name(record)));
                 }
             }
-            out.give().await?;
+            out.flush_if_full().await?;
         }
         out.end(b']');
         out.end(b'}');
@@ -259,6 +269,6 @@ pub(crate) fn autoseal(autoseal: &Autoseal) -> Value {
             "settlement": autoseal.settlement,
             "seal": { "assetId": seal.asset, "epoch": seal.epoch, "version": seal.version },
         }),
-        Err(refusal) => json!({ "settlement": autoseal.settlement, "error": wire::refusal(refusal) }),
+        Err(refusal) => json!({ "settlement": autoseal.settlement, "error": records::refusal(refusal) }),
     }
 }

@@ -17,9 +17,9 @@ use ledger::model::statement::KindName;
 use ledger::{AssetId, Statement};
 use serde_json::{Map, Value, json};
 
-use crate::api::error::Fault;
-use crate::api::wire::sum;
-use crate::api::writer::Writer;
+use super::records::sum;
+use crate::api::http::ApiError;
+use crate::api::http::json_writer::JsonWriter;
 
 /// Pairs of peers that are told apart.
 const MOST_PAIRS: usize = 10_000;
@@ -61,7 +61,7 @@ impl<'a> Peers<'a> {
     }
 
     /// Writes them.
-    pub(crate) async fn write(&self, out: &mut Writer) -> Result<(), Fault> {
+    pub(crate) async fn write(&self, out: &mut JsonWriter) -> Result<(), ApiError> {
         out.begin(b'{');
         for (name, these, those) in [("from", &self.from, &self.to), ("to", &self.to, &self.from)] {
             out.name(name);
@@ -69,7 +69,7 @@ impl<'a> Peers<'a> {
             let weights = weights(these, those);
             for (peer, energy) in these {
                 out.field(peer.as_str(), &peer_of(*energy, those, &weights));
-                out.give().await?;
+                out.flush_if_full().await?;
             }
             out.end(b'}');
         }
@@ -127,9 +127,9 @@ mod tests {
             .collect();
         for (count, pairs) in [(100, 100), (101, 0)] {
             let flows = names.iter().take(count).map(|name| (name.clone(), 5)).collect();
-            let shown = peer_of(5, &flows, &weights(&flows, &flows));
-            assert_eq!(shown["energy"], 5);
-            assert_eq!(shown["tx"].as_object().map(Map::len), Some(pairs));
+            let visible = peer_of(5, &flows, &weights(&flows, &flows));
+            assert_eq!(visible["energy"], 5);
+            assert_eq!(visible["tx"].as_object().map(Map::len), Some(pairs));
         }
     }
 

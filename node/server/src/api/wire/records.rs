@@ -14,7 +14,7 @@ use ledger::{ContractId, Epoch, GramsCo2, MicroCurrency, Refusal, Statement, Sta
 use serde::{Serialize, Serializer};
 use serde_json::{Map, Value, json};
 
-use super::error::Fault;
+use crate::api::http::ApiError;
 use crate::runtime::status::Summary;
 
 /// Sums are wider than any single figure; JSON readers are exact up to 2^53 and near beyond.
@@ -184,7 +184,7 @@ pub(crate) fn held(asset: &AssetId, refusal: &Refusal) -> Value {
 
 /// A refusal that stands within an answer.
 pub(crate) fn refusal(refusal: &Refusal) -> Value {
-    Fault::from(refusal.clone()).error()
+    ApiError::from(refusal.clone()).to_json()
 }
 
 /// A block and how many signed it.

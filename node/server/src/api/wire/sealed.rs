@@ -14,20 +14,20 @@ use ledger::state::journal::SealRecord;
 use ledger::{AssetId, Epoch};
 use serde_json::json;
 
-use super::shown::Shown;
-use crate::api::backend::Backend;
-use crate::api::wire;
+use super::balance::Balance;
+use super::records;
+use crate::backend::Backend;
 use crate::keys::jwt::{self, Claims};
 
 /// A seal that still lacks its token.
 pub(crate) struct Sealed {
-    balance: Shown,
+    balance: Balance,
     claims: Claims,
 }
 
 impl Sealed {
     /// The balance, with the token if this node signed the block.
-    pub(crate) fn finish(self, backend: &dyn Backend, signed: bool) -> Shown {
+    pub(crate) fn finish(self, backend: &dyn Backend, signed: bool) -> Balance {
         let mut balance = self.balance;
         let token =
             signed.then(|| jwt::issue(&self.claims, &backend.node_key(), |message| backend.sign(message)));
@@ -36,7 +36,7 @@ impl Sealed {
     }
 
     /// The same for whoever reads. He doesn't wait for a signature: what isn't signed by now has no token.
-    pub(crate) fn read(self, backend: &dyn Backend) -> Shown {
+    pub(crate) fn read(self, backend: &dyn Backend) -> Balance {
         let signed = backend.has_signed(self.claims.block);
         self.finish(backend, signed)
     }
@@ -58,25 +58,25 @@ pub(crate) fn render(ledger: &Ledger, record: &SealRecord) -> Sealed {
     let mut fields = json!({
         "assetId": seal.asset,
         "epoch": seal.epoch,
-        "in": wire::sum(figures.energy_in),
-        "out": wire::sum(figures.energy_out),
-        "energy": wire::sum(figures.upstream_energy),
+        "in": records::sum(figures.energy_in),
+        "out": records::sum(figures.energy_out),
+        "energy": records::sum(figures.upstream_energy),
         "upstream": upstream,
         "upstream_from": seal.upstream_from,
         "upstream_to": seal.upstream_to,
-        "upstreamenergy": wire::sum(figures.upstream_energy),
-        "balancesum": wire::sum(figures.balance_sum),
-        "co2eq": wire::sum(figures.upstream_co2),
-        "in_co2eq": wire::sum(figures.co2_in),
-        "out_co2eq": wire::sum(figures.co2_out),
-        "upstreamco2eq": wire::sum(figures.upstream_co2),
-        "clearing": { "from": from, "to": to, "epoch": seal.epoch, "energy": -seal.residual.get(), "co2eq": wire::sum(figures.closing_co2) },
+        "upstreamenergy": records::sum(figures.upstream_energy),
+        "balancesum": records::sum(figures.balance_sum),
+        "co2eq": records::sum(figures.upstream_co2),
+        "in_co2eq": records::sum(figures.co2_in),
+        "out_co2eq": records::sum(figures.co2_out),
+        "upstreamco2eq": records::sum(figures.upstream_co2),
+        "clearing": { "from": from, "to": to, "epoch": seal.epoch, "energy": -seal.residual.get(), "co2eq": records::sum(figures.closing_co2) },
         "auditId": audit,
         "version": seal.version,
         "watermark": seal.watermark,
         "residual": seal.residual,
         "position": seal.position,
-        "contracts": seal.contracts.iter().map(wire::served).collect::<Vec<_>>(),
+        "contracts": seal.contracts.iter().map(records::served).collect::<Vec<_>>(),
         "digest": record.digest,
         "previous": seal.previous,
         "block": record.index,
@@ -89,9 +89,9 @@ pub(crate) fn render(ledger: &Ledger, record: &SealRecord) -> Sealed {
         asset_id: seal.asset.to_string(),
         epoch: seal.epoch.get(),
         upstream: upstream.to_string(),
-        balancesum: wire::sum(figures.balance_sum),
-        energy: wire::sum(figures.upstream_energy),
-        co2eq: wire::sum(figures.upstream_co2),
+        balancesum: records::sum(figures.balance_sum),
+        energy: records::sum(figures.upstream_energy),
+        co2eq: records::sum(figures.upstream_co2),
         audit_id: audit,
         version: seal.version,
         digest: record.digest.to_string(),
@@ -102,7 +102,7 @@ pub(crate) fn render(ledger: &Ledger, record: &SealRecord) -> Sealed {
     };
     let watermark = usize::try_from(seal.watermark).unwrap_or(usize::MAX);
     Sealed {
-        balance: Shown::new(ledger, (&seal.asset, seal.epoch), watermark, fields),
+        balance: Balance::new(ledger, (&seal.asset, seal.epoch), watermark, fields),
         claims,
     }
 }

@@ -1,6 +1,6 @@
 //! Balances: `balancing.balance`, `.unsealedBalance`, `.sealedBalance`, `.isSealed`, `.latestBalances`.
 //!
-//! A sealed balance looks as [`super::sealed`] says. An open one has the same figures over the journal as it is at that moment; its
+//! A sealed balance looks as [`crate::api::wire::sealed`] says. An open one has the same figures over the journal as it is at that moment; its
 //! `clearing` is what sealing would book, with the sign of `out − in + upstreamenergy`. Its `energy` is, as in EAF, `out − in` in
 //! `unsealedBalance`; everywhere else it is what it will be when sealed, but for contracts: what came from the upstream, less what
 //! went there.
@@ -9,16 +9,10 @@ use ledger::model::seal::SealRef;
 use ledger::{AssetId, Epoch, Ledger, Refusal};
 use serde_json::{Value, json};
 
-use super::sealed;
-use super::shown::{LISTED, Shown};
-use crate::api::answer::Answer;
-use crate::api::backend::Backend;
-use crate::api::call::{Call, known, ledger_at};
-use crate::api::error::Fault;
-use crate::api::paging::{LIMIT, OFFSET, Page};
-use crate::api::params::{self, page};
-use crate::api::route::{Access, Body, Methods, Param, Route, optional, required, schema};
-use crate::api::wire;
+use crate::api::http::Route;
+use crate::api::http::paging::{LIMIT, OFFSET};
+use crate::api::http::spec::{Access, Body, Methods, Param, optional, required, schema};
+use crate::api::wire::balance::LISTED;
 
 /// Balances in one answer.
 const MOST: usize = 100;
@@ -39,7 +33,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: PARAMS,
         answer: BALANCE,
         refusals: &[],
-        handler: |call| Box::pin(balance(call)),
+        handler: |request| Box::pin(balance(request)),
     },
     Route {
         name: "balancing.unsealedBalance",
@@ -50,7 +44,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: PARAMS,
         answer: r##"{"$ref":"#/components/schemas/OpenBalance"}"##,
         refusals: &["already_sealed"],
-        handler: |call| Box::pin(unsealed(call)),
+        handler: |request| Box::pin(unsealed(request)),
     },
     Route {
         name: "balancing.sealedBalance",
@@ -71,7 +65,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Sealed"}}"##,
         refusals: &[],
-        handler: |call| Box::pin(versions(call)),
+        handler: |request| Box::pin(versions(request)),
     },
     Route {
         name: "balancing.isSealed",
@@ -82,7 +76,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: PARAMS,
         answer: r#"{"type":"boolean"}"#,
         refusals: &[],
-        handler: |call| Box::pin(is_sealed(call)),
+        handler: |request| Box::pin(is_sealed(request)),
     },
     Route {
         name: "balancing.latestBalances",
@@ -104,7 +98,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"type":"array","items":{"oneOf":[{"$ref":"#/components/schemas/Sealed"},{"$ref":"#/components/schemas/OpenBalance"}]}}"##,
         refusals: &[],
-        handler: |call| Box::pin(latest(call)),
+        handler: |request| Box::pin(latest(request)),
     },
 ];
 
@@ -118,13 +112,13 @@ enum Energy {
 }
 
 /// The balance of a journal, none of which is sealed.
-fn open(ledger: &Ledger, asset: &AssetId, epoch: Epoch, said: Energy) -> Shown {
+fn open(ledger: &Ledger, asset: &AssetId, epoch: Epoch, meaning: Energy) -> Balance {
     let [upstream_from, upstream_to] = ledger.upstreams_in(asset, epoch);
     let figures = ledger.open_figures(asset, epoch);
     let net = figures.energy_out - figures.energy_in;
     let co2 = figures.co2_out - figures.co2_in;
     let clearing = net + figures.upstream_energy;
-    let energy = match said {
+    let energy = match meaning {
         Energy::Net => net,
         Energy::Upstream => figures.upstream_energy + clearing,
     };
@@ -162,11 +156,11 @@ fn open(ledger: &Ledger, asset: &AssetId, epoch: Epoch, said: Energy) -> Shown {
         },
     });
     let len = ledger.journal_len(asset, epoch);
-    Shown::new(ledger, (asset, epoch), len, fields)
+    Balance::new(ledger, (asset, epoch), len, fields)
 }
 
 /// The newest sealed balance, or the open one.
-async fn newest(backend: &dyn Backend, asset: &AssetId, epoch: Epoch) -> Result<Shown, Fault> {
+async fn newest(backend: &dyn Backend, asset: &AssetId, epoch: Epoch) -> Result<Balance, ApiError> {
     let sealed = {
         let ledger = ledger_at(backend, epoch).await?;
         match ledger.seal_record(asset, epoch, None) {
@@ -177,31 +171,31 @@ async fn newest(backend: &dyn Backend, asset: &AssetId, epoch: Epoch) -> Result<
     Ok(sealed.read(backend))
 }
 
-fn asked(call: &Call) -> Result<(AssetId, Epoch), Fault> {
-    let asset = call.params.required("assetId", params::asset)?;
-    let epoch = call.params.required("epoch", params::epoch)?;
-    known(&call.ledger(), &asset)?;
+fn asset_and_epoch(request: &ApiRequest) -> Result<(AssetId, Epoch), ApiError> {
+    let asset = request.params.required("assetId", parse::asset)?;
+    let epoch = request.params.required("epoch", parse::epoch)?;
+    require_asset(&request.ledger(), &asset)?;
     Ok((asset, epoch))
 }
 
 /// The answer that is one balance.
-fn answer(call: Call, balance: Shown) -> Answer {
-    Answer::written(balance.len(), |mut out| async move {
-        balance.write(&*call.backend, &mut out).await?;
+fn response(request: ApiRequest, balance: Balance) -> ApiResponse {
+    ApiResponse::streamed(balance.len(), |mut out| async move {
+        balance.write(&*request.backend, &mut out).await?;
         out.finish().await
     })
 }
 
-async fn balance(call: Call) -> Result<Answer, Fault> {
-    let (asset, epoch) = asked(&call)?;
-    let balance = newest(&*call.backend, &asset, epoch).await?;
-    Ok(answer(call, balance))
+async fn balance(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let (asset, epoch) = asset_and_epoch(&request)?;
+    let balance = newest(&*request.backend, &asset, epoch).await?;
+    Ok(response(request, balance))
 }
 
-async fn unsealed(call: Call) -> Result<Answer, Fault> {
-    let (asset, epoch) = asked(&call)?;
+async fn unsealed(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let (asset, epoch) = asset_and_epoch(&request)?;
     let balance = {
-        let ledger = call.ledger_at(epoch).await?;
+        let ledger = request.ledger_at(epoch).await?;
         if let Some(record) = ledger.seal_record(&asset, epoch, None) {
             let (version, digest) = (record.seal.version, record.digest);
             let seal = SealRef {
@@ -213,23 +207,23 @@ async fn unsealed(call: Call) -> Result<Answer, Fault> {
         }
         open(&ledger, &asset, epoch, Energy::Net)
     };
-    Ok(answer(call, balance))
+    Ok(response(request, balance))
 }
 
-async fn versions(call: Call) -> Result<Answer, Fault> {
-    let (asset, epoch) = asked(&call)?;
-    let page = Page::asked(&call.params)?;
-    let is_brief = call.params.optional("brief", params::flag)?.unwrap_or(false);
+async fn versions(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let (asset, epoch) = asset_and_epoch(&request)?;
+    let page = Page::from_params(&request.params)?;
+    let is_brief = request.params.optional("brief", parse::flag)?.unwrap_or(false);
     let (versions, statements) = {
-        let ledger = call.ledger_at(epoch).await?;
+        let ledger = request.ledger_at(epoch).await?;
         let versions = ledger.seals(&asset, epoch).len();
         (versions, ledger.journal_len(&asset, epoch))
     };
-    Ok(Answer::written(statements, move |mut out| async move {
-        let backend = &*call.backend;
-        let shown = out.turn_to(page, versions);
+    Ok(ApiResponse::streamed(statements, move |mut out| async move {
+        let backend = &*request.backend;
+        let visible = out.select_page(page, versions);
         out.begin(b'[');
-        for place in shown {
+        for place in visible {
             let version = u32::try_from(versions - 1 - place).ok();
             let sealed = {
                 let ledger = ledger_at(backend, epoch).await?;
@@ -249,25 +243,25 @@ async fn versions(call: Call) -> Result<Answer, Fault> {
     }))
 }
 
-async fn is_sealed(call: Call) -> Result<Answer, Fault> {
-    let (asset, epoch) = asked(&call)?;
-    let sealed = !call.ledger_at(epoch).await?.seals(&asset, epoch).is_empty();
+async fn is_sealed(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let (asset, epoch) = asset_and_epoch(&request)?;
+    let sealed = !request.ledger_at(epoch).await?.seals(&asset, epoch).is_empty();
     Ok(Value::from(sealed).into())
 }
 
-async fn latest(call: Call) -> Result<Answer, Fault> {
-    let asset = call.params.required("assetId", params::asset)?;
-    let n = call.params.optional("n", page(MOST))?.unwrap_or(1) as u64;
-    let before = call.params.optional("before", params::epoch)?;
+async fn latest(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset = request.params.required("assetId", parse::asset)?;
+    let n = request.params.optional("n", page(MOST))?.unwrap_or(1) as u64;
+    let before = request.params.optional("before", parse::epoch)?;
     let (newest_epoch, epoch_ms) = {
-        let ledger = call.ledger();
-        known(&ledger, &asset)?;
+        let ledger = request.ledger();
+        require_asset(&ledger, &asset)?;
         let epoch_ms = ledger.epoch_ms().unwrap_or(u64::MAX);
         let future = Epoch::new(ledger.now().get() / epoch_ms + 1).ok();
         (ledger.epochs_of(&asset, before.or(future), 1).pop(), epoch_ms)
     };
-    Ok(Answer::written(LISTED, move |mut out| async move {
-        let backend = &*call.backend;
+    Ok(ApiResponse::streamed(LISTED, move |mut out| async move {
+        let backend = &*request.backend;
         out.begin(b'[');
         for back in 0..n {
             let Some(epoch) = newest_epoch.and_then(|newest| newest.earlier(back)) else {

@@ -4,12 +4,8 @@ use ledger::query::overview::{EpochState, Flows, Party};
 use ledger::{AssetId, Epoch, Ledger, ROOT};
 use serde_json::{Value, json};
 
-use crate::api::answer::Answer;
-use crate::api::call::{Call, known};
-use crate::api::error::Fault;
-use crate::api::params::{self, page};
-use crate::api::route::{Access, Body, Methods, Route, optional, required, schema};
-use crate::api::wire;
+use crate::api::http::Route;
+use crate::api::http::spec::{Access, Body, Methods};
 
 /// Epochs in one answer.
 const MOST: usize = 1000;
@@ -38,7 +34,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Epoch"}}"##,
         refusals: &[],
-        handler: |call| Box::pin(epochs(call)),
+        handler: |request| Box::pin(epochs(request)),
     },
     Route {
         name: "balancing.epoch",
@@ -62,7 +58,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"$ref":"#/components/schemas/EpochFlows"}"##,
         refusals: &["unknown_asset"],
-        handler: |call| Box::pin(epoch(call)),
+        handler: |request| Box::pin(epoch(request)),
     },
     Route {
         name: "balancing.course",
@@ -82,7 +78,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Exchanged"}}"##,
         refusals: &[],
-        handler: |call| Box::pin(course(call)),
+        handler: |request| Box::pin(time_series(request)),
     },
 ];
 
@@ -102,38 +98,38 @@ fn state(state: &EpochState, epoch_ms: u64) -> Value {
     value
 }
 
-async fn epochs(call: Call) -> Result<Answer, Fault> {
-    let before = call.params.optional("before", params::epoch)?;
-    let limit = call.params.optional("limit", page(MOST))?.unwrap_or(100);
-    let ledger = call.ledger();
+async fn epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let before = request.params.optional("before", parse::epoch)?;
+    let limit = request.params.optional("limit", page(MOST))?.unwrap_or(100);
+    let ledger = request.ledger();
     let epoch_ms = ledger.epoch_ms().unwrap_or_default();
     let states = ledger.epoch_states(before, limit);
     let states = states.iter().map(|known| state(known, epoch_ms));
     Ok(Value::from_iter(states).into())
 }
 
-async fn course(call: Call) -> Result<Answer, Fault> {
-    let asset = call.params.required("assetId", params::asset)?;
-    let before = call.params.optional("before", params::epoch)?;
-    let limit = call.params.optional("limit", page(MOST))?.unwrap_or(48);
+async fn time_series(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset = request.params.required("assetId", parse::asset)?;
+    let before = request.params.optional("before", parse::epoch)?;
+    let limit = request.params.optional("limit", page(MOST))?.unwrap_or(48);
     let (epochs, epoch_ms) = {
-        let ledger = call.ledger();
-        known(&ledger, &asset)?;
+        let ledger = request.ledger();
+        require_asset(&ledger, &asset)?;
         let epochs = ledger.epochs_of(&asset, before, limit);
         (epochs, ledger.epoch_ms().unwrap_or_default())
     };
     let mut read = 0;
-    let mut course = Vec::with_capacity(epochs.len());
+    let mut series = Vec::with_capacity(epochs.len());
     for epoch in epochs {
         let here = {
-            let ledger = call.ledger();
+            let ledger = request.ledger();
             let is_here = ledger.absent(epoch).is_none();
             is_here.then(|| raft::aside(|| ledger.exchanged(epoch, &asset)))
         };
         let exchanged = match here {
             None if read < READ => {
                 read += 1;
-                call.backend.exchanged(epoch, &asset).await
+                request.backend.exchanged(epoch, &asset).await
             }
             here => here,
         };
@@ -141,18 +137,18 @@ async fn course(call: Call) -> Result<Answer, Fault> {
         if let Some((got, gave)) = exchanged {
             (value["got"], value["gave"]) = (wire::sum(got), wire::sum(gave));
         }
-        course.push(value);
+        series.push(value);
     }
-    Ok(Value::from(course).into())
+    Ok(Value::from(series).into())
 }
 
-async fn epoch(call: Call) -> Result<Answer, Fault> {
-    let epoch = call.params.required("epoch", params::epoch)?;
-    let group = call.params.optional("assetId", params::asset)?;
-    let limit = call.params.optional("limit", page(NAMED))?.unwrap_or(20);
-    let ledger = call.ledger_at(epoch).await?;
+async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let epoch = request.params.required("epoch", parse::epoch)?;
+    let group = request.params.optional("assetId", parse::asset)?;
+    let limit = request.params.optional("limit", page(NAMED))?.unwrap_or(20);
+    let ledger = request.ledger_at(epoch).await?;
     if let Some(group) = group.as_ref().filter(|group| **group != *ROOT) {
-        known(&ledger, group)?;
+        require_asset(&ledger, group)?;
     }
     // An epoch may have a million statements.
     let ((group, flows), (deliveries, contracts)) = raft::aside(|| {

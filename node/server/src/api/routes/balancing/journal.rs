@@ -6,15 +6,13 @@ use std::sync::Arc;
 use ledger::{AssetId, Epoch, Ledger, ROOT, Statement, StatementId};
 use regex::Regex;
 
-use super::prefix::Prefix;
-use crate::api::answer::Answer;
-use crate::api::asset::sought;
-use crate::api::call::{Call, known, ledger_at};
-use crate::api::error::Fault;
-use crate::api::paging::{LIMIT, OFFSET, Page};
-use crate::api::params;
-use crate::api::route::{Access, Body, Methods, Route, optional, required, schema};
-use crate::api::wire::{self, Booking};
+use crate::api::http::paging::{LIMIT, OFFSET};
+use crate::api::http::request::{ledger_at, require_asset};
+use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
+use crate::api::routes::asset::search_pattern;
+use crate::api::wire;
+use crate::api::wire::journal_reader::JournalPrefix;
 
 /// Late statements in one answer.
 const LATE: usize = 10_000;
@@ -39,7 +37,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"$ref":"#/components/schemas/Journal"}"##,
         refusals: &[],
-        handler: |call| Box::pin(journal(call)),
+        handler: |request| Box::pin(journal(request)),
     },
     Route {
         name: "balancing.late",
@@ -59,7 +57,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: STATEMENTS,
         refusals: &[],
-        handler: |call| Box::pin(late(call)),
+        handler: |request| Box::pin(late(request)),
     },
     Route {
         name: "balancing.statements",
@@ -76,7 +74,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: STATEMENTS,
         refusals: &[],
-        handler: |call| Box::pin(statements(call)),
+        handler: |request| Box::pin(statements(request)),
     },
     Route {
         name: "balancing.assets",
@@ -91,52 +89,57 @@ pub(crate) const ROUTES: &[Route] = &[
         )],
         answer: STATEMENTS,
         refusals: &[],
-        handler: |call| Box::pin(assets(call)),
+        handler: |request| Box::pin(assets(request)),
     },
 ];
 
-async fn journal(call: Call) -> Result<Answer, Fault> {
-    let asset = call.params.required("assetId", params::asset)?;
-    let epoch = call.params.required("epoch", params::epoch)?;
-    let page = Page::asked(&call.params)?;
+async fn journal(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset = request.params.required("assetId", parse::asset)?;
+    let epoch = request.params.required("epoch", parse::epoch)?;
+    let page = Page::from_params(&request.params)?;
     let (statements, seal) = {
-        let ledger = call.ledger_at(epoch).await?;
-        known(&ledger, &asset)?;
+        let ledger = request.ledger_at(epoch).await?;
+        require_asset(&ledger, &asset)?;
         let seal = ledger.seal_record(&asset, epoch, None);
         let seal = seal.map(|record| (record.seal.version, record.seal.watermark));
-        (Prefix::all(&ledger, &asset, epoch), seal)
+        (JournalPrefix::all(&ledger, &asset, epoch), seal)
     };
-    Ok(Answer::written(statements.at_once, move |mut out| async move {
-        let shown = out.turn_to(page, statements.len);
-        out.begin(b'{');
-        out.name("statements");
-        out.begin(b'[');
-        let mut parts = statements.read(&*call.backend, shown);
-        while let Some((_, part)) = parts.next().await? {
-            for statement in &*part {
-                out.item(&wire::statement(statement));
-                out.give().await?;
+    Ok(ApiResponse::streamed(
+        statements.at_once,
+        move |mut out| async move {
+            let visible = out.select_page(page, statements.len);
+            out.begin(b'{');
+            out.name("statements");
+            out.begin(b'[');
+            let mut parts = statements.read(&*request.backend, visible);
+            while let Some((_, part)) = parts.next().await? {
+                for statement in &*part {
+                    out.item(&wire::statement(statement));
+                    out.flush_if_full().await?;
+                }
             }
-        }
-        out.end(b']');
-        out.field("version", &seal.map(|(version, _)| version));
-        out.field("watermark", &seal.map_or(0, |(_, watermark)| watermark));
-        out.end(b'}');
-        out.finish().await
-    }))
+            out.end(b']');
+            out.field("version", &seal.map(|(version, _)| version));
+            out.field("watermark", &seal.map_or(0, |(_, watermark)| watermark));
+            out.end(b'}');
+            out.finish().await
+        },
+    ))
 }
 
-async fn late(call: Call) -> Result<Answer, Fault> {
-    let asset = call.params.optional("assetId", params::asset)?;
-    let epoch = call.params.optional("epoch", params::epoch)?;
-    let page = Page::within(&call.params, 1000, LATE)?;
+async fn late(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset = request.params.optional("assetId", parse::asset)?;
+    let epoch = request.params.optional("epoch", parse::epoch)?;
+    let page = Page::within(&request.params, 1000, LATE)?;
     if let Some(asset) = &asset {
-        known(&call.ledger(), asset)?;
+        require_asset(&request.ledger(), asset)?;
     }
-    Ok(Answer::written(LATE, move |out| {
+    Ok(ApiResponse::streamed(LATE, move |out| {
         // One more tells whether there are more.
-        let (offset, limit) = page.parts();
-        let late = call.ledger().late_from(asset.as_ref(), epoch, offset, limit + 1);
+        let (offset, limit) = page.offset_and_limit();
+        let late = request
+            .ledger()
+            .late_from(asset.as_ref(), epoch, offset, limit + 1);
         let len = offset + late.len();
         out.list(page, len, move |out, place| {
             let (asset, statement) = &late[place - offset];
@@ -148,7 +151,7 @@ async fn late(call: Call) -> Result<Answer, Fault> {
 }
 
 /// What EAF marks an asset's statements of an epoch by.
-struct Marks {
+struct Annotations {
     asset: AssetId,
     upstreams: [AssetId; 2],
     /// How many of them are sealed.
@@ -157,9 +160,9 @@ struct Marks {
     time: u64,
 }
 
-impl Marks {
-    fn new(ledger: &Ledger, asset: &AssetId, epoch: Epoch) -> Marks {
-        Marks {
+impl Annotations {
+    fn new(ledger: &Ledger, asset: &AssetId, epoch: Epoch) -> Annotations {
+        Annotations {
             asset: asset.clone(),
             upstreams: ledger.upstreams_in(asset, epoch),
             sealed: watermark(ledger, asset, epoch),
@@ -182,14 +185,14 @@ impl Marks {
     }
 }
 
-async fn statements(call: Call) -> Result<Answer, Fault> {
-    let asset: AssetId = call.params.required("assetId", params::asset)?;
-    let epoch = call.params.optional("epoch", params::epoch)?;
-    let page = Page::asked(&call.params)?;
-    known(&call.ledger(), &asset)?;
+async fn statements(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset: AssetId = request.params.required("assetId", parse::asset)?;
+    let epoch = request.params.optional("epoch", parse::epoch)?;
+    let page = Page::from_params(&request.params)?;
+    require_asset(&request.ledger(), &asset)?;
     let Some(epoch) = epoch else {
-        let newest = newest(&call, &asset).await?;
-        return Ok(Answer::written(NEWEST, move |out| {
+        let newest = newest(&request, &asset).await?;
+        return Ok(ApiResponse::streamed(NEWEST, move |out| {
             out.list(page, newest.len(), move |out, place| {
                 let (marks, place, statement) = &newest[place];
                 out.item(&marks.of(*place, statement));
@@ -197,25 +200,28 @@ async fn statements(call: Call) -> Result<Answer, Fault> {
         }));
     };
     let (statements, marks) = {
-        let ledger = call.ledger_at(epoch).await?;
+        let ledger = request.ledger_at(epoch).await?;
         (
-            Prefix::all(&ledger, &asset, epoch),
-            Marks::new(&ledger, &asset, epoch),
+            JournalPrefix::all(&ledger, &asset, epoch),
+            Annotations::new(&ledger, &asset, epoch),
         )
     };
-    Ok(Answer::written(statements.at_once, move |mut out| async move {
-        let shown = out.turn_to(page, statements.len);
-        out.begin(b'[');
-        let mut parts = statements.read(&*call.backend, shown);
-        while let Some((begin, part)) = parts.next().await? {
-            for (place, statement) in (begin..).zip(&*part) {
-                out.item(&marks.of(place, statement));
-                out.give().await?;
+    Ok(ApiResponse::streamed(
+        statements.at_once,
+        move |mut out| async move {
+            let visible = out.select_page(page, statements.len);
+            out.begin(b'[');
+            let mut parts = statements.read(&*request.backend, visible);
+            while let Some((begin, part)) = parts.next().await? {
+                for (place, statement) in (begin..).zip(&*part) {
+                    out.item(&marks.of(place, statement));
+                    out.flush_if_full().await?;
+                }
             }
-        }
-        out.end(b']');
-        out.finish().await
-    }))
+            out.end(b']');
+            out.finish().await
+        },
+    ))
 }
 
 /// How many statements of a journal are sealed.
@@ -227,22 +233,25 @@ fn watermark(ledger: &Ledger, asset: &AssetId, epoch: Epoch) -> usize {
 }
 
 /// An asset's newest statements, newest first, each with its place in its journal.
-async fn newest(call: &Call, asset: &AssetId) -> Result<Vec<(Arc<Marks>, usize, Statement)>, Fault> {
+async fn newest(
+    request: &ApiRequest,
+    asset: &AssetId,
+) -> Result<Vec<(Arc<Annotations>, usize, Statement)>, ApiError> {
     let mut newest = Vec::new();
-    let epochs = call.ledger().epochs_of(asset, None, EPOCHS_BACK);
+    let epochs = request.ledger().epochs_of(asset, None, EPOCHS_BACK);
     for epoch in epochs {
-        let ledger = call.ledger_at(epoch).await?;
-        let marks = Arc::new(Marks::new(&ledger, asset, epoch));
+        let ledger = request.ledger_at(epoch).await?;
+        let marks = Arc::new(Annotations::new(&ledger, asset, epoch));
         let from = ledger
             .journal_len(asset, epoch)
             .saturating_sub(NEWEST - newest.len());
         let page = ledger
             .journal_page(asset, epoch, from, NEWEST)
             .unwrap_or_default();
-        let shown = (from..)
+        let visible = (from..)
             .zip(page.statements)
             .map(|(place, statement)| (Arc::clone(&marks), place, statement));
-        newest.extend(shown.collect::<Vec<_>>().into_iter().rev());
+        newest.extend(visible.collect::<Vec<_>>().into_iter().rev());
         if newest.len() >= NEWEST {
             break;
         }
@@ -250,11 +259,11 @@ async fn newest(call: &Call, asset: &AssetId) -> Result<Vec<(Arc<Marks>, usize, 
     Ok(newest)
 }
 
-async fn assets(call: Call) -> Result<Answer, Fault> {
-    let newest = newest_epochs(&call.ledger(), sought(&call.params)?);
+async fn assets(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let newest = newest_epochs(&request.ledger(), search_pattern(&request.params)?);
     let mut found: BTreeMap<StatementId, Statement> = BTreeMap::new();
     for (asset, epoch) in newest {
-        let ledger = ledger_at(&*call.backend, epoch).await?;
+        let ledger = ledger_at(&*request.backend, epoch).await?;
         let sealed = watermark(&ledger, &asset, epoch);
         let from = ledger
             .journal_len(&asset, epoch)
@@ -281,12 +290,12 @@ async fn assets(call: Call) -> Result<Answer, Fault> {
 
 /// The assets asked for, each with its newest epochs that may have open statements. A statement has one id, on whichever
 /// side it is found.
-fn newest_epochs(ledger: &Ledger, sought: Option<(String, Regex)>) -> Vec<(AssetId, Epoch)> {
-    let exact = sought
+fn newest_epochs(ledger: &Ledger, search_pattern: Option<(String, Regex)>) -> Vec<(AssetId, Epoch)> {
+    let exact = search_pattern
         .as_ref()
         .and_then(|(q, _)| AssetId::try_from(q.as_str()).ok())
         .filter(|id| ledger.asset(id).is_some());
-    let assets: Vec<AssetId> = match (exact, sought) {
+    let assets: Vec<AssetId> = match (exact, search_pattern) {
         (Some(id), _) => vec![id],
         (None, Some((_, pattern))) => {
             let matches = ledger

@@ -16,11 +16,7 @@
 pub(crate) mod balance;
 pub(crate) mod epoch;
 pub(crate) mod journal;
-pub(crate) mod peers;
-mod prefix;
 pub(crate) mod proof;
 pub(crate) mod seal;
-pub(crate) mod sealed;
 pub(crate) mod settle;
-mod shown;
 pub(crate) mod upstream;

@@ -4,12 +4,8 @@ use ledger::crypto::jws::thumbprint;
 use ledger::{NodeId, PublicKey, Refusal};
 use serde_json::{Value, json};
 
-use crate::api::answer::Answer;
-use crate::api::call::{Call, known};
-use crate::api::error::Fault;
-use crate::api::params::{self, whole};
-use crate::api::route::{Access, Body, Methods, Route, optional, required, schema};
-use crate::keys::jwt;
+use crate::api::http::Route;
+use crate::api::http::spec::{Access, Body, Methods};
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
@@ -27,7 +23,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"$ref":"#/components/schemas/Proof"}"##,
         refusals: &["not_sealed", "unknown_version"],
-        handler: |call| Box::pin(proof(call)),
+        handler: |request| Box::pin(proof(request)),
     },
     Route {
         name: "balancing.decodeSeal",
@@ -38,18 +34,20 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[required("seal", schema::STRING, "the token: a compact JWT")],
         answer: r##"{"$ref":"#/components/schemas/DecodedSeal"}"##,
         refusals: &[],
-        handler: |call| Box::pin(decode(call)),
+        handler: |request| Box::pin(decode(request)),
     },
 ];
 
-async fn proof(call: Call) -> Result<Answer, Fault> {
-    let asset = call.params.required("assetId", params::asset)?;
-    let epoch = call.params.required("epoch", params::epoch)?;
-    let version = call.params.optional("version", whole(0, i64::from(u32::MAX)))?;
+async fn proof(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset = request.params.required("assetId", parse::asset)?;
+    let epoch = request.params.required("epoch", parse::epoch)?;
+    let version = request
+        .params
+        .optional("version", whole(0, i64::from(u32::MAX)))?;
     let version = version.and_then(|version| u32::try_from(version).ok());
     let block = {
-        let ledger = call.ledger_at(epoch).await?;
-        known(&ledger, &asset)?;
+        let ledger = request.ledger_at(epoch).await?;
+        require_asset(&ledger, &asset)?;
         if ledger.seals(&asset, epoch).is_empty() {
             return Err(Refusal::NotSealed { asset, epoch }.into());
         }
@@ -59,9 +57,9 @@ async fn proof(call: Call) -> Result<Answer, Fault> {
     };
     // Who has just sealed asks for what the nodes are about to sign.
     if let Some(block) = block {
-        call.backend.certified(block).await;
+        request.backend.certified(block).await;
     }
-    let ledger = call.ledger_at(epoch).await?;
+    let ledger = request.ledger_at(epoch).await?;
     match ledger.proof(&asset, epoch, version) {
         Some(proof) => {
             let opening = ledger.generation_proof(proof.header.index);
@@ -71,7 +69,7 @@ async fn proof(call: Call) -> Result<Answer, Fault> {
             }
             Ok(proof.into())
         }
-        None => Err(Fault::NotFound {
+        None => Err(ApiError::NotFound {
             code: "unknown_version",
             message: format!("`{asset}` epoch {epoch} has no such version"),
             field: "version",
@@ -79,15 +77,15 @@ async fn proof(call: Call) -> Result<Answer, Fault> {
     }
 }
 
-async fn decode(call: Call) -> Result<Answer, Fault> {
-    let token = call.params.required("seal", params::string)?;
+async fn decode(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let token = request.params.required("seal", parse::string)?;
     let Some(token) = jwt::decode(&token) else {
-        return Err(call
+        return Err(request
             .params
             .invalid("seal", "a compact JWT with a JSON object in it, of at most 8 KiB"));
     };
     let signer: Option<(NodeId, PublicKey)> = {
-        let ledger = call.ledger();
+        let ledger = request.ledger();
         let keys = ledger.node_keys().iter();
         keys.map(|(node, key)| (*node, *key))
             .find(|(_, key)| token.kid.as_deref() == Some(&*thumbprint(key)))

@@ -2,12 +2,9 @@
 
 use ledger::Action;
 
-use crate::api::answer::Answer;
-use crate::api::call::Call;
-use crate::api::error::Fault;
-use crate::api::outcome::{self, Detail};
-use crate::api::params;
-use crate::api::route::{Access, Body, Methods, Param, Route, optional, required, schema};
+use crate::api::http::spec::{Access, Body, Methods, Param, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::api::wire::outcome::{self, Detail};
 
 const PARAMS: &[Param] = &[
     required("assetId", schema::ID, "the asset"),
@@ -32,7 +29,7 @@ pub(crate) const ROUTES: &[Route] = &[
             "approval_missing",
             "out_of_range",
         ],
-        handler: |call| Box::pin(seal(call)),
+        handler: |request| Box::pin(seal(request)),
     },
     Route {
         name: "balancing.correct",
@@ -50,7 +47,7 @@ pub(crate) const ROUTES: &[Route] = &[
             "approval_missing",
             "out_of_range",
         ],
-        handler: |call| Box::pin(correct(call)),
+        handler: |request| Box::pin(correct(request)),
     },
     Route {
         name: "balancing.sealEpoch",
@@ -73,29 +70,29 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"$ref":"#/components/schemas/EpochSealed"}"##,
         refusals: &[],
-        handler: |call| Box::pin(epoch(call)),
+        handler: |request| Box::pin(epoch(request)),
     },
 ];
 
-async fn seal(call: Call) -> Result<Answer, Fault> {
-    let asset = call.params.required("assetId", params::asset)?;
-    let epoch = call.params.required("epoch", params::epoch)?;
-    let receipt = call.submit(Action::Seal { asset, epoch }).await?;
-    outcome::answer(&call, receipt).await
+async fn seal(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset = request.params.required("assetId", parse::asset)?;
+    let epoch = request.params.required("epoch", parse::epoch)?;
+    let receipt = request.submit(Action::Seal { asset, epoch }).await?;
+    outcome::response(&request, receipt).await
 }
 
-async fn correct(call: Call) -> Result<Answer, Fault> {
-    let asset = call.params.required("assetId", params::asset)?;
-    let epoch = call.params.required("epoch", params::epoch)?;
-    let receipt = call.submit(Action::Correct { asset, epoch }).await?;
-    outcome::answer(&call, receipt).await
+async fn correct(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset = request.params.required("assetId", parse::asset)?;
+    let epoch = request.params.required("epoch", parse::epoch)?;
+    let receipt = request.submit(Action::Correct { asset, epoch }).await?;
+    outcome::response(&request, receipt).await
 }
 
-async fn epoch(call: Call) -> Result<Answer, Fault> {
-    let epoch = call.params.required("epoch", params::epoch)?;
-    let under = call.params.optional("under", params::asset)?;
-    let brief = call.params.optional("brief", params::flag)?.unwrap_or(false);
-    let receipt = call.submit(Action::SealEpoch { epoch, under }).await?;
+async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let epoch = request.params.required("epoch", parse::epoch)?;
+    let under = request.params.optional("under", parse::asset)?;
+    let brief = request.params.optional("brief", parse::flag)?.unwrap_or(false);
+    let receipt = request.submit(Action::SealEpoch { epoch, under }).await?;
     let detail = if brief { Detail::Brief } else { Detail::Full };
-    outcome::epoch_sealed(&call, receipt, detail).await
+    outcome::epoch_sealed(&request, receipt, detail).await
 }

@@ -3,13 +3,10 @@
 use ledger::base::canonical::Canonical;
 use ledger::{Action, GramsCo2, RosterBatch, Settlement};
 
-use crate::api::answer::Answer;
-use crate::api::call::Call;
-use crate::api::error::Fault;
-use crate::api::outcome::Settled;
-use crate::api::params::{self, LAST_EPOCH, Params, list, whole};
-use crate::api::route::{Access, Body, Methods, Param, Route, optional, required, schema};
-use crate::api::{outcome, rows};
+use crate::api::http::Route;
+use crate::api::http::parse::list;
+use crate::api::http::spec::{Access, Body, Methods, Param, optional, required, schema};
+use crate::api::wire::outcome;
 
 const PARAMS: &[Param] = &[
     required(
@@ -66,7 +63,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: PARAMS,
         answer: r##"{"$ref":"#/components/schemas/Settled"}"##,
         refusals: REFUSALS,
-        handler: |call| Box::pin(one(call, ADD)),
+        handler: |request| Box::pin(one(request, ADD)),
     },
     Route {
         name: "balancing.addSettlements",
@@ -79,7 +76,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: PARAMS,
         answer: r##"{"$ref":"#/components/schemas/Accepted"}"##,
         refusals: &["root_is_no_meter", "out_of_range", "unknown_roster"],
-        handler: |call| Box::pin(many(call, ADD)),
+        handler: |request| Box::pin(many(request, ADD)),
     },
     Route {
         name: "balancing.setSettlement",
@@ -91,7 +88,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: TOTAL,
         answer: r##"{"$ref":"#/components/schemas/Set"}"##,
         refusals: &["root_is_no_meter", "out_of_range", "rules_too_old"],
-        handler: |call| Box::pin(one(call, SET)),
+        handler: |request| Box::pin(one(request, SET)),
     },
     Route {
         name: "balancing.setSettlements",
@@ -108,7 +105,7 @@ pub(crate) const ROUTES: &[Route] = &[
             "unknown_roster",
             "rules_too_old",
         ],
-        handler: |call| Box::pin(many(call, SET)),
+        handler: |request| Box::pin(many(request, SET)),
     },
     Route {
         name: "balancing.addRoster",
@@ -124,39 +121,39 @@ pub(crate) const ROUTES: &[Route] = &[
         )],
         answer: r##"{"$ref":"#/components/schemas/Roster"}"##,
         refusals: &["root_is_no_meter"],
-        handler: |call| Box::pin(roster(call)),
+        handler: |request| Box::pin(roster(request)),
     },
 ];
 
-fn settlement(params: &Params) -> Result<Settlement, Fault> {
+fn settlement(params: &Params) -> Result<Settlement, ApiError> {
     Ok(Settlement {
-        meter: params.required("meterId", params::asset)?,
+        meter: params.required("meterId", parse::asset)?,
         epoch: params.settled_epoch()?,
-        consumption: params.required("consumption", params::signed_energy)?,
-        label: params.required("label", params::label)?,
-        co2eq: params.optional("co2eq", params::co2)?.unwrap_or(GramsCo2::ZERO),
+        consumption: params.required("consumption", parse::signed_energy)?,
+        label: params.required("label", parse::label)?,
+        co2eq: params.optional("co2eq", parse::co2)?.unwrap_or(GramsCo2::ZERO),
         autoseal: params
             .optional("autoseal", whole(0, LAST_EPOCH))?
             .map(i64::unsigned_abs),
     })
 }
 
-fn total(params: &Params) -> Result<Settlement, Fault> {
+fn total(params: &Params) -> Result<Settlement, ApiError> {
     Ok(Settlement {
-        meter: params.required("meterId", params::asset)?,
+        meter: params.required("meterId", parse::asset)?,
         epoch: params.settled_epoch()?,
-        consumption: params.required("drawn", params::signed_energy)?,
-        label: params.required("label", params::label)?,
-        co2eq: params.optional("co2eq", params::co2)?.unwrap_or(GramsCo2::ZERO),
+        consumption: params.required("drawn", parse::signed_energy)?,
+        label: params.required("label", parse::label)?,
+        co2eq: params.optional("co2eq", parse::co2)?.unwrap_or(GramsCo2::ZERO),
         autoseal: None,
     })
 }
 
 /// What becomes of settlements.
 #[derive(Clone, Copy)]
-struct Purpose {
+struct Mode {
     /// Reads one.
-    read: fn(&Params) -> Result<Settlement, Fault>,
+    read: fn(&Params) -> Result<Settlement, ApiError>,
     /// The action on a list of them.
     listed: fn(Vec<Settlement>) -> Action,
     /// The action on a packed batch.
@@ -164,53 +161,55 @@ struct Purpose {
 }
 
 /// They are added to what is there.
-const ADD: Purpose = Purpose {
+const ADD: Mode = Mode {
     read: settlement,
     listed: |settlements| Action::Settle { settlements },
     packed: |batch| Action::SettleRoster { batch },
 };
 /// They are what should be there.
-const SET: Purpose = Purpose {
+const SET: Mode = Mode {
     read: total,
     listed: |totals| Action::SetTotals { totals },
     packed: |batch| Action::SetRosterTotals { batch },
 };
 
-async fn one(call: Call, purpose: Purpose) -> Result<Answer, Fault> {
-    let settlement = (purpose.read)(&call.params)?;
-    let action = || (purpose.listed)(vec![settlement.clone()]);
-    let submitted = call.submit(action()).await;
-    let receipt =
-        submitted.map_err(|fault| rows::explained(fault, &*call.backend, rows::alone, || Some(action())))?;
-    outcome::settled(&call, receipt, Settled::Alone(settlement.epoch)).await
+async fn one(request: ApiRequest, mode: Mode) -> Result<ApiResponse, ApiError> {
+    let settlement = (mode.read)(&request.params)?;
+    let action = || (mode.listed)(vec![settlement.clone()]);
+    let submitted = request.submit(action()).await;
+    let receipt = submitted.map_err(|error| {
+        batch_errors::locate(error, &*request.backend, batch_errors::single, || Some(action()))
+    })?;
+    outcome::settlement_response(&request, receipt, Submitted::Single(settlement.epoch)).await
 }
 
-async fn many(call: Call, purpose: Purpose) -> Result<Answer, Fault> {
-    let action = batch(&call, purpose)?;
-    let settled = Settled::many(&action);
-    let submitted = call.submit(action).await;
-    let again = || batch(&call, purpose).ok();
-    let receipt = submitted.map_err(|fault| rows::explained(fault, &*call.backend, rows::in_batch, again))?;
-    outcome::settled(&call, receipt, settled).await
+async fn many(request: ApiRequest, mode: Mode) -> Result<ApiResponse, ApiError> {
+    let action = batch(&request, mode)?;
+    let settled = Submitted::many(&action);
+    let submitted = request.submit(action).await;
+    let again = || batch(&request, mode).ok();
+    let receipt = submitted
+        .map_err(|error| batch_errors::locate(error, &*request.backend, batch_errors::in_batch, again))?;
+    outcome::settlement_response(&request, receipt, settled).await
 }
 
 /// What was sent, in whichever encoding.
-fn batch(call: &Call, purpose: Purpose) -> Result<Action, Fault> {
-    if let Some(bytes) = &call.bytes {
-        return Ok((purpose.packed)(packed(bytes, call.limits.batch)?));
+fn batch(request: &ApiRequest, mode: Mode) -> Result<Action, ApiError> {
+    if let Some(bytes) = &request.bytes {
+        return Ok((mode.packed)(packed(bytes, request.limits.batch)?));
     }
-    if call.batch.is_empty() {
-        return Err(Fault::Missing {
+    if request.batch.is_empty() {
+        return Err(ApiError::Missing {
             field: "body".to_owned(),
             expected: "a JSON array of settlements, or NDJSON, with at least one".to_owned(),
         });
     }
-    let settlements = call.batch.iter().map(purpose.read).collect::<Result<_, _>>()?;
-    Ok((purpose.listed)(settlements))
+    let settlements = request.batch.iter().map(mode.read).collect::<Result<_, _>>()?;
+    Ok((mode.listed)(settlements))
 }
 
-fn packed(bytes: &[u8], limit: usize) -> Result<RosterBatch, Fault> {
-    let batch = RosterBatch::from_bytes(bytes).map_err(|error| Fault::Invalid {
+fn packed(bytes: &[u8], limit: usize) -> Result<RosterBatch, ApiError> {
+    let batch = RosterBatch::from_bytes(bytes).map_err(|error| ApiError::Invalid {
         field: "body".to_owned(),
         got: format!("{} bytes", bytes.len()),
         expected: format!(
@@ -218,25 +217,25 @@ fn packed(bytes: &[u8], limit: usize) -> Result<RosterBatch, Fault> {
         ),
     })?;
     match batch.rows.len() {
-        count if count > limit => Err(Fault::BatchTooLarge { count, limit }),
+        count if count > limit => Err(ApiError::BatchTooLarge { count, limit }),
         _ => Ok(batch),
     }
 }
 
-async fn roster(call: Call) -> Result<Answer, Fault> {
-    let meters = call
+async fn roster(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let meters = request
         .params
-        .required("meters", list("a list of meters' ids", params::asset))?;
+        .required("meters", list("a list of meters' ids", parse::asset))?;
     if meters.is_empty() {
-        return Err(Fault::Missing {
+        return Err(ApiError::Missing {
             field: "meters".to_owned(),
             expected: "at least one meter".to_owned(),
         });
     }
-    let receipt = call
+    let receipt = request
         .submit(Action::AddRoster {
             meters: meters.into(),
         })
         .await?;
-    outcome::answer(&call, receipt).await
+    outcome::response(&request, receipt).await
 }

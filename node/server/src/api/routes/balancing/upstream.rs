@@ -4,13 +4,12 @@ use ledger::base::units::MAX_FIGURE;
 use ledger::model::balancing_rule::Rule;
 use serde_json::json;
 
-use crate::api::answer::Answer;
-use crate::api::asset::PresentRules;
-use crate::api::call::{Call, known};
-use crate::api::error::Fault;
-use crate::api::paging::{LIMIT, OFFSET, Page};
-use crate::api::params::{self, rounded};
-use crate::api::route::{Access, Body, EPOCH, Methods, Route, optional, required, schema};
+use crate::api::http::paging::{LIMIT, OFFSET};
+use crate::api::http::parse::{self, rounded};
+use crate::api::http::request::require_asset;
+use crate::api::http::spec::{Access, Body, EPOCH, Methods, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
+use crate::api::routes::asset::PresentRules;
 use crate::api::wire;
 
 /// To put more in order takes longer than others should wait.
@@ -26,7 +25,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[required("assetId", schema::ID, "the asset"), OFFSET, LIMIT],
         answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Asset"}}"##,
         refusals: &[],
-        handler: |call| Box::pin(peers(call)),
+        handler: |request| Box::pin(peers(request)),
     },
     Route {
         name: "balancing.getUpstream",
@@ -45,17 +44,17 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r#"{"type":"string"}"#,
         refusals: &[],
-        handler: |call| Box::pin(upstream(call)),
+        handler: |request| Box::pin(upstream(request)),
     },
 ];
 
-async fn peers(call: Call) -> Result<Answer, Fault> {
-    let asset = call.params.required("assetId", params::asset)?;
-    let page = Page::asked(&call.params)?;
-    known(&call.ledger(), &asset)?;
-    Ok(Answer::written(MANY, move |out| {
+async fn peers(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let asset = request.params.required("assetId", parse::asset)?;
+    let page = Page::from_params(&request.params)?;
+    require_asset(&request.ledger(), &asset)?;
+    Ok(ApiResponse::streamed(MANY, move |out| {
         let (downstream, rules) = {
-            let ledger = call.ledger();
+            let ledger = request.ledger();
             (ledger.list_downstream(&asset), PresentRules::of(&ledger))
         };
         let downstream = raft::aside_if(downstream.len() > MANY, || {
@@ -70,15 +69,15 @@ async fn peers(call: Call) -> Result<Answer, Fault> {
     }))
 }
 
-async fn upstream(call: Call) -> Result<Answer, Fault> {
-    let id = call.params.required("assetId", params::asset)?;
-    let energy = call
+async fn upstream(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let id = request.params.required("assetId", parse::asset)?;
+    let energy = request
         .params
         .optional("energy", rounded(-MAX_FIGURE, MAX_FIGURE))?
         .unwrap_or(-1);
-    let epoch = call.params.terms_of()?;
-    known(&call.ledger(), &id)?;
-    let epoch = epoch.unwrap_or_else(|| call.ledger().epoch_now());
-    let [from, to] = call.ledger_at(epoch).await?.upstreams_in(&id, epoch);
+    let epoch = request.params.terms_of()?;
+    require_asset(&request.ledger(), &id)?;
+    let epoch = epoch.unwrap_or_else(|| request.ledger().epoch_now());
+    let [from, to] = request.ledger_at(epoch).await?.upstreams_in(&id, epoch);
     Ok(json!(if energy < 0 { from } else { to }).into())
 }

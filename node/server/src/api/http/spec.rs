@@ -1,0 +1,138 @@
+//! The vocabulary of a route declaration: methods, ledger access, body kind and parameters.
+
+use axum::http::Method;
+
+/// Which HTTP methods an action answers to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Methods {
+    /// `POST` only.
+    Post,
+    /// `GET` too: everything that reads, and what EAF served so.
+    GetPost,
+    /// Any, as EAF served it.
+    Any,
+}
+
+impl Methods {
+    /// All that are allowed, for `Allow` and the document.
+    pub(crate) fn list(self) -> &'static [Method] {
+        const POST: &[Method] = &[Method::POST];
+        const GET_POST: &[Method] = &[Method::GET, Method::POST];
+        const ANY: &[Method] = &[
+            Method::GET,
+            Method::POST,
+            Method::PUT,
+            Method::PATCH,
+            Method::DELETE,
+        ];
+        match self {
+            Methods::Post => POST,
+            Methods::GetPost => GET_POST,
+            Methods::Any => ANY,
+        }
+    }
+}
+
+/// What an action does with the ledger.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Access {
+    /// Orders something through the log.
+    Write,
+    /// Reads; linearizable unless the client says `consistency=local`.
+    Read,
+    /// Reads what seals vouch for: refused on a node with an alarm.
+    ReadSealed,
+    /// Needs no ledger, or wants to be answered in any state of the node.
+    Local,
+}
+
+/// What comes in the body.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Body {
+    /// A JSON object (or a form) with the parameters.
+    Fields,
+    /// As [`Body::Fields`], and names that aren't declared are kept.
+    OpenFields,
+    /// A JSON array, or NDJSON, of objects with the parameters; or a packed batch.
+    Batch,
+    /// Bytes, or a JSON object with the parameters.
+    Bytes,
+}
+
+/// One parameter.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Param {
+    /// Its name.
+    pub(crate) name: &'static str,
+    /// Its JSON schema.
+    pub(crate) schema: &'static str,
+    /// Whether it must be given.
+    pub(crate) required: bool,
+    /// One sentence.
+    pub(crate) about: &'static str,
+}
+
+/// A parameter that must be given.
+pub(crate) const fn required(name: &'static str, schema: &'static str, about: &'static str) -> Param {
+    Param {
+        name,
+        schema,
+        required: true,
+        about,
+    }
+}
+
+/// A parameter that may be given.
+pub(crate) const fn optional(name: &'static str, schema: &'static str, about: &'static str) -> Param {
+    Param {
+        name,
+        schema,
+        required: false,
+        about,
+    }
+}
+
+/// Of whatever changes terms.
+pub(crate) const VALID_FROM: Param = optional(
+    "valid_from",
+    schema::DATED,
+    "the first epoch that it holds for, or a date in it; by default after what was booked (see Concepts)",
+);
+
+/// Of whatever reads terms.
+pub(crate) const EPOCH: Param = optional(
+    "epoch",
+    schema::DATED,
+    "the terms of this epoch, or of a date in it; by default those of the present one",
+);
+
+/// Schemas of parameters that many actions have.
+pub(crate) mod schema {
+    /// An asset's or contract's id.
+    pub(crate) const ID: &str = r#"{"type":"string","minLength":1,"maxLength":128}"#;
+    /// Any short text.
+    pub(crate) const TEXT: &str = r#"{"type":"string","maxLength":256}"#;
+    /// An epoch.
+    pub(crate) const EPOCH: &str = r#"{"type":"integer","minimum":0,"maximum":1099511627775}"#;
+    /// An epoch, or a date in it.
+    pub(crate) const DATED: &str = r#"{"type":["integer","string"],"minimum":0,"maximum":1099511627775,"examples":[1337,"2026-12-01T00:00+01:00"]}"#;
+    /// A moment.
+    pub(crate) const TIME: &str = r#"{"type":["integer","string"],"minimum":946684800000}"#;
+    /// A figure of one settlement.
+    pub(crate) const SETTLED: &str = r#"{"type":"number","minimum":-1099511627776,"maximum":1099511627776}"#;
+    /// A quantity of energy.
+    pub(crate) const ENERGY: &str = r#"{"type":"number","minimum":0,"maximum":9007199254740991}"#;
+    /// A signed amount of money, or a rank.
+    pub(crate) const SIGNED: &str =
+        r#"{"type":"number","minimum":-9007199254740991,"maximum":9007199254740991}"#;
+    /// A count.
+    pub(crate) const COUNT: &str = r#"{"type":"integer","minimum":0}"#;
+    /// Yes or no.
+    pub(crate) const FLAG: &str = r#"{"type":"boolean"}"#;
+    /// Whatever comes.
+    pub(crate) const ANY: &str = "{}";
+    /// A bare string.
+    pub(crate) const STRING: &str = r#"{"type":"string"}"#;
+    /// A page's size.
+    pub(crate) const LIMIT: &str = r#"{"type":"integer","minimum":1}"#;
+}

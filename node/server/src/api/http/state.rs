@@ -1,0 +1,74 @@
+//! The state that all requests of a node share.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::response::Response;
+use ledger::{NodeId, Timestamp};
+use serde_json::Value;
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+
+use super::error::ApiError;
+use super::memory_budget::MemoryBudget;
+use crate::backend::Backend;
+use crate::base::config::Cluster;
+use crate::client::Client;
+use crate::metrics::Metrics;
+
+/// What one request may ask for.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Limits {
+    /// Largest body, in bytes.
+    pub(crate) body_bytes: usize,
+    /// Most settlements.
+    pub(crate) batch: usize,
+    /// How long an epoch lasts. No limit, but what those of new settlements follow from.
+    pub(crate) epoch_ms: i64,
+}
+
+/// What all requests share.
+#[derive(Clone)]
+pub(crate) struct AppState {
+    pub(crate) backend: Arc<dyn Backend>,
+    pub(crate) limits: Limits,
+    pub(crate) budget: MemoryBudget,
+    pub(crate) metrics: Arc<Metrics>,
+    pub(crate) neighbours: Arc<routes::Neighbours>,
+}
+
+impl AppState {
+    pub(crate) fn now(&self) -> Timestamp {
+        self.backend.glance().now
+    }
+
+    /// What is answered instead.
+    pub(crate) fn error_response(&self, error: &ApiError) -> Response {
+        let now = error.now().unwrap_or_else(|| self.now());
+        let mut response = http::response::json(error.status().0, error.body(now), now);
+        response.headers_mut().extend(error.headers());
+        response
+    }
+}
+
+/// The nodes of the cluster file.
+#[derive(Debug)]
+pub(crate) struct Neighbours {
+    pub(crate) ids: Vec<NodeId>,
+    pub(crate) client: Client,
+    /// The last answer, and when it was asked for.
+    pub(crate) last: Mutex<Option<(Instant, Value)>>,
+}
+
+impl Neighbours {
+    /// How long another node may take to return its status; a healthy one responds at once.
+    pub(crate) const TIMEOUT: Duration = Duration::from_millis(700);
+
+    pub(crate) fn new(cluster: &Cluster) -> Neighbours {
+        Neighbours {
+            ids: cluster.nodes.iter().map(|node| node.id).collect(),
+            client: Client::new(cluster.nodes.iter().map(|node| node.api.clone()), Self::TIMEOUT),
+            last: Mutex::new(None),
+        }
+    }
+}

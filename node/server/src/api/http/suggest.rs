@@ -1,0 +1,52 @@
+//! "Did you mean …?" suggestions for misspelled names.
+
+/// The name that was probably meant: the one with the fewest letters to change, if they are at most so many, and fewer than half.
+pub(crate) fn nearest(
+    asked: &str,
+    names: impl Iterator<Item = &'static str>,
+    most: usize,
+) -> Option<&'static str> {
+    // What can't be within the distance isn't measured.
+    if asked.len() > 64 {
+        return None;
+    }
+    let plain = |name: &str| name.to_lowercase().replace(['_', '-'], "");
+    let asked = plain(asked);
+    let (distance, name) = names
+        .map(|name| (distance(&asked, &plain(name)), name))
+        .min_by_key(|(distance, _)| *distance)?;
+    (distance <= most && 2 * distance < name.len()).then_some(name)
+}
+
+/// Levenshtein's.
+fn distance(a: &str, b: &str) -> usize {
+    let b: Vec<char> = b.chars().collect();
+    let mut row: Vec<usize> = (0..=b.len()).collect();
+    for (i, x) in a.chars().enumerate() {
+        let mut diagonal = row[0];
+        row[0] = i + 1;
+        for (j, y) in b.iter().enumerate() {
+            let change = diagonal + usize::from(x != *y);
+            diagonal = row[j + 1];
+            row[j + 1] = change.min(row[j] + 1).min(diagonal + 1);
+        }
+    }
+    row[b.len()]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn distances() {
+        for (a, b, d) in [
+            ("", "", 0),
+            ("a", "", 1),
+            ("kitten", "sitting", 3),
+            ("abc", "abc", 0),
+        ] {
+            assert_eq!(distance(a, b), d);
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! TODO
+
+mod access;
+mod asset;
+mod asset_filter;
+mod audit;
+mod balancing;
+mod cluster;
+mod cluster_nodes;
+mod contract;
+mod demometer;
+mod envelope;
+pub(super) mod events;
+pub(super) mod fault_injection;
+pub(super) mod health;
+mod meritorder;
+mod metering;
+mod settlement;
+pub(super) mod stream;
+pub(super) mod web_page;
+
+use crate::api::http::Route;
+use crate::api::http::suggest::nearest;
+
+/// All actions, service by service.
+pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
+    const SERVICES: &[&[Route]] = &[
+        asset::ROUTES,
+        contract::ROUTES,
+        meritorder::ROUTES,
+        balancing::settle::ROUTES,
+        balancing::seal::ROUTES,
+        balancing::journal::ROUTES,
+        balancing::balance::ROUTES,
+        balancing::proof::ROUTES,
+        balancing::upstream::ROUTES,
+        balancing::epoch::ROUTES,
+        audit::ROUTES,
+        metering::ROUTES,
+        demometer::ROUTES,
+        settlement::ROUTES,
+        access::ROUTES,
+        cluster::ROUTES,
+        cluster_nodes::ROUTES,
+        envelope::ROUTES,
+    ];
+    SERVICES.iter().copied().flatten()
+}
+
+/// The action of a path, if there is one.
+pub(crate) fn find(service: &str, action: &str) -> Option<&'static Route> {
+    all().find(|route| route.service() == service && route.action() == action)
+}
+
+/// Whether an action's parameter (`assetId`, `balancerule.to`) is text: then what looks like a number is some name's digits.
+pub fn takes_text(action: &str, parameter: &str) -> bool {
+    let mut path = parameter.split('.');
+    let name = path.next().unwrap_or_default();
+    let route = all().find(|route| route.name == action);
+    let Some(param) = route.and_then(|route| route.params.iter().find(|param| param.name == name)) else {
+        return false;
+    };
+    let schema: serde_json::Value = serde_json::from_str(param.schema).unwrap_or_default();
+    path.fold(&schema, |schema, field| &schema["properties"][field])["type"] == "string"
+}
+
+/// The action that was probably meant.
+pub(crate) fn similar(service: &str, action: &str) -> Option<&'static str> {
+    nearest(&format!("{service}.{action}"), all().map(|route| route.name), 4)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn names_are_unique_and_have_two_parts() {
+        let names: Vec<_> = all().map(|route| route.name).collect();
+        assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
+        assert!(names.iter().all(|name| name.split('.').count() == 2));
+    }
+
+    #[test]
+    fn schemas_are_json() {
+        for route in all() {
+            serde_json::from_str::<serde_json::Value>(route.answer).expect(route.name);
+            for param in route.params {
+                serde_json::from_str::<serde_json::Value>(param.schema).expect(param.name);
+            }
+        }
+    }
+
+    #[test]
+    fn a_slip_of_the_pen_is_recognized() {
+        for (service, action, meant) in [
+            ("balancing", "addsettlement", Some("balancing.addSettlement")),
+            ("assets", "get", Some("asset.get")),
+            ("balancing", "seel", Some("balancing.seal")),
+            ("nothing", "likeThisAtAll", None),
+        ] {
+            assert_eq!(similar(service, action), meant, "{service}.{action}");
+        }
+    }
+}

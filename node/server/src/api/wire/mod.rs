@@ -1,0 +1,10 @@
+//! TODO
+
+pub(crate) mod balance;
+pub(crate) mod journal_reader;
+pub(crate) mod outcome;
+pub(crate) mod peers;
+mod records;
+pub(crate) mod sealed;
+
+pub(crate) use records::*;
