@@ -7,6 +7,7 @@ pub use crate::base::output as say;
 pub use crate::base::seams;
 pub use crate::base::stream_protocol as stream;
 pub use crate::byzantine as falsify;
+pub use crate::cluster::recovery;
 pub use crate::fault_injection as breaking;
 pub use crate::keys::identity;
 pub use crate::keys::jwks;

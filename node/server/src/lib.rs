@@ -21,7 +21,6 @@ pub mod fault_injection;
 pub mod gateway;
 pub mod keys;
 pub mod metrics;
-pub mod recovery;
 pub mod runtime;
 pub mod start;
 pub(crate) mod state_machine;

@@ -10,7 +10,7 @@ use ledger::crypto::merkle;
 use ledger::log::block::Header;
 use ledger::{ClusterId, Digest};
 
-use super::difference;
+use super::mismatch;
 
 /// What follows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,7 +64,7 @@ impl Attestation {
             voters: header.voters,
         };
         if own != header {
-            let message = format!("block {}: {}", header.index, difference::between(&own, &header));
+            let message = format!("block {}: {}", header.index, mismatch::between(&own, &header));
             return self.contradict(header.index, message);
         }
         self.head = header.digest();

@@ -8,7 +8,7 @@ use actix::{Actor, Addr, Context, Handler, Message};
 use ledger::{Applied, ClusterId, Entry, Epoch, Event};
 
 use super::attestor::{Attestor, Contradiction, Recomputed};
-use super::memory::Memory;
+use super::recompute::Memory;
 
 /// Something to recompute or to remember, in log order.
 #[derive(Message)]

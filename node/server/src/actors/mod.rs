@@ -12,26 +12,14 @@
 //! wrote: from there on it is independent of the ledger, about what came before it believes it. The same is true of an
 //! epoch that comes back from the archive: its books were given away with it, and are believed when they return.
 
-mod account;
-mod agreed;
 mod attestation;
 mod attestor;
 mod balancing;
-mod book;
-mod closing;
-mod difference;
-mod memory;
-#[cfg(test)]
-mod memory_tests;
-mod names;
+mod mismatch;
+mod recompute;
 mod router;
-#[cfg(test)]
-mod router_tests;
-mod rules;
 mod scheduler;
-mod sealing;
 mod signer;
-mod terms;
 
 use std::sync::Arc;
 
@@ -66,7 +54,7 @@ pub(crate) struct Setup {
 /// Recomputes what is applied, from now on, and returns the headers that it verified. To be called before anything is applied: else
 /// whoever applies fills the backlog and waits for nobody. Must be called on a `LocalSet` (tokio's, or a simulated host's); it ends
 /// with it, or when the state machine is gone.
-pub(crate) fn recompute(
+pub(crate) fn start_recomputing(
     parts: &Parts,
     cluster: ClusterId,
     ledger: Arc<RwLock<Ledger>>,
@@ -83,7 +71,7 @@ pub(crate) fn recompute(
     verified
 }
 
-/// Starts those who sign and seal. Must be called on a `LocalSet` like [`recompute`]; they end with it, or when the gateway is gone.
+/// Starts those who sign and seal. Must be called on a `LocalSet` like [`start_recomputing`]; they end with it, or when the gateway is gone.
 pub(crate) fn start(setup: Setup) {
     let signer = signer::Signer {
         node: setup.node,

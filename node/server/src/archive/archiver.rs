@@ -9,7 +9,7 @@ use ledger::state::archive::{ArchiveFile, FrozenEpoch};
 use raft::{Hold, Pace, Replica, Role};
 use tokio::sync::{oneshot, watch};
 
-use super::files::{self, Names};
+use super::format::{self, Names};
 use super::{Archive, Leaving, file};
 use crate::runtime::status;
 
@@ -109,7 +109,7 @@ impl Archive {
         let met = Arc::clone(&lent);
         let mut names = raft::elsewhere(pace, move || Names::meet(&met)).await?;
         raft::aside(|| names.learn(&self.ledger));
-        let encoded = raft::elsewhere(pace, move || files::encode(&lent, cluster, &names)).await??;
+        let encoded = raft::elsewhere(pace, move || format::encode(&lent, cluster, &names)).await??;
         let (mut files, mut held) = (Vec::new(), Vec::new());
         for (attachment, content) in encoded {
             held.push(self.attachments.write(&attachment, content).await?);

@@ -11,8 +11,8 @@
 //!
 //! A thawed epoch comes back to the balancing actors as after a restart: about it they believe this node's own archive.
 
-mod archivist;
-mod files;
+mod archiver;
+mod format;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -309,7 +309,7 @@ impl Archive {
             .read(&attachment(&statements), Reader::Guest)
             .await?;
         drop(held);
-        let nets = raft::aside(|| files::nets(epoch, &content, number))?;
+        let nets = raft::aside(|| format::nets(epoch, &content, number))?;
         let exchanged = self.ledger.read().exchanged_with(epoch, number, nets.into_iter());
         let mut remembered = self.exchanged.lock();
         if remembered.len() >= REMEMBERED {
@@ -340,7 +340,7 @@ impl Archive {
         }
         drop(held);
         self.loads.fetch_add(1, Ordering::Relaxed);
-        let decoded = raft::aside(|| files::decode(epoch, bounds, &contents));
+        let decoded = raft::aside(|| format::decode(epoch, bounds, &contents));
         match decoded {
             Ok(frozen) => Ok(Some((frozen, files))),
             // Its checksum fits, so it was written so: no other copy would be better.
@@ -392,7 +392,7 @@ pub fn decode(
     bounds: ledger::state::snapshot::Bounds,
     contents: &[bytes::Bytes],
 ) -> io::Result<FrozenEpoch> {
-    files::decode(epoch, bounds, contents)
+    format::decode(epoch, bounds, contents)
 }
 
 #[cfg(test)]

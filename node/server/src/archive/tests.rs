@@ -21,7 +21,7 @@ use raft::{Attachments, FileDisk, Pace};
 use tokio::sync::{mpsc, watch};
 
 use super::Archive;
-use super::files::{self, Names};
+use super::format::{self, Names};
 use crate::base::config::Archiving;
 use crate::gateway::sign_envelope;
 
@@ -201,13 +201,13 @@ fn what_goes_into_files_comes_out_again() {
     let out = lent(&ledger, 7);
     let (cluster, bounds) = (ledger.cluster(), ledger.bounds());
     let shared = RwLock::new(ledger);
-    let encoded = files::encode(&out, cluster, &named(&out, &shared)).expect("it can be encoded");
-    let again = files::encode(&out, cluster, &named(&out, &shared)).expect("it can be encoded");
+    let encoded = format::encode(&out, cluster, &named(&out, &shared)).expect("it can be encoded");
+    let again = format::encode(&out, cluster, &named(&out, &shared)).expect("it can be encoded");
     assert_eq!(encoded, again, "the same bytes each time");
     ledger = shared.into_inner();
 
     let contents: Vec<_> = encoded.iter().map(|(_, content)| content.clone()).collect();
-    let back = files::decode(epoch(7), bounds, &contents).expect("our own files");
+    let back = format::decode(epoch(7), bounds, &contents).expect("our own files");
     assert!(
         out.rows().eq(back.rows()) && out.rows().len() >= 7,
         "{:?}",
@@ -336,7 +336,7 @@ fn the_files_say_in_words_what_the_ledger_says() {
     let out = lent(&ledger, 7);
     let cluster = ledger.cluster();
     let shared = RwLock::new(ledger);
-    let encoded = files::encode(&out, cluster, &named(&out, &shared)).expect("it can be encoded");
+    let encoded = format::encode(&out, cluster, &named(&out, &shared)).expect("it can be encoded");
     assert_eq!(columns(&encoded[0].1), statements);
     assert_eq!(columns(&encoded[1].1), seals);
 }
@@ -356,14 +356,14 @@ fn what_was_taken_back_does_not_count_as_delivered() {
     let out = lent(&solo.ledger, 7);
     let (cluster, bounds) = (solo.ledger.cluster(), solo.ledger.bounds());
     let encoded =
-        files::encode(&out, cluster, &named(&out, &RwLock::new(solo.ledger))).expect("it can be encoded");
+        format::encode(&out, cluster, &named(&out, &RwLock::new(solo.ledger))).expect("it can be encoded");
     let rows = columns(&encoded[0].1);
     let shown = |name: &str| -> Vec<&Field> { rows.iter().map(|row| &row[name]).collect() };
     assert_eq!(shown("energy_wh"), [&long(500), &long(-50)]);
     assert_eq!(shown("to"), [&text("load"), &text("load")]);
     assert_eq!(shown("meter"), [&text("load"), &text("load")]);
     let contents: Vec<_> = encoded.into_iter().map(|(_, content)| content).collect();
-    let back = files::decode(epoch(7), bounds, &contents).expect("our own files");
+    let back = format::decode(epoch(7), bounds, &contents).expect("our own files");
     assert!(out.rows().eq(back.rows()));
 }
 
@@ -372,9 +372,9 @@ fn files_of_another_kind_or_epoch_are_refused() {
     let Solo { ledger, .. } = story();
     let (out, cluster, bounds) = (lent(&ledger, 7), ledger.cluster(), ledger.bounds());
     let encoded =
-        files::encode(&out, cluster, &named(&out, &RwLock::new(ledger))).expect("it can be encoded");
+        format::encode(&out, cluster, &named(&out, &RwLock::new(ledger))).expect("it can be encoded");
     let contents: Vec<_> = encoded.into_iter().map(|(_, content)| content).collect();
-    let refused = |at, contents: &[bytes::Bytes]| files::decode(epoch(at), bounds, contents).map(drop);
+    let refused = |at, contents: &[bytes::Bytes]| format::decode(epoch(at), bounds, contents).map(drop);
     assert!(refused(7, &contents).is_ok());
     assert!(refused(8, &contents).is_err());
     assert!(refused(7, &[contents[1].clone(), contents[0].clone()]).is_err());
@@ -382,8 +382,8 @@ fn files_of_another_kind_or_epoch_are_refused() {
     for content in [&contents[0], &contents[1]] {
         for len in (0..content.len()).step_by(7) {
             let cut = content.slice(..len);
-            assert!(files::decode(epoch(7), bounds, &[cut.clone(), contents[1].clone()]).is_err());
-            assert!(files::decode(epoch(7), bounds, &[contents[0].clone(), cut]).is_err());
+            assert!(format::decode(epoch(7), bounds, &[cut.clone(), contents[1].clone()]).is_err());
+            assert!(format::decode(epoch(7), bounds, &[contents[0].clone(), cut]).is_err());
         }
     }
     drop(Arc::new(out));
@@ -563,7 +563,7 @@ fn each_of_thousands_of_meters_has_its_own_name() {
     let out = lent(&solo.ledger, 7);
     let cluster = solo.ledger.cluster();
     let shared = RwLock::new(solo.ledger);
-    let files = files::encode(&out, cluster, &named(&out, &shared)).expect("it can be encoded");
+    let files = format::encode(&out, cluster, &named(&out, &shared)).expect("it can be encoded");
     let mut found: Vec<String> = columns(&files[0].1)
         .into_iter()
         .filter_map(|row| match row.get("meter") {

@@ -13,7 +13,7 @@ use hyper_util::client::legacy::{self, Client};
 use hyper_util::rt::TokioExecutor;
 use tokio::time::timeout;
 
-use super::answer::Reply;
+use super::response::Reply;
 
 /// How long a connection may take to open.
 const CONNECT: Duration = Duration::from_secs(5);

@@ -28,10 +28,10 @@
 //!
 //! Absent on purpose: TLS, redirects, proxies, cookies. The cluster speaks plain HTTP on a trusted interface.
 
-mod answer;
-mod ask;
 mod endpoint;
 mod error;
+mod request;
+mod response;
 pub mod stream;
 #[cfg(test)]
 mod tests;
@@ -40,9 +40,9 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 
-pub use answer::{Answer, Reply};
-pub use ask::Ask;
 pub use error::Error;
+pub use request::Ask;
+pub use response::{Answer, Reply};
 
 use endpoint::Endpoint;
 

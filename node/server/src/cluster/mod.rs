@@ -2,5 +2,6 @@
 
 pub(crate) mod founding;
 pub(crate) mod membership;
+pub mod recovery;
 pub mod restored;
 pub(crate) mod rules_announcer;

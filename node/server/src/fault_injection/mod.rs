@@ -6,7 +6,7 @@
 
 mod disk;
 mod network;
-mod parent;
+mod parent_channel;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ use tokio::sync::watch;
 
 pub use disk::SlowDisk;
 pub use network::CutNetwork;
-pub use parent::{Parent, Reply, written};
+pub use parent_channel::{Parent, Reply, written};
 
 /// What can be done to a node. The first three, and mending, also to the link between two.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]

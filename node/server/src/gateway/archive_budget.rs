@@ -2,9 +2,12 @@
 //!
 //! There are [`SHARES`] for all requests that are under way at a node. A request takes one an epoch, and more where the epoch's files are large.
 
-use ledger::{Action, Ledger};
+use std::time::Duration;
 
-use super::Unanswered;
+use ledger::{Action, Ledger, Settlement};
+use tokio::sync::SemaphorePermit;
+
+use super::{Gateway, Unanswered, Until};
 
 /// Shares at a node.
 pub(crate) const SHARES: u32 = 64;
@@ -37,6 +40,56 @@ fn share(epochs: impl Iterator<Item = u64>) -> Result<u32, usize> {
     }
     let taken = taken.min(u64::from(SHARES));
     all.then(|| u32::try_from(taken).unwrap_or(SHARES)).ok_or(fit)
+}
+
+impl Gateway {
+    /// Whether any of these settlements is of an archived epoch. Such travel alone: what they need is bounded by request.
+    pub(super) async fn is_late(&self, settlements: &[Settlement]) -> bool {
+        let ledger = self.look().await;
+        let is_frozen = |settlement: &Settlement| ledger.frozen_bytes(settlement.epoch).is_some();
+        settlements.iter().any(is_frozen)
+    }
+
+    /// Waits until there is room for the archived epochs that an action needs, and takes it.
+    ///
+    /// # Errors
+    /// It needs too many, or too many have come back already.
+    pub(super) async fn room_for_archived(
+        &self,
+        action: &Action,
+        until: Until,
+    ) -> Result<Option<SemaphorePermit<'_>>, Unanswered> {
+        let busy = Unanswered::ArchiveBusy {
+            retry_after: Duration::from_secs(5),
+        };
+        let share = {
+            let ledger = self.look().await;
+            let share = needed(&ledger, action)?;
+            // To seal or correct is how room is made.
+            let adds = matches!(
+                action,
+                Action::Settle { .. }
+                    | Action::SettleRoster { .. }
+                    | Action::SetTotals { .. }
+                    | Action::SetRosterTotals { .. }
+                    | Action::UpdateReading { .. }
+            );
+            if adds && share > 0 && !self.inner.archive.has_room_for_late(&ledger) {
+                return Err(busy);
+            }
+            share
+        };
+        if share == 0 {
+            return Ok(None);
+        }
+        let room = tokio::time::timeout_at(until.first, self.inner.archived.acquire_many(share)).await;
+        room.ok().and_then(Result::ok).map(Some).ok_or(busy)
+    }
+
+    /// How many shares of the room for archived epochs requests under way have taken; none while there are no requests.
+    pub fn room_taken(&self) -> usize {
+        (SHARES as usize).saturating_sub(self.inner.archived.available_permits())
+    }
 }
 
 #[cfg(test)]

@@ -15,15 +15,15 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use ledger::{Body, Entry, Genesis, Ledger};
 use parking_lot::RwLock;
 use raft::{BoxFuture, CallError, ProposeError, Replica, Role};
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
-use super::assemble::{self, Parts};
-use super::protocol::{self, Request, Response};
-use super::signatures::Signatures;
-use super::stamp::{Course, Stamper};
-use super::survey::Survey;
-use crate::backend::ChangeRefusal;
+use super::entry_builder::{self, Parts};
+use super::offer::{Answers, NotProposed, Offer};
+use super::peer_prober::Survey;
+use super::peer_protocol::{self, Request, Response};
+use super::signature_buffer::Signatures;
+use super::timestamp::{Course, Stamper};
 use crate::runtime::status;
 
 /// Batches under way at once. Two keep disk and network busy in turn; more only queue.
@@ -33,53 +33,12 @@ const BATCH_BYTES: usize = 1 << 20;
 /// An idle leader moves the ledger's time on at least this often, so that a client which reads `now` can
 /// choose a `not_after` that holds.
 const TICK: Duration = Duration::from_secs(20);
-/// An idle leader looks at the clocks at least this often ([`super::stamp`]).
+/// An idle leader looks at the clocks at least this often ([`super::timestamp`]).
 const LOOK: Duration = Duration::from_secs(1);
 /// A leader that could not propose the genesis or a jump yet tries again after this.
 const AGAIN: Duration = Duration::from_millis(50);
 /// How long the leader may take to commit what another node forwards.
 const FORWARD: Duration = Duration::from_secs(5);
-
-/// Something to be proposed: canonical bytes, decodable (checked by whoever offers), signed.
-#[derive(Debug)]
-pub(crate) struct Offer {
-    /// Of `ledger::Envelope`s.
-    pub(crate) envelopes: Vec<Bytes>,
-    /// Of `ledger::log::block::Attestation`s.
-    pub(crate) attestations: Vec<Bytes>,
-    /// It came from another node: propose or refuse it, never pass it on, or two nodes that take each other
-    /// for the leader would play ball with it.
-    pub(crate) forwarded: bool,
-    /// What became of it.
-    pub(crate) answer: oneshot::Sender<Result<(), NotProposed>>,
-}
-
-impl Offer {
-    fn bytes(&self) -> usize {
-        self.envelopes
-            .iter()
-            .chain(&self.attestations)
-            .map(Bytes::len)
-            .sum()
-    }
-}
-
-/// Why an offer was not proposed, or may not have been.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum NotProposed {
-    /// Certainly not: this node does not lead, and knows no one who does, or was not to ask them.
-    NoLeader,
-    /// Certainly not: it has more bytes than a log entry may have.
-    TooLarge,
-    /// Certainly not: the leader has too much under way, or would not let any of it in as things stand there.
-    Busy,
-    /// Certainly not: it is a membership change that would do harm.
-    Refused(ChangeRefusal),
-    /// It may commit, now or later.
-    Unknown,
-    /// The node stops.
-    Stopping,
-}
 
 /// What the batcher works with.
 pub(crate) struct Batcher {
@@ -93,8 +52,6 @@ pub(crate) struct Batcher {
     pub(crate) alarmed: watch::Receiver<bool>,
 }
 
-/// Whoever waits for an offer.
-pub(super) type Answers = Vec<oneshot::Sender<Result<(), NotProposed>>>;
 /// A batch under way: who waits for it, and what became of it.
 type Flight = BoxFuture<'static, (Answers, Result<(), NotProposed>)>;
 
@@ -269,10 +226,10 @@ impl Batcher {
         offers.into_iter().for_each(|offer| batch.add(offer));
         let mut entries = Vec::new();
         if !batch.envelopes.is_empty() {
-            entries.push(assemble::entry(at, Parts::Envelopes, &batch.envelopes));
+            entries.push(entry_builder::entry(at, Parts::Envelopes, &batch.envelopes));
         }
         if !batch.attestations.is_empty() {
-            entries.push(assemble::entry(at, Parts::Attestations, &batch.attestations));
+            entries.push(entry_builder::entry(at, Parts::Attestations, &batch.attestations));
         }
         self.entries(entries, batch.answers)
     }
@@ -306,7 +263,7 @@ impl Batcher {
             attestations,
             answers,
         } = batch;
-        let request = protocol::encode(&Request::Propose {
+        let request = peer_protocol::encode(&Request::Propose {
             envelopes,
             attestations,
         });
@@ -328,7 +285,7 @@ pub(super) async fn call_leader(replica: &Replica, leader: u64, request: Bytes) 
 
 pub(super) fn understand(called: Result<Bytes, CallError>) -> Result<(), NotProposed> {
     match called {
-        Ok(bytes) => match protocol::decode(&bytes) {
+        Ok(bytes) => match peer_protocol::decode(&bytes) {
             Some(Response::Proposed) => Ok(()),
             Some(Response::NotLeader) => Err(NotProposed::NoLeader),
             Some(Response::Busy) => Err(NotProposed::Busy),

@@ -1,16 +1,193 @@
 //! How an envelope gets to the leader: through the batcher, or alone if it changes the membership, so that a refusal finds its way back.
 
-use bytes::Bytes;
-use ledger::Envelope;
+use std::time::Duration;
 
-use super::batcher::{NotProposed, call_leader, understand};
-use super::protocol::{self, Request, Response};
-use super::{Backend as _, Gateway, changes};
+use bytes::Bytes;
+use ed25519_dalek::SigningKey;
+use ledger::base::canonical::Canonical;
+use ledger::log::envelope::LIFETIME_MS;
+use ledger::{Action, Envelope, Nonce, Refusal};
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+use super::batcher::{call_leader, understand};
+use super::offer::{NotProposed, Offer};
+use super::peer_protocol::{self, Request, Response};
+use super::{Gateway, Until, membership_check};
+use crate::backend::{Backend as _, Receipt, Unanswered};
+use crate::keys::identity::sign_envelope;
+
+/// Entries that the actors may lag behind before the node takes no more writes.
+const BACKLOG_LIMIT: u64 = 4_096;
+
+/// How much of its lifetime an idempotency key may lose between signing and applying.
+const SHORTENED_MS: u64 = 120_000;
 
 impl Gateway {
+    /// Delivers an action in an envelope of the gateway's own, and gives the action back.
+    ///
+    /// What is signed here lives as long as the ledger lets it, by the ledger's time as this node knows it. If the node is
+    /// behind by more than that, or has no ledger yet, or time jumps meanwhile, the envelope
+    /// is not let in, and goes again, under the same nonce, with the time at which it was refused.
+    pub(super) async fn deliver_own(
+        &self,
+        action: Action,
+        nonce: Option<Nonce>,
+        until: Until,
+    ) -> (Action, Result<Receipt, Unanswered>) {
+        match &self.inner.gateway_key {
+            Some(key) => self.deliver_with(key, action, nonce, until).await,
+            None => (action, Err(Unanswered::UnsignedRefused)),
+        }
+    }
+
+    async fn deliver_with(
+        &self,
+        key: &SigningKey,
+        mut action: Action,
+        nonce: Option<Nonce>,
+        until: Until,
+    ) -> (Action, Result<Receipt, Unanswered>) {
+        let is_keyed = nonce.is_some();
+        let nonce = nonce.unwrap_or_else(|| self.inner.entropy.nonce());
+        let mut now = self.look().await.now();
+        loop {
+            let not_after = now.plus(LIFETIME_MS);
+            let envelope = sign_envelope(key, self.inner.cluster, nonce, not_after, action);
+            let delivered = self.deliver(&envelope, until).await;
+            action = envelope.action;
+            match delivered {
+                Ok(receipt) if is_untimely(&receipt) && receipt.now != now => now = receipt.now,
+                Ok(receipt) if is_keyed && receipt.now > now.plus(SHORTENED_MS) => {
+                    // Signed before a jump and applied after it. A retry renews the key; the first outcome stands either way.
+                    let not_after = receipt.now.plus(LIFETIME_MS);
+                    let renewal = sign_envelope(key, self.inner.cluster, nonce, not_after, action);
+                    let _ = self.deliver(&renewal, until).await;
+                    return (renewal.action, Ok(receipt));
+                }
+                delivered => return (action, delivered),
+            }
+        }
+    }
+
+    /// Delivers what one client asked.
+    pub(super) async fn deliver_alone(
+        &self,
+        action: Action,
+        nonce: Option<Nonce>,
+    ) -> Result<Receipt, Unanswered> {
+        let (_place, until) = self.begin()?;
+        // How long a client's key is remembered is counted from the time that this node knows.
+        if nonce.is_some() && !self.inner.fresh.holds(self.look().await.now()) {
+            let caught_up = tokio::time::timeout_at(until.first, self.barrier()).await;
+            caught_up.unwrap_or(Err(Unanswered::NoLeader))?;
+        }
+        self.deliver_own(action, nonce, until).await.1
+    }
+
+    /// Offers an envelope until it is applied here or nobody waits for it any more.
+    pub(super) async fn deliver(&self, envelope: &Envelope, until: Until) -> Result<Receipt, Unanswered> {
+        let inner = &*self.inner;
+        if inner.alarms.raised() {
+            let reason = inner
+                .alarms
+                .list()
+                .first()
+                .map(|alarm| alarm.message.clone())
+                .unwrap_or_default();
+            return Err(Unanswered::Alarmed { reason });
+        }
+        if inner.backlog.messages() > BACKLOG_LIMIT {
+            return Err(Unanswered::Busy {
+                retry_after: Duration::from_secs(1),
+            });
+        }
+        let until = match membership_check::is_change(&envelope.action) {
+            true => Until::one(until.last.max(Instant::now() + membership_check::PATIENCE)),
+            false => until,
+        };
+        let _room = self.room_for_archived(&envelope.action, until).await?;
+        let bytes = Bytes::from(envelope.to_bytes());
+        let mut waiter = inner.waiters.register(envelope, bytes.clone());
+        // Until an offer was made whose fate isn't certain, giving up is without effect.
+        let mut uncertain = false;
+        let mut pause = Duration::from_millis(10);
+        loop {
+            let offer = self.send(envelope, bytes.clone());
+            let why = tokio::select! {
+                biased;
+                receipt = &mut waiter.receipt => return receipt.map_err(|_| Unanswered::Unknown),
+                offered = offer => offered.err(),
+                () = tokio::time::sleep_until(until.last) => return Err(Unanswered::Unknown),
+            };
+            // An offer that was cut off by the deadline may be under way; so may one that is not answered.
+            match why {
+                // Committed. It is applied here as soon as this node hears so.
+                None => {
+                    let receipt = tokio::time::timeout_at(until.last, &mut waiter.receipt).await;
+                    return receipt.ok().and_then(Result::ok).ok_or(Unanswered::Unknown);
+                }
+                Some(NotProposed::TooLarge) if !uncertain => return Err(Unanswered::TooLarge),
+                Some(NotProposed::Stopping) if !uncertain => return Err(Unanswered::Stopping),
+                Some(NotProposed::Refused(why)) if !uncertain => return Err(Unanswered::ChangeRefused(why)),
+                Some(NotProposed::TooLarge | NotProposed::Stopping | NotProposed::Refused(_)) => {
+                    return Err(Unanswered::Unknown);
+                }
+                Some(NotProposed::Unknown) => uncertain = true,
+                Some(NotProposed::NoLeader | NotProposed::Busy) => {}
+            }
+            // Wait for the outcome, a new leader, or a little while; then offer it again.
+            let mut status = inner.replica.watch_status();
+            let leader = status.borrow_and_update().leader;
+            tokio::select! {
+                biased;
+                receipt = &mut waiter.receipt => return receipt.map_err(|_| Unanswered::Unknown),
+                () = tokio::time::sleep_until(if uncertain { until.last } else { until.first }) => {
+                    return Err(if uncertain { Unanswered::Unknown } else { Unanswered::NoLeader });
+                }
+                _ = status.wait_for(|status| status.leader != leader) => {}
+                () = tokio::time::sleep(pause) => {}
+            }
+            pause = (pause * 2).min(Duration::from_millis(500));
+        }
+    }
+
+    /// A scheduler's action: signed by the gateway, offered until applied.
+    pub(crate) async fn act(&self, action: Action, nonce: Nonce) -> Result<Receipt, Unanswered> {
+        self.deliver_alone(action, Some(nonce)).await
+    }
+
+    /// What a node says of itself: signed with its own key, offered until applied.
+    pub(crate) async fn act_as_node(&self, action: Action) -> Result<Receipt, Unanswered> {
+        let (_place, until) = self.begin()?;
+        let delivered = self.deliver_with(&self.inner.node_key, action, None, until);
+        delivered.await.1
+    }
+
+    /// Offers envelopes or attestations, in canonical bytes, once, to whoever leads.
+    pub(crate) async fn offer(
+        &self,
+        envelopes: Vec<Bytes>,
+        attestations: Vec<Bytes>,
+    ) -> Result<(), NotProposed> {
+        let (answer, outcome) = oneshot::channel();
+        let offer = Offer {
+            envelopes,
+            attestations,
+            forwarded: false,
+            answer,
+        };
+        self.inner
+            .offers
+            .send(offer)
+            .await
+            .map_err(|_| NotProposed::Stopping)?;
+        outcome.await.unwrap_or(Err(NotProposed::Unknown))
+    }
+
     /// Offers an envelope, whose canonical bytes these are, once.
-    pub(super) async fn send(&self, envelope: &Envelope, bytes: Bytes) -> Result<(), NotProposed> {
-        match changes::is_change(&envelope.action) {
+    async fn send(&self, envelope: &Envelope, bytes: Bytes) -> Result<(), NotProposed> {
+        match membership_check::is_change(&envelope.action) {
             // Boxed, so that the futures of ordinary writes stay small.
             true => Box::pin(self.send_change(envelope, bytes)).await,
             false => self.offer(vec![bytes], Vec::new()).await,
@@ -24,14 +201,22 @@ impl Gateway {
         if leader == status.id {
             return self.inner.peers.change_members(envelope).await;
         }
-        let request = protocol::encode(&Request::ChangeMembers(bytes.clone()));
+        let request = peer_protocol::encode(&Request::ChangeMembers(bytes.clone()));
         let called = call_leader(replica, leader, request).await;
-        if called.as_deref().ok().and_then(protocol::decode) != Some(Response::Malformed) {
+        if called.as_deref().ok().and_then(peer_protocol::decode) != Some(Response::Malformed) {
             return understand(called);
         }
         // The leader runs an older build.
         self.barrier().await.map_err(|_| NotProposed::NoLeader)?;
-        changes::check_as_follower(replica, &self.inner.ledger, envelope).await?;
+        membership_check::check_as_follower(replica, &self.inner.ledger, envelope).await?;
         self.offer(vec![bytes], Vec::new()).await
     }
+}
+
+/// Whether an envelope was not let in because of its time.
+fn is_untimely(receipt: &Receipt) -> bool {
+    matches!(
+        receipt.outcome.refusal(),
+        Some(Refusal::Expired { .. } | Refusal::NotAfterTooFar { .. })
+    )
 }

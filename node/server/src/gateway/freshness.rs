@@ -9,7 +9,7 @@ use ledger::Timestamp;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::stamp::millis;
+use super::timestamp::millis;
 
 /// Half of what the ledger's time may lack.
 const LAG: Duration = Duration::from_secs(60);

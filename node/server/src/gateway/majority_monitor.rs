@@ -1,7 +1,7 @@
 //! Whether a majority answers this node.
 //!
 //! Raft alone doesn't tell: a leader whose followers are gone goes on leading, and a follower whose leader is gone goes on naming it
-//! until another one is elected, which takes a majority. What tells is a read point ([`super::barrier`]), for the leader gives one only
+//! until another one is elected, which takes a majority. What tells is a read point ([`super::read_barrier`]), for the leader gives one only
 //! after a majority has confirmed it. Who reads asks for them all the time; where nobody does, the node asks by itself. While disks are
 //! slow a read point may take longer than a write: entries that become committed tell as much.
 

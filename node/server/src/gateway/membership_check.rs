@@ -11,8 +11,8 @@ use ledger::{Action, Body, Entry, Envelope, Ledger, NodeId, Timestamp};
 use parking_lot::RwLock;
 use raft::{Replica, Status};
 
-use super::batcher::NotProposed;
-use super::survey;
+use super::offer::NotProposed;
+use super::peer_prober;
 use crate::backend::ChangeRefusal;
 use crate::base::config::check_address;
 use crate::runtime::status;
@@ -86,7 +86,7 @@ pub(super) async fn check_as_follower(
 ) -> Result<(), NotProposed> {
     let Status { id, addrs, .. } = replica.status();
     let answers = addrs.into_keys().map(|node| async move {
-        (node == id || survey::probe(replica, node).await.is_ok()).then_some(node)
+        (node == id || peer_prober::probe(replica, node).await.is_ok()).then_some(node)
     });
     let responding = join_all(answers).await.into_iter().flatten().collect();
     check(&status::read(ledger), envelope, &responding).map_err(NotProposed::Refused)

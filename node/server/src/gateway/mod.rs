@@ -12,74 +12,60 @@
 //!
 //! Absent on purpose: knowledge of what actions mean.
 
-mod archived;
-mod assemble;
-mod barrier;
+mod admin_commands;
+mod archive_budget;
+mod backend_impl;
 mod batcher;
-mod changes;
-mod fresh;
-mod majority;
-mod merging;
-mod orders;
-mod peers;
-mod protocol;
-mod sending;
-mod signatures;
-mod stamp;
-mod survey;
+mod coalescer;
+mod delivery;
+mod entry_builder;
+mod freshness;
+mod majority_monitor;
+mod membership_check;
+mod offer;
+mod peer_prober;
+mod peer_protocol;
+mod peer_service;
+mod read_barrier;
+mod signature_buffer;
+mod timestamp;
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bytes::Bytes;
-use ed25519_dalek::{Signer, SigningKey};
-use ledger::base::canonical::Canonical;
-use ledger::log::envelope::LIFETIME_MS;
+use ed25519_dalek::SigningKey;
 use ledger::log::generation::Lineage;
-use ledger::{
-    Action, AssetId, ClusterId, Envelope, EnvelopeRef, Epoch, Ledger, NodeId, Nonce, PublicKey, Refusal,
-    Settlement, Signature,
-};
+use ledger::{ClusterId, EnvelopeRef, Ledger};
 use parking_lot::{RwLock, RwLockReadGuard};
-use raft::{BoxFuture, Disk, Replica, Unreadable};
-use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot, watch};
+use raft::{Disk, Replica};
+use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::Instant;
 
 pub use crate::backend::{Backend, NodeStatus, Receipt, Unanswered};
 pub use crate::keys::identity::sign_envelope;
-pub(crate) use archived::SHARES;
-pub(crate) use batcher::{Batcher, NotProposed, Offer};
-pub(crate) use changes::{has_majority, roll_call};
-pub(crate) use fresh::Fresh;
-pub(crate) use majority::Majority;
-pub(crate) use merging::Merging;
-pub(crate) use orders::Given;
-pub(crate) use peers::Peers;
-pub(crate) use survey::Survey;
+pub(crate) use admin_commands::Given;
+pub(crate) use archive_budget::SHARES;
+pub(crate) use batcher::Batcher;
+pub(crate) use coalescer::Merging;
+pub(crate) use freshness::Fresh;
+pub(crate) use majority_monitor::Majority;
+pub(crate) use membership_check::{has_majority, roll_call};
+pub(crate) use offer::Offer;
+pub(crate) use peer_prober::Survey;
+pub(crate) use peer_service::Peers;
+pub(crate) use read_barrier::start_barrier;
 
-use crate::archive::{Archive, ArchiveStatus};
-use crate::backend::Health;
+use crate::archive::Archive;
 use crate::backend::waiters::{Place, Waiters};
 use crate::base::seams::Entropy;
 use crate::fault_injection::Parent;
 use crate::keys::last_signed::Own;
-use crate::runtime::admin_command::{Done, NotDone, Order};
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
 use crate::runtime::notices::Notices;
-use crate::runtime::status::{self, Board, Glance};
+use crate::runtime::status::{self, Board};
 use crate::runtime::supervisor::Parts;
-
-/// How long a client waits for this node's signature under a block.
-const SIGNATURE_PATIENCE: Duration = Duration::from_secs(1);
-/// How long a proof waits for the signatures of the others.
-const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(5);
-/// Entries that the actors may lag behind before the node takes no more writes.
-const BACKLOG_LIMIT: u64 = 4_096;
-
-/// How much of its lifetime an idempotency key may lose between signing and applying.
-const SHORTENED_MS: u64 = 120_000;
 
 /// Until when requests that travel together wait.
 #[derive(Clone, Copy, Debug)]
@@ -131,7 +117,7 @@ pub(crate) struct Inner {
     pub(crate) waiters: Arc<Waiters>,
     pub(crate) merging: Merging,
     pub(crate) offers: mpsc::Sender<Offer>,
-    pub(crate) readers: mpsc::Sender<barrier::Reader>,
+    pub(crate) readers: mpsc::Sender<read_barrier::Reader>,
     pub(crate) entropy: Arc<dyn Entropy>,
     /// Asked only for what it counts.
     pub(crate) disk: Arc<dyn Disk>,
@@ -150,22 +136,6 @@ pub(crate) struct Inner {
     pub(crate) patience: Duration,
 }
 
-/// Starts the task that answers readers; returns where to ask.
-pub(crate) fn start_barrier(
-    parts: &Parts,
-    replica: Replica,
-    majority: Majority,
-    survey: Arc<Survey>,
-    patience: Duration,
-) -> mpsc::Sender<barrier::Reader> {
-    let (readers, queue) = mpsc::channel(1024);
-    parts.run(
-        "barrier",
-        barrier::run(queue, replica, majority, survey, patience),
-    );
-    readers
-}
-
 impl Gateway {
     pub(crate) fn new(inner: Inner) -> Self {
         Gateway {
@@ -177,70 +147,6 @@ impl Gateway {
     pub fn let_break(&self, parent: Parent) {
         // It has one parent.
         let _ = self.inner.parent.set(parent);
-    }
-
-    /// Asks again and again whether a majority answers. The first answer is what was committed when the node started, so that it can say
-    /// when it is ready.
-    pub(crate) async fn listen(&self) {
-        loop {
-            let pause = match self.read_point().await {
-                Ok(index) => {
-                    let first = |known: &mut Option<u64>| known.is_none() && known.replace(index).is_none();
-                    self.inner.ready_at.send_if_modified(first);
-                    majority::EVERY
-                }
-                Err(Unanswered::Stopping) => return,
-                // The round itself waited; the next one may find a leader.
-                Err(_) => Duration::from_millis(50),
-            };
-            tokio::time::sleep(pause).await;
-        }
-    }
-
-    /// Delivers an action in an envelope of the gateway's own, and gives the action back.
-    ///
-    /// What is signed here lives as long as the ledger lets it, by the ledger's time as this node knows it. If the node is
-    /// behind by more than that, or has no ledger yet, or time jumps meanwhile, the envelope
-    /// is not let in, and goes again, under the same nonce, with the time at which it was refused.
-    async fn deliver_own(
-        &self,
-        action: Action,
-        nonce: Option<Nonce>,
-        until: Until,
-    ) -> (Action, Result<Receipt, Unanswered>) {
-        match &self.inner.gateway_key {
-            Some(key) => self.deliver_with(key, action, nonce, until).await,
-            None => (action, Err(Unanswered::UnsignedRefused)),
-        }
-    }
-
-    async fn deliver_with(
-        &self,
-        key: &SigningKey,
-        mut action: Action,
-        nonce: Option<Nonce>,
-        until: Until,
-    ) -> (Action, Result<Receipt, Unanswered>) {
-        let is_keyed = nonce.is_some();
-        let nonce = nonce.unwrap_or_else(|| self.inner.entropy.nonce());
-        let mut now = self.look().await.now();
-        loop {
-            let not_after = now.plus(LIFETIME_MS);
-            let envelope = sign_envelope(key, self.inner.cluster, nonce, not_after, action);
-            let delivered = self.deliver(&envelope, until).await;
-            action = envelope.action;
-            match delivered {
-                Ok(receipt) if is_untimely(&receipt) && receipt.now != now => now = receipt.now,
-                Ok(receipt) if is_keyed && receipt.now > now.plus(SHORTENED_MS) => {
-                    // Signed before a jump and applied after it. A retry renews the key; the first outcome stands either way.
-                    let not_after = receipt.now.plus(LIFETIME_MS);
-                    let renewal = sign_envelope(key, self.inner.cluster, nonce, not_after, action);
-                    let _ = self.deliver(&renewal, until).await;
-                    return (renewal.action, Ok(receipt));
-                }
-                delivered => return (action, delivered),
-            }
-        }
     }
 
     pub(crate) async fn look(&self) -> RwLockReadGuard<'_, Ledger> {
@@ -268,130 +174,6 @@ impl Gateway {
         Ok((place, Until::one(Instant::now() + self.inner.patience)))
     }
 
-    /// Delivers what one client asked.
-    async fn deliver_alone(&self, action: Action, nonce: Option<Nonce>) -> Result<Receipt, Unanswered> {
-        let (_place, until) = self.begin()?;
-        // How long a client's key is remembered is counted from the time that this node knows.
-        if nonce.is_some() && !self.inner.fresh.holds(self.look().await.now()) {
-            let caught_up = tokio::time::timeout_at(until.first, self.barrier()).await;
-            caught_up.unwrap_or(Err(Unanswered::NoLeader))?;
-        }
-        self.deliver_own(action, nonce, until).await.1
-    }
-
-    /// Offers an envelope until it is applied here or nobody waits for it any more.
-    async fn deliver(&self, envelope: &Envelope, until: Until) -> Result<Receipt, Unanswered> {
-        let inner = &*self.inner;
-        if inner.alarms.raised() {
-            let reason = inner
-                .alarms
-                .list()
-                .first()
-                .map(|alarm| alarm.message.clone())
-                .unwrap_or_default();
-            return Err(Unanswered::Alarmed { reason });
-        }
-        if inner.backlog.messages() > BACKLOG_LIMIT {
-            return Err(Unanswered::Busy {
-                retry_after: Duration::from_secs(1),
-            });
-        }
-        let until = match changes::is_change(&envelope.action) {
-            true => Until::one(until.last.max(Instant::now() + changes::PATIENCE)),
-            false => until,
-        };
-        let _room = self.room_for_archived(&envelope.action, until).await?;
-        let bytes = Bytes::from(envelope.to_bytes());
-        let mut waiter = inner.waiters.register(envelope, bytes.clone());
-        // Until an offer was made whose fate isn't certain, giving up is without effect.
-        let mut uncertain = false;
-        let mut pause = Duration::from_millis(10);
-        loop {
-            let offer = self.send(envelope, bytes.clone());
-            let why = tokio::select! {
-                biased;
-                receipt = &mut waiter.receipt => return receipt.map_err(|_| Unanswered::Unknown),
-                offered = offer => offered.err(),
-                () = tokio::time::sleep_until(until.last) => return Err(Unanswered::Unknown),
-            };
-            // An offer that was cut off by the deadline may be under way; so may one that is not answered.
-            match why {
-                // Committed. It is applied here as soon as this node hears so.
-                None => {
-                    let receipt = tokio::time::timeout_at(until.last, &mut waiter.receipt).await;
-                    return receipt.ok().and_then(Result::ok).ok_or(Unanswered::Unknown);
-                }
-                Some(NotProposed::TooLarge) if !uncertain => return Err(Unanswered::TooLarge),
-                Some(NotProposed::Stopping) if !uncertain => return Err(Unanswered::Stopping),
-                Some(NotProposed::Refused(why)) if !uncertain => return Err(Unanswered::ChangeRefused(why)),
-                Some(NotProposed::TooLarge | NotProposed::Stopping | NotProposed::Refused(_)) => {
-                    return Err(Unanswered::Unknown);
-                }
-                Some(NotProposed::Unknown) => uncertain = true,
-                Some(NotProposed::NoLeader | NotProposed::Busy) => {}
-            }
-            // Wait for the outcome, a new leader, or a little while; then offer it again.
-            let mut status = inner.replica.watch_status();
-            let leader = status.borrow_and_update().leader;
-            tokio::select! {
-                biased;
-                receipt = &mut waiter.receipt => return receipt.map_err(|_| Unanswered::Unknown),
-                () = tokio::time::sleep_until(if uncertain { until.last } else { until.first }) => {
-                    return Err(if uncertain { Unanswered::Unknown } else { Unanswered::NoLeader });
-                }
-                _ = status.wait_for(|status| status.leader != leader) => {}
-                () = tokio::time::sleep(pause) => {}
-            }
-            pause = (pause * 2).min(Duration::from_millis(500));
-        }
-    }
-
-    /// Offers envelopes or attestations, in canonical bytes, once, to whoever leads.
-    pub(crate) async fn offer(
-        &self,
-        envelopes: Vec<Bytes>,
-        attestations: Vec<Bytes>,
-    ) -> Result<(), NotProposed> {
-        let (answer, outcome) = oneshot::channel();
-        let offer = Offer {
-            envelopes,
-            attestations,
-            forwarded: false,
-            answer,
-        };
-        self.inner
-            .offers
-            .send(offer)
-            .await
-            .map_err(|_| NotProposed::Stopping)?;
-        outcome.await.unwrap_or(Err(NotProposed::Unknown))
-    }
-
-    /// Waits until all is applied here that was committed when the node started.
-    pub(crate) async fn wait_ready(&self) -> Result<(), Unanswered> {
-        let index = match self.inner.ready_at.subscribe().wait_for(Option::is_some).await {
-            Ok(index) => index.unwrap_or(0),
-            Err(_) => return Err(Unanswered::Stopping),
-        };
-        loop {
-            match self.inner.replica.wait_applied(index, self.inner.patience).await {
-                Ok(()) => return Ok(()),
-                Err(raft::WaitError::Stopped) => return Err(Unanswered::Stopping),
-                Err(raft::WaitError::Deadline) => {}
-            }
-        }
-    }
-
-    async fn read_point(&self) -> Result<u64, Unanswered> {
-        let (reader, point) = oneshot::channel();
-        self.inner
-            .readers
-            .send(reader)
-            .await
-            .map_err(|_| Unanswered::Stopping)?;
-        point.await.map_err(|_| Unanswered::Stopping)?
-    }
-
     /// The replica underneath, for membership and shutdown.
     pub(crate) fn replica(&self) -> &Replica {
         &self.inner.replica
@@ -410,308 +192,8 @@ impl Gateway {
         self.inner.waiters.waiting(action)
     }
 
-    /// A scheduler's action: signed by the gateway, offered until applied.
-    pub(crate) async fn act(&self, action: Action, nonce: Nonce) -> Result<Receipt, Unanswered> {
-        self.deliver_alone(action, Some(nonce)).await
-    }
-
-    /// What a node says of itself: signed with its own key, offered until applied.
-    pub(crate) async fn act_as_node(&self, action: Action) -> Result<Receipt, Unanswered> {
-        let (_place, until) = self.begin()?;
-        let delivered = self.deliver_with(&self.inner.node_key, action, None, until);
-        delivered.await.1
-    }
-
     /// Whether the node ends.
     pub(crate) fn is_stopping(&self) -> bool {
         *self.inner.parts.stopping().borrow() || self.inner.replica.status().role == raft::Role::Stopped
-    }
-
-    /// Whether any of these settlements is of an archived epoch. Such travel alone: what they need is bounded by request.
-    async fn is_late(&self, settlements: &[Settlement]) -> bool {
-        let ledger = self.look().await;
-        let is_frozen = |settlement: &Settlement| ledger.frozen_bytes(settlement.epoch).is_some();
-        settlements.iter().any(is_frozen)
-    }
-
-    /// Waits until there is room for the archived epochs that an action needs, and takes it.
-    ///
-    /// # Errors
-    /// It needs too many, or too many have come back already.
-    async fn room_for_archived(
-        &self,
-        action: &Action,
-        until: Until,
-    ) -> Result<Option<SemaphorePermit<'_>>, Unanswered> {
-        let busy = Unanswered::ArchiveBusy {
-            retry_after: Duration::from_secs(5),
-        };
-        let share = {
-            let ledger = self.look().await;
-            let share = archived::needed(&ledger, action)?;
-            // To seal or correct is how room is made.
-            let adds = matches!(
-                action,
-                Action::Settle { .. }
-                    | Action::SettleRoster { .. }
-                    | Action::SetTotals { .. }
-                    | Action::SetRosterTotals { .. }
-                    | Action::UpdateReading { .. }
-            );
-            if adds && share > 0 && !self.inner.archive.has_room_for_late(&ledger) {
-                return Err(busy);
-            }
-            share
-        };
-        if share == 0 {
-            return Ok(None);
-        }
-        let room = tokio::time::timeout_at(until.first, self.inner.archived.acquire_many(share)).await;
-        room.ok().and_then(Result::ok).map(Some).ok_or(busy)
-    }
-
-    /// How many shares of the room for archived epochs requests under way have taken; none while there are no requests.
-    pub fn room_taken(&self) -> usize {
-        (SHARES as usize).saturating_sub(self.inner.archived.available_permits())
-    }
-
-    /// What this envelope would be answered if it were not let in, as far as this node knows.
-    async fn turn_away(&self, envelope: &Envelope) -> Option<Receipt> {
-        let ledger = self.look().await;
-        let refusal = ledger.check_envelope(envelope).err()?;
-        Some(Receipt {
-            index: ledger.applied().unwrap_or(0),
-            position: 0,
-            outcome: refusal.into(),
-            duplicate: false,
-            now: ledger.now(),
-        })
-    }
-
-    /// The first outcome in place of `expired`, for a retry of an envelope whose nonce has outlived it through a jump.
-    async fn recall_expired(&self, envelope: &Envelope, receipt: Receipt) -> Receipt {
-        if !matches!(receipt.outcome.refusal(), Some(Refusal::Expired { .. })) {
-            return receipt;
-        }
-        match self.look().await.remembered(&envelope.id()) {
-            Some((action, outcome)) if action == envelope.action_digest() => Receipt {
-                outcome: outcome.clone(),
-                duplicate: true,
-                ..receipt
-            },
-            _ => receipt,
-        }
-    }
-}
-
-/// Whether an envelope was not let in because of its time.
-fn is_untimely(receipt: &Receipt) -> bool {
-    matches!(
-        receipt.outcome.refusal(),
-        Some(Refusal::Expired { .. } | Refusal::NotAfterTooFar { .. })
-    )
-}
-
-impl Backend for Gateway {
-    fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, Unanswered>> {
-        Box::pin(async move {
-            if !self.inner.signs_for_all {
-                return Err(Unanswered::UnsignedRefused);
-            }
-            let settlements = match action {
-                Action::Settle { settlements } if nonce.is_none() && merging::merges(&settlements) => {
-                    settlements
-                }
-                action => return self.deliver_alone(action, nonce).await,
-            };
-            match self.is_late(&settlements).await {
-                true => self.deliver_alone(Action::Settle { settlements }, nonce).await,
-                false => self.merge(settlements).await,
-            }
-        })
-    }
-
-    fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, Unanswered>> {
-        Box::pin(async move {
-            // What can't be let in never reaches the log. Applying it will check the same again.
-            if let Some(refused) = self.turn_away(&envelope).await {
-                // No time and no other signer makes a bad signature good. Else this node may be behind: the signer may have
-                // been named since, the time be later, and the envelope be a retry of what was done.
-                if refused.outcome.refusal() == Some(&Refusal::BadSignature {}) {
-                    return Ok(refused);
-                }
-                self.barrier().await?;
-                if let Some(refused) = self.turn_away(&envelope).await {
-                    return Ok(self.recall_expired(&envelope, refused).await);
-                }
-            }
-            let (_place, until) = self.begin()?;
-            let receipt = self.deliver(&envelope, until).await?;
-            Ok(self.recall_expired(&envelope, receipt).await)
-        })
-    }
-
-    fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), Unanswered>> {
-        Box::pin(async move {
-            let shown = self.inner.archive.show(epoch).await;
-            shown.map_err(|why| match why {
-                // A disk that fails ends the node.
-                Unreadable::Disk(_) => Unanswered::Stopping,
-                Unreadable::Damaged { .. } => Unanswered::Damaged { why: why.to_string() },
-            })
-        })
-    }
-
-    fn exchanged<'a>(&'a self, epoch: Epoch, asset: &'a AssetId) -> BoxFuture<'a, Option<(i128, i128)>> {
-        Box::pin(async move { self.inner.archive.exchanged(epoch, asset).await.ok() })
-    }
-
-    fn events(&self) -> Events {
-        self.inner.events.clone()
-    }
-
-    fn parent(&self) -> Option<&Parent> {
-        self.inner.parent.get()
-    }
-
-    fn lineage(&self) -> Lineage {
-        self.inner.lineage.clone()
-    }
-
-    fn notices(&self) -> Vec<String> {
-        self.inner.notices.list()
-    }
-
-    fn archive(&self) -> ArchiveStatus {
-        self.inner.archive.status()
-    }
-
-    fn barrier(&self) -> BoxFuture<'_, Result<(), Unanswered>> {
-        Box::pin(async move {
-            self.check_member()?;
-            let index = self.read_point().await?;
-            let applied = self.inner.replica.wait_applied(index, self.inner.patience).await;
-            applied.map_err(|error| match error {
-                raft::WaitError::Stopped => Unanswered::Stopping,
-                raft::WaitError::Deadline => Unanswered::NoLeader,
-            })?;
-            self.inner.fresh.renew(self.look().await.now());
-            Ok(())
-        })
-    }
-
-    fn ledger(&self) -> &Arc<RwLock<Ledger>> {
-        &self.inner.ledger
-    }
-
-    fn glance(&self) -> Glance {
-        self.inner.board.look()
-    }
-
-    fn health(&self) -> Health {
-        let status = self.inner.replica.status();
-        Health {
-            changing: status.voters.len() > 1 || status.membership_at > status.committed,
-            ..self.survey().health()
-        }
-    }
-
-    fn status(&self) -> NodeStatus {
-        let status = self.inner.replica.status();
-        let voters: std::collections::BTreeSet<NodeId> = status.voters.iter().flatten().copied().collect();
-        NodeStatus {
-            node: status.id,
-            leader: status.leader,
-            silent_for: self.inner.majority.silent_for(),
-            term: status.term,
-            applied: status.applied.unwrap_or(0),
-            committed: status.committed.unwrap_or(0),
-            ready_at: *self.inner.ready_at.borrow(),
-            voters: voters.into_iter().collect(),
-            configs: status.voters,
-            learners: status.learners.into_iter().collect(),
-            alarms: self
-                .inner
-                .alarms
-                .list()
-                .into_iter()
-                .map(|alarm| alarm.message)
-                .collect(),
-            pending: self.inner.waiters.len(),
-            backlog: self.inner.backlog.messages(),
-            disk: self.inner.disk.work(),
-        }
-    }
-
-    fn signed(&self, index: u64) -> BoxFuture<'_, bool> {
-        Box::pin(async move {
-            let mut signed = self.inner.signed.clone();
-            let mut alarmed = self.inner.alarms.watch();
-            tokio::select! {
-                biased;
-                _ = alarmed.wait_for(|raised| *raised) => {}
-                _ = signed.wait_for(|own| own.is_some_and(|own| own.last() >= index)) => {}
-                () = tokio::time::sleep(SIGNATURE_PATIENCE) => {}
-            }
-            self.has_signed(index)
-        })
-    }
-
-    fn has_signed(&self, index: u64) -> bool {
-        let own = *self.inner.signed.borrow();
-        let Some(own) = own.filter(|own| own.last() >= index) else {
-            return false;
-        };
-        // A block that it signed before it was restarted has its signature in the log.
-        let node = self.inner.replica.status().id;
-        let in_log = || {
-            let ledger = status::read(&self.inner.ledger);
-            let block = ledger.block(index);
-            block.is_some_and(|block| block.signatures.contains_key(&node))
-        };
-        !*self.inner.alarms.watch().borrow() && (own.contains(index) || in_log())
-    }
-
-    fn certified(&self, index: u64) -> BoxFuture<'_, bool> {
-        Box::pin(async move {
-            let deadline = Instant::now() + CERTIFICATE_PATIENCE;
-            loop {
-                let applied = {
-                    let ledger = status::read(&self.inner.ledger);
-                    if ledger.block(index).is_some_and(|block| block.certified) {
-                        return true;
-                    }
-                    ledger.applied().unwrap_or(0)
-                };
-                // Signatures come in an entry of their own.
-                let left = deadline.saturating_duration_since(Instant::now());
-                if self.inner.replica.wait_applied(applied + 1, left).await.is_err() {
-                    return false;
-                }
-            }
-        })
-    }
-
-    fn obey(&self, order: Order) -> BoxFuture<'_, Result<Done, NotDone>> {
-        Box::pin(async move {
-            let now = self.look().await.now();
-            if !self.inner.given.is_new(order.digest(), order.not_after, now) {
-                return Err(NotDone::Repeated);
-            }
-            tracing::info!(task = ?order.order, nonce = order.nonce, "an admin's order");
-            orders::carry_out(&self.inner.replica, order.order).await
-        })
-    }
-
-    fn node_key(&self) -> PublicKey {
-        PublicKey(self.inner.node_key.verifying_key().to_bytes())
-    }
-
-    fn sign(&self, message: &[u8]) -> Signature {
-        Signature(self.inner.node_key.sign(message).to_bytes())
-    }
-
-    fn nonce(&self) -> Nonce {
-        self.inner.entropy.nonce()
     }
 }

@@ -1,7 +1,7 @@
 //! Every node probes every other member once a second: for its clock, for the entries that its build reads, and for whether the asking
 //! node was removed.
 //!
-//! The leader stamps entries by these clocks ([`super::stamp`]). Followers probe too, so that they show lag and skew, and know the time
+//! The leader stamps entries by these clocks ([`super::timestamp`]). Followers probe too, so that they show lag and skew, and know the time
 //! as soon as they lead.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,8 +16,8 @@ use parking_lot::{Mutex, RwLock};
 use raft::{CallError, Disk, Replica, Status};
 use tokio::time::{Instant, MissedTickBehavior};
 
-use super::protocol::{self, Report, Request, Response};
-use super::stamp::{Clocks, Course, majority_time, millis};
+use super::peer_protocol::{self, Report, Request, Response};
+use super::timestamp::{Clocks, Course, majority_time, millis};
 use crate::backend::{Health, Registry};
 use crate::base::config::Sealing;
 use crate::base::seams::Clock;
@@ -275,9 +275,9 @@ impl Survey {
 /// Asks a member for its report; `None` from a build without reports.
 pub(super) async fn probe(replica: &Replica, node: NodeId) -> Result<Option<Report>, CallError> {
     let answer = replica
-        .call(node, protocol::encode(&Request::PROBE), PATIENCE)
+        .call(node, peer_protocol::encode(&Request::PROBE), PATIENCE)
         .await?;
-    Ok(match protocol::decode(&answer) {
+    Ok(match peer_protocol::decode(&answer) {
         Some(Response::Report(report)) => Some(report),
         _ => None,
     })

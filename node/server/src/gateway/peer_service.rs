@@ -13,10 +13,10 @@ use parking_lot::RwLock;
 use raft::{BoxFuture, ReadError, Replica, Service};
 use tokio::sync::{Mutex, mpsc, oneshot};
 
-use super::batcher::{NotProposed, Offer};
-use super::protocol::{self, Request, Response};
-use super::survey::Survey;
-use super::{archived, changes};
+use super::offer::{NotProposed, Offer};
+use super::peer_prober::Survey;
+use super::peer_protocol::{self, Request, Response};
+use super::{archive_budget, membership_check};
 use crate::runtime::status;
 
 /// The service behind the peers' port.
@@ -65,12 +65,13 @@ impl Peers {
         }
         // The asking node would have let in neither, and may know less than this one. Of all else the log decides, and says so.
         let stranger = matches!(refusal, Some(Refusal::UnknownSigner {}));
-        let taken = archived::needed(&ledger, &envelope.action).is_ok_and(|shares| shares == 0 || !stranger);
+        let taken =
+            archive_budget::needed(&ledger, &envelope.action).is_ok_and(|shares| shares == 0 || !stranger);
         if !taken {
             tracing::warn!(signer = ?envelope.signer, "too many archived epochs, or a stranger who asks for one: left out");
             return Some(Intake::LeaveOut);
         }
-        Some(match changes::is_change(&envelope.action) {
+        Some(match membership_check::is_change(&envelope.action) {
             true => Intake::Check(Box::new(envelope)),
             false => Intake::Propose,
         })
@@ -131,7 +132,7 @@ impl Peers {
     pub(super) async fn change_members(&self, envelope: &Envelope) -> Result<(), NotProposed> {
         let replica = self.replica.get().ok_or(NotProposed::NoLeader)?;
         let _turn = self.changing.try_lock().map_err(|_| NotProposed::Busy)?;
-        let checked = changes::check_as_leader(replica, &self.ledger, envelope).await;
+        let checked = membership_check::check_as_leader(replica, &self.ledger, envelope).await;
         if let Err(NotProposed::Refused(refusal)) = &checked {
             tracing::warn!(%refusal, "refused a membership change");
         }
@@ -169,7 +170,7 @@ fn respond(outcome: Result<(), NotProposed>) -> Response {
 impl Service for Peers {
     fn serve(&self, from: u64, request: Bytes) -> BoxFuture<'_, Bytes> {
         Box::pin(async move {
-            let response = match protocol::decode(&request) {
+            let response = match peer_protocol::decode(&request) {
                 Some(request) if request == Request::PROBE => Response::Report(self.survey.report(from)),
                 Some(Request::ChangeMembers(bytes)) => match self.intake(&bytes) {
                     Some(Intake::Check(envelope)) => respond(self.change_members(&envelope).await),
@@ -189,7 +190,7 @@ impl Service for Peers {
                     Response::Malformed
                 }
             };
-            protocol::encode(&response)
+            peer_protocol::encode(&response)
         })
     }
 }

@@ -11,10 +11,11 @@ use raft::{ReadError, Replica};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-use super::Unanswered;
-use super::majority::Majority;
-use super::protocol::{self, Request, Response};
-use super::survey::Survey;
+use super::majority_monitor::{self, Majority};
+use super::peer_prober::Survey;
+use super::peer_protocol::{self, Request, Response};
+use super::{Gateway, Unanswered};
+use crate::runtime::supervisor::Parts;
 
 /// Before a round that failed is followed by another, unless something changes.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -24,7 +25,7 @@ pub(crate) type Reader = oneshot::Sender<Result<u64, Unanswered>>;
 
 /// Runs rounds until no one can ask any more. Each asks this node if it leads, else its leader; one that fails is followed by the next, and
 /// who has waited for `patience` by then is told that there is no leader.
-pub(crate) async fn run(
+async fn run(
     mut readers: mpsc::Receiver<Reader>,
     replica: Replica,
     majority: Majority,
@@ -98,14 +99,72 @@ async fn remote(replica: &Replica, leader: NodeId, left: Duration) -> Result<u64
     // One attempt must not use up all patience: the leader may be the one that just died.
     let attempt = left.min(Duration::from_millis(500));
     match replica
-        .call(leader, protocol::encode(&Request::ReadPoint), attempt)
+        .call(leader, peer_protocol::encode(&Request::ReadPoint), attempt)
         .await
     {
-        Ok(bytes) => match protocol::decode(&bytes) {
+        Ok(bytes) => match peer_protocol::decode(&bytes) {
             Some(Response::ReadPoint(index)) => Ok(index),
             _ => Err(Retry::WhenChanged),
         },
         Err(raft::CallError::Stopped) => Err(Retry::Never(Unanswered::Stopping)),
         Err(_) => Err(Retry::WhenChanged),
+    }
+}
+
+/// Starts the task that answers readers; returns where to ask.
+pub(crate) fn start_barrier(
+    parts: &Parts,
+    replica: Replica,
+    majority: Majority,
+    survey: Arc<Survey>,
+    patience: Duration,
+) -> mpsc::Sender<Reader> {
+    let (readers, queue) = mpsc::channel(1024);
+    parts.run("barrier", run(queue, replica, majority, survey, patience));
+    readers
+}
+
+impl Gateway {
+    /// Asks again and again whether a majority answers. The first answer is what was committed when the node started, so that it can say
+    /// when it is ready.
+    pub(crate) async fn listen(&self) {
+        loop {
+            let pause = match self.read_point().await {
+                Ok(index) => {
+                    let first = |known: &mut Option<u64>| known.is_none() && known.replace(index).is_none();
+                    self.inner.ready_at.send_if_modified(first);
+                    majority_monitor::EVERY
+                }
+                Err(Unanswered::Stopping) => return,
+                // The round itself waited; the next one may find a leader.
+                Err(_) => Duration::from_millis(50),
+            };
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    /// Waits until all is applied here that was committed when the node started.
+    pub(crate) async fn wait_ready(&self) -> Result<(), Unanswered> {
+        let index = match self.inner.ready_at.subscribe().wait_for(Option::is_some).await {
+            Ok(index) => index.unwrap_or(0),
+            Err(_) => return Err(Unanswered::Stopping),
+        };
+        loop {
+            match self.inner.replica.wait_applied(index, self.inner.patience).await {
+                Ok(()) => return Ok(()),
+                Err(raft::WaitError::Stopped) => return Err(Unanswered::Stopping),
+                Err(raft::WaitError::Deadline) => {}
+            }
+        }
+    }
+
+    pub(super) async fn read_point(&self) -> Result<u64, Unanswered> {
+        let (reader, point) = oneshot::channel();
+        self.inner
+            .readers
+            .send(reader)
+            .await
+            .map_err(|_| Unanswered::Stopping)?;
+        point.await.map_err(|_| Unanswered::Stopping)?
     }
 }

@@ -4,7 +4,9 @@ pub mod admin_command;
 pub mod alarm;
 pub mod events;
 pub(crate) mod feed;
-pub(crate) mod listen;
+pub(crate) mod http_server;
 pub(crate) mod notices;
 pub mod status;
 pub(crate) mod supervisor;
+
+pub(crate) use http_server as listen;

@@ -6,7 +6,7 @@
 //!
 //! Its future is boxed, so that a node is compiled with this crate, and not again with each that starts one.
 
-mod disk;
+mod disk_check;
 mod error;
 #[cfg(test)]
 mod node_tests;
@@ -25,7 +25,7 @@ use raft::{Attachments, Disk, PeerAddr, Replica, Role};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
-use self::disk::check_disk;
+use self::disk_check::check_disk;
 pub use self::error::StartError;
 use crate::actors;
 use crate::api;
@@ -36,15 +36,15 @@ use crate::base::seams::Seams;
 use crate::byzantine::Falsify;
 use crate::cluster::founding::{Guard, RunRecord};
 use crate::cluster::membership;
+use crate::cluster::recovery;
 use crate::cluster::restored;
 use crate::cluster::rules_announcer;
 use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Peers, Survey};
 use crate::keys::last_signed::Record;
-use crate::recovery;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
-use crate::runtime::listen::{self, HttpListener};
+use crate::runtime::http_server::{self, HttpListener};
 use crate::runtime::notices::Notices;
 use crate::runtime::status::Board;
 use crate::runtime::supervisor::Parts;
@@ -176,7 +176,7 @@ pub fn start_at(
         let known_replica = Arc::new(OnceLock::new());
         let parts = Parts::new(alarms.clone(), board.clone(), Arc::clone(&known_replica));
         // A start applies what the log has: whoever recomputes it must be at work by then.
-        let verified = actors::recompute(
+        let verified = actors::start_recomputing(
             &parts,
             cluster_id,
             Arc::clone(&ledger),
@@ -463,7 +463,7 @@ async fn finish(
 
     let api_addr = listener.addr();
     let app = api::router(Arc::new(gateway.clone()), &cluster);
-    let http = parts.run("HTTP server", listen::serve(listener, app, parts.stopping()));
+    let http = parts.run("HTTP server", http_server::serve(listener, app, parts.stopping()));
     tracing::info!(node = id, cluster = %cluster_id, api = api_addr, peers = replica.listen_addr(), "started");
     Ok(Node {
         gateway,

@@ -7,7 +7,7 @@ use deal::Flow;
 use deal::figures::{Figures, Mix};
 use ledger::base::radix_map::Paged;
 
-use super::names::{Num, ROOT_NUM};
+use super::asset_numbers::{Num, ROOT_NUM};
 
 /// What a line is about; labels and contracts as numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

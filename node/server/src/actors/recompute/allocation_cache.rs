@@ -8,9 +8,10 @@ use ledger::base::radix_map::Paged;
 use ledger::model::contract::{Delivery, Direction};
 use ledger::model::merit_order::cap;
 
-use super::super::account::{Change, Subject, flow};
-use super::super::memory::Memory;
-use super::super::names::{Num, ROOT_NUM};
+use super::account::{Accounts, Change, Subject, flow};
+use super::asset_numbers::{Num, ROOT_NUM};
+use super::rules_version::Rules;
+use super::terms::Terms;
 
 /// What the valid contracts of an epoch deliver.
 #[derive(Clone, Debug, Default)]
@@ -98,23 +99,28 @@ impl Columns {
     }
 }
 
-impl Memory {
+impl Deals {
     /// What contracts deliver in an epoch.
-    pub(super) fn deal_of(&mut self, epoch: Epoch) -> Result<Arc<Deal>, String> {
-        let known = self.deals.0.take().filter(|(known, _)| *known == epoch);
+    pub(super) fn get(
+        &mut self,
+        epoch: Epoch,
+        terms: &Terms,
+        accounts: Option<&Accounts>,
+    ) -> Result<Arc<Deal>, String> {
+        let known = self.0.take().filter(|(known, _)| *known == epoch);
         let mut deal = match known {
             Some((_, deal)) => deal,
-            None => Arc::new(self.work_out(epoch)?),
+            None => Arc::new(Self::compute(epoch, terms, accounts)?),
         };
         if !deal.parts.is_settled() {
             Arc::make_mut(&mut deal).parts.settle();
         }
-        self.deals.0 = Some((epoch, Arc::clone(&deal)));
+        self.0 = Some((epoch, Arc::clone(&deal)));
         Ok(deal)
     }
 
-    fn work_out(&self, epoch: Epoch) -> Result<Deal, String> {
-        let valid = self.terms.contracts().filter(|(_, owned)| owned.served_in(epoch));
+    fn compute(epoch: Epoch, all_terms: &Terms, accounts: Option<&Accounts>) -> Result<Deal, String> {
+        let valid = all_terms.contracts().filter(|(_, owned)| owned.served_in(epoch));
         let valid: Vec<_> = valid.collect();
         if valid.is_empty() {
             return Ok(Deal::default());
@@ -149,7 +155,6 @@ impl Memory {
             let cap = cap(agreed, 0, elsewhere);
             values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));
         }
-        let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
         let mut metered: Vec<[Flow; 2]> = Vec::new();
         for (asset, account) in accounts.into_iter().flat_map(|accounts| accounts.iter()) {
             let place = columns.place(asset) as usize;
@@ -159,8 +164,8 @@ impl Memory {
         // With everything above them.
         let mut place = 0;
         while let Some(asset) = columns.assets.get(place).copied() {
-            let [from, to] = self
-                .upstreams(asset, epoch)
+            let [from, to] = Rules::Two
+                .upstreams(all_terms.links_in(asset, epoch))
                 .map(|upstream| columns.place(upstream));
             terms.upstream_from.push(from);
             terms.upstream_to.push(to);

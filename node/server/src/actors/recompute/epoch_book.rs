@@ -15,7 +15,7 @@ use ledger::model::statement::{Label, MeterSide, Metered};
 use ledger::{Digest, Epoch, PublicKey, Statement, StatementId};
 
 use super::account::Accounts;
-use super::names::{Names, Num, ROOT_NUM};
+use super::asset_numbers::{Names, Num, ROOT_NUM};
 
 /// A settlement's statement, made from the log's settlement and the meter's rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use ledger::{AssetId, Event, Timestamp, Wh};
 
-use super::{Memory, Work};
+use super::shadow_ledger::{Memory, Work};
 
 impl Memory {
     /// Makes the settlements that a reading comes to. Of one that changed nothing the ledger says nothing.

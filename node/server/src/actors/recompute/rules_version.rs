@@ -1,9 +1,9 @@
 //! What differs between the versions of the rules when energy is booked to an asset's upstreams. How an asset is closed stands in
-//! [`super::sealing`] for rules 1 and in [`super::closing`] for rules 2.
+//! [`super::v1`] for rules 1 and in [`super::v2`] for rules 2.
 
 use ledger::model::statement::MeterSide;
 
-use super::names::{Num, ROOT_NUM};
+use super::asset_numbers::{Num, ROOT_NUM};
 
 /// A version of the rules.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

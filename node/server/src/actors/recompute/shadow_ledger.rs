@@ -4,37 +4,30 @@
 //! first contradiction that it finds:
 //!
 //! - statements of settlements, totals and readings are made anew from the log and the meters' rules;
-//! - rules, contracts, rosters and approvals are believed only as the log has them ([`super::agreed`]);
-//! - seals are made anew from this memory: by the ledger crate's pure `close` under rules 1 ([`super::sealing`]), from the accounts and
-//!   the deal under rules 2 ([`super::closing`]).
+//! - rules, contracts, rosters and approvals are believed only as the log has them ([`super::event_check`]);
+//! - seals are made anew from this memory: by the ledger crate's pure `close` under rules 1 ([`super::v1`]), from the accounts and
+//!   the deal under rules 2 ([`super::v2`]).
 //!
 //! Taken from the ledger is only from which epoch on a change of terms holds that doesn't say so itself: that may depend on epochs in the
 //! archive. Absent on purpose: any access to the ledger.
-
-mod readings;
 
 use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::sync::Arc;
 
-use ledger::crypto::leaf_cache::Leaves;
-use ledger::log::event::{JournalImage, Sealed};
+use ledger::log::event::JournalImage;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::reading::Reading;
 use ledger::model::statement::{Kind, MeterSide, Metered};
-use ledger::{
-    Action, Applied, AssetId, ClusterId, Digest, Entry, Epoch, Event, PublicKey, Refusal, RosterBatch,
-    RosterId, Settlement, Statement, StatementId,
-};
+use ledger::{AssetId, ClusterId, Epoch, Event, RosterBatch, RosterId, Settlement, Statement, StatementId};
 
 use super::account::{Accounts, Change, Line, Subject};
-use super::agreed;
-use super::book::{Book, Past, Row};
-use super::closing::Deals;
-use super::difference;
-use super::names::{Names, Num};
-use super::rules::{Links, Rules};
-use super::terms::{Aspect, Terms};
+use super::allocation_cache::Deals;
+use super::asset_numbers::{Names, Num};
+use super::epoch_book::{Book, Past, Row};
+use super::rules_version::{Links, Rules};
+use super::terms::Terms;
+use crate::actors::mismatch;
 
 /// The memory of a node.
 #[derive(Debug, Default)]
@@ -46,7 +39,7 @@ pub(crate) struct Memory {
     pub(super) deals: Deals,
     rosters: BTreeMap<RosterId, Arc<[Num]>>,
     /// The last of each meter that was read since the start.
-    readings: BTreeMap<Num, Reading>,
+    pub(super) readings: BTreeMap<Num, Reading>,
     /// The rules that epochs without a seal follow.
     in_force: Rules,
 }
@@ -54,9 +47,9 @@ pub(crate) struct Memory {
 /// An entry that is being recomputed.
 pub(super) struct Work<'a> {
     /// The id of the next statement.
-    next: StatementId,
+    pub(super) next: StatementId,
     /// What the ledger says it did, from here on. That a name became an asset means nothing here.
-    told: Peekable<std::vec::IntoIter<&'a Event>>,
+    pub(super) told: Peekable<std::vec::IntoIter<&'a Event>>,
 }
 
 impl Work<'_> {
@@ -79,109 +72,6 @@ impl Memory {
         Memory {
             cluster,
             ..Memory::default()
-        }
-    }
-
-    /// Recomputes an entry; the digests of its seals.
-    ///
-    /// # Errors
-    /// In what the ledger is contradicted.
-    pub(crate) fn entry(&mut self, entry: &Entry, applied: &Applied) -> Result<Vec<Digest>, String> {
-        if let Some(contradiction) = agreed::contradiction(entry, applied) {
-            return Err(contradiction);
-        }
-        let mut refusals = applied
-            .answers
-            .iter()
-            .filter_map(|answer| answer.outcome.refusal());
-        if let Some(failed) = refusals.find(|refusal| matches!(refusal, Refusal::DealFailed { .. })) {
-            return Err(failed.to_string());
-        }
-        let told = applied.events.iter();
-        let told = told.filter(|event| !matches!(event, Event::AssetAdded { .. }));
-        let mut work = Work {
-            next: StatementId {
-                index: applied.index,
-                position: 0,
-            },
-            told: told.collect::<Vec<_>>().into_iter().peekable(),
-        };
-        if let Some(rules) = agreed::first_rules(entry, applied) {
-            work.told.next();
-            self.take(Event::RulesAdopted { rules })?;
-        }
-        let mut seals = Vec::new();
-        for (action, signer) in agreed::accepted(entry, applied) {
-            self.act(&mut work, action, signer)?;
-            while let Some(Event::Sealed(claim)) =
-                work.told.next_if(|event| matches!(event, Event::Sealed(_)))
-            {
-                seals.push(self.seal(&mut work, claim)?);
-            }
-            if let Action::SealEpoch { epoch, .. } = action
-                && let Some(book) = self.books.get_mut(epoch)
-            {
-                book.leaves = Leaves::default();
-            }
-        }
-        match work.told.next() {
-            None => Ok(seals),
-            Some(event) => Err(format!(
-                "the ledger says {event:?}, and the log has nothing of it"
-            )),
-        }
-    }
-
-    /// All that an accepted action does but seal.
-    fn act(&mut self, work: &mut Work<'_>, action: &Action, signer: &PublicKey) -> Result<(), String> {
-        match action {
-            Action::Settle { settlements } => {
-                for settlement in settlements {
-                    self.settled(work, settlement)?;
-                }
-            }
-            Action::SettleRoster { batch } => self.batch(work, batch)?,
-            Action::SetTotals { totals } => {
-                for total in totals {
-                    self.total(work, total)?;
-                }
-            }
-            Action::UpdateReading {
-                meter, time, reading, ..
-            } => self.read(work, meter, (*time, *reading))?,
-            Action::SetRosterTotals { batch } => {
-                for total in self.spelled(batch)? {
-                    self.total(work, &total)?;
-                }
-            }
-            Action::SealEpoch { epoch, under } if self.rules_of(*epoch) == Rules::Two => {
-                self.trades(work, *epoch, under.as_ref())?;
-            }
-            _ => {
-                for place in 0..agreed::times(action) {
-                    let is_told = |event: &&Event| agreed::says(action, place, signer, event);
-                    if let Some(event) = work.told.next_if(is_told) {
-                        self.agree(action, event)?;
-                    }
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Takes down what the log says was agreed.
-    fn agree(&mut self, action: &Action, event: &Event) -> Result<(), String> {
-        self.deals.forget();
-        match event {
-            Event::ContractSetFrom { contract, valid_from } => {
-                let aspect = match action {
-                    Action::SetMeritOrder { .. } | Action::SetMeritOrderFrom { .. } => Aspect::Priority,
-                    _ => Aspect::Status,
-                };
-                self.terms
-                    .set_from(contract, aspect, *valid_from, &mut self.names)
-            }
-            event => self.take(event.clone()),
         }
     }
 
@@ -282,7 +172,7 @@ impl Memory {
     }
 
     /// Makes a settlement's statement from the log's settlement and the meter's rule.
-    fn settled(&mut self, work: &mut Work<'_>, settlement: &Settlement) -> Result<(), String> {
+    pub(super) fn settled(&mut self, work: &mut Work<'_>, settlement: &Settlement) -> Result<(), String> {
         let (epoch, rules) = (settlement.epoch, self.rules_of(settlement.epoch));
         let meter = self.names.number(&settlement.meter);
         let links = self.terms.links_in(meter, epoch);
@@ -313,7 +203,7 @@ impl Memory {
     }
 
     /// Makes the statements of a batch from the log's rows and the meters' rules.
-    fn batch(&mut self, work: &mut Work<'_>, batch: &RosterBatch) -> Result<(), String> {
+    pub(super) fn batch(&mut self, work: &mut Work<'_>, batch: &RosterBatch) -> Result<(), String> {
         if batch.rows.is_empty() {
             return Ok(());
         }
@@ -364,7 +254,7 @@ impl Memory {
     }
 
     /// A batch as settlements.
-    fn spelled(&self, batch: &RosterBatch) -> Result<Vec<Settlement>, String> {
+    pub(super) fn spelled(&self, batch: &RosterBatch) -> Result<Vec<Settlement>, String> {
         let meters = self.meters(batch)?;
         let spelled = batch.rows.iter().map(|row| {
             let meter = *meters
@@ -458,15 +348,6 @@ impl Memory {
         }
     }
 
-    fn seal(&mut self, work: &mut Work<'_>, claim: &Sealed) -> Result<Digest, String> {
-        let (asset, epoch) = (&claim.seal.asset, claim.seal.epoch);
-        let sealed = match self.rules_of(epoch) {
-            Rules::One => self.seal_one(work, claim),
-            Rules::Two => self.close(work, claim),
-        };
-        sealed.map_err(|what| format!("seal of {asset}/{epoch}: {what}"))
-    }
-
     fn restore(&mut self, image: JournalImage) {
         let asset = self.names.number(&image.asset);
         let (seal, digest) = image.newest;
@@ -503,8 +384,8 @@ pub(super) fn told(work: &mut Work<'_>, made: &Statement) -> Result<(), String> 
             });
             Err(format!(
                 "recomputed {}, but the ledger booked {}",
-                difference::list([made]),
-                difference::list(booked)
+                mismatch::list([made]),
+                mismatch::list(booked)
             ))
         }
     }

@@ -7,8 +7,8 @@ use ledger::model::by_epoch::ByEpoch;
 use ledger::model::contract::{Contract, Status};
 use ledger::{ContractId, Epoch, PublicKey};
 
-use super::names::{Names, Num, ROOT_NUM};
-use super::rules::Links;
+use super::asset_numbers::{Names, Num, ROOT_NUM};
+use super::rules_version::Links;
 
 /// The terms of all assets.
 #[derive(Clone, Debug, Default)]
@@ -161,7 +161,7 @@ impl Terms {
         }
     }
 
-    /// Takes down a contract as it now is for ever. What was agreed stands in the log ([`super::agreed`]), which changes one thing at a
+    /// Takes down a contract as it now is for ever. What was agreed stands in the log ([`super::event_check`]), which changes one thing at a
     /// time; what it booked is known better here.
     pub(crate) fn set(&mut self, now: &Contract, names: &mut Names) -> Result<(), String> {
         let Some(owned) = self.known(&now.terms.id) else {

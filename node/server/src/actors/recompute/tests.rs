@@ -15,7 +15,7 @@ use ledger::{
 };
 use proptest::prelude::*;
 
-use super::memory::Memory;
+use super::shadow_ledger::Memory;
 use crate::gateway::sign_envelope;
 use crate::testing;
 

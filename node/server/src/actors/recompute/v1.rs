@@ -10,11 +10,11 @@ use ledger::model::merit_order::PartnerView;
 use ledger::model::seal::{Opening, Partners, close};
 use ledger::{AssetId, Digest, Statement};
 
-use super::book::{Book, Past};
-use super::difference;
-use super::memory::{Memory, Work};
-use super::names::Num;
-use super::rules::Rules;
+use super::asset_numbers::Num;
+use super::epoch_book::{Book, Past};
+use super::rules_version::Rules;
+use super::shadow_ledger::{Memory, Work};
+use crate::actors::mismatch;
 
 impl Memory {
     /// Makes a seal anew.
@@ -64,13 +64,13 @@ impl Memory {
         };
         let closed = close(opening, &mut others).map_err(|error| error.to_string())?;
         if closed.digest != claim.digest {
-            return Err(difference::between(&closed.seal, &*claim.seal));
+            return Err(mismatch::between(&closed.seal, &*claim.seal));
         }
         if closed.residual != claim.residual || closed.turns != claim.turns {
             return Err(format!(
                 "recomputed {}, but the ledger booked {}",
-                difference::list(closed.statements()),
-                difference::list(claim.statements())
+                mismatch::list(closed.statements()),
+                mismatch::list(claim.statements())
             ));
         }
         for statement in closed.statements() {

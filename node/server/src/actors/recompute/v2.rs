@@ -1,7 +1,7 @@
 //! Closing under rules 2: what an asset's lines should have follows from its account and from the deal; the ledger must have booked the
 //! difference, and sealed what comes of it.
 
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 use deal::figures::Mix;
 use deal::{Delivered, Reason as Why};
@@ -15,16 +15,13 @@ use ledger::model::statement::{Kind, MeterSide};
 use ledger::{AssetId, Digest, Epoch, GramsCo2, MicroCurrency, Settlement, Statement, StatementId, Wh};
 
 use super::account::{Account, Change, Line, Lines, Subject};
-use super::book::Past;
-use super::difference;
-use super::memory::{Memory, Work, sides, told};
-use super::names::{Num, ROOT_NUM};
-use super::rules::Rules;
+use super::asset_numbers::{Num, ROOT_NUM};
+use super::epoch_book::Past;
+use super::rules_version::Rules;
+use super::shadow_ledger::{Memory, Work, sides, told};
+use crate::actors::mismatch;
 
-mod dealt;
-
-use dealt::Deal;
-pub(crate) use dealt::Deals;
+use super::allocation_cache::Deal;
 
 /// A statement that a line lacks, and what it changes there.
 #[derive(Debug)]
@@ -168,8 +165,8 @@ impl Memory {
         if made.len() != claim.lines.len() {
             return Err(format!(
                 "recomputed {}, but the ledger booked {}",
-                difference::list(made.iter().map(|made| &made.statement)),
-                difference::list(&claim.lines)
+                mismatch::list(made.iter().map(|made| &made.statement)),
+                mismatch::list(&claim.lines)
             ));
         }
         for (mut made, claimed) in made.into_iter().zip(&claim.lines) {
@@ -177,8 +174,8 @@ impl Memory {
             if made.statement != *claimed {
                 return Err(format!(
                     "recomputed {}, but the ledger booked {}",
-                    difference::list([&made.statement]),
-                    difference::list([claimed])
+                    mismatch::list([&made.statement]),
+                    mismatch::list([claimed])
                 ));
             }
             self.book_made(&made);
@@ -228,7 +225,7 @@ impl Memory {
         };
         let digest = seal.digest();
         if digest != claim.digest {
-            return Err(difference::between(&seal, &*claim.seal));
+            return Err(mismatch::between(&seal, &*claim.seal));
         }
         let past = Past {
             newest: (seal.version, digest),
@@ -237,6 +234,11 @@ impl Memory {
         };
         book.seal(asset, past);
         Ok(digest)
+    }
+
+    fn deal_of(&mut self, epoch: Epoch) -> Result<Arc<Deal>, String> {
+        let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
+        self.deals.get(epoch, &self.terms, accounts)
     }
 
     fn account(&self, asset: Num, epoch: Epoch) -> &Account {

@@ -5,6 +5,9 @@
 //! others, which later blocks of this node confirm through the chain. One that dies again and again is beyond that: the router ends, which
 //! is an alarm.
 
+#[cfg(test)]
+mod tests;
+
 use std::sync::Arc;
 
 use actix::{Actor as _, Addr};

@@ -6,7 +6,7 @@ use ledger::{Action, Body, Entry, Epoch, GramsCo2, Ledger, Settlement, Timestamp
 use parking_lot::RwLock;
 use tokio::sync::mpsc;
 
-use super::recompute;
+use crate::actors::start_recomputing;
 use crate::gateway::sign_envelope;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::feed::{Backlog, Fed};
@@ -40,7 +40,7 @@ async fn a_node_verifies_on_after_an_actor_has_failed() {
         let (feed, fed) = mpsc::unbounded_channel();
         let shared = (Arc::clone(&ledger), Arc::clone(&backlog));
         let parts = Parts::new(alarms.clone(), Board::new(), Arc::default());
-        let mut verified = recompute(&parts, cluster, shared.0, fed, shared.1);
+        let mut verified = start_recomputing(&parts, cluster, shared.0, fed, shared.1);
         let apply = async |index: u64, body: Body| {
             let entry = Entry {
                 at: Timestamp::ZERO,

@@ -9,7 +9,7 @@ use ledger::log::generation::{Lineage, Recovery};
 use serde::{Deserialize, Serialize};
 
 use super::IdentityError;
-use super::keys::write_new;
+use super::key_file::write_new;
 
 const FORMAT: &str = "gridseal-generation-v1";
 

@@ -19,7 +19,7 @@
 
 mod generation;
 mod genesis;
-mod keys;
+mod key_file;
 
 use std::fs;
 use std::io;
@@ -31,8 +31,8 @@ use ledger::{Genesis, PublicKey, Timestamp};
 
 pub use self::generation::{generation_path, load_lineage, write_generation};
 use self::genesis::GenesisJson;
-use self::keys::write_new;
-pub use self::keys::{
+use self::key_file::write_new;
+pub use self::key_file::{
     Fill, ensure_key, key_x, os_entropy, parse_key_x, public, read_key, renew_key, sign_envelope,
 };
 use crate::base::config::Cluster;

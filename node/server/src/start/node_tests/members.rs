@@ -6,7 +6,7 @@ use bytes::Bytes;
 use ledger::base::canonical::Canonical as _;
 use ledger::{Action, Body, Entry, Envelope, Timestamp};
 
-use super::three::{Three, act, key, on_local_set, reached, settle, stop, within};
+use super::three_nodes::{Three, act, key, on_local_set, reached, settle, stop, within};
 use crate::backend::ChangeRefusal;
 use crate::gateway::{Backend as _, Unanswered, sign_envelope};
 use crate::start::Node;

@@ -1,13 +1,13 @@
 //! Whole nodes: what they sign, what they do before they know the time or have a leader, and when one falls out.
 
 mod members;
-mod three;
+mod three_nodes;
 mod time;
 
 use ledger::log::envelope::LIFETIME_MS;
 use ledger::{Action, Outcome, Refusal, Timestamp};
 
-use self::three::{
+use self::three_nodes::{
     Held, Three, act, asked, certified, edge, epoch, has_begun, key, on_local_set, reached, settle, stop,
     story, upsert, within,
 };

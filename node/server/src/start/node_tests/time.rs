@@ -4,7 +4,7 @@ use ledger::log::envelope::LIFETIME_MS;
 use ledger::{Action, Refusal, Timestamp, Wh};
 use serde_json::Value;
 
-use super::three::{
+use super::three_nodes::{
     Three, act, asked, certified, edge, key, on_local_set, reached, settle, stop, upsert, within,
 };
 use crate::base::seams::{Clock as _, SystemClock};

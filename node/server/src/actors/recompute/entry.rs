@@ -1,0 +1,124 @@
+//! TODO
+
+use ledger::crypto::leaf_cache::Leaves;
+use ledger::log::event::Sealed;
+use ledger::{Action, Applied, Digest, Entry, Event, PublicKey, Refusal, StatementId};
+
+use super::event_check;
+use super::rules_version::Rules;
+use super::shadow_ledger::{Memory, Work};
+use super::terms::Aspect;
+
+impl Memory {
+    /// Recomputes an entry; the digests of its seals.
+    ///
+    /// # Errors
+    /// In what the ledger is contradicted.
+    pub(crate) fn entry(&mut self, entry: &Entry, applied: &Applied) -> Result<Vec<Digest>, String> {
+        if let Some(contradiction) = event_check::contradiction(entry, applied) {
+            return Err(contradiction);
+        }
+        let mut refusals = applied
+            .answers
+            .iter()
+            .filter_map(|answer| answer.outcome.refusal());
+        if let Some(failed) = refusals.find(|refusal| matches!(refusal, Refusal::DealFailed { .. })) {
+            return Err(failed.to_string());
+        }
+        let told = applied.events.iter();
+        let told = told.filter(|event| !matches!(event, Event::AssetAdded { .. }));
+        let mut work = Work {
+            next: StatementId {
+                index: applied.index,
+                position: 0,
+            },
+            told: told.collect::<Vec<_>>().into_iter().peekable(),
+        };
+        if let Some(rules) = event_check::first_rules(entry, applied) {
+            work.told.next();
+            self.take(Event::RulesAdopted { rules })?;
+        }
+        let mut seals = Vec::new();
+        for (action, signer) in event_check::accepted(entry, applied) {
+            self.act(&mut work, action, signer)?;
+            while let Some(Event::Sealed(claim)) =
+                work.told.next_if(|event| matches!(event, Event::Sealed(_)))
+            {
+                seals.push(self.seal(&mut work, claim)?);
+            }
+            if let Action::SealEpoch { epoch, .. } = action
+                && let Some(book) = self.books.get_mut(epoch)
+            {
+                book.leaves = Leaves::default();
+            }
+        }
+        match work.told.next() {
+            None => Ok(seals),
+            Some(event) => Err(format!(
+                "the ledger says {event:?}, and the log has nothing of it"
+            )),
+        }
+    }
+
+    /// All that an accepted action does but seal.
+    fn act(&mut self, work: &mut Work<'_>, action: &Action, signer: &PublicKey) -> Result<(), String> {
+        match action {
+            Action::Settle { settlements } => {
+                for settlement in settlements {
+                    self.settled(work, settlement)?;
+                }
+            }
+            Action::SettleRoster { batch } => self.batch(work, batch)?,
+            Action::SetTotals { totals } => {
+                for total in totals {
+                    self.total(work, total)?;
+                }
+            }
+            Action::UpdateReading {
+                meter, time, reading, ..
+            } => self.read(work, meter, (*time, *reading))?,
+            Action::SetRosterTotals { batch } => {
+                for total in self.spelled(batch)? {
+                    self.total(work, &total)?;
+                }
+            }
+            Action::SealEpoch { epoch, under } if self.rules_of(*epoch) == Rules::Two => {
+                self.trades(work, *epoch, under.as_ref())?;
+            }
+            _ => {
+                for place in 0..event_check::times(action) {
+                    let is_told = |event: &&Event| event_check::says(action, place, signer, event);
+                    if let Some(event) = work.told.next_if(is_told) {
+                        self.agree(action, event)?;
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes down what the log says was agreed.
+    fn agree(&mut self, action: &Action, event: &Event) -> Result<(), String> {
+        self.deals.forget();
+        match event {
+            Event::ContractSetFrom { contract, valid_from } => {
+                let aspect = match action {
+                    Action::SetMeritOrder { .. } | Action::SetMeritOrderFrom { .. } => Aspect::Priority,
+                    _ => Aspect::Status,
+                };
+                self.terms
+                    .set_from(contract, aspect, *valid_from, &mut self.names)
+            }
+            event => self.take(event.clone()),
+        }
+    }
+
+    fn seal(&mut self, work: &mut Work<'_>, claim: &Sealed) -> Result<Digest, String> {
+        let (asset, epoch) = (&claim.seal.asset, claim.seal.epoch);
+        let sealed = match self.rules_of(epoch) {
+            Rules::One => self.seal_one(work, claim),
+            Rules::Two => self.close(work, claim),
+        };
+        sealed.map_err(|what| format!("seal of {asset}/{epoch}: {what}"))
+    }
+}

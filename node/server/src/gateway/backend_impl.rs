@@ -1,0 +1,259 @@
+//! TODO
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use ed25519_dalek::Signer;
+use ledger::log::generation::Lineage;
+use ledger::{Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, PublicKey, Refusal, Signature};
+use parking_lot::RwLock;
+use raft::{BoxFuture, Unreadable};
+use tokio::time::Instant;
+
+use super::{Gateway, admin_commands, coalescer};
+use crate::archive::ArchiveStatus;
+use crate::backend::{Backend, Health, NodeStatus, Receipt, Unanswered};
+use crate::fault_injection::Parent;
+use crate::runtime::admin_command::{Done, NotDone, Order};
+use crate::runtime::events::Events;
+use crate::runtime::status::{self, Glance};
+
+/// How long a client waits for this node's signature under a block.
+const SIGNATURE_PATIENCE: Duration = Duration::from_secs(1);
+
+/// How long a proof waits for the signatures of the others.
+const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(5);
+
+impl Gateway {
+    /// What this envelope would be answered if it were not let in, as far as this node knows.
+    async fn turn_away(&self, envelope: &Envelope) -> Option<Receipt> {
+        let ledger = self.look().await;
+        let refusal = ledger.check_envelope(envelope).err()?;
+        Some(Receipt {
+            index: ledger.applied().unwrap_or(0),
+            position: 0,
+            outcome: refusal.into(),
+            duplicate: false,
+            now: ledger.now(),
+        })
+    }
+
+    /// The first outcome in place of `expired`, for a retry of an envelope whose nonce has outlived it through a jump.
+    async fn recall_expired(&self, envelope: &Envelope, receipt: Receipt) -> Receipt {
+        if !matches!(receipt.outcome.refusal(), Some(Refusal::Expired { .. })) {
+            return receipt;
+        }
+        match self.look().await.remembered(&envelope.id()) {
+            Some((action, outcome)) if action == envelope.action_digest() => Receipt {
+                outcome: outcome.clone(),
+                duplicate: true,
+                ..receipt
+            },
+            _ => receipt,
+        }
+    }
+}
+
+impl Backend for Gateway {
+    fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, Unanswered>> {
+        Box::pin(async move {
+            if !self.inner.signs_for_all {
+                return Err(Unanswered::UnsignedRefused);
+            }
+            let settlements = match action {
+                Action::Settle { settlements } if nonce.is_none() && coalescer::merges(&settlements) => {
+                    settlements
+                }
+                action => return self.deliver_alone(action, nonce).await,
+            };
+            match self.is_late(&settlements).await {
+                true => self.deliver_alone(Action::Settle { settlements }, nonce).await,
+                false => self.merge(settlements).await,
+            }
+        })
+    }
+
+    fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, Unanswered>> {
+        Box::pin(async move {
+            // What can't be let in never reaches the log. Applying it will check the same again.
+            if let Some(refused) = self.turn_away(&envelope).await {
+                // No time and no other signer makes a bad signature good. Else this node may be behind: the signer may have
+                // been named since, the time be later, and the envelope be a retry of what was done.
+                if refused.outcome.refusal() == Some(&Refusal::BadSignature {}) {
+                    return Ok(refused);
+                }
+                self.barrier().await?;
+                if let Some(refused) = self.turn_away(&envelope).await {
+                    return Ok(self.recall_expired(&envelope, refused).await);
+                }
+            }
+            let (_place, until) = self.begin()?;
+            let receipt = self.deliver(&envelope, until).await?;
+            Ok(self.recall_expired(&envelope, receipt).await)
+        })
+    }
+
+    fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), Unanswered>> {
+        Box::pin(async move {
+            let shown = self.inner.archive.show(epoch).await;
+            shown.map_err(|why| match why {
+                // A disk that fails ends the node.
+                Unreadable::Disk(_) => Unanswered::Stopping,
+                Unreadable::Damaged { .. } => Unanswered::Damaged { why: why.to_string() },
+            })
+        })
+    }
+
+    fn exchanged<'a>(&'a self, epoch: Epoch, asset: &'a AssetId) -> BoxFuture<'a, Option<(i128, i128)>> {
+        Box::pin(async move { self.inner.archive.exchanged(epoch, asset).await.ok() })
+    }
+
+    fn events(&self) -> Events {
+        self.inner.events.clone()
+    }
+
+    fn parent(&self) -> Option<&Parent> {
+        self.inner.parent.get()
+    }
+
+    fn lineage(&self) -> Lineage {
+        self.inner.lineage.clone()
+    }
+
+    fn notices(&self) -> Vec<String> {
+        self.inner.notices.list()
+    }
+
+    fn archive(&self) -> ArchiveStatus {
+        self.inner.archive.status()
+    }
+
+    fn barrier(&self) -> BoxFuture<'_, Result<(), Unanswered>> {
+        Box::pin(async move {
+            self.check_member()?;
+            let index = self.read_point().await?;
+            let applied = self.inner.replica.wait_applied(index, self.inner.patience).await;
+            applied.map_err(|error| match error {
+                raft::WaitError::Stopped => Unanswered::Stopping,
+                raft::WaitError::Deadline => Unanswered::NoLeader,
+            })?;
+            self.inner.fresh.renew(self.look().await.now());
+            Ok(())
+        })
+    }
+
+    fn ledger(&self) -> &Arc<RwLock<Ledger>> {
+        &self.inner.ledger
+    }
+
+    fn glance(&self) -> Glance {
+        self.inner.board.look()
+    }
+
+    fn health(&self) -> Health {
+        let status = self.inner.replica.status();
+        Health {
+            changing: status.voters.len() > 1 || status.membership_at > status.committed,
+            ..self.survey().health()
+        }
+    }
+
+    fn status(&self) -> NodeStatus {
+        let status = self.inner.replica.status();
+        let voters: std::collections::BTreeSet<NodeId> = status.voters.iter().flatten().copied().collect();
+        NodeStatus {
+            node: status.id,
+            leader: status.leader,
+            silent_for: self.inner.majority.silent_for(),
+            term: status.term,
+            applied: status.applied.unwrap_or(0),
+            committed: status.committed.unwrap_or(0),
+            ready_at: *self.inner.ready_at.borrow(),
+            voters: voters.into_iter().collect(),
+            configs: status.voters,
+            learners: status.learners.into_iter().collect(),
+            alarms: self
+                .inner
+                .alarms
+                .list()
+                .into_iter()
+                .map(|alarm| alarm.message)
+                .collect(),
+            pending: self.inner.waiters.len(),
+            backlog: self.inner.backlog.messages(),
+            disk: self.inner.disk.work(),
+        }
+    }
+
+    fn signed(&self, index: u64) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let mut signed = self.inner.signed.clone();
+            let mut alarmed = self.inner.alarms.watch();
+            tokio::select! {
+                biased;
+                _ = alarmed.wait_for(|raised| *raised) => {}
+                _ = signed.wait_for(|own| own.is_some_and(|own| own.last() >= index)) => {}
+                () = tokio::time::sleep(SIGNATURE_PATIENCE) => {}
+            }
+            self.has_signed(index)
+        })
+    }
+
+    fn has_signed(&self, index: u64) -> bool {
+        let own = *self.inner.signed.borrow();
+        let Some(own) = own.filter(|own| own.last() >= index) else {
+            return false;
+        };
+        // A block that it signed before it was restarted has its signature in the log.
+        let node = self.inner.replica.status().id;
+        let in_log = || {
+            let ledger = status::read(&self.inner.ledger);
+            let block = ledger.block(index);
+            block.is_some_and(|block| block.signatures.contains_key(&node))
+        };
+        !*self.inner.alarms.watch().borrow() && (own.contains(index) || in_log())
+    }
+
+    fn certified(&self, index: u64) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let deadline = Instant::now() + CERTIFICATE_PATIENCE;
+            loop {
+                let applied = {
+                    let ledger = status::read(&self.inner.ledger);
+                    if ledger.block(index).is_some_and(|block| block.certified) {
+                        return true;
+                    }
+                    ledger.applied().unwrap_or(0)
+                };
+                // Signatures come in an entry of their own.
+                let left = deadline.saturating_duration_since(Instant::now());
+                if self.inner.replica.wait_applied(applied + 1, left).await.is_err() {
+                    return false;
+                }
+            }
+        })
+    }
+
+    fn obey(&self, order: Order) -> BoxFuture<'_, Result<Done, NotDone>> {
+        Box::pin(async move {
+            let now = self.look().await.now();
+            if !self.inner.given.is_new(order.digest(), order.not_after, now) {
+                return Err(NotDone::Repeated);
+            }
+            tracing::info!(task = ?order.order, nonce = order.nonce, "an admin's order");
+            admin_commands::carry_out(&self.inner.replica, order.order).await
+        })
+    }
+
+    fn node_key(&self) -> PublicKey {
+        PublicKey(self.inner.node_key.verifying_key().to_bytes())
+    }
+
+    fn sign(&self, message: &[u8]) -> Signature {
+        Signature(self.inner.node_key.sign(message).to_bytes())
+    }
+
+    fn nonce(&self) -> Nonce {
+        self.inner.entropy.nonce()
+    }
+}

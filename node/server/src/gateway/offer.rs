@@ -1,0 +1,50 @@
+//! TODO
+
+use bytes::Bytes;
+use tokio::sync::oneshot;
+
+use crate::backend::ChangeRefusal;
+
+/// Something to be proposed: canonical bytes, decodable (checked by whoever offers), signed.
+#[derive(Debug)]
+pub(crate) struct Offer {
+    /// Of `ledger::Envelope`s.
+    pub(crate) envelopes: Vec<Bytes>,
+    /// Of `ledger::log::block::Attestation`s.
+    pub(crate) attestations: Vec<Bytes>,
+    /// It came from another node: propose or refuse it, never pass it on, or two nodes that take each other
+    /// for the leader would play ball with it.
+    pub(crate) forwarded: bool,
+    /// What became of it.
+    pub(crate) answer: oneshot::Sender<Result<(), NotProposed>>,
+}
+
+impl Offer {
+    pub(super) fn bytes(&self) -> usize {
+        self.envelopes
+            .iter()
+            .chain(&self.attestations)
+            .map(Bytes::len)
+            .sum()
+    }
+}
+
+/// Why an offer was not proposed, or may not have been.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum NotProposed {
+    /// Certainly not: this node does not lead, and knows no one who does, or was not to ask them.
+    NoLeader,
+    /// Certainly not: it has more bytes than a log entry may have.
+    TooLarge,
+    /// Certainly not: the leader has too much under way, or would not let any of it in as things stand there.
+    Busy,
+    /// Certainly not: it is a membership change that would do harm.
+    Refused(ChangeRefusal),
+    /// It may commit, now or later.
+    Unknown,
+    /// The node stops.
+    Stopping,
+}
+
+/// Whoever waits for an offer.
+pub(super) type Answers = Vec<oneshot::Sender<Result<(), NotProposed>>>;
