@@ -13,26 +13,29 @@ use ledger::{Action, Applied, Body, ClusterId, Entry, Event, Ledger, Wh};
 
 use crate::keys::identity::sign_envelope;
 
+#[doc(hidden)]
+pub use crate::compat::byzantine_names::*;
+
 /// From when on a node is wrong, and in what.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Falsify {
+pub struct ByzantineConfig {
     /// The first log index.
     pub from: u64,
     /// What is wrong.
-    pub what: Wrong,
+    pub what: Misbehaviour,
 }
 
-impl Falsify {
+impl ByzantineConfig {
     /// Whether the ledger is wrong, so that its own node must notice.
     pub fn is_of_ledger(&self) -> bool {
-        matches!(self.what, Wrong::Books | Wrong::Seals)
+        matches!(self.what, Misbehaviour::Books | Misbehaviour::Seals)
     }
 }
 
 /// What a node does wrongly.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Wrong {
+pub enum Misbehaviour {
     /// Its ledger books one watt-hour more in every settlement, and takes down every new contract as a little dearer.
     #[default]
     Books,
@@ -126,13 +129,13 @@ pub(crate) fn seals(applied: &mut Applied) {
 }
 
 /// What is signed where a node computed this header.
-pub(crate) fn signed(falsify: Option<Falsify>, header: Header) -> Vec<Header> {
+pub(crate) fn signed(falsify: Option<ByzantineConfig>, header: Header) -> Vec<Header> {
     let wrong = falsify.filter(|wrong| header.index >= wrong.from);
     match wrong.map(|wrong| wrong.what) {
-        Some(Wrong::Signs) => {}
-        Some(Wrong::Withholds) => return Vec::new(),
+        Some(Misbehaviour::Signs) => {}
+        Some(Misbehaviour::Withholds) => return Vec::new(),
         #[cfg(test)]
-        Some(Wrong::Dies) => panic!("on purpose"),
+        Some(Misbehaviour::Dies) => panic!("on purpose"),
         _ => return vec![header],
     }
     let mut other = header.clone();
@@ -162,9 +165,9 @@ mod tests {
             state: ledger::Digest::default(),
             voters: ledger::Digest::default(),
         };
-        let how = Some(Falsify {
+        let how = Some(ByzantineConfig {
             from: 7,
-            what: Wrong::Withholds,
+            what: Misbehaviour::Withholds,
         });
         assert_eq!(signed(how, header(6)), [header(6)]);
         assert_eq!(signed(how, header(7)), []);

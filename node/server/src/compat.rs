@@ -2,6 +2,12 @@
 
 #![allow(missing_docs, reason = "hidden aliases")]
 
+use crate::base::stream_protocol::{StreamRequest, StreamResponse};
+use crate::client::stream::StreamClient;
+use crate::client::{ApiRequest, ApiResponse, Client, Error};
+use crate::fault_injection::ParentChannel;
+use crate::gateway::Gateway;
+
 pub use crate::base::config;
 pub use crate::base::output as say;
 pub use crate::base::seams;
@@ -16,3 +22,85 @@ pub use crate::runtime::admin_command as order;
 pub use crate::runtime::alarm;
 pub use crate::runtime::events;
 pub use crate::runtime::status as glance;
+pub use crate::{errln as note, outln as say};
+
+pub(crate) mod output_names {
+    pub use crate::base::output::{eprint_line as aside, print_line as words, print_text as text};
+}
+
+pub(crate) mod status_names {
+    pub use crate::runtime::status::{BlockSummary as Summary, LedgerStatus as Glance};
+}
+
+pub(crate) mod events_names {
+    pub use crate::runtime::events::{
+        NodeEvent as Happened, Subscription as Listener, SubscriptionItem as Heard,
+    };
+}
+
+pub(crate) mod admin_command_names {
+    pub use crate::runtime::admin_command::{
+        AdminCommand as Order, AdminError as NotDone, AdminOutcome as Done, AdminTask as Task,
+    };
+}
+
+pub(crate) mod backend_names {
+    pub use crate::backend::RequestError as Unanswered;
+}
+
+pub(crate) mod byzantine_names {
+    pub use crate::byzantine::{ByzantineConfig as Falsify, Misbehaviour as Wrong};
+}
+
+pub(crate) mod fault_injection_names {
+    pub use crate::fault_injection::{
+        ActiveFaults as Suffered, FaultCommand as Order, FaultKind as Harm, FaultState as Broken,
+        ParentChannel as Parent, ParentMessage as Reply, json_line as written,
+    };
+}
+
+pub(crate) mod stream_protocol_names {
+    pub use crate::base::stream_protocol::{
+        FrameError as NoFrame, StreamRequest as Question, StreamResponse as Reply,
+    };
+}
+
+pub(crate) mod client_names {
+    pub use crate::client::{ApiRequest as Ask, ApiResponse as Answer, RawResponse as Reply};
+}
+
+impl Gateway {
+    #[doc(hidden)]
+    pub fn let_break(&self, parent: ParentChannel) {
+        self.enable_fault_injection(parent);
+    }
+
+    #[doc(hidden)]
+    pub fn room_taken(&self) -> usize {
+        self.archive_shares_taken()
+    }
+}
+
+impl Client {
+    #[doc(hidden)]
+    pub fn telling(self, progress: impl Fn(&str) + Send + Sync + 'static) -> Self {
+        self.with_progress(progress)
+    }
+
+    #[doc(hidden)]
+    pub async fn ask(&self, node: usize, request: &ApiRequest) -> Result<Result<ApiResponse, String>, Error> {
+        self.request(node, request).await
+    }
+
+    #[doc(hidden)]
+    pub async fn ask_all(&self, request: &ApiRequest) -> Result<Vec<Result<ApiResponse, String>>, Error> {
+        self.request_all(request).await
+    }
+}
+
+impl StreamClient {
+    #[doc(hidden)]
+    pub async fn ask(&self, request: StreamRequest) -> std::io::Result<StreamResponse> {
+        self.request(request).await
+    }
+}

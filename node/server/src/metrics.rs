@@ -18,7 +18,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use crate::backend::Backend;
-use crate::runtime::status::{Counted, Glance};
+use crate::runtime::status::{CachedCount, LedgerStatus};
 
 /// Upper bounds of the latency buckets, in seconds: from a local read to the patience of a request.
 const BUCKETS: [f64; 14] = [
@@ -95,7 +95,7 @@ pub struct Metrics {
     requests: Family<Request, Counter>,
     latency: Family<Action, Histogram, Buckets>,
     gauges: Gauges,
-    chain: Counted<Chain>,
+    chain: CachedCount<Chain>,
 }
 
 #[derive(Default)]
@@ -291,7 +291,7 @@ impl Metrics {
             requests,
             latency,
             gauges,
-            chain: Counted::default(),
+            chain: CachedCount::default(),
         }
     }
 
@@ -346,7 +346,7 @@ impl Metrics {
             .set((registered == Some(&backend.node_key())).into());
         gauges.lag.set(seconds(health.lag_ms));
         gauges.skew.set(seconds(health.skew_ms));
-        let Glance { applied, now, .. } = backend.glance();
+        let LedgerStatus { applied, now, .. } = backend.glance();
         gauges.applied.set(applied);
         gauges.now.set(now.get());
         gauges.time.set(Duration::from_millis(now.get()).as_secs_f64());

@@ -17,12 +17,12 @@ use tokio::sync::{mpsc, watch};
 
 use crate::archive::{Archive, attachment};
 use crate::backend::Receipt;
-use crate::backend::waiters::{Told, Waiters};
-use crate::byzantine::{self, Falsify, Wrong};
+use crate::backend::waiters::{Completion, Waiters};
+use crate::byzantine::{self, ByzantineConfig, Misbehaviour};
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
-use crate::runtime::feed::{Backlog, Fed, Origin};
-use crate::runtime::status::Board;
+use crate::runtime::feed::{ApplyEvent, Backlog, RestorePoint};
+use crate::runtime::status::StatusCell;
 
 /// Blocks of which contradicting signatures are counted.
 const CONTRADICTED: usize = 1024;
@@ -31,11 +31,11 @@ const CONTRADICTED: usize = 1024;
 pub(crate) struct Machine {
     pub(crate) ledger: Arc<RwLock<Ledger>>,
     /// Where the ledger stands, for whoever can't wait for it.
-    pub(crate) board: Board,
+    pub(crate) status_cell: StatusCell,
     /// Where it tells what happened.
     pub(crate) events: Events,
     pub(crate) waiters: Arc<Waiters>,
-    pub(crate) actors: mpsc::UnboundedSender<Fed>,
+    pub(crate) actors: mpsc::UnboundedSender<ApplyEvent>,
     pub(crate) backlog: Arc<Backlog>,
     pub(crate) alarms: Alarms,
     pub(crate) archive: Arc<Archive>,
@@ -48,7 +48,7 @@ pub(crate) struct Machine {
     /// Who signed another header than ours, by block.
     pub(crate) contradicted: BTreeMap<u64, BTreeSet<NodeId>>,
     /// For demonstrations: how this ledger computes wrongly, and the gateway's key.
-    pub(crate) falsify: Option<(Falsify, SigningKey)>,
+    pub(crate) falsify: Option<(ByzantineConfig, SigningKey)>,
 }
 
 impl Machine {
@@ -72,11 +72,11 @@ impl Machine {
         };
         let falsify = self.falsify.as_ref().filter(|(wrong, _)| index >= wrong.from);
         let applied = match falsify.map(|(wrong, key)| (wrong.what, key)) {
-            Some((Wrong::Books, key)) => {
+            Some((Misbehaviour::Books, key)) => {
                 let falsified = byzantine::entry(ledger, &entry, key, self.cluster);
                 ledger.apply(index, &falsified)
             }
-            Some((Wrong::Seals, _)) => {
+            Some((Misbehaviour::Seals, _)) => {
                 let mut applied = ledger.apply(index, &entry);
                 byzantine::seals(&mut applied);
                 applied
@@ -85,7 +85,7 @@ impl Machine {
             _ if seals_epoch(&entry) => raft::aside(|| ledger.apply(index, &entry)),
             _ => ledger.apply(index, &entry),
         };
-        self.board.show(ledger);
+        self.status_cell.update(ledger);
         self.check_genesis(&entry, &applied);
         self.check_attestations(ledger, &applied);
         let envelopes = match &entry.body {
@@ -97,12 +97,12 @@ impl Machine {
             | Body::Jump {} => &[],
         };
         for ((position, answer), envelope) in (0..).zip(&applied.answers).zip(envelopes) {
-            let told = Told {
+            let completion = Completion {
                 envelope: &answer.envelope,
                 signature: Some(&envelope.signature),
                 action: answer.let_in.then_some(&answer.action),
             };
-            self.waiters.deliver(&told, || Receipt {
+            self.waiters.deliver(&completion, || Receipt {
                 index,
                 position,
                 outcome: answer.outcome.clone(),
@@ -113,7 +113,7 @@ impl Machine {
         let certified = !applied.certified.is_empty();
         let applied = Arc::new(applied);
         self.events.put_entry(Arc::clone(&applied), ledger.state());
-        self.feed(Fed::Applied {
+        self.feed(ApplyEvent::Applied {
             entry: Arc::new(entry),
             applied,
             bytes: bytes.len() as u64,
@@ -121,10 +121,10 @@ impl Machine {
         certified
     }
 
-    fn feed(&self, fed: Fed) {
-        self.backlog.add(fed.bytes());
+    fn feed(&self, event: ApplyEvent) {
+        self.backlog.add(event.bytes());
         // The actors end only with the node.
-        let _ = self.actors.send(fed);
+        let _ = self.actors.send(event);
     }
 
     fn check_genesis(&self, entry: &Entry, applied: &Applied) {
@@ -223,7 +223,7 @@ impl StateMachine for Machine {
                 Payload::Blank => ledger.apply_blank(committed.index),
             }
         }
-        self.board.show(&ledger);
+        self.status_cell.update(&ledger);
         self.archive.applied(&mut ledger, certified);
     }
 
@@ -259,11 +259,11 @@ impl StateMachine for Machine {
                 "the snapshot's ledger has applied {reached:?}, not {index}"
             )));
         }
-        let origin = Origin::of(&restored);
+        let origin = RestorePoint::of(&restored);
         let shared = Arc::clone(&self.ledger);
         let mut ledger = shared.write();
         *ledger = restored;
-        self.board.show(&ledger);
+        self.status_cell.update(&ledger);
         // Entries that the snapshot skipped may hold what someone here waits for.
         for envelope in self.waiters.pending() {
             if let Some((action, outcome)) = ledger.remembered(&envelope) {
@@ -274,16 +274,16 @@ impl StateMachine for Machine {
                     duplicate: true,
                     now: ledger.now(),
                 };
-                let told = Told {
+                let completion = Completion {
                     envelope: &envelope,
                     signature: None,
                     action: Some(&action),
                 };
-                self.waiters.deliver(&told, || receipt);
+                self.waiters.deliver(&completion, || receipt);
             }
         }
         self.events.skip_to(index, ledger.state());
-        self.feed(Fed::Restored(origin));
+        self.feed(ApplyEvent::Restored(origin));
         self.archive.restored();
         Ok(())
     }
@@ -321,7 +321,7 @@ mod tests {
     use crate::gateway::sign_envelope;
 
     /// The machine of a node that has applied nothing yet, and what hears from it.
-    fn machine(cluster: Digest) -> (Machine, mpsc::UnboundedReceiver<Fed>) {
+    fn machine(cluster: Digest) -> (Machine, mpsc::UnboundedReceiver<ApplyEvent>) {
         let ledger = Arc::new(RwLock::new(Ledger::new()));
         let backlog = Backlog::new(8 << 20);
         let (actors, feed) = mpsc::unbounded_channel();
@@ -336,7 +336,7 @@ mod tests {
         );
         let machine = Machine {
             ledger,
-            board: Board::new(),
+            status_cell: StatusCell::new(),
             events: Events::default(),
             waiters: Waiters::new(9),
             actors,

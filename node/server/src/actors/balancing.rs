@@ -1,4 +1,4 @@
-//! The balancing actor: the shell round [`Memory`].
+//! The balancing actor: the shell round [`ShadowLedger`].
 //!
 //! It answers nobody and waits for nobody: work arrives in log order, results go to the attestor.
 
@@ -8,7 +8,7 @@ use actix::{Actor, Addr, Context, Handler, Message};
 use ledger::{Applied, ClusterId, Entry, Epoch, Event};
 
 use super::attestor::{Attestor, Contradiction, Recomputed};
-use super::recompute::Memory;
+use super::recompute::ShadowLedger;
 
 /// Something to recompute or to remember, in log order.
 #[derive(Message)]
@@ -27,7 +27,7 @@ pub(crate) enum Work {
 
 /// The actor.
 pub(crate) struct Balancing {
-    memory: Memory,
+    shadow: ShadowLedger,
     attestor: Addr<Attestor>,
 }
 
@@ -35,7 +35,7 @@ impl Balancing {
     /// An actor that remembers nothing yet.
     pub(crate) fn new(cluster: ClusterId, attestor: Addr<Attestor>) -> Self {
         Balancing {
-            memory: Memory::new(cluster),
+            shadow: ShadowLedger::new(cluster),
             attestor,
         }
     }
@@ -51,7 +51,7 @@ impl Handler<Work> for Balancing {
     fn handle(&mut self, work: Work, _ctx: &mut Self::Context) {
         let (index, done) = match work {
             Work::Entry { entry, applied } => {
-                let done = self.memory.entry(&entry, &applied).map(|seals| {
+                let done = self.shadow.entry(&entry, &applied).map(|seals| {
                     if let Some(header) = applied.block.clone() {
                         tracing::trace!(index = header.index, seals = seals.len(), "recomputed");
                         self.attestor.do_send(Recomputed { header, seals });
@@ -60,10 +60,10 @@ impl Handler<Work> for Balancing {
                 (applied.index, done)
             }
             Work::Restored { index, events } => {
-                let taken = events.into_iter().try_for_each(|event| self.memory.take(event));
+                let taken = events.into_iter().try_for_each(|event| self.shadow.take(event));
                 (index, taken)
             }
-            Work::Forget { epoch } => return self.memory.forget(epoch),
+            Work::Forget { epoch } => return self.shadow.forget(epoch),
         };
         if let Err(message) = done {
             self.attestor.do_send(Contradiction { index, message });

@@ -30,44 +30,44 @@ use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
 
 use crate::base::config::Sealing;
-use crate::byzantine::Falsify;
+use crate::byzantine::ByzantineConfig;
 use crate::gateway::Gateway;
-use crate::keys::last_signed::{Own, Record};
+use crate::keys::last_signed::{LastSigned, SignedRange};
 use crate::runtime::alarm::Alarms;
-use crate::runtime::feed::{Backlog, Fed};
-use crate::runtime::supervisor::Parts;
+use crate::runtime::feed::{ApplyEvent, Backlog};
+use crate::runtime::supervisor::Supervisor;
 
 /// What those who sign and seal are started with.
 pub(crate) struct Setup {
-    pub(crate) parts: Parts,
+    pub(crate) supervisor: Supervisor,
     pub(crate) node: NodeId,
     pub(crate) key: SigningKey,
-    pub(crate) record: Record,
+    pub(crate) record: LastSigned,
     pub(crate) gateway: Gateway,
     pub(crate) alarms: Alarms,
     pub(crate) verified: mpsc::UnboundedReceiver<Header>,
-    pub(crate) signed: watch::Sender<Option<Own>>,
+    pub(crate) signed: watch::Sender<Option<SignedRange>>,
     pub(crate) sealing: Sealing,
-    pub(crate) falsify: Option<Falsify>,
+    pub(crate) falsify: Option<ByzantineConfig>,
 }
 
 /// Recomputes what is applied, from now on, and returns the headers that it verified. To be called before anything is applied: else
 /// whoever applies fills the backlog and waits for nobody. Must be called on a `LocalSet` (tokio's, or a simulated host's); it ends
 /// with it, or when the state machine is gone.
 pub(crate) fn start_recomputing(
-    parts: &Parts,
+    supervisor: &Supervisor,
     cluster: ClusterId,
     ledger: Arc<RwLock<Ledger>>,
-    feed: mpsc::UnboundedReceiver<Fed>,
+    feed: mpsc::UnboundedReceiver<ApplyEvent>,
     backlog: Arc<Backlog>,
 ) -> mpsc::UnboundedReceiver<Header> {
     let (headers, verified) = mpsc::unbounded_channel();
-    let attestor = parts.act(
+    let attestor = supervisor.spawn_actor(
         "attestor",
-        attestor::Attestor::new(cluster, headers, parts.alarms().clone()),
+        attestor::Attestor::new(cluster, headers, supervisor.alarms().clone()),
     );
     let router = router::Router::new(cluster, ledger, attestor, backlog);
-    parts.run_here("router", router.run(feed));
+    supervisor.spawn_local("router", router.run(feed));
     verified
 }
 
@@ -83,9 +83,9 @@ pub(crate) fn start(setup: Setup) {
         signed: setup.signed,
         falsify: setup.falsify,
     };
-    setup.parts.run_here("signer", signer.run());
+    setup.supervisor.spawn_local("signer", signer.run());
     if setup.sealing.auto {
         let scheduler = scheduler::Scheduler::new(setup.gateway, setup.sealing.grace_epochs);
-        setup.parts.act("scheduler", scheduler);
+        setup.supervisor.spawn_actor("scheduler", scheduler);
     }
 }

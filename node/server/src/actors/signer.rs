@@ -1,7 +1,7 @@
 //! The signer: from verified headers to signatures in the log.
 //!
 //! What always holds: a header is signed only if this node's own actors verified it; the last one is durable
-//! before any signature of its batch leaves ([`Record`]); and before the first signature after a start the
+//! before any signature of its batch leaves ([`LastSigned`]); and before the first signature after a start the
 //! record must stand in this node's chain, or the disk is not the one that the node signed with, and the alarm
 //! is raised. Headers of one chain are signed in its order, so a newer record covers its ancestors. Where the record
 //! can't be written the node stops, as it does when its log can't.
@@ -18,10 +18,10 @@ use ledger::log::block::{Attestation, Header};
 use ledger::{NodeId, PublicKey, Signature};
 use tokio::sync::{mpsc, watch};
 
-use crate::byzantine::{self, Falsify};
+use crate::byzantine::{self, ByzantineConfig};
 use crate::gateway::Backend as _;
 use crate::gateway::Gateway;
-use crate::keys::last_signed::{Own, Record, Signed};
+use crate::keys::last_signed::{LastSigned, Signed, SignedRange};
 use crate::runtime::alarm::Alarms;
 
 /// Signatures offered at once.
@@ -33,13 +33,13 @@ const PAUSE: Duration = Duration::from_millis(100);
 pub(crate) struct Signer {
     pub(crate) node: NodeId,
     pub(crate) key: SigningKey,
-    pub(crate) record: Record,
+    pub(crate) record: LastSigned,
     pub(crate) verified: mpsc::UnboundedReceiver<Header>,
     pub(crate) gateway: Gateway,
     pub(crate) alarms: Alarms,
-    pub(crate) signed: watch::Sender<Option<Own>>,
+    pub(crate) signed: watch::Sender<Option<SignedRange>>,
     /// For demonstrations: whether it signs what nobody computed.
-    pub(crate) falsify: Option<Falsify>,
+    pub(crate) falsify: Option<ByzantineConfig>,
 }
 
 impl Signer {
@@ -75,7 +75,7 @@ impl Signer {
                 );
                 return;
             }
-            own = Some(Own::of(&last));
+            own = Some(SignedRange::of(&last));
             self.signed.send_replace(own);
         }
         let mut headers = Vec::new();
@@ -95,7 +95,7 @@ impl Signer {
             strange = is_strange;
             let now = headers
                 .iter()
-                .fold(own, |own, header| Some(Own::and(own, header)));
+                .fold(own, |own, header| Some(SignedRange::and(own, header)));
             let last = Signed {
                 index: last.index,
                 header: last.digest(),

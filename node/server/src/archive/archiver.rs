@@ -10,7 +10,7 @@ use raft::{Hold, Pace, Replica, Role};
 use tokio::sync::{oneshot, watch};
 
 use super::format::{self, Names};
-use super::{Archive, Leaving, file};
+use super::{Archive, PendingEviction, file};
 use crate::runtime::status;
 
 impl Archive {
@@ -40,7 +40,7 @@ impl Archive {
     /// Runs until something fails, for which the replica stops: without an archivist memory would have no bound. `ready_at` tells what was committed when the node
     /// started, once that is known: until it is applied, a node has more urgent things to do.
     pub(super) async fn run(&self, ready_at: watch::Receiver<Option<u64>>) -> io::Error {
-        let _resting = Resting(self);
+        let _guard = ArchiverGuard(self);
         loop {
             self.due.notified().await;
             if let Err(error) = self.archive_all(&ready_at).await {
@@ -96,7 +96,7 @@ impl Archive {
             None => self.write(&lent, pace).await?,
         };
         let bytes: u64 = files.iter().map(|file| file.bytes).sum();
-        let frozen = self.let_go(Arc::clone(&lent), files).await;
+        let frozen = self.evict(Arc::clone(&lent), files).await;
         drop(held);
         tracing::debug!(%epoch, statements = lent.len(), bytes, frozen, "archived");
         // Nobody else may have the book any more: to drop it takes a while.
@@ -120,9 +120,9 @@ impl Archive {
 
     /// Lets go of a book, unless it has changed, at a moment when no entry is about to be applied: now, or right after
     /// those at hand, since under load there may be no other.
-    async fn let_go(&self, book: Arc<FrozenEpoch>, files: Vec<ArchiveFile>) -> bool {
+    async fn evict(&self, book: Arc<FrozenEpoch>, files: Vec<ArchiveFile>) -> bool {
         let (told, answer) = oneshot::channel();
-        *self.leaving.lock() = Some(Leaving { book, files, told });
+        *self.leaving.lock() = Some(PendingEviction { book, files, told });
         {
             let mut ledger = raft::aside(|| self.ledger.write());
             if !self.is_applying() {
@@ -139,9 +139,9 @@ async fn known(mut replica: watch::Receiver<Option<Replica>>) -> Option<Replica>
 }
 
 /// The archivist, as long as it runs: when it ends, nobody will make room any more, so nobody must wait for it.
-struct Resting<'a>(&'a Archive);
+struct ArchiverGuard<'a>(&'a Archive);
 
-impl Drop for Resting<'_> {
+impl Drop for ArchiverGuard<'_> {
     fn drop(&mut self) {
         let archive = self.0;
         let ledger = archive.ledger.read();

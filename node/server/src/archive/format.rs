@@ -128,8 +128,8 @@ fn notes(table: &str, cluster: ClusterId, epoch: Epoch) -> Vec<(&'static str, St
 /// What numbers mean: those that stand in an epoch's statements.
 #[derive(Default)]
 pub(super) struct Names {
-    assets: Met<Text>,
-    contracts: Met<Option<(Text, Terms)>>,
+    assets: NumberTable<Text>,
+    contracts: NumberTable<Option<(Text, Terms)>>,
 }
 
 impl Names {
@@ -168,16 +168,16 @@ impl Names {
 }
 
 /// Numbers in the order in which they were met, and what each means. They lie densely: the ledger gave them in order.
-struct Met<T> {
+struct NumberTable<T> {
     /// One more than the place of a number; zero for one that was not met.
     places: Vec<u32>,
     numbers: Vec<u32>,
     meanings: Vec<T>,
 }
 
-impl<T> Default for Met<T> {
+impl<T> Default for NumberTable<T> {
     fn default() -> Self {
-        Met {
+        NumberTable {
             places: Vec::new(),
             numbers: Vec::new(),
             meanings: Vec::new(),
@@ -185,7 +185,7 @@ impl<T> Default for Met<T> {
     }
 }
 
-impl<T> Met<T> {
+impl<T> NumberTable<T> {
     fn meet(&mut self, number: u32) {
         let at = number as usize;
         if self.places.len() <= at {

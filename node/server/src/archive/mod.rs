@@ -26,8 +26,8 @@ use raft::{Attachment, Attachments, BoxFuture, Reader, Unreadable};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 use crate::base::config::Archiving;
-use crate::runtime::feed::{Backlog, Fed};
-use crate::runtime::status::Counted;
+use crate::runtime::feed::{ApplyEvent, Backlog};
+use crate::runtime::status::CachedCount;
 
 /// The archive of one node.
 pub(crate) struct Archive {
@@ -36,7 +36,7 @@ pub(crate) struct Archive {
     limits: Archiving,
     cluster: ClusterId,
     /// The actors end with the state machine, which holds the sender.
-    actors: mpsc::WeakUnboundedSender<Fed>,
+    actors: mpsc::WeakUnboundedSender<ApplyEvent>,
     backlog: Arc<Backlog>,
     /// Readers load one epoch at a time, so that those who want the same wait for one load.
     loading: tokio::sync::Mutex<()>,
@@ -54,9 +54,9 @@ pub(crate) struct Archive {
     /// either holds the ledger, or has ended the archivist.
     full: watch::Sender<bool>,
     /// An epoch that lies in files now, and leaves memory as soon as no entry is about to be applied.
-    leaving: Mutex<Option<Leaving>>,
+    leaving: Mutex<Option<PendingEviction>>,
     /// How many epochs lie in files, and the files' bytes.
-    frozen: Counted<(u64, u64)>,
+    frozen: CachedCount<(u64, u64)>,
     loads: AtomicU64,
     thaws: AtomicU64,
     waits: AtomicU64,
@@ -68,7 +68,7 @@ pub(crate) struct Archive {
 const REMEMBERED: usize = 10_000;
 
 /// A book on its way out of memory.
-struct Leaving {
+struct PendingEviction {
     book: Arc<FrozenEpoch>,
     files: Vec<ArchiveFile>,
     /// Hears whether it went.
@@ -101,7 +101,7 @@ impl Archive {
         attachments: Attachments,
         limits: Archiving,
         cluster: ClusterId,
-        actors: mpsc::WeakUnboundedSender<Fed>,
+        actors: mpsc::WeakUnboundedSender<ApplyEvent>,
         backlog: Arc<Backlog>,
     ) -> Archive {
         Archive {
@@ -111,7 +111,7 @@ impl Archive {
             cluster,
             actors,
             backlog,
-            frozen: Counted::default(),
+            frozen: CachedCount::default(),
             loading: tokio::sync::Mutex::default(),
             applying: AtomicBool::new(false),
             due: Notify::new(),
@@ -196,12 +196,12 @@ impl Archive {
 
     /// Lets go of the book that waits for this, unless it has changed. No entry must be about to be applied.
     fn leave(&self, ledger: &mut Ledger) {
-        let Some(Leaving { book, files, told }) = self.leaving.lock().take() else {
+        let Some(PendingEviction { book, files, told }) = self.leaving.lock().take() else {
             return;
         };
         let frozen = ledger.freeze(&book, files);
         if frozen {
-            self.feed(Fed::Frozen {
+            self.feed(ApplyEvent::Frozen {
                 index: ledger.applied().unwrap_or(0),
                 epoch: book.epoch(),
             });
@@ -226,11 +226,11 @@ impl Archive {
         self.due.notify_one();
     }
 
-    fn feed(&self, fed: Fed) {
+    fn feed(&self, event: ApplyEvent) {
         if let Some(actors) = self.actors.upgrade() {
-            self.backlog.add(fed.bytes());
+            self.backlog.add(event.bytes());
             // The actors end only with the node.
-            let _ = actors.send(fed);
+            let _ = actors.send(event);
         }
     }
 
@@ -261,7 +261,7 @@ impl Archive {
                 self.thawed.store(true, Ordering::Release);
                 tracing::debug!(%epoch, "thawed");
                 let ledger = self.ledger.read();
-                self.feed(Fed::Thawed {
+                self.feed(ApplyEvent::Thawed {
                     index: ledger.applied().unwrap_or(0),
                     epoch,
                     export: ledger.export_epoch(epoch),

@@ -405,7 +405,7 @@ const SOON: std::time::Duration = std::time::Duration::from_secs(60);
 fn archive_of(
     ledger: Ledger,
     directory: &std::path::Path,
-) -> (Archive, mpsc::UnboundedReceiver<crate::runtime::feed::Fed>) {
+) -> (Archive, mpsc::UnboundedReceiver<crate::runtime::feed::ApplyEvent>) {
     let cluster = ledger.cluster();
     let (fed, feed) = mpsc::unbounded_channel();
     let archive = Archive::new(
@@ -429,7 +429,7 @@ fn place() -> tempfile::TempDir {
 /// The archive of the story, all of which lies there.
 async fn archived(
     directory: &std::path::Path,
-) -> (Archive, mpsc::UnboundedReceiver<crate::runtime::feed::Fed>) {
+) -> (Archive, mpsc::UnboundedReceiver<crate::runtime::feed::ApplyEvent>) {
     let (_ready_at, ready) = watch::channel(Some(0));
     let (archive, feed) = archive_of(story().ledger, directory);
     archive.archive_all(&ready).await.expect("a disk");

@@ -8,7 +8,7 @@
 //! What must hold of every implementation:
 //! - a [`Receipt`] is given only after the entry is applied to the ledger that [`Backend::ledger`] shows, so
 //!   what it names can be read there at once;
-//! - an [`Unanswered`] other than [`Unanswered::Unknown`] means that the action had no effect and never will;
+//! - an [`RequestError`] other than [`RequestError::Unknown`] means that the action had no effect and never will;
 //! - after [`Backend::barrier`] returns, the ledger shows everything acknowledged before it was called.
 
 pub(crate) mod waiters;
@@ -28,34 +28,37 @@ use serde::{Deserialize, Serialize};
 
 use crate::archive::ArchiveStatus;
 use crate::base::config::Sealing;
-use crate::fault_injection::Parent;
-use crate::runtime::admin_command::{Done, NotDone, Order};
+use crate::fault_injection::ParentChannel;
+use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
-use crate::runtime::status::Glance;
+use crate::runtime::status::LedgerStatus;
+
+#[doc(hidden)]
+pub use crate::compat::backend_names::*;
 
 /// A node, as its HTTP edge sees it.
 pub trait Backend: Send + Sync + 'static {
     /// Orders an unsigned action, which the gateway signs with its own key (development clusters only), and
     /// waits until it is applied here. With `nonce` a retry, on whichever node it arrives, does nothing and
     /// gets the first outcome; without, the gateway makes a fresh one.
-    fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, Unanswered>>;
+    fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, RequestError>>;
 
     /// Orders what a client signed, and waits until it is applied here.
-    fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, Unanswered>>;
+    fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, RequestError>>;
 
     /// Waits until the ledger here shows all that was acknowledged anywhere before the call.
-    fn barrier(&self) -> BoxFuture<'_, Result<(), Unanswered>>;
+    fn barrier(&self) -> BoxFuture<'_, Result<(), RequestError>>;
 
     /// The ledger. Take short read guards, and never hold one across an await.
     fn ledger(&self) -> &Arc<RwLock<Ledger>>;
 
     /// Where the ledger stands. In a node it never waits for the ledger, which may be held for seconds.
-    fn glance(&self) -> Glance {
-        Glance::of(&self.ledger().read())
+    fn glance(&self) -> LedgerStatus {
+        LedgerStatus::of(&self.ledger().read())
     }
 
     /// Fetches what an epoch's journals are read from, if it is in the archive. It stays for a while, not for ever.
-    fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), Unanswered>>;
+    fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), RequestError>>;
 
     /// What an asset got from others in an epoch that may lie in the archive, and what it gave them, as [`Ledger::exchanged`] says. Reads only
     /// that. `None` if nobody can read it.
@@ -71,7 +74,7 @@ pub trait Backend: Send + Sync + 'static {
     }
 
     /// Who started this node, if it lets it be broken on purpose.
-    fn parent(&self) -> Option<&Parent> {
+    fn parent(&self) -> Option<&ParentChannel> {
         None
     }
 
@@ -113,7 +116,7 @@ pub trait Backend: Send + Sync + 'static {
     }
 
     /// Carries out an admin's order, whose signature, addressee and time were checked; the same one only once.
-    fn obey(&self, order: Order) -> BoxFuture<'_, Result<Done, NotDone>>;
+    fn obey(&self, order: AdminCommand) -> BoxFuture<'_, Result<AdminOutcome, AdminError>>;
 
     /// The key with which this node signs.
     fn node_key(&self) -> PublicKey;
@@ -142,7 +145,7 @@ pub struct Receipt {
 
 /// Why there is no receipt.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unanswered {
+pub enum RequestError {
     /// Certainly without effect: no leader is known, or none could be reached.
     #[error(
         "no leader is known: too few nodes answer, or they are electing one; reads with consistency=local are answered all the same"

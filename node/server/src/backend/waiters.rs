@@ -42,10 +42,10 @@ struct Waiting {
 }
 
 impl Waiting {
-    fn is_told(&self, told: &Told<'_>) -> bool {
-        told.signature == Some(&self.signature)
+    fn matches(&self, completion: &Completion<'_>) -> bool {
+        completion.signature == Some(&self.signature)
             // Seldom asked: mostly the envelope is one's own.
-            || told.action.is_some_and(|action| {
+            || completion.action.is_some_and(|action| {
                 Envelope::from_bytes(&self.bytes).is_ok_and(|ours| ours.action_digest() == *action)
             })
     }
@@ -53,7 +53,7 @@ impl Waiting {
 
 /// Whom an outcome concerns.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Told<'a> {
+pub(crate) struct Completion<'a> {
     /// The name.
     pub(crate) envelope: &'a EnvelopeRef,
     /// Whoever waits for the envelope with this signature.
@@ -64,7 +64,7 @@ pub(crate) struct Told<'a> {
 
 /// One request under way. Dropping it makes room for another.
 #[derive(Debug)]
-pub(crate) struct Place(Arc<Waiters>);
+pub(crate) struct Slot(Arc<Waiters>);
 
 /// One registration. Dropping it ends it.
 #[derive(Debug)]
@@ -87,10 +87,10 @@ impl Waiters {
     }
 
     /// A place for one more request; `None` if all are taken.
-    pub(crate) fn place(self: &Arc<Self>) -> Option<Place> {
+    pub(crate) fn place(self: &Arc<Self>) -> Option<Slot> {
         let taken = self.places.fetch_add(1, Ordering::Relaxed);
         // Counted before it is checked, so that two can't take the last one; the drop gives it back.
-        let place = Place(Arc::clone(self));
+        let place = Slot(Arc::clone(self));
         (taken < self.limit).then_some(place)
     }
 
@@ -116,18 +116,18 @@ impl Waiters {
     }
 
     /// Hands an outcome to all whom it concerns. `receipt` is made only if someone waits.
-    pub(crate) fn deliver(&self, told: &Told<'_>, receipt: impl FnOnce() -> Receipt) {
+    pub(crate) fn deliver(&self, completion: &Completion<'_>, receipt: impl FnOnce() -> Receipt) {
         let concerned = {
             let mut table = self.table.lock();
-            let Some(waiting) = table.waiting.get_mut(told.envelope) else {
+            let Some(waiting) = table.waiting.get_mut(completion.envelope) else {
                 return;
             };
             let concerned: Vec<Waiting> = waiting
-                .extract_if(.., |_, waiting| waiting.is_told(told))
+                .extract_if(.., |_, waiting| waiting.matches(completion))
                 .map(|(_, waiting)| waiting)
                 .collect();
             if waiting.is_empty() {
-                table.waiting.remove(told.envelope);
+                table.waiting.remove(completion.envelope);
             }
             concerned
         };
@@ -153,12 +153,12 @@ impl Waiters {
         let all = table.waiting.iter().flat_map(|(envelope, waiting)| {
             let action = outcome(envelope);
             waiting.iter().map(move |(number, waiting)| {
-                let told = Told {
+                let completion = Completion {
                     envelope,
                     signature: None,
                     action: action.as_ref(),
                 };
-                (*number, action.is_some() && waiting.is_told(&told))
+                (*number, action.is_some() && waiting.matches(&completion))
             })
         });
         all.collect()
@@ -170,7 +170,7 @@ impl Waiters {
     }
 }
 
-impl Drop for Place {
+impl Drop for Slot {
     fn drop(&mut self) {
         self.0.places.fetch_sub(1, Ordering::Relaxed);
     }
@@ -232,12 +232,12 @@ mod tests {
         };
         let tell = |envelope: &Envelope, let_in: bool, index| {
             let (id, action) = (envelope.id(), envelope.action_digest());
-            let told = Told {
+            let completion = Completion {
                 envelope: &id,
                 signature: Some(&envelope.signature),
                 action: let_in.then_some(&action),
             };
-            waiters.deliver(&told, || receipt(index));
+            waiters.deliver(&completion, || receipt(index));
         };
         let index = |waiter: &mut Waiter| waiter.receipt.try_recv().ok().map(|receipt| receipt.index);
 

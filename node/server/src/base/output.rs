@@ -3,34 +3,37 @@
 use std::fmt::Arguments;
 use std::io::{self, ErrorKind, Write as _};
 
+#[doc(hidden)]
+pub use crate::compat::output_names::*;
+
 /// Prints as `println!` does, unless nobody reads any more; what ends a line already gets no second end.
 #[macro_export]
-macro_rules! say {
-    ($($words:tt)*) => {
-        $crate::base::output::words(::std::format_args!($($words)*))
+macro_rules! outln {
+    ($($args:tt)*) => {
+        $crate::base::output::print_line(::std::format_args!($($args)*))
     };
 }
 
 /// Prints as `eprintln!` does, for people; if it can't be printed, it isn't.
 #[macro_export]
-macro_rules! note {
-    ($($words:tt)*) => {
-        $crate::base::output::aside(::std::format_args!($($words)*))
+macro_rules! errln {
+    ($($args:tt)*) => {
+        $crate::base::output::eprint_line(::std::format_args!($($args)*))
     };
 }
 
-/// What [`note!`](crate::note!) does.
-pub fn aside(words: Arguments<'_>) {
+/// What [`errln!`](crate::errln!) does.
+pub fn eprint_line(args: Arguments<'_>) {
     // Nobody is left to be told.
-    let _ = writeln!(io::stderr().lock(), "{words}");
+    let _ = writeln!(io::stderr().lock(), "{args}");
 }
 
-/// What [`say!`](crate::say!) does.
+/// What [`outln!`](crate::outln!) does.
 ///
 /// # Panics
 /// Standard output can't be written to: a full disk must not look like an empty result.
-pub fn words(words: Arguments<'_>) {
-    if let Err(error) = text(words.to_string()) {
+pub fn print_line(args: Arguments<'_>) {
+    if let Err(error) = print_text(args.to_string()) {
         panic!("standard output: {error}");
     }
 }
@@ -39,7 +42,7 @@ pub fn words(words: Arguments<'_>) {
 ///
 /// # Errors
 /// Standard output can't be written to, for another reason than that nobody reads it any more.
-pub fn text(mut text: String) -> io::Result<()> {
+pub fn print_text(mut text: String) -> io::Result<()> {
     if !text.ends_with('\n') {
         text.push('\n');
     }

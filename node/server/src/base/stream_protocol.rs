@@ -47,6 +47,9 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use ledger::base::canonical::Canonical;
 use ledger::{Action, Nonce, Timestamp};
 
+#[doc(hidden)]
+pub use crate::compat::stream_protocol_names::*;
+
 /// What stands in the `Upgrade` header.
 pub const PROTOCOL: &str = "gridseal-stream/1";
 /// Where the stream begins.
@@ -74,7 +77,7 @@ pub struct Frame {
 
 /// Why bytes are no frame. Nothing behind them can be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoFrame {
+pub enum FrameError {
     /// Too short for kind and number.
     #[error("a frame of {0} bytes; it has at least {HEAD}")]
     TooShort(usize),
@@ -92,17 +95,17 @@ pub enum NoFrame {
 /// arrives, never for what a length announces.
 ///
 /// # Errors
-/// [`NoFrame`], as soon as the length is there.
-pub fn take(inbox: &mut BytesMut, limit: usize) -> Result<Option<Frame>, NoFrame> {
+/// [`FrameError`], as soon as the length is there.
+pub fn take(inbox: &mut BytesMut, limit: usize) -> Result<Option<Frame>, FrameError> {
     let Some(length) = inbox.first_chunk::<LENGTH>() else {
         return Ok(None);
     };
     let length = u32::from_be_bytes(*length) as usize;
     if length < HEAD {
-        return Err(NoFrame::TooShort(length));
+        return Err(FrameError::TooShort(length));
     }
     if length > limit {
-        return Err(NoFrame::TooLong { bytes: length, limit });
+        return Err(FrameError::TooLong { bytes: length, limit });
     }
     if inbox.len() < LENGTH + length {
         return Ok(None);
@@ -130,7 +133,7 @@ fn put(out: &mut BytesMut, kind: u8, number: u64, fill: impl FnOnce(&mut BytesMu
 
 /// What a client asks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Question {
+pub enum StreamRequest {
     /// Unsigned, with the client's key if it has one.
     Settle {
         /// Makes a retry harmless.
@@ -142,10 +145,10 @@ pub enum Question {
     Envelope(Bytes),
 }
 
-impl Question {
+impl StreamRequest {
     /// Settlements without a key, or with one.
-    pub fn settle(action: &Action, nonce: Option<Nonce>) -> Question {
-        Question::Settle {
+    pub fn settle(action: &Action, nonce: Option<Nonce>) -> StreamRequest {
+        StreamRequest::Settle {
             nonce,
             action: action.to_bytes().into(),
         }
@@ -154,7 +157,7 @@ impl Question {
     /// Appends the frame.
     pub fn put(&self, number: u64, out: &mut BytesMut) {
         match self {
-            Question::Settle { nonce, action } => put(out, SETTLE, number, |out| {
+            StreamRequest::Settle { nonce, action } => put(out, SETTLE, number, |out| {
                 match nonce {
                     None => out.put_u8(0),
                     Some(nonce) => {
@@ -164,12 +167,12 @@ impl Question {
                 }
                 out.put_slice(action);
             }),
-            Question::Envelope(bytes) => put(out, ENVELOPE, number, |out| out.put_slice(bytes)),
+            StreamRequest::Envelope(bytes) => put(out, ENVELOPE, number, |out| out.put_slice(bytes)),
         }
     }
 
     /// Reads a frame's content, if it is a question; what it carries is not looked into.
-    pub fn read(frame: Frame) -> Option<Question> {
+    pub fn read(frame: Frame) -> Option<StreamRequest> {
         let mut content = frame.content;
         match frame.kind {
             SETTLE => {
@@ -182,12 +185,12 @@ impl Question {
                     }
                     _ => return None,
                 };
-                Some(Question::Settle {
+                Some(StreamRequest::Settle {
                     nonce,
                     action: content,
                 })
             }
-            ENVELOPE => Some(Question::Envelope(content)),
+            ENVELOPE => Some(StreamRequest::Envelope(content)),
             _ => None,
         }
     }
@@ -195,7 +198,7 @@ impl Question {
 
 /// What became of a question.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Reply {
+pub enum StreamResponse {
     /// It is in the ledger.
     Done {
         /// The index of its log entry.
@@ -220,11 +223,11 @@ pub enum Reply {
     },
 }
 
-impl Reply {
+impl StreamResponse {
     /// Appends the frame.
     pub fn put(&self, number: u64, out: &mut BytesMut) {
         match self {
-            Reply::Done {
+            StreamResponse::Done {
                 index,
                 first,
                 count,
@@ -235,7 +238,7 @@ impl Reply {
                 out.put_u32(*count);
                 out.put_u64(now.get());
             }),
-            Reply::Failed {
+            StreamResponse::Failed {
                 status,
                 now,
                 code,
@@ -253,17 +256,17 @@ impl Reply {
     ///
     /// # Errors
     /// `InvalidData` if it is no answer.
-    pub fn read(frame: Frame) -> io::Result<Reply> {
+    pub fn read(frame: Frame) -> io::Result<StreamResponse> {
         let mut content = frame.content;
         let bad = || io::Error::new(io::ErrorKind::InvalidData, "not an answer of this version");
         let reply = match frame.kind {
-            DONE => Reply::Done {
+            DONE => StreamResponse::Done {
                 index: content.try_get_u64().map_err(|_| bad())?,
                 first: content.try_get_u32().map_err(|_| bad())?,
                 count: content.try_get_u32().map_err(|_| bad())?,
                 now: time(&mut content).ok_or_else(bad)?,
             },
-            FAILED => Reply::Failed {
+            FAILED => StreamResponse::Failed {
                 status: content.try_get_u16().map_err(|_| bad())?,
                 now: time(&mut content).ok_or_else(bad)?,
                 code: text(&mut content).ok_or_else(bad)?,
@@ -304,31 +307,31 @@ mod tests {
         std::iter::from_fn(|| take(&mut inbox, 1000).expect("frames")).collect()
     }
 
-    fn questions() -> Vec<Question> {
+    fn requests() -> Vec<StreamRequest> {
         let action = Bytes::from_static(b"action");
         vec![
-            Question::Settle {
+            StreamRequest::Settle {
                 nonce: None,
                 action: action.clone(),
             },
-            Question::Settle {
+            StreamRequest::Settle {
                 nonce: Some([7; 16]),
                 action: action.clone(),
             },
-            Question::Envelope(action),
+            StreamRequest::Envelope(action),
         ]
     }
 
-    fn replies() -> Vec<Reply> {
+    fn replies() -> Vec<StreamResponse> {
         let now = Timestamp::new(1_700_000_000_000).expect("a moment");
         vec![
-            Reply::Done {
+            StreamResponse::Done {
                 index: 5,
                 first: 6,
                 count: 7,
                 now,
             },
-            Reply::Failed {
+            StreamResponse::Failed {
                 status: 409,
                 now,
                 code: "out_of_range".into(),
@@ -340,16 +343,20 @@ mod tests {
     #[test]
     fn many_frames_in_one_piece_come_out_as_they_went_in() {
         let mut out = BytesMut::new();
-        for (question, number) in questions().iter().zip(1..) {
-            question.put(number, &mut out);
+        for (request, number) in requests().iter().zip(1..) {
+            request.put(number, &mut out);
         }
         let read = frames(&out);
         assert_eq!(
             read.iter().map(|frame| frame.number).collect::<Vec<_>>(),
             [1, 2, 3]
         );
-        let read: Vec<_> = read.into_iter().map(Question::read).map(Option::unwrap).collect();
-        assert_eq!(read, questions());
+        let read: Vec<_> = read
+            .into_iter()
+            .map(StreamRequest::read)
+            .map(Option::unwrap)
+            .collect();
+        assert_eq!(read, requests());
 
         let mut out = BytesMut::new();
         for (reply, number) in replies().iter().zip(1..) {
@@ -357,7 +364,7 @@ mod tests {
         }
         let read: Vec<_> = frames(&out)
             .into_iter()
-            .map(|frame| Reply::read(frame).unwrap())
+            .map(|frame| StreamResponse::read(frame).unwrap())
             .collect();
         assert_eq!(read, replies());
     }
@@ -365,7 +372,7 @@ mod tests {
     #[test]
     fn the_layout_is_the_documented_one() {
         let mut out = BytesMut::new();
-        questions()[1].put(0x0102, &mut out);
+        requests()[1].put(0x0102, &mut out);
         let mut expected = vec![0, 0, 0, 9 + 17 + 6, 1, 0, 0, 0, 0, 0, 0, 1, 2, 1];
         expected.extend([7; 16]);
         expected.extend(b"action");
@@ -385,7 +392,7 @@ mod tests {
                 content: frame.content.slice(..cut),
                 ..frame.clone()
             };
-            Reply::read(cut).expect_err("a part of an answer");
+            StreamResponse::read(cut).expect_err("a part of an answer");
         }
     }
 
@@ -394,18 +401,18 @@ mod tests {
         let mut inbox = BytesMut::from(&[0xFF, 0xFF, 0xFF, 0xFF][..]);
         assert_eq!(
             take(&mut inbox, 1000),
-            Err(NoFrame::TooLong {
+            Err(FrameError::TooLong {
                 bytes: 0xFFFF_FFFF,
                 limit: 1000
             })
         );
         let mut inbox = BytesMut::from(&[0, 0, 0, 8][..]);
-        assert_eq!(take(&mut inbox, 1000), Err(NoFrame::TooShort(8)));
+        assert_eq!(take(&mut inbox, 1000), Err(FrameError::TooShort(8)));
     }
 
     #[test]
     fn a_long_message_is_cut_at_a_character() {
-        let reply = Reply::Failed {
+        let reply = StreamResponse::Failed {
             status: 422,
             now: Timestamp::ZERO,
             code: "c".into(),
@@ -415,7 +422,7 @@ mod tests {
         reply.put(1, &mut out);
         let mut inbox = out;
         let frame = take(&mut inbox, usize::MAX).expect("a frame").expect("whole");
-        let Reply::Failed { message, .. } = Reply::read(frame).expect("an answer") else {
+        let StreamResponse::Failed { message, .. } = StreamResponse::read(frame).expect("an answer") else {
             panic!("another kind");
         };
         assert_eq!(message.chars().count(), 32_767);

@@ -13,7 +13,7 @@ use hyper_util::client::legacy::{self, Client};
 use hyper_util::rt::TokioExecutor;
 use tokio::time::timeout;
 
-use super::response::Reply;
+use super::response::RawResponse;
 
 /// How long a connection may take to open.
 const CONNECT: Duration = Duration::from_secs(5);
@@ -43,7 +43,7 @@ impl Endpoint {
         &self,
         mut request: Request<Full<Bytes>>,
         patience: Duration,
-    ) -> Result<Reply, String> {
+    ) -> Result<RawResponse, String> {
         let silent = |_| format!("no answer within {} s", patience.as_secs());
         // Without a port the pool would connect to port 80.
         let uri = format!("http://{}{}", self.address, request.uri()).parse::<Uri>();
@@ -63,7 +63,7 @@ impl Endpoint {
             }
         }
         let body = body.freeze();
-        Ok(Reply { status, body, now })
+        Ok(RawResponse { status, body, now })
     }
 }
 

@@ -4,20 +4,20 @@
 //! # use gridseal_server as gridseal;
 //! # async fn example() -> Result<(), gridseal::client::Error> {
 //! use std::time::Duration;
-//! use gridseal::client::{Ask, Client};
+//! use gridseal::client::{ApiRequest, Client};
 //! use serde_json::json;
 //!
 //! let nodes = ["127.0.0.1:3000", "127.0.0.1:3001", "127.0.0.1:3002"].map(str::to_owned);
 //! let client = Client::new(nodes, Duration::from_secs(30));
 //! let reading = json!({"meterId": "roof", "epoch": 1337, "consumption": 500, "label": "virtual_1"});
-//! let ask = Ask::once("balancing.addSettlement", &reading, "roof-1337");
-//! let booked = client.call(0, &ask).await?.ok(&ask.action)?;
+//! let request = ApiRequest::once("balancing.addSettlement", &reading, "roof-1337");
+//! let booked = client.call(0, &request).await?.ok(&request.action)?;
 //! println!("{}", booked["statement"]);
 //! # Ok(())
 //! # }
 //! ```
 //!
-//! What always holds: a write made with [`Ask::once`] carries an `Idempotency-Key`, the same on every node it is
+//! What always holds: a write made with [`ApiRequest::once`] carries an `Idempotency-Key`, the same on every node it is
 //! tried on, so trying again after silence never does a thing twice. A refusal is an answer and is returned at
 //! once; only silence, 429, 503 and 504 are tried again.
 //!
@@ -41,16 +41,19 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
 pub use error::Error;
-pub use request::Ask;
-pub use response::{Answer, Reply};
+pub use request::ApiRequest;
+pub use response::{ApiResponse, RawResponse};
 
 use endpoint::Endpoint;
+
+#[doc(hidden)]
+pub use crate::compat::client_names::*;
 
 /// How long a node may be silent: longer than its own deadline, so that its 504 arrives. A long answer may take longer, if it goes on
 /// coming.
 const ATTEMPT: Duration = Duration::from_secs(15);
 /// How long a node may take to say what it knows of itself. One that is well does so at once.
-const GLANCE: Duration = Duration::from_secs(3);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 /// The pause after every node was tried without an answer.
 const PAUSE: Duration = Duration::from_millis(50);
 /// A call that takes longer is told of, if anybody wants to hear.
@@ -62,15 +65,15 @@ pub struct Client {
     nodes: Vec<Endpoint>,
     /// How long to go on trying.
     patience: Duration,
-    tell: Option<Tell>,
+    progress: Option<Progress>,
 }
 
 /// Hears what calls wait for.
-struct Tell(Box<dyn Fn(&str) + Send + Sync>);
+struct Progress(Box<dyn Fn(&str) + Send + Sync>);
 
-impl std::fmt::Debug for Tell {
+impl std::fmt::Debug for Progress {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Tell")
+        f.write_str("Progress")
     }
 }
 
@@ -80,15 +83,15 @@ impl Client {
         Self {
             nodes: nodes.into_iter().map(Endpoint::new).collect(),
             patience,
-            tell: None,
+            progress: None,
         }
     }
 
-    /// Has `tell` hear, again and again, what a call that takes long is waiting for.
+    /// Has `progress` hear, again and again, what a call that takes long is waiting for.
     #[must_use]
-    pub fn telling(self, tell: impl Fn(&str) + Send + Sync + 'static) -> Self {
+    pub fn with_progress(self, progress: impl Fn(&str) + Send + Sync + 'static) -> Self {
         Self {
-            tell: Some(Tell(Box::new(tell))),
+            progress: Some(Progress(Box::new(progress))),
             ..self
         }
     }
@@ -116,28 +119,28 @@ impl Client {
     /// # Errors
     /// [`Error::NoAnswer`] when patience ends without one, saying what the last attempt met;
     /// [`Error::Impossible`] if there is no such request.
-    pub async fn call(&self, first: usize, ask: &Ask) -> Result<Answer, Error> {
+    pub async fn call(&self, first: usize, request: &ApiRequest) -> Result<ApiResponse, Error> {
         let started = Instant::now();
         let mut tried = 0usize;
         loop {
-            let last = match self.attend(first + tried, ask).await? {
+            let last = match self.request_with_progress(first + tried, request).await? {
                 Ok(answer) if !matches!(answer.status, 429 | 503 | 504) => return Ok(answer),
                 Ok(answer) => format!("{} answered {} {}", answer.node, answer.status, answer.code()),
                 Err(silence) => silence,
             };
             tried += 1;
-            if let Some(Tell(tell)) = &self.tell
+            if let Some(Progress(progress)) = &self.progress
                 && started.elapsed() > LONG
             {
-                tell(&format!("{}: {last}", ask.action));
+                progress(&format!("{}: {last}", request.action));
             }
             if started.elapsed() >= self.patience {
                 // A signed envelope has its nonce in place of a key.
-                let writes = ask.key.is_some() || ask.action == "envelope.submit";
+                let writes = request.key.is_some() || request.action == "envelope.submit";
                 let outcome = if writes { "; it may have taken effect" } else { "" };
                 return Err(Error::NoAnswer(format!(
                     "{}: no answer: {last}{outcome}",
-                    ask.action
+                    request.action
                 )));
             }
             if tried.is_multiple_of(self.nodes.len()) {
@@ -146,19 +149,23 @@ impl Client {
         }
     }
 
-    /// As [`Client::ask`], and tells of a node that takes long.
-    async fn attend(&self, node: usize, ask: &Ask) -> Result<Result<Answer, String>, Error> {
-        let Some(Tell(tell)) = &self.tell else {
-            return self.ask(node, ask).await;
+    /// As [`Client::request`], and tells of a node that takes long.
+    async fn request_with_progress(
+        &self,
+        node: usize,
+        request: &ApiRequest,
+    ) -> Result<Result<ApiResponse, String>, Error> {
+        let Some(Progress(progress)) = &self.progress else {
+            return self.request(node, request).await;
         };
-        let mut asked = std::pin::pin!(self.ask(node, ask));
+        let mut asked = std::pin::pin!(self.request(node, request));
         loop {
             if let Ok(answer) = timeout(LONG, &mut asked).await {
                 return answer;
             }
-            tell(&format!(
+            progress(&format!(
                 "{}: {} has not answered yet",
-                ask.action,
+                request.action,
                 self.address(node)
             ));
         }
@@ -168,9 +175,13 @@ impl Client {
     ///
     /// # Errors
     /// [`Error::Impossible`] only.
-    pub async fn ask(&self, node: usize, ask: &Ask) -> Result<Result<Answer, String>, Error> {
-        let reply = self.send(node, ask).await?;
-        Ok(reply.map(|reply| Answer::of(reply, self.address(node))))
+    pub async fn request(
+        &self,
+        node: usize,
+        request: &ApiRequest,
+    ) -> Result<Result<ApiResponse, String>, Error> {
+        let reply = self.send(node, request).await?;
+        Ok(reply.map(|reply| ApiResponse::of(reply, self.address(node))))
     }
 
     /// Asks all nodes at once for what each knows of itself. In their order; the inner errors are silence, in words, of those that
@@ -178,35 +189,39 @@ impl Client {
     ///
     /// # Errors
     /// [`Error::Impossible`] only.
-    pub async fn ask_all(&self, ask: &Ask) -> Result<Vec<Result<Answer, String>>, Error> {
+    pub async fn request_all(&self, request: &ApiRequest) -> Result<Vec<Result<ApiResponse, String>>, Error> {
         let asked = (0..self.nodes.len()).map(|node| async move {
-            let answer = timeout(GLANCE, self.ask(node, ask)).await;
+            let answer = timeout(STATUS_TIMEOUT, self.request(node, request)).await;
             answer.unwrap_or_else(|_| {
-                let (node, seconds) = (self.address(node), GLANCE.as_secs());
+                let (node, seconds) = (self.address(node), STATUS_TIMEOUT.as_secs());
                 Ok(Err(format!("{node}: no answer within {seconds} s")))
             })
         });
         futures::future::try_join_all(asked).await
     }
 
-    /// As [`Client::ask`], with the body as it came.
+    /// As [`Client::request`], with the body as it came.
     ///
     /// # Errors
     /// [`Error::Impossible`] only.
-    pub async fn send(&self, node: usize, ask: &Ask) -> Result<Result<Reply, String>, Error> {
+    pub async fn send(
+        &self,
+        node: usize,
+        request: &ApiRequest,
+    ) -> Result<Result<RawResponse, String>, Error> {
         let endpoint = &self.nodes[node % self.nodes.len()];
-        let request = ask.request(endpoint.address())?;
-        let reply = endpoint.send(request, ATTEMPT).await;
+        let http = request.to_http(endpoint.address())?;
+        let reply = endpoint.send(http, ATTEMPT).await;
         Ok(reply.map_err(|error| format!("{}: {error}", endpoint.address())))
     }
 
     /// The position of the node that leads, as the nodes say; `None` while none of them knows. Writes that are
     /// sent there save the way from node to node.
     pub async fn leader(&self) -> Option<usize> {
-        let status = Ask::new("cluster.status", &serde_json::json!({}));
+        let status = ApiRequest::new("cluster.status", &serde_json::json!({}));
         for asked in 0..self.nodes.len() {
             // A node knows itself by its id; which address that is, only it can say.
-            if let Ok(Ok(answer)) = self.ask(asked, &status).await
+            if let Ok(Ok(answer)) = self.request(asked, &status).await
                 && answer.is_ok()
                 && answer.body["leader"].is_u64()
                 && answer.body["leader"] == answer.body["node"]

@@ -9,7 +9,7 @@ use super::Error;
 
 /// One request, to whichever node.
 #[derive(Debug, Clone)]
-pub struct Ask {
+pub struct ApiRequest {
     /// `service.action`, or an absolute path that begins with `/`.
     pub action: String,
     /// The body; `None` asks with GET.
@@ -22,14 +22,14 @@ pub struct Ask {
     pub local: bool,
 }
 
-impl Ask {
+impl ApiRequest {
     /// A read, or a call that does no harm when it is tried again, with a JSON body.
     #[must_use]
     pub fn new(action: &str, body: &Value) -> Self {
         Self::bytes(action, "application/json", Bytes::from(body.to_string()))
     }
 
-    /// As [`Ask::new`], with a body of any kind.
+    /// As [`ApiRequest::new`], with a body of any kind.
     #[must_use]
     pub fn bytes(action: &str, content_type: &'static str, body: Bytes) -> Self {
         Self {
@@ -68,7 +68,7 @@ impl Ask {
         }
     }
 
-    pub(super) fn request(&self, host: &str) -> Result<Request<Full<Bytes>>, Error> {
+    pub(super) fn to_http(&self, host: &str) -> Result<Request<Full<Bytes>>, Error> {
         let mut path = match self.action.split_once('.') {
             _ if self.action.starts_with('/') => self.action.clone(),
             Some((service, action)) => format!("/api/{service}/{action}"),

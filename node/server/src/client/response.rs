@@ -7,7 +7,7 @@ use super::Error;
 
 /// What a node said, with the body as it came.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Reply {
+pub struct RawResponse {
     /// Its HTTP status.
     pub status: u16,
     /// Its body; empty if there was none.
@@ -16,7 +16,7 @@ pub struct Reply {
     pub now: Option<u64>,
 }
 
-impl Reply {
+impl RawResponse {
     /// Whether it is a 2xx.
     #[must_use]
     pub fn is_ok(&self) -> bool {
@@ -26,7 +26,7 @@ impl Reply {
 
 /// What a node said, understood.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Answer {
+pub struct ApiResponse {
     /// Its HTTP status.
     pub status: u16,
     /// Its body; `null` if there was none.
@@ -37,9 +37,9 @@ pub struct Answer {
     pub now: Option<u64>,
 }
 
-impl Answer {
+impl ApiResponse {
     /// A reply of the node at an address.
-    pub(super) fn of(reply: Reply, node: &str) -> Self {
+    pub(super) fn of(reply: RawResponse, node: &str) -> Self {
         Self {
             status: reply.status,
             body: parse(reply.is_ok(), &reply.body),

@@ -16,25 +16,25 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadHalf, Wr
 use tokio::net::TcpStream;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::base::stream_protocol::{self, PATH, PROTOCOL, Question, Reply};
+use crate::base::stream_protocol::{self, PATH, PROTOCOL, StreamRequest, StreamResponse};
 
 /// Questions that wait to be written before whoever asks has to wait.
 const QUEUE: usize = 4_096;
 /// Longest answer that is taken.
-const ANSWER: usize = 256 << 10;
+const MAX_RESPONSE: usize = 256 << 10;
 /// Longest head of the HTTP answer at the beginning.
 const HEAD: usize = 16 << 10;
 
 /// One connection. Clones are the same one; it ends with the last of them.
 #[derive(Clone, Debug)]
 pub struct StreamClient {
-    questions: mpsc::Sender<(Question, Answer)>,
+    requests: mpsc::Sender<(StreamRequest, ResponseSender)>,
 }
 
-type Answer = oneshot::Sender<Reply>;
+type ResponseSender = oneshot::Sender<StreamResponse>;
 
 /// Who waits for which number. `None` once the connection has ended.
-type Open = Arc<Mutex<Option<BTreeMap<u64, Answer>>>>;
+type Open = Arc<Mutex<Option<BTreeMap<u64, ResponseSender>>>>;
 
 impl StreamClient {
     /// Connects to a node's API at `host:port`.
@@ -61,7 +61,7 @@ impl StreamClient {
         io.write_all(head.as_bytes()).await?;
         let inbox = switched(&mut io).await?;
         let (reading, writing) = tokio::io::split(io);
-        let (questions, queue) = mpsc::channel(QUEUE);
+        let (requests, queue) = mpsc::channel(QUEUE);
         let open: Open = Arc::new(Mutex::new(Some(BTreeMap::new())));
         tokio::spawn(write(writing, queue, Arc::clone(&open)));
         tokio::spawn(async move {
@@ -72,15 +72,19 @@ impl StreamClient {
             // All that wait learn that nobody will answer.
             open.lock().take();
         });
-        Ok(StreamClient { questions })
+        Ok(StreamClient { requests })
     }
 
     /// Books settlements, all or none; with a nonce once, however often it is asked.
     ///
     /// # Errors
     /// The connection ended: the outcome is unknown.
-    pub async fn settle(&self, settlements: Vec<Settlement>, nonce: Option<Nonce>) -> io::Result<Reply> {
-        self.ask(Question::settle(&Action::Settle { settlements }, nonce))
+    pub async fn settle(
+        &self,
+        settlements: Vec<Settlement>,
+        nonce: Option<Nonce>,
+    ) -> io::Result<StreamResponse> {
+        self.request(StreamRequest::settle(&Action::Settle { settlements }, nonce))
             .await
     }
 
@@ -89,8 +93,8 @@ impl StreamClient {
     ///
     /// # Errors
     /// The connection ended: the outcome is unknown.
-    pub async fn set(&self, totals: Vec<Settlement>, nonce: Option<Nonce>) -> io::Result<Reply> {
-        self.ask(Question::settle(&Action::SetTotals { totals }, nonce))
+    pub async fn set(&self, totals: Vec<Settlement>, nonce: Option<Nonce>) -> io::Result<StreamResponse> {
+        self.request(StreamRequest::settle(&Action::SetTotals { totals }, nonce))
             .await
     }
 
@@ -98,8 +102,8 @@ impl StreamClient {
     ///
     /// # Errors
     /// The connection ended: the outcome is unknown.
-    pub async fn submit(&self, envelope: &Envelope) -> io::Result<Reply> {
-        self.ask(Question::Envelope(Bytes::from(envelope.to_bytes())))
+    pub async fn submit(&self, envelope: &Envelope) -> io::Result<StreamResponse> {
+        self.request(StreamRequest::Envelope(Bytes::from(envelope.to_bytes())))
             .await
     }
 
@@ -107,13 +111,10 @@ impl StreamClient {
     ///
     /// # Errors
     /// The connection ended: the outcome is unknown.
-    pub async fn ask(&self, question: Question) -> io::Result<Reply> {
+    pub async fn request(&self, request: StreamRequest) -> io::Result<StreamResponse> {
         let lost = || io::Error::new(io::ErrorKind::ConnectionAborted, "the stream has ended");
         let (answer, reply) = oneshot::channel();
-        self.questions
-            .send((question, answer))
-            .await
-            .map_err(|_| lost())?;
+        self.requests.send((request, answer)).await.map_err(|_| lost())?;
         reply.await.map_err(|_| lost())
     }
 }
@@ -144,7 +145,7 @@ async fn switched(io: &mut (impl AsyncRead + Unpin)) -> io::Result<BytesMut> {
 /// Writes questions, as many at once as there are.
 async fn write<S: AsyncWrite>(
     mut writing: WriteHalf<S>,
-    mut queue: mpsc::Receiver<(Question, Answer)>,
+    mut queue: mpsc::Receiver<(StreamRequest, ResponseSender)>,
     open: Open,
 ) {
     let (mut asked, mut out, mut number) = (Vec::new(), BytesMut::new(), 0u64);
@@ -155,9 +156,9 @@ async fn write<S: AsyncWrite>(
         {
             let mut open = open.lock();
             let Some(open) = open.as_mut() else { return };
-            for (question, answer) in asked.drain(..) {
+            for (request, answer) in asked.drain(..) {
                 number += 1;
-                question.put(number, &mut out);
+                request.put(number, &mut out);
                 open.insert(number, answer);
             }
         }
@@ -173,9 +174,9 @@ async fn write<S: AsyncWrite>(
 /// Reads answers until the node closes.
 async fn read<S: AsyncRead>(mut reading: ReadHalf<S>, mut inbox: BytesMut, open: &Open) -> io::Result<()> {
     loop {
-        while let Some(frame) = stream_protocol::take(&mut inbox, ANSWER).map_err(io::Error::other)? {
+        while let Some(frame) = stream_protocol::take(&mut inbox, MAX_RESPONSE).map_err(io::Error::other)? {
             let number = frame.number;
-            let reply = Reply::read(frame)?;
+            let reply = StreamResponse::read(frame)?;
             let answer = open.lock().as_mut().and_then(|open| open.remove(&number));
             match answer {
                 // Whoever asked may have given up.

@@ -6,7 +6,7 @@ use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 
-use super::{Ask, Client, Error};
+use super::{ApiRequest, Client, Error};
 
 /// A node that answers each connection's one request with the next of `answers`, and reports the requests.
 async fn scripted(answers: Vec<&'static str>) -> (String, tokio::sync::mpsc::UnboundedReceiver<String>) {
@@ -45,8 +45,8 @@ async fn a_write_is_tried_elsewhere_with_the_same_key_and_a_refusal_ends_it() {
     let refusal = "{\"error\":{\"code\":\"already_sealed\",\"message\":\"sealed\"}}";
     let (second, mut second_saw) = scripted(vec![reply("409 Conflict", refusal)]).await;
     let client = Client::new([first, second.clone()], Duration::from_secs(5));
-    let ask = Ask::once("balancing.seal", &json!({"assetId": "a", "epoch": 1}), "k1");
-    let answer = client.call(0, &ask).await.expect("an answer");
+    let request = ApiRequest::once("balancing.seal", &json!({"assetId": "a", "epoch": 1}), "k1");
+    let answer = client.call(0, &request).await.expect("an answer");
     assert_eq!(
         (answer.status, answer.code(), answer.node.as_str()),
         (409, "already_sealed", second.as_str())
@@ -67,8 +67,8 @@ async fn a_node_that_does_not_know_what_became_of_a_write_has_not_answered_it() 
     let (first, _) = scripted(vec![reply("504 Gateway Timeout", unknown)]).await;
     let (second, _) = scripted(vec![reply("200 OK", "{}")]).await;
     let client = Client::new([first, second], Duration::from_secs(5));
-    let ask = Ask::once("balancing.seal", &json!({}), "k");
-    let answer = client.call(0, &ask).await.expect("an answer");
+    let request = ApiRequest::once("balancing.seal", &json!({}), "k");
+    let answer = client.call(0, &request).await.expect("an answer");
     assert_eq!(answer.status, 200);
 }
 
@@ -79,7 +79,7 @@ async fn silence_everywhere_is_unavailable_and_says_that_a_write_may_have_taken_
     drop(listener);
     let client = Client::new([address], Duration::from_millis(1));
     let failure = client
-        .call(0, &Ask::once("a.b", &json!({}), "k"))
+        .call(0, &ApiRequest::once("a.b", &json!({}), "k"))
         .await
         .expect_err("nobody is there");
     assert!(
@@ -103,8 +103,8 @@ async fn a_long_answer_may_take_its_time_as_long_as_it_comes() {
         }
     };
     let client = Client::new([address], Duration::ZERO);
-    let ask = Ask::new("balancing.journal", &json!({}));
-    let (answer, ()) = tokio::join!(client.call(0, &ask), slow);
+    let request = ApiRequest::new("balancing.journal", &json!({}));
+    let (answer, ()) = tokio::join!(client.call(0, &request), slow);
     assert_eq!(answer.expect("an answer").body, json!([1, 2, 3]));
 }
 
@@ -120,8 +120,8 @@ async fn a_connection_is_reused_and_a_request_lost_on_it_is_not_resent() {
         assert!(stream.read(&mut [0; 4_096]).await.expect("a second request") > 0);
     };
     let client = Client::new([address], Duration::ZERO);
-    let ask = Ask::get("/readyz");
-    let twice = async { (client.send(0, &ask).await, client.send(0, &ask).await) };
+    let request = ApiRequest::get("/readyz");
+    let twice = async { (client.send(0, &request).await, client.send(0, &request).await) };
     let ((first, second), ()) = tokio::join!(twice, node);
     assert!(matches!(first, Ok(Ok(_))), "{first:?}");
     // A resent request would wait on a new connection and time out.
@@ -134,7 +134,7 @@ async fn a_connection_is_reused_and_a_request_lost_on_it_is_not_resent() {
 #[tokio::test]
 async fn an_invalid_address_is_reported() {
     let client = Client::new(["no port".to_owned()], Duration::ZERO);
-    let sent = client.send(0, &Ask::get("/readyz")).await;
+    let sent = client.send(0, &ApiRequest::get("/readyz")).await;
     assert!(
         matches!(&sent, Ok(Err(why)) if why.contains("expected HOST:PORT")),
         "{sent:?}"
@@ -144,7 +144,7 @@ async fn an_invalid_address_is_reported() {
 #[test]
 fn an_action_needs_a_service() {
     assert!(matches!(
-        Ask::new("seal", &json!({})).request("h"),
+        ApiRequest::new("seal", &json!({})).to_http("h"),
         Err(Error::Impossible(_))
     ));
 }
@@ -153,13 +153,13 @@ fn an_action_needs_a_service() {
 async fn whoever_waits_long_hears_what_for() {
     let silent = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = silent.local_addr().expect("bound").to_string();
-    let (tell, mut told) = tokio::sync::mpsc::unbounded_channel();
-    let client = Client::new([address.clone()], Duration::from_secs(20)).telling(move |what| {
+    let (progress, mut told) = tokio::sync::mpsc::unbounded_channel();
+    let client = Client::new([address.clone()], Duration::from_secs(20)).with_progress(move |what| {
         // The test may have heard enough.
-        let _ = tell.send(what.to_owned());
+        let _ = progress.send(what.to_owned());
     });
-    let ask = Ask::new("balancing.journal", &json!({"assetId": "a", "epoch": 1}));
-    assert!(matches!(client.call(0, &ask).await, Err(Error::NoAnswer(_))));
+    let request = ApiRequest::new("balancing.journal", &json!({"assetId": "a", "epoch": 1}));
+    assert!(matches!(client.call(0, &request).await, Err(Error::NoAnswer(_))));
     let first = told.recv().await.expect("a word");
     assert!(
         first.contains("balancing.journal") && first.contains(&address),

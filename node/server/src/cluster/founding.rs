@@ -4,7 +4,7 @@
 //! second ledger under the same cluster id. Two guards prevent it:
 //!
 //! 1. A node records the id of its disk next to its key ([`RunRecord`]), and refuses to start with another disk.
-//! 2. A founder with an empty log first greets the other founders, and stops if one has met it with another disk ([`Guard`]).
+//! 2. A founder with an empty log first greets the other founders, and stops if one has met it with another disk ([`FoundingGuard`]).
 //!
 //! Keys that were restored without the record, while no surviving founder is reachable, can't be told from a new cluster.
 
@@ -77,7 +77,7 @@ impl RunRecord {
 }
 
 /// Forms the group if this node is a founder, and watches for peers that reject the node.
-pub(crate) struct Guard {
+pub(crate) struct FoundingGuard {
     pub(crate) replica: Replica,
     /// All founders, if this node is one and the cluster has never been recovered.
     pub(crate) founders: Option<BTreeMap<NodeId, PeerAddr>>,
@@ -87,7 +87,7 @@ pub(crate) struct Guard {
     pub(crate) notices: Notices,
 }
 
-impl Guard {
+impl FoundingGuard {
     /// Returns the reason why the node must stop, or `None` once the replica has stopped.
     pub(crate) async fn run(self) -> Option<String> {
         let mut rejections = self.replica.rejections();

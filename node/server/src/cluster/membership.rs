@@ -98,7 +98,7 @@ pub(crate) async fn run(gateway: Gateway) {
     let mut told = None;
     loop {
         tick.tick().await;
-        replica.register_addresses(gateway.survey().registry().addresses.clone());
+        replica.register_addresses(gateway.prober().registry().addresses.clone());
         let status = replica.status();
         match status.role {
             Role::Stopped => return,

@@ -16,24 +16,24 @@ const EVERY: Duration = Duration::from_millis(500);
 /// What there is to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Next {
-    /// Say what this build knows.
-    Say,
+    /// Announce what this build knows.
+    Announce,
     /// The log doesn't know this node's key yet, or another voter hasn't said what it knows.
     Wait,
     /// An admin can adopt them.
-    Tell,
+    Notify,
     Done,
 }
 
 /// Ends once there is no more to say, or with the node.
-pub(crate) async fn say(gateway: Gateway) {
+pub(crate) async fn run(gateway: Gateway) {
     if gateway.wait_ready().await.is_err() {
         return;
     }
     let (node, key) = (gateway.status().node, gateway.node_key());
     loop {
         match next(&gateway, node, key).await {
-            Next::Say => {
+            Next::Announce => {
                 let rules = NEWEST;
                 // Whoever leads may be found at the next look.
                 if let Err(error) = gateway.act_as_node(Action::KnowRules { node, rules }).await {
@@ -41,7 +41,7 @@ pub(crate) async fn say(gateway: Gateway) {
                 }
             }
             Next::Wait => {}
-            Next::Tell => {
+            Next::Notify => {
                 tracing::info!(
                     "all nodes know rules {NEWEST}; an admin adopts them: gridseal rules adopt {NEWEST}"
                 );
@@ -57,15 +57,15 @@ async fn next(gateway: &Gateway, node: u64, key: PublicKey) -> Next {
     if gateway.is_stopping() {
         return Next::Done;
     }
-    let ledger = gateway.look().await;
+    let ledger = gateway.read_ledger().await;
     if ledger.node_keys().get(&node) != Some(&key) {
         Next::Wait
     } else if ledger.known_rules(node) < NEWEST {
-        Next::Say
+        Next::Announce
     } else if ledger.rules() >= NEWEST {
         Next::Done
     } else if ledger.unaware_of(NEWEST).is_empty() {
-        Next::Tell
+        Next::Notify
     } else {
         Next::Wait
     }

@@ -8,27 +8,27 @@ use bytes::Bytes;
 use raft::{BoxFuture, Disk, DiskFile, DiskLock, DiskWork};
 use tokio::time::sleep;
 
-use super::Suffered;
+use super::ActiveFaults;
 
 /// How much longer.
-const WHILE: Duration = Duration::from_millis(200);
+const DELAY: Duration = Duration::from_millis(200);
 
 /// The disk of a node.
 pub struct SlowDisk<D> {
     /// The real one.
     pub inner: D,
     /// Says when it is slow.
-    pub suffered: Suffered,
+    pub suffered: ActiveFaults,
 }
 
 struct SlowFile {
     inner: Arc<dyn DiskFile>,
-    suffered: Suffered,
+    suffered: ActiveFaults,
 }
 
-async fn dawdle(suffered: &Suffered) {
+async fn delay(suffered: &ActiveFaults) {
     if suffered.is_slow() {
-        sleep(WHILE).await;
+        sleep(DELAY).await;
     }
 }
 
@@ -89,14 +89,14 @@ impl DiskFile for SlowFile {
 
     fn sync(&self) -> BoxFuture<'_, io::Result<()>> {
         Box::pin(async move {
-            dawdle(&self.suffered).await;
+            delay(&self.suffered).await;
             self.inner.sync().await
         })
     }
 
     fn write_and_sync(&self, offset: u64, data: Bytes) -> BoxFuture<'_, io::Result<()>> {
         Box::pin(async move {
-            dawdle(&self.suffered).await;
+            delay(&self.suffered).await;
             self.inner.write_and_sync(offset, data).await
         })
     }

@@ -16,12 +16,15 @@ use tokio::sync::watch;
 
 pub use disk::SlowDisk;
 pub use network::CutNetwork;
-pub use parent_channel::{Parent, Reply, written};
+pub use parent_channel::{ParentChannel, ParentMessage, json_line};
+
+#[doc(hidden)]
+pub use crate::compat::fault_injection_names::*;
 
 /// What can be done to a node. The first three, and mending, also to the link between two.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "snake_case")]
-pub enum Harm {
+pub enum FaultKind {
     /// The other nodes and this one hear nothing of each other. Clients still reach it
     Cut,
     /// It hears nothing of the other nodes, which hear it
@@ -43,11 +46,11 @@ pub enum Harm {
 /// What somebody wants done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Order {
+pub struct FaultCommand {
     /// To whom.
     pub node: NodeId,
     /// What.
-    pub harm: Harm,
+    pub harm: FaultKind,
     /// Only to the link between the two.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub other: Option<NodeId>,
@@ -55,57 +58,57 @@ pub struct Order {
 
 /// What is broken.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Broken {
+pub struct FaultState {
     /// What nodes suffer.
-    pub nodes: BTreeMap<NodeId, BTreeSet<Harm>>,
+    pub nodes: BTreeMap<NodeId, BTreeSet<FaultKind>>,
     /// Nothing that the first says reaches the second.
     pub links: BTreeSet<(NodeId, NodeId)>,
 }
 
 /// Which way something goes, as a node sees it.
 #[derive(Clone, Copy, Debug)]
-enum Way {
+enum Direction {
     In,
     Out,
 }
 
-impl Broken {
+impl FaultState {
     /// Whether the node suffers this.
-    pub fn has(&self, node: NodeId, harm: Harm) -> bool {
+    pub fn has(&self, node: NodeId, harm: FaultKind) -> bool {
         self.nodes.get(&node).is_some_and(|harms| harms.contains(&harm))
     }
 
     /// Whether anything comes from another node, or goes there. Whom a node doesn't know is cut off only with all others.
-    fn is_open(&self, node: NodeId, way: Way, other: Option<NodeId>) -> bool {
+    fn is_open(&self, node: NodeId, way: Direction, other: Option<NodeId>) -> bool {
         let (harm, link) = match way {
-            Way::In => (Harm::Deaf, other.map(|other| (other, node))),
-            Way::Out => (Harm::Mute, other.map(|other| (node, other))),
+            Direction::In => (FaultKind::Deaf, other.map(|other| (other, node))),
+            Direction::Out => (FaultKind::Mute, other.map(|other| (node, other))),
         };
         let is_link_cut = link.is_some_and(|link| self.links.contains(&link));
-        !(self.has(node, Harm::Cut) || self.has(node, harm) || is_link_cut)
+        !(self.has(node, FaultKind::Cut) || self.has(node, harm) || is_link_cut)
     }
 }
 
 /// What a node's own seams suffer, as its parent last said.
 #[derive(Clone, Debug)]
-pub struct Suffered {
+pub struct ActiveFaults {
     node: NodeId,
-    broken: watch::Receiver<Broken>,
+    broken: watch::Receiver<FaultState>,
 }
 
-impl Suffered {
+impl ActiveFaults {
     fn is_slow(&self) -> bool {
-        self.broken.borrow().has(self.node, Harm::Slow)
+        self.broken.borrow().has(self.node, FaultKind::Slow)
     }
 
-    fn is_open(&self, way: Way, other: Option<NodeId>) -> bool {
+    fn is_open(&self, way: Direction, other: Option<NodeId>) -> bool {
         self.broken.borrow().is_open(self.node, way, other)
     }
 
     /// Waits until it is.
-    async fn open(mut self, way: Way, other: Option<NodeId>) {
+    async fn open(mut self, way: Direction, other: Option<NodeId>) {
         let node = self.node;
-        let is_open = |broken: &Broken| broken.is_open(node, way, other);
+        let is_open = |broken: &FaultState| broken.is_open(node, way, other);
         if self.broken.wait_for(is_open).await.is_err() {
             // The parent is gone, and the node ends.
             std::future::pending().await

@@ -9,14 +9,14 @@ use ledger::NodeId;
 use raft::{BoxFuture, BoxStream, Listener, Network};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::{Suffered, Way};
+use super::{ActiveFaults, Direction};
 
 /// The network between the nodes. Clients come in where they always do.
 pub struct CutNetwork<N> {
     /// The real one.
     pub inner: N,
     /// Says what is cut.
-    pub suffered: Suffered,
+    pub suffered: ActiveFaults,
     /// Where clients come in.
     pub clients: String,
     /// Where the nodes are. Whoever dials sees to a link that is cut: only he knows whom he speaks to.
@@ -28,8 +28,8 @@ impl<N: Network> Network for CutNetwork<N> {
         Box::pin(async move {
             let other = self.peers.get(addr).copied();
             // A connection takes a word from either side.
-            self.suffered.clone().open(Way::In, other).await;
-            self.suffered.clone().open(Way::Out, other).await;
+            self.suffered.clone().open(Direction::In, other).await;
+            self.suffered.clone().open(Direction::Out, other).await;
             let stream = self.inner.dial(addr).await?;
             Ok(Box::new(CutStream::new(stream, self.suffered.clone(), other)) as BoxStream)
         })
@@ -49,7 +49,7 @@ impl<N: Network> Network for CutNetwork<N> {
 
 struct CutListener {
     inner: Box<dyn Listener>,
-    suffered: Suffered,
+    suffered: ActiveFaults,
 }
 
 impl Listener for CutListener {
@@ -68,7 +68,7 @@ impl Listener for CutListener {
 
 struct CutStream {
     inner: BoxStream,
-    suffered: Suffered,
+    suffered: ActiveFaults,
     /// Who is at the other end, if that is known.
     other: Option<NodeId>,
     /// While it is cut, what ends when it isn't: for those who read, and for those who write.
@@ -77,7 +77,7 @@ struct CutStream {
 }
 
 impl CutStream {
-    fn new(inner: BoxStream, suffered: Suffered, other: Option<NodeId>) -> Self {
+    fn new(inner: BoxStream, suffered: ActiveFaults, other: Option<NodeId>) -> Self {
         CutStream {
             inner,
             suffered,
@@ -88,10 +88,10 @@ impl CutStream {
     }
 
     /// Waits while nothing goes this way.
-    fn poll_open(&mut self, way: Way, cx: &mut Context<'_>) -> Poll<()> {
+    fn poll_open(&mut self, way: Direction, cx: &mut Context<'_>) -> Poll<()> {
         let waiting = match way {
-            Way::In => &mut self.deaf,
-            Way::Out => &mut self.mute,
+            Direction::In => &mut self.deaf,
+            Direction::Out => &mut self.mute,
         };
         if waiting.is_none() && !self.suffered.is_open(way, self.other) {
             *waiting = Some(Box::pin(self.suffered.clone().open(way, self.other)));
@@ -110,19 +110,19 @@ impl AsyncRead for CutStream {
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        ready!(self.poll_open(Way::In, cx));
+        ready!(self.poll_open(Direction::In, cx));
         Pin::new(&mut self.inner).poll_read(cx, buf)
     }
 }
 
 impl AsyncWrite for CutStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        ready!(self.poll_open(Way::Out, cx));
+        ready!(self.poll_open(Direction::Out, cx));
         Pin::new(&mut self.inner).poll_write(cx, buf)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        ready!(self.poll_open(Way::Out, cx));
+        ready!(self.poll_open(Direction::Out, cx));
         Pin::new(&mut self.inner).poll_flush(cx)
     }
 
@@ -140,33 +140,33 @@ mod tests {
     use tokio::sync::watch;
     use tokio::time::timeout;
 
-    use super::super::{Broken, Harm};
+    use super::super::{FaultKind, FaultState};
     use super::*;
 
     const SOON: Duration = Duration::from_millis(50);
 
-    fn suffers(harm: Harm) -> Broken {
-        Broken {
+    fn suffers(harm: FaultKind) -> FaultState {
+        FaultState {
             nodes: [(1, [harm].into())].into(),
-            ..Broken::default()
+            ..FaultState::default()
         }
     }
 
-    fn links(links: &[(NodeId, NodeId)]) -> Broken {
-        Broken {
+    fn links(links: &[(NodeId, NodeId)]) -> FaultState {
+        FaultState {
             links: links.iter().copied().collect(),
-            ..Broken::default()
+            ..FaultState::default()
         }
     }
 
     #[tokio::test]
     async fn what_is_sent_while_the_network_is_cut_arrives_when_it_is_mended() {
-        let (breaking, broken) = watch::channel(Broken::default());
+        let (breaking, broken) = watch::channel(FaultState::default());
         let mut listener = TcpNetwork.listen("127.0.0.1:0").await.expect("a free port");
         let addr = listener.local_addr();
         let network = CutNetwork {
             inner: TcpNetwork,
-            suffered: Suffered { node: 1, broken },
+            suffered: ActiveFaults { node: 1, broken },
             clients: String::new(),
             peers: [(addr.clone(), 2)].into(),
         };
@@ -174,10 +174,10 @@ mod tests {
         let (mut other, _) = listener.accept().await.expect("it was dialled");
         let mut byte = [0];
         for (broken, hears, says) in [
-            (Broken::default(), true, true),
-            (suffers(Harm::Deaf), false, true),
-            (suffers(Harm::Mute), true, false),
-            (suffers(Harm::Cut), false, false),
+            (FaultState::default(), true, true),
+            (suffers(FaultKind::Deaf), false, true),
+            (suffers(FaultKind::Mute), true, false),
+            (suffers(FaultKind::Cut), false, false),
             (links(&[(2, 1)]), false, true),
             (links(&[(1, 2)]), true, false),
             (links(&[(1, 2), (2, 1)]), false, false),
@@ -190,7 +190,7 @@ mod tests {
             assert_eq!((heard, said), (hears, says), "{broken:?}");
             let dials = timeout(SOON, network.dial(&addr)).await.is_ok();
             assert_eq!(dials, hears && says, "{broken:?}");
-            breaking.send_replace(Broken::default());
+            breaking.send_replace(FaultState::default());
             if !heard {
                 node.read_exact(&mut byte).await.expect("it arrives");
             }
@@ -204,21 +204,21 @@ mod tests {
 
     #[tokio::test]
     async fn whoever_dials_a_node_that_is_cut_off_hears_nothing_either() {
-        let (breaking, broken) = watch::channel(Broken::default());
+        let (breaking, broken) = watch::channel(FaultState::default());
         let network = CutNetwork {
             inner: TcpNetwork,
-            suffered: Suffered { node: 1, broken },
+            suffered: ActiveFaults { node: 1, broken },
             clients: String::new(),
             peers: BTreeMap::new(),
         };
         let mut listener = network.listen("127.0.0.1:0").await.expect("a free port");
         let mut other = TcpNetwork.dial(&listener.local_addr()).await.expect("it listens");
         let (mut node, _) = listener.accept().await.expect("it was dialled");
-        breaking.send_replace(suffers(Harm::Cut));
+        breaking.send_replace(suffers(FaultKind::Cut));
         other.write_all(&[1]).await.expect("sent");
         let mut byte = [0];
         assert!(timeout(SOON, node.read_exact(&mut byte)).await.is_err());
-        breaking.send_replace(Broken::default());
+        breaking.send_replace(FaultState::default());
         node.read_exact(&mut byte).await.expect("it arrives");
     }
 }

@@ -12,53 +12,59 @@ use tokio::net::UnixStream;
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{Mutex, mpsc, watch};
 
-use super::{Broken, Order, Suffered};
+use super::{ActiveFaults, FaultCommand, FaultState};
 
 /// What the parent of a node says to it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Reply {
+pub enum ParentMessage {
     /// To an order, or to none: what is broken by now, or why not.
-    Answer(Result<Broken, String>),
+    Answer(Result<FaultState, String>),
     /// What is broken from now on.
-    Suffer(Broken),
+    Suffer(FaultState),
 }
 
 /// The parent of this node.
 #[derive(Clone, Debug)]
-pub struct Parent(Arc<Mutex<Line>>);
+pub struct ParentChannel(Arc<Mutex<Line>>);
 
 #[derive(Debug)]
 struct Line {
     out: OwnedWriteHalf,
-    answers: mpsc::Receiver<Result<Broken, String>>,
+    answers: mpsc::Receiver<Result<FaultState, String>>,
 }
 
-impl Parent {
+impl ParentChannel {
     /// The parent at the other end of standard input, what it has this node suffer, and what ends with it.
     ///
     /// # Errors
     /// Standard input is no socket.
-    pub fn at_standard_input(node: NodeId) -> io::Result<(Parent, Suffered, impl Future<Output = ()>)> {
+    pub fn at_standard_input(
+        node: NodeId,
+    ) -> io::Result<(ParentChannel, ActiveFaults, impl Future<Output = ()>)> {
         let socket = Blocking::from(io::stdin().as_fd().try_clone_to_owned()?);
         // Whatever isn't one has no address.
         socket.local_addr()?;
         socket.set_nonblocking(true)?;
         let (read, out) = UnixStream::from_std(socket)?.into_split();
-        let (suffer, broken) = watch::channel(Broken::default());
+        let (suffer, broken) = watch::channel(FaultState::default());
         let (answer, answers) = mpsc::channel(1);
-        let parent = Parent(Arc::new(Mutex::new(Line { out, answers })));
-        Ok((parent, Suffered { node, broken }, listen(read, suffer, answer)))
+        let parent = ParentChannel(Arc::new(Mutex::new(Line { out, answers })));
+        Ok((
+            parent,
+            ActiveFaults { node, broken },
+            listen(read, suffer, answer),
+        ))
     }
 
     /// Asks what is broken, once this was done.
-    pub(crate) async fn ask(&self, order: Option<Order>) -> Result<Broken, String> {
+    pub(crate) async fn ask(&self, order: Option<FaultCommand>) -> Result<FaultState, String> {
         let gone = || Err("`gridseal up` has ended".to_owned());
         let line = Arc::clone(&self.0);
         // To the end, though nobody waits any more: the next question must not get this one's answer.
         let asked = tokio::spawn(async move {
             let mut line = line.lock().await;
-            line.out.write_all(&written(&order)).await.ok()?;
+            line.out.write_all(&json_line(&order)).await.ok()?;
             line.answers.recv().await
         });
         asked.await.ok().flatten().unwrap_or_else(gone)
@@ -66,7 +72,7 @@ impl Parent {
 }
 
 /// A line.
-pub fn written(what: &impl Serialize) -> Vec<u8> {
+pub fn json_line(what: &impl Serialize) -> Vec<u8> {
     // Whatever is said here can be written.
     let mut line = serde_json::to_vec(what).unwrap_or_default();
     line.push(b'\n');
@@ -76,14 +82,14 @@ pub fn written(what: &impl Serialize) -> Vec<u8> {
 /// Hears the parent until it ends.
 async fn listen(
     read: OwnedReadHalf,
-    suffer: watch::Sender<Broken>,
-    answer: mpsc::Sender<Result<Broken, String>>,
+    suffer: watch::Sender<FaultState>,
+    answer: mpsc::Sender<Result<FaultState, String>>,
 ) {
     let mut lines = BufReader::new(read).lines();
     while let Ok(Some(line)) = lines.next_line().await {
         match serde_json::from_str(&line) {
-            Ok(Reply::Suffer(broken)) => drop(suffer.send_replace(broken)),
-            Ok(Reply::Answer(given)) => drop(answer.send(given).await),
+            Ok(ParentMessage::Suffer(broken)) => drop(suffer.send_replace(broken)),
+            Ok(ParentMessage::Answer(given)) => drop(answer.send(given).await),
             Err(error) => tracing::warn!(%error, "the parent said something that this build doesn't know"),
         }
     }

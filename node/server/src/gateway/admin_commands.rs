@@ -7,47 +7,47 @@ use ledger::{Digest, Timestamp};
 use parking_lot::Mutex;
 use raft::{ChangeError, Replica, WaitError};
 
-use crate::runtime::admin_command::{Done, NotDone, Task};
+use crate::runtime::admin_command::{AdminError, AdminOutcome, AdminTask};
 
 /// How long a snapshot may take while someone waits for it.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(60);
 
 /// The orders that were given, until their time has passed.
 #[derive(Debug, Default)]
-pub(crate) struct Given(Mutex<BTreeMap<Digest, Timestamp>>);
+pub(crate) struct SeenCommands(Mutex<BTreeMap<Digest, Timestamp>>);
 
-impl Given {
+impl SeenCommands {
     /// Remembers an order; `false` if it was given before. `now` is the ledger's time.
     pub(crate) fn is_new(&self, order: Digest, not_after: Timestamp, now: Timestamp) -> bool {
-        let mut given = self.0.lock();
-        given.retain(|_, until| *until >= now);
-        given.insert(order, not_after).is_none()
+        let mut seen_commands = self.0.lock();
+        seen_commands.retain(|_, until| *until >= now);
+        seen_commands.insert(order, not_after).is_none()
     }
 }
 
 /// Does what an order says.
-pub(super) async fn carry_out(replica: &Replica, task: Task) -> Result<Done, NotDone> {
+pub(super) async fn execute(replica: &Replica, task: AdminTask) -> Result<AdminOutcome, AdminError> {
     match task {
-        Task::Transfer { to } => {
+        AdminTask::Transfer { to } => {
             let leader = replica
                 .transfer_leader(Some(to))
                 .await
                 .map_err(|error| match error {
-                    ChangeError::NotLeader { leader } => NotDone::NotLeader { leader },
+                    ChangeError::NotLeader { leader } => AdminError::NotLeader { leader },
                     ChangeError::Refused(_) => {
-                        NotDone::Impossible(format!("node {to} has no vote, so it can't lead"))
+                        AdminError::Impossible(format!("node {to} has no vote, so it can't lead"))
                     }
-                    ChangeError::Unknown(why) => NotDone::Unknown(why),
-                    ChangeError::Stopped => NotDone::Stopping,
+                    ChangeError::Unknown(why) => AdminError::Unknown(why),
+                    ChangeError::Stopped => AdminError::Stopping,
                 })?;
-            Ok(Done::Leads(leader))
+            Ok(AdminOutcome::Leads(leader))
         }
-        Task::Snapshot {} => {
+        AdminTask::Snapshot {} => {
             let waited = |error| match error {
-                WaitError::Deadline => NotDone::Unknown(
+                WaitError::Deadline => AdminError::Unknown(
                     "the snapshot takes long, or waits until all blocks are certified".to_owned(),
                 ),
-                WaitError::Stopped => NotDone::Stopping,
+                WaitError::Stopped => AdminError::Stopping,
             };
             let covered = replica
                 .trigger_snapshot(SNAPSHOT_PATIENCE)
@@ -56,7 +56,7 @@ pub(super) async fn carry_out(replica: &Replica, task: Task) -> Result<Done, Not
             if let Some(index) = covered {
                 replica.purge(index).await.map_err(waited)?;
             }
-            Ok(Done::Snapshot(covered))
+            Ok(AdminOutcome::Snapshot(covered))
         }
     }
 }
@@ -67,14 +67,14 @@ mod tests {
 
     #[test]
     fn an_order_counts_once_and_is_forgotten_when_its_time_has_passed() {
-        let given = Given::default();
+        let seen_commands = SeenCommands::default();
         let at = |ms| Timestamp::ZERO.plus(ms);
         let one = Digest([1; 32]);
-        assert!(given.is_new(one, at(50), at(0)));
-        assert!(!given.is_new(one, at(50), at(50)));
-        assert!(given.is_new(Digest([2; 32]), at(50), at(10)));
+        assert!(seen_commands.is_new(one, at(50), at(0)));
+        assert!(!seen_commands.is_new(one, at(50), at(50)));
+        assert!(seen_commands.is_new(Digest([2; 32]), at(50), at(10)));
         assert!(
-            given.is_new(one, at(90), at(51)),
+            seen_commands.is_new(one, at(90), at(51)),
             "it would be refused as expired before"
         );
     }

@@ -1,16 +1,16 @@
 //! How many archived epochs requests may bring back into memory: on every node, and before anything else is applied.
 //!
-//! There are [`SHARES`] for all requests that are under way at a node. A request takes one an epoch, and more where the epoch's files are large.
+//! There are [`ARCHIVE_SHARES`] for all requests that are under way at a node. A request takes one an epoch, and more where the epoch's files are large.
 
 use std::time::Duration;
 
 use ledger::{Action, Ledger, Settlement};
 use tokio::sync::SemaphorePermit;
 
-use super::{Gateway, Unanswered, Until};
+use super::{Deadlines, Gateway, RequestError};
 
 /// Shares at a node.
-pub(crate) const SHARES: u32 = 64;
+pub(crate) const ARCHIVE_SHARES: u32 = 64;
 /// Bytes of an epoch's files for one share: all together some 250 000 seals, or eight million statements.
 const BYTES: u64 = 1 << 20;
 
@@ -18,10 +18,10 @@ const BYTES: u64 = 1 << 20;
 ///
 /// # Errors
 /// `TooManyArchived`.
-pub(super) fn needed(ledger: &Ledger, action: &Action) -> Result<u32, Unanswered> {
+pub(super) fn needed(ledger: &Ledger, action: &Action) -> Result<u32, RequestError> {
     let epochs = ledger.needs_of(action);
     let bytes = epochs.iter().filter_map(|epoch| ledger.frozen_bytes(*epoch));
-    share(bytes).map_err(|most| Unanswered::TooManyArchived {
+    share(bytes).map_err(|most| RequestError::TooManyArchived {
         needed: epochs.len(),
         most,
     })
@@ -35,17 +35,18 @@ fn share(epochs: impl Iterator<Item = u64>) -> Result<u32, usize> {
     let (mut taken, mut fit, mut all) = (0u64, 0, true);
     for bytes in epochs {
         taken = taken.saturating_add(bytes.div_ceil(BYTES).max(1));
-        all = all && (taken <= u64::from(SHARES) || fit == 0);
+        all = all && (taken <= u64::from(ARCHIVE_SHARES) || fit == 0);
         fit += usize::from(all);
     }
-    let taken = taken.min(u64::from(SHARES));
-    all.then(|| u32::try_from(taken).unwrap_or(SHARES)).ok_or(fit)
+    let taken = taken.min(u64::from(ARCHIVE_SHARES));
+    all.then(|| u32::try_from(taken).unwrap_or(ARCHIVE_SHARES))
+        .ok_or(fit)
 }
 
 impl Gateway {
     /// Whether any of these settlements is of an archived epoch. Such travel alone: what they need is bounded by request.
     pub(super) async fn is_late(&self, settlements: &[Settlement]) -> bool {
-        let ledger = self.look().await;
+        let ledger = self.read_ledger().await;
         let is_frozen = |settlement: &Settlement| ledger.frozen_bytes(settlement.epoch).is_some();
         settlements.iter().any(is_frozen)
     }
@@ -57,13 +58,13 @@ impl Gateway {
     pub(super) async fn room_for_archived(
         &self,
         action: &Action,
-        until: Until,
-    ) -> Result<Option<SemaphorePermit<'_>>, Unanswered> {
-        let busy = Unanswered::ArchiveBusy {
+        until: Deadlines,
+    ) -> Result<Option<SemaphorePermit<'_>>, RequestError> {
+        let busy = RequestError::ArchiveBusy {
             retry_after: Duration::from_secs(5),
         };
         let share = {
-            let ledger = self.look().await;
+            let ledger = self.read_ledger().await;
             let share = needed(&ledger, action)?;
             // To seal or correct is how room is made.
             let adds = matches!(
@@ -87,8 +88,8 @@ impl Gateway {
     }
 
     /// How many shares of the room for archived epochs requests under way have taken; none while there are no requests.
-    pub fn room_taken(&self) -> usize {
-        (SHARES as usize).saturating_sub(self.inner.archived.available_permits())
+    pub fn archive_shares_taken(&self) -> usize {
+        (ARCHIVE_SHARES as usize).saturating_sub(self.inner.archived.available_permits())
     }
 }
 
@@ -102,7 +103,7 @@ mod tests {
         assert_eq!(share(&[]), Ok(0));
         assert_eq!(share(&[1; 64]), Ok(64));
         assert_eq!(share(&[1; 65]), Err(64));
-        assert_eq!(share(&[65 << 20]), Ok(SHARES));
+        assert_eq!(share(&[65 << 20]), Ok(ARCHIVE_SHARES));
         assert_eq!(share(&[65 << 20, 1]), Err(1));
         assert_eq!(share(&[30 << 20, 1, 40 << 20]), Err(2));
         assert_eq!(share(&[30 << 20, 1, 33 << 20]), Ok(64));

@@ -12,11 +12,11 @@ use tokio::time::Instant;
 
 use super::{Gateway, admin_commands, coalescer};
 use crate::archive::ArchiveStatus;
-use crate::backend::{Backend, Health, NodeStatus, Receipt, Unanswered};
-use crate::fault_injection::Parent;
-use crate::runtime::admin_command::{Done, NotDone, Order};
+use crate::backend::{Backend, Health, NodeStatus, Receipt, RequestError};
+use crate::fault_injection::ParentChannel;
+use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
-use crate::runtime::status::{self, Glance};
+use crate::runtime::status::{self, LedgerStatus};
 
 /// How long a client waits for this node's signature under a block.
 const SIGNATURE_PATIENCE: Duration = Duration::from_secs(1);
@@ -26,8 +26,8 @@ const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(5);
 
 impl Gateway {
     /// What this envelope would be answered if it were not let in, as far as this node knows.
-    async fn turn_away(&self, envelope: &Envelope) -> Option<Receipt> {
-        let ledger = self.look().await;
+    async fn precheck(&self, envelope: &Envelope) -> Option<Receipt> {
+        let ledger = self.read_ledger().await;
         let refusal = ledger.check_envelope(envelope).err()?;
         Some(Receipt {
             index: ledger.applied().unwrap_or(0),
@@ -43,7 +43,7 @@ impl Gateway {
         if !matches!(receipt.outcome.refusal(), Some(Refusal::Expired { .. })) {
             return receipt;
         }
-        match self.look().await.remembered(&envelope.id()) {
+        match self.read_ledger().await.remembered(&envelope.id()) {
             Some((action, outcome)) if action == envelope.action_digest() => Receipt {
                 outcome: outcome.clone(),
                 duplicate: true,
@@ -55,10 +55,10 @@ impl Gateway {
 }
 
 impl Backend for Gateway {
-    fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, Unanswered>> {
+    fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, RequestError>> {
         Box::pin(async move {
             if !self.inner.signs_for_all {
-                return Err(Unanswered::UnsignedRefused);
+                return Err(RequestError::UnsignedRefused);
             }
             let settlements = match action {
                 Action::Settle { settlements } if nonce.is_none() && coalescer::merges(&settlements) => {
@@ -73,17 +73,17 @@ impl Backend for Gateway {
         })
     }
 
-    fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, Unanswered>> {
+    fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, RequestError>> {
         Box::pin(async move {
             // What can't be let in never reaches the log. Applying it will check the same again.
-            if let Some(refused) = self.turn_away(&envelope).await {
+            if let Some(refused) = self.precheck(&envelope).await {
                 // No time and no other signer makes a bad signature good. Else this node may be behind: the signer may have
                 // been named since, the time be later, and the envelope be a retry of what was done.
                 if refused.outcome.refusal() == Some(&Refusal::BadSignature {}) {
                     return Ok(refused);
                 }
                 self.barrier().await?;
-                if let Some(refused) = self.turn_away(&envelope).await {
+                if let Some(refused) = self.precheck(&envelope).await {
                     return Ok(self.recall_expired(&envelope, refused).await);
                 }
             }
@@ -93,13 +93,13 @@ impl Backend for Gateway {
         })
     }
 
-    fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), Unanswered>> {
+    fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), RequestError>> {
         Box::pin(async move {
             let shown = self.inner.archive.show(epoch).await;
             shown.map_err(|why| match why {
                 // A disk that fails ends the node.
-                Unreadable::Disk(_) => Unanswered::Stopping,
-                Unreadable::Damaged { .. } => Unanswered::Damaged { why: why.to_string() },
+                Unreadable::Disk(_) => RequestError::Stopping,
+                Unreadable::Damaged { .. } => RequestError::Damaged { why: why.to_string() },
             })
         })
     }
@@ -112,7 +112,7 @@ impl Backend for Gateway {
         self.inner.events.clone()
     }
 
-    fn parent(&self) -> Option<&Parent> {
+    fn parent(&self) -> Option<&ParentChannel> {
         self.inner.parent.get()
     }
 
@@ -128,16 +128,16 @@ impl Backend for Gateway {
         self.inner.archive.status()
     }
 
-    fn barrier(&self) -> BoxFuture<'_, Result<(), Unanswered>> {
+    fn barrier(&self) -> BoxFuture<'_, Result<(), RequestError>> {
         Box::pin(async move {
             self.check_member()?;
             let index = self.read_point().await?;
             let applied = self.inner.replica.wait_applied(index, self.inner.patience).await;
             applied.map_err(|error| match error {
-                raft::WaitError::Stopped => Unanswered::Stopping,
-                raft::WaitError::Deadline => Unanswered::NoLeader,
+                raft::WaitError::Stopped => RequestError::Stopping,
+                raft::WaitError::Deadline => RequestError::NoLeader,
             })?;
-            self.inner.fresh.renew(self.look().await.now());
+            self.inner.freshness.renew(self.read_ledger().await.now());
             Ok(())
         })
     }
@@ -146,15 +146,15 @@ impl Backend for Gateway {
         &self.inner.ledger
     }
 
-    fn glance(&self) -> Glance {
-        self.inner.board.look()
+    fn glance(&self) -> LedgerStatus {
+        self.inner.status_cell.get()
     }
 
     fn health(&self) -> Health {
         let status = self.inner.replica.status();
         Health {
             changing: status.voters.len() > 1 || status.membership_at > status.committed,
-            ..self.survey().health()
+            ..self.prober().health()
         }
     }
 
@@ -234,14 +234,18 @@ impl Backend for Gateway {
         })
     }
 
-    fn obey(&self, order: Order) -> BoxFuture<'_, Result<Done, NotDone>> {
+    fn obey(&self, order: AdminCommand) -> BoxFuture<'_, Result<AdminOutcome, AdminError>> {
         Box::pin(async move {
-            let now = self.look().await.now();
-            if !self.inner.given.is_new(order.digest(), order.not_after, now) {
-                return Err(NotDone::Repeated);
+            let now = self.read_ledger().await.now();
+            if !self
+                .inner
+                .seen_commands
+                .is_new(order.digest(), order.not_after, now)
+            {
+                return Err(AdminError::Repeated);
             }
             tracing::info!(task = ?order.order, nonce = order.nonce, "an admin's order");
-            admin_commands::carry_out(&self.inner.replica, order.order).await
+            admin_commands::execute(&self.inner.replica, order.order).await
         })
     }
 

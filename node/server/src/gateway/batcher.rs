@@ -18,12 +18,12 @@ use raft::{BoxFuture, CallError, ProposeError, Replica, Role};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
-use super::entry_builder::{self, Parts};
+use super::entry_builder::{self, BodyKind};
 use super::offer::{Answers, NotProposed, Offer};
-use super::peer_prober::Survey;
+use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
 use super::signature_buffer::Signatures;
-use super::timestamp::{Course, Stamper};
+use super::timestamp::{Stamper, TimePolicy};
 use crate::runtime::status;
 
 /// Batches under way at once. Two keep disk and network busy in turn; more only queue.
@@ -44,7 +44,7 @@ const FORWARD: Duration = Duration::from_secs(5);
 pub(crate) struct Batcher {
     pub(crate) replica: Replica,
     pub(crate) ledger: Arc<RwLock<Ledger>>,
-    pub(crate) survey: Arc<Survey>,
+    pub(crate) prober: Arc<PeerProber>,
     /// Proposed by the first leader.
     pub(crate) genesis: Genesis,
     pub(crate) offers: mpsc::Receiver<Offer>,
@@ -55,7 +55,7 @@ pub(crate) struct Batcher {
 /// A batch under way: who waits for it, and what became of it.
 type Flight = BoxFuture<'static, (Answers, Result<(), NotProposed>)>;
 
-/// Parts of one batch.
+/// BodyKind of one batch.
 #[derive(Default)]
 struct Batch {
     envelopes: Vec<Bytes>,
@@ -110,13 +110,13 @@ impl Batcher {
             let leads = role == Role::Leader && leader == Some(id) && !*self.alarmed.borrow();
             if let Some(stamper) = &mut leading {
                 let now = status::read(&self.ledger).now();
-                stamper.look(self.survey.course(now), now, Instant::now());
+                stamper.look(self.prober.policy(now), now, Instant::now());
             }
             match &leading {
                 Some(_) if !leads => leading = None,
                 None if leads => {
                     let now = status::read(&self.ledger).now();
-                    let stamper = Stamper::new(self.survey.course(now), now, Instant::now());
+                    let stamper = Stamper::new(self.prober.policy(now), now, Instant::now());
                     flights.extend(self.begin(&stamper));
                     leading = Some(stamper);
                     began = Instant::now();
@@ -131,7 +131,7 @@ impl Batcher {
             // Nothing goes before the genesis: the ledger would refuse it.
             let open = leading.is_none() || self.begun();
             // Nor is anything booked at a time long past. Those who offered it try again.
-            if open && leading.is_some_and(|stamper| !stamper.course().serves()) {
+            if open && leading.is_some_and(|stamper| !stamper.policy().serves()) {
                 let answers = queue.drain(..).map(|offer| offer.answer).collect();
                 tell(answers, Err(NotProposed::NoLeader));
             }
@@ -180,23 +180,23 @@ impl Batcher {
     }
 
     fn serves(&self, stamper: &Stamper) -> bool {
-        stamper.course().serves() && self.begun()
+        stamper.policy().serves() && self.begun()
     }
 
     /// What a leader proposes before it serves: the genesis, if the log has none yet, else the time. `None` while it knows too little.
     fn begin(&self, stamper: &Stamper) -> Option<Flight> {
         let status = self.replica.status();
-        let (at, body) = match stamper.course() {
+        let (at, body) = match stamper.policy() {
             // A second genesis would be refused, but its stamp would expire all nonces.
             _ if !self.begun() && status.applied < status.last_log => return None,
             // `created` in the genesis is one machine's clock, perhaps days ago: the ledger's time doesn't begin there.
-            course if !self.begun() => (course.target()?, Body::founding(self.genesis.clone())),
-            Course::Jump(at) => {
+            policy if !self.begun() => (policy.target()?, Body::founding(self.genesis.clone())),
+            TimePolicy::Jump(at) => {
                 tracing::info!(from = %stamper.stamp(), to = %at, "the ledger's time catches up with the clocks");
                 (at, Body::Jump {})
             }
-            Course::Follow(_) | Course::Creep(_) => (stamper.stamp(), Body::Tick {}),
-            Course::Wait => return None,
+            TimePolicy::Follow(_) | TimePolicy::Creep(_) => (stamper.stamp(), Body::Tick {}),
+            TimePolicy::Wait => return None,
         };
         Some(self.entries(vec![Entry { at, body }.encode().into()], Vec::new()))
     }
@@ -226,10 +226,14 @@ impl Batcher {
         offers.into_iter().for_each(|offer| batch.add(offer));
         let mut entries = Vec::new();
         if !batch.envelopes.is_empty() {
-            entries.push(entry_builder::entry(at, Parts::Envelopes, &batch.envelopes));
+            entries.push(entry_builder::entry(at, BodyKind::Envelopes, &batch.envelopes));
         }
         if !batch.attestations.is_empty() {
-            entries.push(entry_builder::entry(at, Parts::Attestations, &batch.attestations));
+            entries.push(entry_builder::entry(
+                at,
+                BodyKind::Attestations,
+                &batch.attestations,
+            ));
         }
         self.entries(entries, batch.answers)
     }
@@ -269,7 +273,10 @@ impl Batcher {
         });
         let replica = self.replica.clone();
         Some(Box::pin(async move {
-            (answers, understand(call_leader(&replica, leader, request).await))
+            (
+                answers,
+                propose_result(call_leader(&replica, leader, request).await),
+            )
         }))
     }
 }
@@ -283,7 +290,7 @@ pub(super) async fn call_leader(replica: &Replica, leader: u64, request: Bytes) 
     }
 }
 
-pub(super) fn understand(called: Result<Bytes, CallError>) -> Result<(), NotProposed> {
+pub(super) fn propose_result(called: Result<Bytes, CallError>) -> Result<(), NotProposed> {
     match called {
         Ok(bytes) => match peer_protocol::decode(&bytes) {
             Some(Response::Proposed) => Ok(()),
@@ -334,10 +341,10 @@ mod tests {
             message: "the connection broke".into(),
         };
         for error in [unreachable, CallError::Deadline(2), CallError::Stopped] {
-            assert_eq!(understand(Err(error)), Err(NotProposed::Unknown));
+            assert_eq!(propose_result(Err(error)), Err(NotProposed::Unknown));
         }
         assert_eq!(
-            understand(Err(CallError::UnknownPeer(2))),
+            propose_result(Err(CallError::UnknownPeer(2))),
             Err(NotProposed::NoLeader)
         );
     }

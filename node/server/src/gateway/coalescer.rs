@@ -24,14 +24,14 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use super::{Gateway, Receipt, Unanswered, Until};
+use super::{Deadlines, Gateway, Receipt, RequestError};
 
 /// Merged envelopes under way at once: one is being synced while the next is being sent.
 const IN_FLIGHT: usize = 2;
 /// A request with more settlements is worth a signature of its own.
 const SMALL: usize = 256;
 /// How much longer than its own patience a request waits: whoever carries it knows by then whether something has come of it.
-const LAST_WORD: Duration = Duration::from_millis(300);
+const REPLY_GRACE: Duration = Duration::from_millis(300);
 /// Bytes of one merged envelope, about.
 const ENVELOPE_BYTES: usize = 512 << 10;
 
@@ -47,12 +47,12 @@ pub(super) fn merges(settlements: &[Settlement]) -> bool {
 struct Waiting {
     settlements: Vec<Settlement>,
     deadline: Instant,
-    answer: oneshot::Sender<Result<Receipt, Unanswered>>,
+    answer: oneshot::Sender<Result<Receipt, RequestError>>,
 }
 
 /// What waits, and how many envelopes are under way.
 #[derive(Default)]
-pub(crate) struct Merging(Mutex<State>);
+pub(crate) struct Coalescer(Mutex<State>);
 
 #[derive(Default)]
 struct State {
@@ -60,7 +60,7 @@ struct State {
     in_flight: usize,
 }
 
-impl Merging {
+impl Coalescer {
     /// Queues a request; whether someone must be sent to carry the queue away.
     fn push(&self, waiting: Waiting) -> bool {
         let mut state = self.0.lock();
@@ -94,7 +94,7 @@ impl Merging {
         {
             if next.deadline <= now {
                 // Who waited in vain learns that nothing happened.
-                let _ = next.answer.send(Err(Unanswered::NoLeader));
+                let _ = next.answer.send(Err(RequestError::NoLeader));
                 continue;
             }
             // Whoever has gone needs no answer, and without an effect none is missed.
@@ -118,35 +118,35 @@ fn bytes_of(settlement: &Settlement) -> usize {
 
 impl Gateway {
     /// Orders settlements together with whatever else waits.
-    pub(super) async fn merge(&self, settlements: Vec<Settlement>) -> Result<Receipt, Unanswered> {
-        let (_place, Until { last: deadline, .. }) = self.begin()?;
+    pub(super) async fn merge(&self, settlements: Vec<Settlement>) -> Result<Receipt, RequestError> {
+        let (_place, Deadlines { last: deadline, .. }) = self.begin()?;
         let (answer, outcome) = oneshot::channel();
         let waiting = Waiting {
             settlements,
             deadline,
             answer,
         };
-        if self.inner.merging.push(waiting) {
+        if self.inner.coalescer.push(waiting) {
             // A task of its own: whoever asked may go away, the others must not suffer from it. It looks into the
             // queue only when it runs, after all that arrived with this request.
             let gateway = self.clone();
             self.inner
-                .parts
-                .errand("carrier of requests", async move { gateway.carry().await });
+                .supervisor
+                .spawn_once("carrier of requests", async move { gateway.carry().await });
         }
         // Others who travel along may wait longer.
-        let outcome = tokio::time::timeout_at(deadline + LAST_WORD, outcome).await;
+        let outcome = tokio::time::timeout_at(deadline + REPLY_GRACE, outcome).await;
         outcome
             .ok()
             .and_then(Result::ok)
-            .unwrap_or(Err(Unanswered::Unknown))
+            .unwrap_or(Err(RequestError::Unknown))
     }
 
     /// Carries away what waits, envelope by envelope, until nothing does.
     async fn carry(&self) {
-        while let Some(mut taken) = self.inner.merging.take(Instant::now()) {
+        while let Some(mut taken) = self.inner.coalescer.take(Instant::now()) {
             let deadlines = || taken.iter().map(|waiting| waiting.deadline);
-            let until = Until {
+            let until = Deadlines {
                 first: deadlines().min().unwrap_or_else(Instant::now),
                 last: deadlines().max().unwrap_or_else(Instant::now),
             };
@@ -161,8 +161,8 @@ impl Gateway {
             let (action, outcome) = self
                 .deliver_own(Action::Settle { settlements }, None, until)
                 .await;
-            if let (Err(Unanswered::NoLeader), Action::Settle { settlements }) = (&outcome, action) {
-                self.inner.merging.put_back(taken, settlements, &counts);
+            if let (Err(RequestError::NoLeader), Action::Settle { settlements }) = (&outcome, action) {
+                self.inner.coalescer.put_back(taken, settlements, &counts);
                 continue;
             }
             let mut offset = 0;
@@ -253,7 +253,7 @@ mod tests {
 
     const PATIENCE: Duration = Duration::from_secs(60);
 
-    fn waiting(settlements: usize) -> (Waiting, oneshot::Receiver<Result<Receipt, Unanswered>>) {
+    fn waiting(settlements: usize) -> (Waiting, oneshot::Receiver<Result<Receipt, RequestError>>) {
         let (answer, outcome) = oneshot::channel();
         let waiting = Waiting {
             settlements: vec![settlement("a"); settlements],
@@ -265,40 +265,40 @@ mod tests {
 
     #[test]
     fn a_queue_is_carried_in_envelopes_of_bounded_size_by_a_bounded_number() {
-        let merging = Merging::default();
+        let coalescer = Coalescer::default();
         let bearers = (0..100)
             .filter(|_| {
                 let (waiting, outcome) = waiting(SMALL);
                 std::mem::forget(outcome);
-                merging.push(waiting)
+                coalescer.push(waiting)
             })
             .count();
         assert_eq!(bearers, IN_FLIGHT);
         let mut carried = 0;
         let limit = ENVELOPE_BYTES + SMALL * bytes_of(&settlement("a"));
-        while let Some(taken) = merging.take(Instant::now()) {
+        while let Some(taken) = coalescer.take(Instant::now()) {
             let settlements: usize = taken.iter().map(|waiting| waiting.settlements.len()).sum();
             assert!(settlements * bytes_of(&settlement("a")) <= limit);
             carried += taken.len();
         }
         assert_eq!(carried, 100);
         assert!(
-            merging.take(Instant::now()).is_none(),
+            coalescer.take(Instant::now()).is_none(),
             "the second finds nothing to carry"
         );
         assert!(
-            merging.push(waiting(1).0),
+            coalescer.push(waiting(1).0),
             "all have gone home: the next sends for one"
         );
     }
 
     #[test]
     fn who_waited_in_vain_is_told_and_nobody_carries_for_them() {
-        let merging = Merging::default();
+        let coalescer = Coalescer::default();
         let push = || -> (Vec<_>, Vec<_>) {
             let all = (0..=IN_FLIGHT).map(|_| {
                 let (waiting, outcome) = waiting(1);
-                (outcome, merging.push(waiting))
+                (outcome, coalescer.push(waiting))
             });
             all.unzip()
         };
@@ -306,35 +306,35 @@ mod tests {
         assert_eq!(sent_for, [true, true, false]);
         let late = Instant::now() + PATIENCE;
         for _ in 0..IN_FLIGHT {
-            assert!(merging.take(late).is_none());
+            assert!(coalescer.take(late).is_none());
         }
         for mut outcome in outcomes {
             let told = outcome.try_recv();
-            assert!(matches!(told, Ok(Err(Unanswered::NoLeader))), "{told:?}");
+            assert!(matches!(told, Ok(Err(RequestError::NoLeader))), "{told:?}");
         }
         assert_eq!(push().1, sent_for, "all have gone home, and are sent for again");
     }
 
     #[test]
     fn what_is_put_back_is_taken_again_as_it_was() {
-        let merging = Merging::default();
+        let coalescer = Coalescer::default();
         let mut answers = Vec::new();
         for (n, meter) in [(2, "a"), (1, "b"), (3, "c")] {
             let (mut waiting, answer) = waiting(n);
             waiting.settlements = vec![settlement(meter); n];
-            merging.push(waiting);
+            coalescer.push(waiting);
             answers.push(answer);
         }
-        let mut taken = merging.take(Instant::now()).expect("three wait");
+        let mut taken = coalescer.take(Instant::now()).expect("three wait");
         let (late, answer) = waiting(1);
-        merging.push(late);
+        coalescer.push(late);
         answers.push(answer);
         let settlements = taken
             .iter_mut()
             .flat_map(|w| std::mem::take(&mut w.settlements))
             .collect();
-        merging.put_back(taken, settlements, &[2, 1, 3]);
-        let again = merging.take(Instant::now()).expect("all four wait");
+        coalescer.put_back(taken, settlements, &[2, 1, 3]);
+        let again = coalescer.take(Instant::now()).expect("all four wait");
         let meters: Vec<Vec<&str>> = again
             .iter()
             .map(|w| w.settlements.iter().map(|s| s.meter.as_str()).collect())
@@ -347,13 +347,13 @@ mod tests {
 
     #[test]
     fn whoever_has_gone_is_not_carried() {
-        let merging = Merging::default();
+        let coalescer = Coalescer::default();
         let (gone, outcome) = waiting(1);
         drop(outcome);
-        merging.push(gone);
+        coalescer.push(gone);
         let (stays, outcome) = waiting(2);
-        merging.push(stays);
-        let taken = merging.take(Instant::now()).expect("one stays");
+        coalescer.push(stays);
+        let taken = coalescer.take(Instant::now()).expect("one stays");
         assert_eq!(taken.len(), 1);
         assert_eq!(taken[0].settlements.len(), 2);
         drop(outcome);

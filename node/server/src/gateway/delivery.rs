@@ -10,11 +10,11 @@ use ledger::{Action, Envelope, Nonce, Refusal};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use super::batcher::{call_leader, understand};
+use super::batcher::{call_leader, propose_result};
 use super::offer::{NotProposed, Offer};
 use super::peer_protocol::{self, Request, Response};
-use super::{Gateway, Until, membership_check};
-use crate::backend::{Backend as _, Receipt, Unanswered};
+use super::{Deadlines, Gateway, membership_check};
+use crate::backend::{Backend as _, Receipt, RequestError};
 use crate::keys::identity::sign_envelope;
 
 /// Entries that the actors may lag behind before the node takes no more writes.
@@ -33,11 +33,11 @@ impl Gateway {
         &self,
         action: Action,
         nonce: Option<Nonce>,
-        until: Until,
-    ) -> (Action, Result<Receipt, Unanswered>) {
+        until: Deadlines,
+    ) -> (Action, Result<Receipt, RequestError>) {
         match &self.inner.gateway_key {
             Some(key) => self.deliver_with(key, action, nonce, until).await,
-            None => (action, Err(Unanswered::UnsignedRefused)),
+            None => (action, Err(RequestError::UnsignedRefused)),
         }
     }
 
@@ -46,11 +46,11 @@ impl Gateway {
         key: &SigningKey,
         mut action: Action,
         nonce: Option<Nonce>,
-        until: Until,
-    ) -> (Action, Result<Receipt, Unanswered>) {
+        until: Deadlines,
+    ) -> (Action, Result<Receipt, RequestError>) {
         let is_keyed = nonce.is_some();
         let nonce = nonce.unwrap_or_else(|| self.inner.entropy.nonce());
-        let mut now = self.look().await.now();
+        let mut now = self.read_ledger().await.now();
         loop {
             let not_after = now.plus(LIFETIME_MS);
             let envelope = sign_envelope(key, self.inner.cluster, nonce, not_after, action);
@@ -75,18 +75,22 @@ impl Gateway {
         &self,
         action: Action,
         nonce: Option<Nonce>,
-    ) -> Result<Receipt, Unanswered> {
+    ) -> Result<Receipt, RequestError> {
         let (_place, until) = self.begin()?;
         // How long a client's key is remembered is counted from the time that this node knows.
-        if nonce.is_some() && !self.inner.fresh.holds(self.look().await.now()) {
+        if nonce.is_some() && !self.inner.freshness.holds(self.read_ledger().await.now()) {
             let caught_up = tokio::time::timeout_at(until.first, self.barrier()).await;
-            caught_up.unwrap_or(Err(Unanswered::NoLeader))?;
+            caught_up.unwrap_or(Err(RequestError::NoLeader))?;
         }
         self.deliver_own(action, nonce, until).await.1
     }
 
     /// Offers an envelope until it is applied here or nobody waits for it any more.
-    pub(super) async fn deliver(&self, envelope: &Envelope, until: Until) -> Result<Receipt, Unanswered> {
+    pub(super) async fn deliver(
+        &self,
+        envelope: &Envelope,
+        until: Deadlines,
+    ) -> Result<Receipt, RequestError> {
         let inner = &*self.inner;
         if inner.alarms.raised() {
             let reason = inner
@@ -95,15 +99,15 @@ impl Gateway {
                 .first()
                 .map(|alarm| alarm.message.clone())
                 .unwrap_or_default();
-            return Err(Unanswered::Alarmed { reason });
+            return Err(RequestError::Alarmed { reason });
         }
         if inner.backlog.messages() > BACKLOG_LIMIT {
-            return Err(Unanswered::Busy {
+            return Err(RequestError::Busy {
                 retry_after: Duration::from_secs(1),
             });
         }
         let until = match membership_check::is_change(&envelope.action) {
-            true => Until::one(until.last.max(Instant::now() + membership_check::PATIENCE)),
+            true => Deadlines::one(until.last.max(Instant::now() + membership_check::PATIENCE)),
             false => until,
         };
         let _room = self.room_for_archived(&envelope.action, until).await?;
@@ -116,22 +120,24 @@ impl Gateway {
             let offer = self.send(envelope, bytes.clone());
             let why = tokio::select! {
                 biased;
-                receipt = &mut waiter.receipt => return receipt.map_err(|_| Unanswered::Unknown),
+                receipt = &mut waiter.receipt => return receipt.map_err(|_| RequestError::Unknown),
                 offered = offer => offered.err(),
-                () = tokio::time::sleep_until(until.last) => return Err(Unanswered::Unknown),
+                () = tokio::time::sleep_until(until.last) => return Err(RequestError::Unknown),
             };
             // An offer that was cut off by the deadline may be under way; so may one that is not answered.
             match why {
                 // Committed. It is applied here as soon as this node hears so.
                 None => {
                     let receipt = tokio::time::timeout_at(until.last, &mut waiter.receipt).await;
-                    return receipt.ok().and_then(Result::ok).ok_or(Unanswered::Unknown);
+                    return receipt.ok().and_then(Result::ok).ok_or(RequestError::Unknown);
                 }
-                Some(NotProposed::TooLarge) if !uncertain => return Err(Unanswered::TooLarge),
-                Some(NotProposed::Stopping) if !uncertain => return Err(Unanswered::Stopping),
-                Some(NotProposed::Refused(why)) if !uncertain => return Err(Unanswered::ChangeRefused(why)),
+                Some(NotProposed::TooLarge) if !uncertain => return Err(RequestError::TooLarge),
+                Some(NotProposed::Stopping) if !uncertain => return Err(RequestError::Stopping),
+                Some(NotProposed::Refused(why)) if !uncertain => {
+                    return Err(RequestError::ChangeRefused(why));
+                }
                 Some(NotProposed::TooLarge | NotProposed::Stopping | NotProposed::Refused(_)) => {
-                    return Err(Unanswered::Unknown);
+                    return Err(RequestError::Unknown);
                 }
                 Some(NotProposed::Unknown) => uncertain = true,
                 Some(NotProposed::NoLeader | NotProposed::Busy) => {}
@@ -141,9 +147,9 @@ impl Gateway {
             let leader = status.borrow_and_update().leader;
             tokio::select! {
                 biased;
-                receipt = &mut waiter.receipt => return receipt.map_err(|_| Unanswered::Unknown),
+                receipt = &mut waiter.receipt => return receipt.map_err(|_| RequestError::Unknown),
                 () = tokio::time::sleep_until(if uncertain { until.last } else { until.first }) => {
-                    return Err(if uncertain { Unanswered::Unknown } else { Unanswered::NoLeader });
+                    return Err(if uncertain { RequestError::Unknown } else { RequestError::NoLeader });
                 }
                 _ = status.wait_for(|status| status.leader != leader) => {}
                 () = tokio::time::sleep(pause) => {}
@@ -153,12 +159,12 @@ impl Gateway {
     }
 
     /// A scheduler's action: signed by the gateway, offered until applied.
-    pub(crate) async fn act(&self, action: Action, nonce: Nonce) -> Result<Receipt, Unanswered> {
+    pub(crate) async fn act(&self, action: Action, nonce: Nonce) -> Result<Receipt, RequestError> {
         self.deliver_alone(action, Some(nonce)).await
     }
 
     /// What a node says of itself: signed with its own key, offered until applied.
-    pub(crate) async fn act_as_node(&self, action: Action) -> Result<Receipt, Unanswered> {
+    pub(crate) async fn act_as_node(&self, action: Action) -> Result<Receipt, RequestError> {
         let (_place, until) = self.begin()?;
         let delivered = self.deliver_with(&self.inner.node_key, action, None, until);
         delivered.await.1
@@ -204,7 +210,7 @@ impl Gateway {
         let request = peer_protocol::encode(&Request::ChangeMembers(bytes.clone()));
         let called = call_leader(replica, leader, request).await;
         if called.as_deref().ok().and_then(peer_protocol::decode) != Some(Response::Malformed) {
-            return understand(called);
+            return propose_result(called);
         }
         // The leader runs an older build.
         self.barrier().await.map_err(|_| NotProposed::NoLeader)?;

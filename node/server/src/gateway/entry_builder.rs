@@ -6,7 +6,7 @@ use ledger::{Envelope, Timestamp};
 
 /// What an entry carries, as the ledger's `Body` numbers it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Parts {
+pub(crate) enum BodyKind {
     /// `ledger::Body::Envelopes`.
     Envelopes = 1,
     /// `ledger::Body::Attestations`.
@@ -14,13 +14,13 @@ pub(crate) enum Parts {
 }
 
 /// The canonical bytes of the entry that has these parts; the same as if it had been encoded as a whole.
-pub(crate) fn entry(at: Timestamp, kind: Parts, parts: &[Bytes]) -> Bytes {
+pub(crate) fn entry(at: Timestamp, kind: BodyKind, parts: &[Bytes]) -> Bytes {
     let version = match kind {
-        Parts::Envelopes => parts
+        BodyKind::Envelopes => parts
             .iter()
             .map(|part| Envelope::version(part))
             .fold(VERSION, u8::max),
-        Parts::Attestations => VERSION,
+        BodyKind::Attestations => VERSION,
     };
     let length = parts.iter().map(Bytes::len).sum::<usize>();
     let mut bytes = BytesMut::with_capacity(1 + 8 + 1 + 4 + length);
@@ -70,7 +70,7 @@ mod tests {
             at,
             body: Body::Envelopes { envelopes },
         };
-        assert_eq!(entry(at, Parts::Envelopes, &parts), whole.encode());
+        assert_eq!(entry(at, BodyKind::Envelopes, &parts), whole.encode());
         let parts = [Bytes::from(attestation.to_bytes())];
         let whole = Entry {
             at,
@@ -78,6 +78,6 @@ mod tests {
                 attestations: vec![attestation],
             },
         };
-        assert_eq!(entry(at, Parts::Attestations, &parts), whole.encode());
+        assert_eq!(entry(at, BodyKind::Attestations, &parts), whole.encode());
     }
 }

@@ -16,9 +16,9 @@ const LAG: Duration = Duration::from_secs(60);
 
 /// The last moment at which this node had everything, and the ledger's time then.
 #[derive(Debug, Default)]
-pub(crate) struct Fresh(Mutex<Option<(Instant, Timestamp)>>);
+pub(crate) struct Freshness(Mutex<Option<(Instant, Timestamp)>>);
 
-impl Fresh {
+impl Freshness {
     /// Everything that was committed is applied here, and this is the ledger's time.
     pub(super) fn renew(&self, now: Timestamp) {
         *self.0.lock() = Some((Instant::now(), now));
@@ -41,7 +41,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_ledger_whose_time_stands_still_is_behind() {
-        let fresh = Fresh::default();
+        let fresh = Freshness::default();
         let at = |seconds: u64| Timestamp::ZERO.plus(1_000 * seconds);
         assert!(!fresh.holds(at(500)), "nobody knows");
         fresh.renew(at(500));

@@ -18,7 +18,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 
 /// What the rounds of readers have shown. Clones are the same.
 #[derive(Clone, Debug)]
-pub(crate) struct Majority(Arc<Mutex<Shown>>);
+pub(crate) struct MajorityMonitor(Arc<Mutex<Shown>>);
 
 #[derive(Debug)]
 struct Shown {
@@ -30,15 +30,15 @@ struct Shown {
     silent_for: Option<Duration>,
 }
 
-impl Majority {
+impl MajorityMonitor {
     /// A node starts: it is given as long as any.
-    pub(crate) fn new() -> Majority {
+    pub(crate) fn new() -> MajorityMonitor {
         let shown = Shown {
             answered: Instant::now(),
             committed: None,
             silent_for: None,
         };
-        Majority(Arc::new(Mutex::new(shown)))
+        MajorityMonitor(Arc::new(Mutex::new(shown)))
     }
 
     /// A read point was given that was asked for then.
@@ -69,7 +69,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_majority_that_is_silent_for_seconds_is_gone_until_it_answers() {
-        let majority = Majority::new();
+        let majority = MajorityMonitor::new();
         let mut shown = Vec::new();
         for _ in 0..3 {
             tokio::time::advance(PATIENCE / 2).await;

@@ -8,7 +8,7 @@
 //!
 //! What always holds: an answer leaves only after the entry was applied on this node. An envelope whose fate is
 //! not certain is offered again, to whoever leads then, until the client's patience ends; the ledger's nonces
-//! make that safe. [`Unanswered`] other than `Unknown` promises that nothing happened and nothing will.
+//! make that safe. [`RequestError`] other than `Unknown` promises that nothing happened and nothing will.
 //!
 //! Absent on purpose: knowledge of what actions mean.
 
@@ -41,44 +41,47 @@ use raft::{Disk, Replica};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::Instant;
 
-pub use crate::backend::{Backend, NodeStatus, Receipt, Unanswered};
+pub use crate::backend::{Backend, NodeStatus, Receipt, RequestError};
 pub use crate::keys::identity::sign_envelope;
-pub(crate) use admin_commands::Given;
-pub(crate) use archive_budget::SHARES;
+pub(crate) use admin_commands::SeenCommands;
+pub(crate) use archive_budget::ARCHIVE_SHARES;
 pub(crate) use batcher::Batcher;
-pub(crate) use coalescer::Merging;
-pub(crate) use freshness::Fresh;
-pub(crate) use majority_monitor::Majority;
+pub(crate) use coalescer::Coalescer;
+pub(crate) use freshness::Freshness;
+pub(crate) use majority_monitor::MajorityMonitor;
 pub(crate) use membership_check::{has_majority, roll_call};
 pub(crate) use offer::Offer;
-pub(crate) use peer_prober::Survey;
-pub(crate) use peer_service::Peers;
+pub(crate) use peer_prober::PeerProber;
+pub(crate) use peer_service::PeerService;
 pub(crate) use read_barrier::start_barrier;
 
 use crate::archive::Archive;
-use crate::backend::waiters::{Place, Waiters};
+use crate::backend::waiters::{Slot, Waiters};
 use crate::base::seams::Entropy;
-use crate::fault_injection::Parent;
-use crate::keys::last_signed::Own;
+use crate::fault_injection::ParentChannel;
+use crate::keys::last_signed::SignedRange;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
 use crate::runtime::notices::Notices;
-use crate::runtime::status::{self, Board};
-use crate::runtime::supervisor::Parts;
+use crate::runtime::status::{self, StatusCell};
+use crate::runtime::supervisor::Supervisor;
+
+#[doc(hidden)]
+pub use crate::compat::backend_names::*;
 
 /// Until when requests that travel together wait.
 #[derive(Clone, Copy, Debug)]
-struct Until {
+struct Deadlines {
     /// When the first of them has waited long enough. If nothing has come of them by then, and nothing will, that is said.
     first: Instant,
     /// When nobody waits any more.
     last: Instant,
 }
 
-impl Until {
+impl Deadlines {
     fn one(deadline: Instant) -> Self {
-        Until {
+        Deadlines {
             first: deadline,
             last: deadline,
         }
@@ -95,27 +98,27 @@ pub struct Gateway {
 pub(crate) struct Inner {
     pub(crate) replica: Replica,
     pub(crate) ledger: Arc<RwLock<Ledger>>,
-    pub(crate) board: Board,
+    pub(crate) status_cell: StatusCell,
     pub(crate) events: Events,
-    pub(crate) parent: OnceLock<Parent>,
+    pub(crate) parent: OnceLock<ParentChannel>,
     pub(crate) archive: Arc<Archive>,
     /// Room for archived epochs that requests under way bring back ([`archived`]).
     pub(crate) archived: Semaphore,
     pub(crate) cluster: ClusterId,
     /// Checks membership changes on the leader, and holds the survey of the members.
-    pub(crate) peers: Arc<Peers>,
+    pub(crate) peers: Arc<PeerService>,
     pub(crate) node_key: SigningKey,
     /// Signs what the scheduler proposes, and unsigned requests; absent if the cluster doesn't know this gateway.
     pub(crate) gateway_key: Option<SigningKey>,
     /// Whether clients may leave the signing to this node.
     pub(crate) signs_for_all: bool,
     /// Up to when this node is known not to have been behind.
-    pub(crate) fresh: Fresh,
+    pub(crate) freshness: Freshness,
     /// Whether a majority answers this node.
-    pub(crate) majority: Majority,
-    pub(crate) parts: Parts,
+    pub(crate) majority: MajorityMonitor,
+    pub(crate) supervisor: Supervisor,
     pub(crate) waiters: Arc<Waiters>,
-    pub(crate) merging: Merging,
+    pub(crate) coalescer: Coalescer,
     pub(crate) offers: mpsc::Sender<Offer>,
     pub(crate) readers: mpsc::Sender<read_barrier::Reader>,
     pub(crate) entropy: Arc<dyn Entropy>,
@@ -125,13 +128,13 @@ pub(crate) struct Inner {
     pub(crate) notices: Notices,
     pub(crate) lineage: Lineage,
     /// The blocks that this node computed and signed.
-    pub(crate) signed: watch::Receiver<Option<Own>>,
+    pub(crate) signed: watch::Receiver<Option<SignedRange>>,
     /// Entries applied but not yet worked off by the actors.
     pub(crate) backlog: Arc<Backlog>,
     /// See [`NodeStatus::ready_at`].
     pub(crate) ready_at: watch::Sender<Option<u64>>,
     /// Orders that admins have given this process.
-    pub(crate) given: Given,
+    pub(crate) seen_commands: SeenCommands,
     /// How long a client waits.
     pub(crate) patience: Duration,
 }
@@ -144,34 +147,34 @@ impl Gateway {
     }
 
     /// Lets the one who started this node break it on purpose.
-    pub fn let_break(&self, parent: Parent) {
+    pub fn enable_fault_injection(&self, parent: ParentChannel) {
         // It has one parent.
         let _ = self.inner.parent.set(parent);
     }
 
-    pub(crate) async fn look(&self) -> RwLockReadGuard<'_, Ledger> {
-        status::look(&self.inner.ledger).await
+    pub(crate) async fn read_ledger(&self) -> RwLockReadGuard<'_, Ledger> {
+        status::read_async(&self.inner.ledger).await
     }
 
     /// A removed node gets no more entries: it would show old data, and never learn the outcome of a write.
-    fn check_member(&self) -> Result<(), Unanswered> {
-        match self.survey().is_removed() {
-            true => Err(Unanswered::Removed),
+    fn check_member(&self) -> Result<(), RequestError> {
+        match self.prober().is_removed() {
+            true => Err(RequestError::Removed),
             false => Ok(()),
         }
     }
 
-    pub(crate) fn survey(&self) -> &Survey {
-        &self.inner.peers.survey
+    pub(crate) fn prober(&self) -> &PeerProber {
+        &self.inner.peers.prober
     }
 
     /// A place among the requests under way, and when the client's patience ends.
-    fn begin(&self) -> Result<(Place, Until), Unanswered> {
+    fn begin(&self) -> Result<(Slot, Deadlines), RequestError> {
         self.check_member()?;
-        let place = self.inner.waiters.place().ok_or(Unanswered::Busy {
+        let place = self.inner.waiters.place().ok_or(RequestError::Busy {
             retry_after: Duration::from_secs(1),
         })?;
-        Ok((place, Until::one(Instant::now() + self.inner.patience)))
+        Ok((place, Deadlines::one(Instant::now() + self.inner.patience)))
     }
 
     /// The replica underneath, for membership and shutdown.
@@ -194,6 +197,6 @@ impl Gateway {
 
     /// Whether the node ends.
     pub(crate) fn is_stopping(&self) -> bool {
-        *self.inner.parts.stopping().borrow() || self.inner.replica.status().role == raft::Role::Stopped
+        *self.inner.supervisor.stopping().borrow() || self.inner.replica.status().role == raft::Role::Stopped
     }
 }

@@ -17,11 +17,11 @@ use raft::{CallError, Disk, Replica, Status};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::peer_protocol::{self, Report, Request, Response};
-use super::timestamp::{Clocks, Course, majority_time, millis};
+use super::timestamp::{Clocks, TimePolicy, majority_time, millis};
 use crate::backend::{Health, Registry};
 use crate::base::config::Sealing;
 use crate::base::seams::Clock;
-use crate::runtime::status::{Board, Counted};
+use crate::runtime::status::{CachedCount, StatusCell};
 
 /// How often a member is probed.
 const EVERY: Duration = Duration::from_secs(1);
@@ -35,13 +35,13 @@ const UPGRADED: &str = "upgraded/entries-3";
 const UPGRADED_DIR: &str = "upgraded";
 
 /// What the probes of one node have shown.
-pub(crate) struct Survey {
+pub(crate) struct PeerProber {
     node: NodeId,
     clock: Arc<dyn Clock>,
     ledger: Arc<RwLock<Ledger>>,
-    board: Board,
+    status_cell: StatusCell,
     sealing: Sealing,
-    registry: Counted<Arc<Registry>>,
+    registry: CachedCount<Arc<Registry>>,
     state: Mutex<State>,
 }
 
@@ -83,21 +83,21 @@ impl State {
     }
 }
 
-impl Survey {
+impl PeerProber {
     pub(crate) fn new(
         node: NodeId,
         clock: Arc<dyn Clock>,
         ledger: Arc<RwLock<Ledger>>,
-        board: Board,
+        status_cell: StatusCell,
         sealing: Sealing,
-    ) -> Arc<Survey> {
-        Arc::new(Survey {
+    ) -> Arc<PeerProber> {
+        Arc::new(PeerProber {
             node,
             clock,
             ledger,
-            board,
+            status_cell,
             sealing,
-            registry: Counted::default(),
+            registry: CachedCount::default(),
             state: Mutex::default(),
         })
     }
@@ -233,13 +233,13 @@ impl Survey {
     }
 
     /// How this node, as the leader, would move on the time of a ledger that stands at `now`.
-    pub(super) fn course(&self, now: Timestamp) -> Course {
-        self.clocks().course(now)
+    pub(super) fn policy(&self, now: Timestamp) -> TimePolicy {
+        self.clocks().policy(now)
     }
 
     /// Whether this node, as the leader, may serve clients at its ledger's present time.
     pub(super) fn is_on_time(&self) -> bool {
-        self.course(self.board.look().now).serves()
+        self.policy(self.status_cell.get().now).serves()
     }
 
     pub(super) fn is_removed(&self) -> bool {
@@ -253,7 +253,7 @@ impl Survey {
     }
 
     pub(super) fn health(&self) -> Health {
-        let (clocks, ledger, registry) = (self.clocks(), self.board.look(), self.registry());
+        let (clocks, ledger, registry) = (self.clocks(), self.status_cell.get(), self.registry());
         let minus = |a: Timestamp, b: Timestamp| a.get().cast_signed() - b.get().cast_signed();
         let state = self.state.lock();
         Health {
@@ -300,15 +300,15 @@ mod tests {
     }
 
     /// Node 1 of three, whose clock shows day 9.
-    fn survey() -> Arc<Survey> {
+    fn prober() -> Arc<PeerProber> {
         let clock = Arc::new(Stopped(9 * DAY));
-        let survey = Survey::new(1, clock, Arc::default(), Board::new(), Sealing::default());
-        survey.set_members(&Status {
+        let prober = PeerProber::new(1, clock, Arc::default(), StatusCell::new(), Sealing::default());
+        prober.set_members(&Status {
             voters: vec![[1, 2, 3].into()],
             addrs: (1..=3).map(|node| (node, PeerAddr(String::new()))).collect(),
             ..Status::default()
         });
-        survey
+        prober
     }
 
     fn report(clock_ms: u64, asker_removed: bool) -> Option<Report> {
@@ -321,32 +321,36 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn time_jumps_only_once_no_member_runs_an_older_build() {
-        let (survey, at) = (survey(), |ms| Timestamp::ZERO.plus(ms));
-        assert_eq!(survey.course(at(0)), Course::Wait);
-        survey.note(2, Ok(None));
-        assert_eq!(survey.course(at(0)), Course::Creep(at(9 * DAY)));
-        survey.note(2, Ok(report(DAY, false)));
-        assert_eq!(survey.course(at(0)), Course::Creep(at(DAY)), "node 3 is unknown");
-        survey.note(3, Ok(None));
-        assert!(!survey.notice_upgrade());
-        assert_eq!(survey.health().jump_blocked_by, [3]);
-        survey.note(3, Ok(report(DAY, false)));
-        assert!(survey.notice_upgrade() && !survey.notice_upgrade());
+        let (prober, at) = (prober(), |ms| Timestamp::ZERO.plus(ms));
+        assert_eq!(prober.policy(at(0)), TimePolicy::Wait);
+        prober.note(2, Ok(None));
+        assert_eq!(prober.policy(at(0)), TimePolicy::Creep(at(9 * DAY)));
+        prober.note(2, Ok(report(DAY, false)));
+        assert_eq!(
+            prober.policy(at(0)),
+            TimePolicy::Creep(at(DAY)),
+            "node 3 is unknown"
+        );
+        prober.note(3, Ok(None));
+        assert!(!prober.notice_upgrade());
+        assert_eq!(prober.health().jump_blocked_by, [3]);
+        prober.note(3, Ok(report(DAY, false)));
+        assert!(prober.notice_upgrade() && !prober.notice_upgrade());
         tokio::time::advance(VALID).await;
-        assert_eq!(survey.course(at(0)), Course::Jump(at(DAY + 5_000)));
+        assert_eq!(prober.policy(at(0)), TimePolicy::Jump(at(DAY + 5_000)));
         tokio::time::advance(EVERY).await;
-        assert_eq!(survey.course(at(0)), Course::Wait, "the readings are too old");
+        assert_eq!(prober.policy(at(0)), TimePolicy::Wait, "the readings are too old");
     }
 
     #[tokio::test]
     async fn one_member_cannot_declare_a_node_removed_against_another() {
-        let survey = survey();
-        survey.note(2, Ok(report(DAY, true)));
-        survey.note(3, Ok(report(DAY, false)));
-        survey.notice_removal();
-        assert!(!survey.is_removed());
-        survey.note(3, Ok(report(DAY, true)));
-        survey.notice_removal();
-        assert!(survey.is_removed());
+        let prober = prober();
+        prober.note(2, Ok(report(DAY, true)));
+        prober.note(3, Ok(report(DAY, false)));
+        prober.notice_removal();
+        assert!(!prober.is_removed());
+        prober.note(3, Ok(report(DAY, true)));
+        prober.notice_removal();
+        assert!(prober.is_removed());
     }
 }

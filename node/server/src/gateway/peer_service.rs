@@ -14,18 +14,18 @@ use raft::{BoxFuture, ReadError, Replica, Service};
 use tokio::sync::{Mutex, mpsc, oneshot};
 
 use super::offer::{NotProposed, Offer};
-use super::peer_prober::Survey;
+use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
 use super::{archive_budget, membership_check};
 use crate::runtime::status;
 
 /// The service behind the peers' port.
-pub(crate) struct Peers {
+pub(crate) struct PeerService {
     offers: mpsc::Sender<Offer>,
     ledger: Arc<RwLock<Ledger>>,
     /// Known only after the replica, which serves this, has started.
     replica: Arc<OnceLock<Replica>>,
-    pub(crate) survey: Arc<Survey>,
+    pub(crate) prober: Arc<PeerProber>,
     /// Held from the check of a membership change until it is applied: two may each be harmless, and together stop the cluster.
     changing: Mutex<()>,
 }
@@ -38,19 +38,19 @@ enum Intake {
     LeaveOut,
 }
 
-impl Peers {
+impl PeerService {
     /// A service that offers to the batcher and, once `replica` is set, gives read points.
     pub(crate) fn new(
         offers: mpsc::Sender<Offer>,
         ledger: Arc<RwLock<Ledger>>,
         replica: Arc<OnceLock<Replica>>,
-        survey: Arc<Survey>,
+        prober: Arc<PeerProber>,
     ) -> Self {
-        Peers {
+        PeerService {
             offers,
             ledger,
             replica,
-            survey,
+            prober,
             changing: Mutex::new(()),
         }
     }
@@ -144,7 +144,7 @@ impl Peers {
         let Some(replica) = self.replica.get() else {
             return Response::NotLeader;
         };
-        if !self.survey.is_on_time() {
+        if !self.prober.is_on_time() {
             return Response::NotLeader;
         }
         match replica.read_barrier().await {
@@ -167,11 +167,11 @@ fn respond(outcome: Result<(), NotProposed>) -> Response {
     }
 }
 
-impl Service for Peers {
+impl Service for PeerService {
     fn serve(&self, from: u64, request: Bytes) -> BoxFuture<'_, Bytes> {
         Box::pin(async move {
             let response = match peer_protocol::decode(&request) {
-                Some(request) if request == Request::PROBE => Response::Report(self.survey.report(from)),
+                Some(request) if request == Request::PROBE => Response::Report(self.prober.report(from)),
                 Some(Request::ChangeMembers(bytes)) => match self.intake(&bytes) {
                     Some(Intake::Check(envelope)) => respond(self.change_members(&envelope).await),
                     _ => Response::Malformed,
@@ -206,13 +206,19 @@ mod tests {
     use crate::base::config::Sealing;
     use crate::base::seams::SystemClock;
     use crate::gateway::sign_envelope;
-    use crate::runtime::status::Board;
+    use crate::runtime::status::StatusCell;
     use crate::testing::{genesis, key};
 
-    fn peers(offers: mpsc::Sender<Offer>, ledger: Ledger) -> Peers {
+    fn peers(offers: mpsc::Sender<Offer>, ledger: Ledger) -> PeerService {
         let (ledger, clock) = (Arc::new(RwLock::new(ledger)), Arc::new(SystemClock));
-        let survey = Survey::new(1, clock, Arc::clone(&ledger), Board::new(), Sealing::default());
-        Peers::new(offers, ledger, Arc::default(), survey)
+        let prober = PeerProber::new(
+            1,
+            clock,
+            Arc::clone(&ledger),
+            StatusCell::new(),
+            Sealing::default(),
+        );
+        PeerService::new(offers, ledger, Arc::default(), prober)
     }
 
     fn epoch(n: u64) -> Epoch {
@@ -265,7 +271,7 @@ mod tests {
         let attestations = vec![attestation];
         apply(2, Body::Attestations { attestations });
         for n in [1, 2] {
-            let mut lent = ledger.share(epoch(n)).expect("it can be frozen").survey();
+            let mut lent = ledger.share(epoch(n)).expect("it can be frozen").prober();
             ledger.add_leaves(&mut lent);
             let file = ArchiveFile {
                 name: n.to_string(),

@@ -11,25 +11,25 @@ use raft::{ReadError, Replica};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-use super::majority_monitor::{self, Majority};
-use super::peer_prober::Survey;
+use super::majority_monitor::{self, MajorityMonitor};
+use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
-use super::{Gateway, Unanswered};
-use crate::runtime::supervisor::Parts;
+use super::{Gateway, RequestError};
+use crate::runtime::supervisor::Supervisor;
 
 /// Before a round that failed is followed by another, unless something changes.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// A reader that waits for a read point.
-pub(crate) type Reader = oneshot::Sender<Result<u64, Unanswered>>;
+pub(crate) type Reader = oneshot::Sender<Result<u64, RequestError>>;
 
 /// Runs rounds until no one can ask any more. Each asks this node if it leads, else its leader; one that fails is followed by the next, and
 /// who has waited for `patience` by then is told that there is no leader.
 async fn run(
     mut readers: mpsc::Receiver<Reader>,
     replica: Replica,
-    majority: Majority,
-    survey: Arc<Survey>,
+    majority: MajorityMonitor,
+    prober: Arc<PeerProber>,
     patience: Duration,
 ) {
     let mut status = replica.watch_status();
@@ -47,7 +47,7 @@ async fn run(
         let leader = status.borrow_and_update().leader;
         let answer = match leader {
             // A read point must cover the jump after an outage, or nodes would be ready at a time long past.
-            Some(leader) if leader == replica.status().id => match survey.is_on_time() {
+            Some(leader) if leader == replica.status().id => match prober.is_on_time() {
                 true => local(&replica, patience).await,
                 false => Err(Retry::WhenChanged),
             },
@@ -66,10 +66,10 @@ async fn run(
                 let changed = tokio::time::timeout(PAUSE.min(patience), status.changed()).await;
                 match changed {
                     // A replica that has stopped changes no more, and would be asked again without any pause.
-                    Ok(Err(_)) => Err(Unanswered::Stopping),
+                    Ok(Err(_)) => Err(RequestError::Stopping),
                     _ => {
                         for (_, reader) in waiting.extract_if(.., |(since, _)| since.elapsed() >= patience) {
-                            let _ = reader.send(Err(Unanswered::NoLeader));
+                            let _ = reader.send(Err(RequestError::NoLeader));
                         }
                         continue;
                     }
@@ -84,13 +84,13 @@ async fn run(
 
 enum Retry {
     WhenChanged,
-    Never(Unanswered),
+    Never(RequestError),
 }
 
 async fn local(replica: &Replica, left: Duration) -> Result<u64, Retry> {
     match tokio::time::timeout(left, replica.read_barrier()).await {
         Ok(Ok(index)) => Ok(index),
-        Ok(Err(ReadError::Stopped)) => Err(Retry::Never(Unanswered::Stopping)),
+        Ok(Err(ReadError::Stopped)) => Err(Retry::Never(RequestError::Stopping)),
         Ok(Err(ReadError::NotLeader { .. } | ReadError::NoQuorum)) | Err(_) => Err(Retry::WhenChanged),
     }
 }
@@ -106,21 +106,21 @@ async fn remote(replica: &Replica, leader: NodeId, left: Duration) -> Result<u64
             Some(Response::ReadPoint(index)) => Ok(index),
             _ => Err(Retry::WhenChanged),
         },
-        Err(raft::CallError::Stopped) => Err(Retry::Never(Unanswered::Stopping)),
+        Err(raft::CallError::Stopped) => Err(Retry::Never(RequestError::Stopping)),
         Err(_) => Err(Retry::WhenChanged),
     }
 }
 
 /// Starts the task that answers readers; returns where to ask.
 pub(crate) fn start_barrier(
-    parts: &Parts,
+    supervisor: &Supervisor,
     replica: Replica,
-    majority: Majority,
-    survey: Arc<Survey>,
+    majority: MajorityMonitor,
+    prober: Arc<PeerProber>,
     patience: Duration,
 ) -> mpsc::Sender<Reader> {
     let (readers, queue) = mpsc::channel(1024);
-    parts.run("barrier", run(queue, replica, majority, survey, patience));
+    supervisor.spawn("barrier", run(queue, replica, majority, prober, patience));
     readers
 }
 
@@ -135,7 +135,7 @@ impl Gateway {
                     self.inner.ready_at.send_if_modified(first);
                     majority_monitor::EVERY
                 }
-                Err(Unanswered::Stopping) => return,
+                Err(RequestError::Stopping) => return,
                 // The round itself waited; the next one may find a leader.
                 Err(_) => Duration::from_millis(50),
             };
@@ -144,27 +144,27 @@ impl Gateway {
     }
 
     /// Waits until all is applied here that was committed when the node started.
-    pub(crate) async fn wait_ready(&self) -> Result<(), Unanswered> {
+    pub(crate) async fn wait_ready(&self) -> Result<(), RequestError> {
         let index = match self.inner.ready_at.subscribe().wait_for(Option::is_some).await {
             Ok(index) => index.unwrap_or(0),
-            Err(_) => return Err(Unanswered::Stopping),
+            Err(_) => return Err(RequestError::Stopping),
         };
         loop {
             match self.inner.replica.wait_applied(index, self.inner.patience).await {
                 Ok(()) => return Ok(()),
-                Err(raft::WaitError::Stopped) => return Err(Unanswered::Stopping),
+                Err(raft::WaitError::Stopped) => return Err(RequestError::Stopping),
                 Err(raft::WaitError::Deadline) => {}
             }
         }
     }
 
-    pub(super) async fn read_point(&self) -> Result<u64, Unanswered> {
+    pub(super) async fn read_point(&self) -> Result<u64, RequestError> {
         let (reader, point) = oneshot::channel();
         self.inner
             .readers
             .send(reader)
             .await
-            .map_err(|_| Unanswered::Stopping)?;
-        point.await.map_err(|_| Unanswered::Stopping)?
+            .map_err(|_| RequestError::Stopping)?;
+        point.await.map_err(|_| RequestError::Stopping)?
     }
 }

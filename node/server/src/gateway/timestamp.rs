@@ -40,7 +40,7 @@ pub(super) struct Clocks {
 
 /// How the leader moves the ledger's time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Course {
+pub(super) enum TimePolicy {
     /// Stamp entries with this time.
     Follow(Timestamp),
     /// Approach this time at double speed.
@@ -53,38 +53,38 @@ pub(super) enum Course {
 
 impl Clocks {
     /// The course for a ledger whose time is `now`.
-    pub(super) fn course(self, now: Timestamp) -> Course {
+    pub(super) fn policy(self, now: Timestamp) -> TimePolicy {
         let is_near = |time| time <= now.plus(STEP_MS);
         match self.majority {
-            Some(time) if is_near(time) => Course::Follow(time),
-            Some(time) if self.may_jump => Course::Jump(time),
-            Some(time) => Course::Creep(time),
-            None if self.majority_answers => Course::Creep(self.own),
-            None if is_near(self.own) => Course::Follow(now),
-            None => Course::Wait,
+            Some(time) if is_near(time) => TimePolicy::Follow(time),
+            Some(time) if self.may_jump => TimePolicy::Jump(time),
+            Some(time) => TimePolicy::Creep(time),
+            None if self.majority_answers => TimePolicy::Creep(self.own),
+            None if is_near(self.own) => TimePolicy::Follow(now),
+            None => TimePolicy::Wait,
         }
     }
 }
 
-impl Course {
+impl TimePolicy {
     /// Where it leads.
     pub(super) fn target(self) -> Option<Timestamp> {
         match self {
-            Course::Follow(time) | Course::Creep(time) | Course::Jump(time) => Some(time),
-            Course::Wait => None,
+            TimePolicy::Follow(time) | TimePolicy::Creep(time) | TimePolicy::Jump(time) => Some(time),
+            TimePolicy::Wait => None,
         }
     }
 
     /// Whether clients may be served at the ledger's present time.
     pub(super) fn serves(self) -> bool {
-        matches!(self, Course::Follow(_) | Course::Creep(_))
+        matches!(self, TimePolicy::Follow(_) | TimePolicy::Creep(_))
     }
 }
 
 /// Stamps the entries of one leadership.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Stamper {
-    course: Course,
+    policy: TimePolicy,
     reached: Timestamp,
     /// The monotonic moment up to which elapsed time was counted.
     looked: Instant,
@@ -92,29 +92,29 @@ pub(super) struct Stamper {
 
 impl Stamper {
     /// A leadership begins at `moment`, when the ledger's time is `now`.
-    pub(super) fn new(course: Course, now: Timestamp, moment: Instant) -> Self {
+    pub(super) fn new(policy: TimePolicy, now: Timestamp, moment: Instant) -> Self {
         let mut stamper = Stamper {
-            course,
+            policy,
             reached: now,
             looked: moment,
         };
-        stamper.look(course, now, moment);
+        stamper.look(policy, now, moment);
         stamper
     }
 
     /// Takes the course at `moment`, when the ledger's time is `now`.
-    pub(super) fn look(&mut self, course: Course, now: Timestamp, moment: Instant) {
+    pub(super) fn look(&mut self, policy: TimePolicy, now: Timestamp, moment: Instant) {
         // What is left of a millisecond counts at the next look: they may come faster than that.
         let passed = millis(moment.saturating_duration_since(self.looked));
         self.looked += Duration::from_millis(passed);
-        self.course = course;
+        self.policy = policy;
         // A new leader may not have applied yet what others had stamped: it goes on from there.
         let base = self.reached.max(now);
-        let wanted = match course {
-            Course::Follow(time) => time,
-            Course::Creep(time) => time.min(base.plus(passed.saturating_mul(2))),
+        let wanted = match policy {
+            TimePolicy::Follow(time) => time,
+            TimePolicy::Creep(time) => time.min(base.plus(passed.saturating_mul(2))),
             // Only the jump itself may carry the new time, or an entry that overtakes it would expire all nonces.
-            Course::Jump(_) | Course::Wait => now,
+            TimePolicy::Jump(_) | TimePolicy::Wait => now,
         };
         self.reached = wanted.clamp(now, now.plus(STEP_MS));
     }
@@ -125,8 +125,8 @@ impl Stamper {
     }
 
     /// The course at the last look.
-    pub(super) fn course(&self) -> Course {
-        self.course
+    pub(super) fn policy(&self) -> TimePolicy {
+        self.policy
     }
 }
 
@@ -169,46 +169,53 @@ mod tests {
 
     #[test]
     fn a_large_gap_takes_a_jump_if_all_members_read_one() {
-        let course = |own, majority: Option<u64>, majority_answers, may_jump| {
+        let policy = |own, majority: Option<u64>, majority_answers, may_jump| {
             let clocks = Clocks {
                 own: at(own),
                 majority: majority.map(at),
                 majority_answers,
                 may_jump,
             };
-            clocks.course(at(1_000))
+            clocks.policy(at(1_000))
         };
-        assert_eq!(course(DAY, Some(31_000), true, true), Course::Follow(at(31_000)));
-        assert_eq!(course(0, Some(31_001), true, true), Course::Jump(at(31_001)));
-        assert_eq!(course(0, Some(DAY), true, false), Course::Creep(at(DAY)));
-        assert_eq!(course(DAY, None, true, false), Course::Creep(at(DAY)));
-        assert_eq!(course(2_000, None, false, true), Course::Follow(at(1_000)));
-        assert_eq!(course(DAY, None, false, true), Course::Wait);
+        assert_eq!(
+            policy(DAY, Some(31_000), true, true),
+            TimePolicy::Follow(at(31_000))
+        );
+        assert_eq!(policy(0, Some(31_001), true, true), TimePolicy::Jump(at(31_001)));
+        assert_eq!(policy(0, Some(DAY), true, false), TimePolicy::Creep(at(DAY)));
+        assert_eq!(policy(DAY, None, true, false), TimePolicy::Creep(at(DAY)));
+        assert_eq!(policy(2_000, None, false, true), TimePolicy::Follow(at(1_000)));
+        assert_eq!(policy(DAY, None, false, true), TimePolicy::Wait);
     }
 
     #[test]
     fn ordinary_entries_never_carry_a_jump() {
         let start = Instant::now();
-        let mut stamper = Stamper::new(Course::Follow(at(10_400)), at(10_000), start);
+        let mut stamper = Stamper::new(TimePolicy::Follow(at(10_400)), at(10_000), start);
         assert_eq!(stamper.stamp(), at(10_400));
-        let mut stamp = |course, later, now| {
-            stamper.look(course, at(now), start + Duration::from_millis(later));
+        let mut stamp = |policy, later, now| {
+            stamper.look(policy, at(now), start + Duration::from_millis(later));
             stamper.stamp().get()
         };
-        assert_eq!(stamp(Course::Follow(at(3)), 100, 10_400), 10_400, "never back");
-        assert_eq!(stamp(Course::Jump(at(DAY)), 200, 10_400), 10_400);
-        assert_eq!(stamp(Course::Creep(at(DAY)), 300, 10_400), 10_600);
-        assert_eq!(stamp(Course::Creep(at(DAY)), 400, 23_000), 23_200);
+        assert_eq!(
+            stamp(TimePolicy::Follow(at(3)), 100, 10_400),
+            10_400,
+            "never back"
+        );
+        assert_eq!(stamp(TimePolicy::Jump(at(DAY)), 200, 10_400), 10_400);
+        assert_eq!(stamp(TimePolicy::Creep(at(DAY)), 300, 10_400), 10_600);
+        assert_eq!(stamp(TimePolicy::Creep(at(DAY)), 400, 23_000), 23_200);
         // A leader that commits nothing for an hour.
-        assert_eq!(stamp(Course::Creep(at(DAY)), 3_600_000, 23_000), 53_000);
+        assert_eq!(stamp(TimePolicy::Creep(at(DAY)), 3_600_000, 23_000), 53_000);
     }
 
     #[test]
     fn looks_that_come_faster_than_milliseconds_lose_no_time() {
-        let (start, course) = (Instant::now(), Course::Creep(at(DAY)));
-        let mut stamper = Stamper::new(course, at(0), start);
+        let (start, policy) = (Instant::now(), TimePolicy::Creep(at(DAY)));
+        let mut stamper = Stamper::new(policy, at(0), start);
         for micros in (0..=10_000).step_by(300) {
-            stamper.look(course, at(0), start + Duration::from_micros(micros));
+            stamper.look(policy, at(0), start + Duration::from_micros(micros));
         }
         assert_eq!(stamper.stamp(), at(18));
     }

@@ -41,7 +41,7 @@ pub(crate) struct Signed {
 
 /// The blocks that this node verified and signed without a gap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Own {
+pub(crate) struct SignedRange {
     /// The first one's index.
     pub(crate) first: u64,
     /// The last one's, and its header.
@@ -49,10 +49,10 @@ pub(crate) struct Own {
     header: Digest,
 }
 
-impl Own {
+impl SignedRange {
     /// As it was recorded.
-    pub(crate) fn of(signed: &Signed) -> Own {
-        Own {
+    pub(crate) fn of(signed: &Signed) -> SignedRange {
+        SignedRange {
             first: signed.first,
             last: signed.index,
             header: signed.header,
@@ -61,8 +61,8 @@ impl Own {
 
     /// With the next header that was verified. Behind a gap (a snapshot was installed) it begins anew: what lies in it
     /// this node never computed.
-    pub(crate) fn and(before: Option<Own>, header: &Header) -> Own {
-        let next = Own {
+    pub(crate) fn and(before: Option<SignedRange>, header: &Header) -> SignedRange {
+        let next = SignedRange {
             first: header.index,
             last: header.index,
             header: header.digest(),
@@ -70,7 +70,7 @@ impl Own {
         match before {
             // A start computes once more what the log has behind the newest snapshot.
             Some(own) if header.index <= own.last => own,
-            Some(own) if header.previous == own.header => Own {
+            Some(own) if header.previous == own.header => SignedRange {
                 first: own.first,
                 ..next
             },
@@ -90,13 +90,13 @@ impl Own {
 }
 
 /// The record on disk.
-pub(crate) struct Record {
+pub(crate) struct LastSigned {
     file: Arc<dyn DiskFile>,
     sequence: u64,
     last: Option<Signed>,
 }
 
-impl Record {
+impl LastSigned {
     /// Reads the record, or begins an empty one.
     ///
     /// # Errors
@@ -121,7 +121,7 @@ impl Record {
             Some((sequence, signed)) => {
                 // What was read may stand in the page cache only, after a sync that failed. Written and synced
                 // once more, into the other slot, it is durable, or this node doesn't start.
-                let mut record = Record {
+                let mut record = LastSigned {
                     file,
                     sequence,
                     last: None,
@@ -134,7 +134,7 @@ impl Record {
                 io::ErrorKind::InvalidData,
                 format!("{FILE}: neither slot is intact, so it isn't known what this node has signed"),
             )),
-            None => Ok(Record {
+            None => Ok(LastSigned {
                 file,
                 sequence: 0,
                 last: None,
@@ -234,14 +234,14 @@ mod tests {
     async fn the_newest_intact_slot_counts() {
         let dir = tempfile::tempdir().expect("a directory");
         let disk = raft::FileDisk::new(dir.path());
-        let mut record = Record::open(&disk).await.expect("a fresh record");
+        let mut record = LastSigned::open(&disk).await.expect("a fresh record");
         assert_eq!(record.last(), None);
         for index in 1..=3 {
             record.put(signed(index)).await.expect("a write");
         }
         drop(record);
         assert_eq!(
-            Record::open(&disk).await.expect("it reopens").last(),
+            LastSigned::open(&disk).await.expect("it reopens").last(),
             Some(signed(3))
         );
 
@@ -252,14 +252,14 @@ mod tests {
         bytes[20] ^= 1;
         std::fs::write(&path, &bytes).expect("a write");
         assert_eq!(
-            Record::open(&disk).await.expect("it reopens").last(),
+            LastSigned::open(&disk).await.expect("it reopens").last(),
             Some(signed(3))
         );
 
         // Both damaged: what was signed isn't known, and that is said.
         bytes[4096 + 20] ^= 1;
         std::fs::write(&path, &bytes).expect("a write");
-        let error = Record::open(&disk)
+        let error = LastSigned::open(&disk)
             .await
             .map(|_| ())
             .expect_err("no slot is intact");
@@ -284,25 +284,29 @@ mod tests {
         let second = header(14, first.digest());
         let own = [&first, &second]
             .into_iter()
-            .fold(None, |own, header| Some(Own::and(own, header)));
+            .fold(None, |own, header| Some(SignedRange::and(own, header)));
         let own = own.expect("two blocks");
-        let within = |own: &Own| [9, 10, 12, 14, 15].map(|index| own.contains(index));
+        let within = |own: &SignedRange| [9, 10, 12, 14, 15].map(|index| own.contains(index));
         assert_eq!(within(&own), [false, true, true, true, false]);
         let recorded = Signed {
             index: 14,
             header: second.digest(),
             first: 10,
         };
-        assert_eq!(Own::of(&recorded), own, "after a start it vouches for as much");
+        assert_eq!(
+            SignedRange::of(&recorded),
+            own,
+            "after a start it vouches for as much"
+        );
         // A snapshot brought all up to 90; the next block does not follow the last one that was computed here.
         let beyond = header(95, Digest([8; 32]));
-        let own = Own::and(Some(own), &beyond);
+        let own = SignedRange::and(Some(own), &beyond);
         assert_eq!(
             [14, 60, 95].map(|index| own.contains(index)),
             [false, false, true]
         );
         assert_eq!(own.last(), 95);
         // What is computed again after a start changes nothing.
-        assert_eq!(Own::and(Some(own), &second), own);
+        assert_eq!(SignedRange::and(Some(own), &second), own);
     }
 }

@@ -15,6 +15,9 @@ use ledger::crypto::jws::{base64url, base64url_decode, protected};
 use ledger::{ClusterId, Digest, Genesis, NodeId, PublicKey, Refusal, Signature, Timestamp};
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use crate::compat::admin_command_names::*;
+
 /// The `typ` of an order.
 pub const TYP_ORDER: &str = "gridseal-order+jws";
 /// Longest order that is looked at, in bytes.
@@ -25,7 +28,7 @@ pub const LIFETIME_MS: u64 = 60_000;
 /// What a node is told to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
-pub enum Task {
+pub enum AdminTask {
     /// Hand leadership over, if it leads.
     Transfer {
         /// To this voter.
@@ -38,20 +41,20 @@ pub enum Task {
 /// An order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Order {
+pub struct AdminCommand {
     /// For which cluster.
     pub cluster: ClusterId,
     /// For which node.
     pub node: NodeId,
     /// What.
-    pub order: Task,
+    pub order: AdminTask,
     /// Until when, by the ledger's time.
     pub not_after: Timestamp,
     /// Tells it from others: any text of the admin's.
     pub nonce: String,
 }
 
-impl Order {
+impl AdminCommand {
     /// Tells it from all others.
     pub fn digest(&self) -> Digest {
         // Plain data always has a JSON form.
@@ -61,7 +64,7 @@ impl Order {
 
 /// What became of one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Done {
+pub enum AdminOutcome {
     /// This node leads now.
     Leads(NodeId),
     /// The snapshot covers the log up to this index; `None` where there was no log yet.
@@ -70,7 +73,7 @@ pub enum Done {
 
 /// Why an order was not carried out.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotDone {
+pub enum AdminError {
     /// It was given before.
     #[error("this order was given before")]
     Repeated,
@@ -92,7 +95,7 @@ pub enum NotDone {
 }
 
 /// Signs an order.
-pub fn issue(order: &Order, key: &PublicKey, sign: impl FnOnce(&[u8]) -> Signature) -> String {
+pub fn issue(order: &AdminCommand, key: &PublicKey, sign: impl FnOnce(&[u8]) -> Signature) -> String {
     // Plain data always has a JSON form.
     let payload = serde_json::to_vec(order).unwrap_or_default();
     let header = base64url(protected(key, TYP_ORDER).as_bytes());
@@ -106,7 +109,12 @@ pub fn issue(order: &Order, key: &PublicKey, sign: impl FnOnce(&[u8]) -> Signatu
 /// # Errors
 /// Nobody who may give orders signed it, or its time has passed or lies too far ahead. `None` inside says that it is no order to this
 /// node at all.
-pub fn read(token: &str, node: NodeId, genesis: &Genesis, now: Timestamp) -> Result<Option<Order>, Refusal> {
+pub fn read(
+    token: &str,
+    node: NodeId,
+    genesis: &Genesis,
+    now: Timestamp,
+) -> Result<Option<AdminCommand>, Refusal> {
     let Some((signed, signature)) = token.rsplit_once('.').filter(|_| token.len() <= MAX_ORDER) else {
         return Ok(None);
     };
@@ -126,8 +134,9 @@ pub fn read(token: &str, node: NodeId, genesis: &Genesis, now: Timestamp) -> Res
     if !fits {
         return Err(Refusal::BadSignature {});
     }
-    let order = base64url_decode(payload).and_then(|bytes| serde_json::from_slice::<Order>(&bytes).ok());
-    let is_ours = |order: &Order| order.cluster == genesis.cluster() && order.node == node;
+    let order =
+        base64url_decode(payload).and_then(|bytes| serde_json::from_slice::<AdminCommand>(&bytes).ok());
+    let is_ours = |order: &AdminCommand| order.cluster == genesis.cluster() && order.node == node;
     let Some(order) = order.filter(is_ours) else {
         return Ok(None);
     };
@@ -166,17 +175,17 @@ mod tests {
         }
     }
 
-    fn order(genesis: &Genesis) -> Order {
-        Order {
+    fn order(genesis: &Genesis) -> AdminCommand {
+        AdminCommand {
             cluster: genesis.cluster(),
             node: 2,
-            order: Task::Transfer { to: 3 },
+            order: AdminTask::Transfer { to: 3 },
             not_after: Timestamp::ZERO.plus(LIFETIME_MS),
             nonce: "n".into(),
         }
     }
 
-    fn token(order: &Order, by: &SigningKey) -> String {
+    fn token(order: &AdminCommand, by: &SigningKey) -> String {
         issue(order, &public(by), |message| {
             Signature(by.sign(message).to_bytes())
         })
@@ -192,7 +201,7 @@ mod tests {
         assert_eq!(read(&token(&good, &key(9))), Err(Refusal::NotAdmin {}));
         assert_eq!(read(&token(&good, &key(7))), Err(Refusal::UnknownSigner {}));
 
-        let other = |change: fn(&mut Order)| {
+        let other = |change: fn(&mut AdminCommand)| {
             let mut order = good.clone();
             change(&mut order);
             read(&token(&order, &key(8)))
@@ -224,7 +233,7 @@ mod tests {
         let (signed, signature) = good.rsplit_once('.').expect("three parts");
         let (header, _) = signed.split_once('.').expect("three parts");
         let mut changed = order(&genesis);
-        changed.order = Task::Snapshot {};
+        changed.order = AdminTask::Snapshot {};
         let payload = base64url(&serde_json::to_vec(&changed).expect("JSON"));
         assert_eq!(
             read(&format!("{header}.{payload}.{signature}")),

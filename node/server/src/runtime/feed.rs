@@ -17,7 +17,7 @@ const MOST: u64 = 64 << 20;
 const REQUESTS: u64 = 8;
 
 /// What the state machine tells, in log order.
-pub(crate) enum Fed {
+pub(crate) enum ApplyEvent {
     /// An entry as it stands in the log, and what the ledger made of it.
     Applied {
         entry: Arc<Entry>,
@@ -26,7 +26,7 @@ pub(crate) enum Fed {
         bytes: u64,
     },
     /// The ledger was replaced by a snapshot's.
-    Restored(Origin),
+    Restored(RestorePoint),
     /// An epoch left memory for the archive, after the entry at `index`.
     Frozen { index: u64, epoch: Epoch },
     /// An epoch came back from the archive, after the entry at `index`: what recreates the memory of it.
@@ -41,7 +41,7 @@ pub(crate) enum Fed {
 }
 
 /// Where a memory begins.
-pub(crate) struct Origin {
+pub(crate) struct RestorePoint {
     /// The index up to which `export` tells.
     pub(crate) index: u64,
     /// The digest of the newest block's header; zeros if there is none.
@@ -50,22 +50,22 @@ pub(crate) struct Origin {
     pub(crate) export: Export,
 }
 
-impl Fed {
+impl ApplyEvent {
     /// What it counts for in the [`Backlog`].
     pub(crate) fn bytes(&self) -> u64 {
         match self {
-            Fed::Applied { bytes, .. } => *bytes,
-            Fed::Restored(_) | Fed::Frozen { .. } | Fed::Thawed { .. } => 0,
+            ApplyEvent::Applied { bytes, .. } => *bytes,
+            ApplyEvent::Restored(_) | ApplyEvent::Frozen { .. } | ApplyEvent::Thawed { .. } => 0,
             #[cfg(test)]
-            Fed::Death => 0,
+            ApplyEvent::Death => 0,
         }
     }
 }
 
-impl Origin {
+impl RestorePoint {
     /// As a ledger stands.
     pub(crate) fn of(ledger: &Ledger) -> Self {
-        Origin {
+        RestorePoint {
             index: ledger.applied().unwrap_or(0),
             head: ledger.head().map_or(Digest::ZERO, |block| block.digest),
             export: ledger.export(),

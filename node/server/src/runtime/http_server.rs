@@ -24,7 +24,7 @@ const CONNECTIONS: usize = 4096;
 
 /// How long a connection may take to send a request's head, or a stream's next question, the wait for its first byte
 /// included: a client that says nothing must not keep a place for ever. Longer than clients usually keep an idle connection.
-pub(crate) const SILENCE: Duration = Duration::from_secs(90);
+pub(crate) const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// How long a client may leave an answer untaken: what is written for him, and his room, must not be kept for ever.
 const STALL: Duration = Duration::from_secs(30);
@@ -32,7 +32,7 @@ const STALL: Duration = Duration::from_secs(30);
 /// Serves until told to stop, and returns when the requests under way then are answered.
 pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping: watch::Receiver<bool>) {
     let mut http = http1::Builder::new();
-    http.timer(TokioTimer::new()).header_read_timeout(SILENCE);
+    http.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT);
     // Each connection's task holds a receiver of this, so it is closed once all have ended.
     let connections = watch::Sender::new(());
     loop {
@@ -75,7 +75,7 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
 
 /// Where a connection comes from; requests have it among their extensions.
 #[derive(Clone, Debug)]
-pub(crate) struct From(pub(crate) Arc<str>);
+pub(crate) struct ClientAddr(pub(crate) Arc<str>);
 
 /// Where clients come in.
 pub(crate) struct HttpListener {
@@ -106,7 +106,7 @@ impl HttpListener {
                 Ok((stream, from)) => {
                     return Connection {
                         stream,
-                        from: From(from.into()),
+                        from: ClientAddr(from.into()),
                         stalled: None,
                         _place: place,
                     };
@@ -124,7 +124,7 @@ impl HttpListener {
 /// A connection that gives its place back when it ends, and ends if nobody takes what it writes.
 pub(crate) struct Connection {
     stream: BoxStream,
-    from: From,
+    from: ClientAddr,
     /// Since it can't write, until when it waits.
     stalled: Option<Pin<Box<Sleep>>>,
     _place: Option<OwnedSemaphorePermit>,
@@ -206,7 +206,7 @@ mod tests {
         give.send(server).await.expect("it listens");
         let stop = async move || {
             stop.send_replace(true);
-            let ended = tokio::time::timeout(SILENCE / 9, served).await;
+            let ended = tokio::time::timeout(IDLE_TIMEOUT / 9, served).await;
             ended.expect("it ends").expect("no panic");
         };
         (client, stop)
@@ -228,15 +228,15 @@ mod tests {
             let (mut client, _stop) = connect().await;
             // One that talks now and then may go on.
             for _ in 0..3 {
-                tokio::time::sleep(SILENCE / 2).await;
+                tokio::time::sleep(IDLE_TIMEOUT / 2).await;
                 ask(&mut client).await;
             }
             let since = Instant::now();
             client.write_all(begun).await.expect("it hears");
             let mut rest = Vec::new();
-            let ended = tokio::time::timeout(2 * SILENCE, client.read_to_end(&mut rest)).await;
+            let ended = tokio::time::timeout(2 * IDLE_TIMEOUT, client.read_to_end(&mut rest)).await;
             ended.expect("it is closed").expect("in order");
-            assert!(since.elapsed() >= SILENCE, "{:?}", since.elapsed());
+            assert!(since.elapsed() >= IDLE_TIMEOUT, "{:?}", since.elapsed());
         }
     }
 
@@ -264,7 +264,7 @@ mod tests {
         ask(&mut client).await;
         stop().await;
         let mut rest = Vec::new();
-        let ended = tokio::time::timeout(SILENCE / 9, client.read_to_end(&mut rest)).await;
+        let ended = tokio::time::timeout(IDLE_TIMEOUT / 9, client.read_to_end(&mut rest)).await;
         ended.expect("it is closed").expect("in order");
     }
 

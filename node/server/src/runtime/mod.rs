@@ -9,4 +9,6 @@ pub(crate) mod notices;
 pub mod status;
 pub(crate) mod supervisor;
 
-pub(crate) use http_server as listen;
+pub(crate) mod listen {
+    pub(crate) use super::http_server::{ClientAddr as From, IDLE_TIMEOUT as SILENCE};
+}

@@ -10,12 +10,15 @@ use ledger::log::block::{Block, Header};
 use ledger::{ClusterId, Digest, Ledger, NodeId, Timestamp};
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 
+#[doc(hidden)]
+pub use crate::compat::status_names::*;
+
 /// How long applying most entries takes at most.
 const MOMENT: Duration = Duration::from_millis(1);
 
 /// Where a ledger stands after one entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Glance {
+pub struct LedgerStatus {
     /// The cluster's id; zeros before the genesis.
     pub cluster: ClusterId,
     /// Whether the genesis is applied.
@@ -27,7 +30,7 @@ pub struct Glance {
     /// The running digest.
     pub state: Digest,
     /// The newest block.
-    pub newest: Option<Summary>,
+    pub newest: Option<BlockSummary>,
     /// The number of the rules in force.
     pub rules: u32,
     /// The voters that haven't said that they know the newest rules.
@@ -36,7 +39,7 @@ pub struct Glance {
 
 /// A block without its seals, and how many signed it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Summary {
+pub struct BlockSummary {
     /// What is signed.
     pub header: Header,
     /// The header's digest.
@@ -47,26 +50,26 @@ pub struct Summary {
     pub certified: bool,
 }
 
-impl Glance {
+impl LedgerStatus {
     /// As a ledger stands.
-    pub fn of(ledger: &Ledger) -> Glance {
-        Glance {
+    pub fn of(ledger: &Ledger) -> LedgerStatus {
+        LedgerStatus {
             cluster: ledger.cluster(),
             begun: ledger.genesis().is_some(),
             applied: ledger.applied().unwrap_or(0),
             now: ledger.now(),
             state: ledger.state(),
-            newest: ledger.head().map(Summary::of),
+            newest: ledger.head().map(BlockSummary::of),
             rules: ledger.rules(),
             unaware: ledger.unaware_of(ledger::state::rules_version::NEWEST),
         }
     }
 }
 
-impl Summary {
+impl BlockSummary {
     /// Of a block.
-    pub fn of(block: &Block) -> Summary {
-        Summary {
+    pub fn of(block: &Block) -> BlockSummary {
+        BlockSummary {
             header: block.header.clone(),
             digest: block.digest,
             signatures: block.signatures.len(),
@@ -77,27 +80,27 @@ impl Summary {
 
 /// Where the state machine writes it down. Clones are the same place.
 #[derive(Clone, Debug)]
-pub(crate) struct Board(Arc<RwLock<Glance>>);
+pub(crate) struct StatusCell(Arc<RwLock<LedgerStatus>>);
 
-impl Board {
-    pub(crate) fn new() -> Board {
-        Board(Arc::new(RwLock::new(Glance::of(&Ledger::new()))))
+impl StatusCell {
+    pub(crate) fn new() -> StatusCell {
+        StatusCell(Arc::new(RwLock::new(LedgerStatus::of(&Ledger::new()))))
     }
 
-    pub(crate) fn show(&self, ledger: &Ledger) {
-        *self.0.write() = Glance::of(ledger);
+    pub(crate) fn update(&self, ledger: &Ledger) {
+        *self.0.write() = LedgerStatus::of(ledger);
     }
 
-    pub(crate) fn look(&self) -> Glance {
+    pub(crate) fn get(&self) -> LedgerStatus {
         self.0.read().clone()
     }
 }
 
 /// A figure that takes some counting in the ledger, for those who would rather have an old one than wait.
 #[derive(Debug, Default)]
-pub(crate) struct Counted<T>(Mutex<Option<T>>);
+pub(crate) struct CachedCount<T>(Mutex<Option<T>>);
 
-impl<T: Clone> Counted<T> {
+impl<T: Clone> CachedCount<T> {
     /// Counts anew, from what was counted last, unless the ledger is held for long; then that has to do. Only the first count waits.
     pub(crate) fn count(&self, ledger: &RwLock<Ledger>, count: impl FnOnce(&Ledger, Option<T>) -> T) -> T {
         let ledger = match ledger.try_read_for(MOMENT) {
@@ -126,7 +129,7 @@ pub(crate) fn read(ledger: &RwLock<Ledger>) -> RwLockReadGuard<'_, Ledger> {
 
 /// The same for tasks and actors, where they can await it. The lock itself can't be awaited, and a thread for each request that waits
 /// would be too many: they ask again from time to time.
-pub(crate) async fn look(ledger: &RwLock<Ledger>) -> RwLockReadGuard<'_, Ledger> {
+pub(crate) async fn read_async(ledger: &RwLock<Ledger>) -> RwLockReadGuard<'_, Ledger> {
     if let Some(ledger) = ledger.try_read_for(MOMENT) {
         return ledger;
     }
@@ -157,7 +160,7 @@ mod tests {
             let reader = runtime.spawn(async move {
                 tokio::spawn(async move { beat.send(()) });
                 match awaits {
-                    true => look(&shared).await.now(),
+                    true => read_async(&shared).await.now(),
                     false => read(&shared).now(),
                 }
             });

@@ -17,59 +17,63 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use crate::runtime::alarm::Alarms;
-use crate::runtime::status::Board;
+use crate::runtime::status::StatusCell;
 
 /// When a node ends, its parts do so in any order, and the reason may be told last: so much later at most.
-const LAST_WORD: Duration = Duration::from_secs(5);
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 
 /// Starts the parts of one node. Clones are the same.
 #[derive(Clone)]
-pub(crate) struct Parts {
+pub(crate) struct Supervisor {
     alarms: Alarms,
-    board: Board,
+    status_cell: StatusCell,
     stopping: Arc<watch::Sender<bool>>,
     /// Unknown until it has started; it may stop by itself.
     replica: Arc<OnceLock<Replica>>,
 }
 
-impl Parts {
-    pub(crate) fn new(alarms: Alarms, board: Board, replica: Arc<OnceLock<Replica>>) -> Self {
-        Parts {
+impl Supervisor {
+    pub(crate) fn new(alarms: Alarms, status_cell: StatusCell, replica: Arc<OnceLock<Replica>>) -> Self {
+        Supervisor {
             alarms,
-            board,
+            status_cell,
             stopping: Arc::default(),
             replica,
         }
     }
 
     /// Runs a task that ends only with the node.
-    pub(crate) fn run(
+    pub(crate) fn spawn(
         &self,
         name: &'static str,
-        part: impl Future<Output = ()> + Send + 'static,
+        task: impl Future<Output = ()> + Send + 'static,
     ) -> JoinHandle<()> {
-        tokio::spawn(self.clone().keep(name, part.boxed()))
+        tokio::spawn(self.clone().supervise(name, task.boxed()))
     }
 
     /// The same on this thread, which must run a `LocalSet`.
-    pub(crate) fn run_here(&self, name: &'static str, part: impl Future<Output = ()> + 'static) {
-        tokio::task::spawn_local(self.clone().keep(name, part.boxed_local()));
+    pub(crate) fn spawn_local(&self, name: &'static str, task: impl Future<Output = ()> + 'static) {
+        tokio::task::spawn_local(self.clone().supervise(name, task.boxed_local()));
     }
 
-    /// Runs an actor, like [`Parts::run_here`].
-    pub(crate) fn act<A: Actor<Context = Context<A>>>(&self, name: &'static str, actor: A) -> Addr<A> {
-        let part = Context::new().into_future(actor);
-        let addr = part.address();
-        self.run_here(name, part);
+    /// Runs an actor, like [`Supervisor::spawn_local`].
+    pub(crate) fn spawn_actor<A: Actor<Context = Context<A>>>(
+        &self,
+        name: &'static str,
+        actor: A,
+    ) -> Addr<A> {
+        let task = Context::new().into_future(actor);
+        let addr = task.address();
+        self.spawn_local(name, task);
         addr
     }
 
     /// Runs a task that ends when it is done, while others rely on its being done.
-    pub(crate) fn errand(&self, name: &'static str, errand: impl Future<Output = ()> + Send + 'static) {
-        let parts = self.clone();
+    pub(crate) fn spawn_once(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
+        let supervisor = self.clone();
         tokio::spawn(async move {
-            if let Err(panic) = AssertUnwindSafe(errand).catch_unwind().await {
-                parts.panicked(name, &*panic);
+            if let Err(panic) = AssertUnwindSafe(task).catch_unwind().await {
+                supervisor.panicked(name, &*panic);
             }
         });
     }
@@ -90,15 +94,15 @@ impl Parts {
     }
 
     /// Parts come boxed, so that this and tokio's machinery around it are compiled twice, and not for each of them.
-    async fn keep(self, name: &'static str, part: impl Future<Output = ()>) {
-        let mut part = Box::pin(AssertUnwindSafe(part).catch_unwind());
-        let ended = (&mut part).await;
+    async fn supervise(self, name: &'static str, task: impl Future<Output = ()>) {
+        let mut task = Box::pin(AssertUnwindSafe(task).catch_unwind());
+        let ended = (&mut task).await;
         if let Err(panic) = ended {
             // Before it is dropped: an actor runs once more then, and may panic again.
             self.panicked(name, &*panic);
         }
         // Others may wait for what it holds.
-        drop(part);
+        drop(task);
         // Some end when there is an alarm.
         if !self.alarms.raised() && !self.node_ends().await {
             self.raise(name, "ended");
@@ -119,7 +123,7 @@ impl Parts {
                 () = fault => {}
             }
         };
-        tokio::time::timeout(LAST_WORD, ends).await.is_ok()
+        tokio::time::timeout(SHUTDOWN_GRACE, ends).await.is_ok()
     }
 
     fn panicked(&self, name: &str, panic: &(dyn Any + Send)) {
@@ -130,7 +134,7 @@ impl Parts {
 
     fn raise(&self, name: &str, how: &str) {
         let message = format!("the {name} {how}, and this node can't do without it: restart the node");
-        self.alarms.raise(self.board.look().applied, message);
+        self.alarms.raise(self.status_cell.get().applied, message);
     }
 }
 
@@ -140,17 +144,17 @@ mod tests {
 
     use super::*;
 
-    fn parts() -> Parts {
+    fn supervisor() -> Supervisor {
         let alarms = Alarms::default();
-        Parts::new(alarms, Board::new(), Arc::default())
+        Supervisor::new(alarms, StatusCell::new(), Arc::default())
     }
 
     /// What it says once it says something.
-    async fn alarm(parts: &Parts) -> String {
-        let mut raised = parts.alarms.watch();
-        let raised = tokio::time::timeout(2 * LAST_WORD, raised.wait_for(|raised| *raised)).await;
+    async fn alarm(supervisor: &Supervisor) -> String {
+        let mut raised = supervisor.alarms.watch();
+        let raised = tokio::time::timeout(2 * SHUTDOWN_GRACE, raised.wait_for(|raised| *raised)).await;
         raised.expect("an alarm").expect("it is there");
-        parts.alarms.list().remove(0).message
+        supervisor.alarms.list().remove(0).message
     }
 
     struct Fragile;
@@ -175,15 +179,15 @@ mod tests {
     async fn whatever_ends_before_the_node_is_named() {
         let local = tokio::task::LocalSet::new();
         let falls = async {
-            let ends = parts();
-            ends.run("clerk", std::future::ready(()));
+            let ends = supervisor();
+            ends.spawn("clerk", std::future::ready(()));
             assert!(alarm(&ends).await.starts_with("the clerk ended"));
 
-            let falls = parts();
-            falls.act("vase", Fragile).do_send(Fall);
+            let falls = supervisor();
+            falls.spawn_actor("vase", Fragile).do_send(Fall);
             assert!(alarm(&falls).await.starts_with("the vase panicked (it fell)"));
 
-            let errs = parts();
+            let errs = supervisor();
             errs.errand("messenger", async { panic!("{}", 7) });
             assert!(alarm(&errs).await.starts_with("the messenger panicked (7)"));
         };
@@ -192,13 +196,13 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn what_ends_with_the_node_or_is_done_is_no_alarm() {
-        let parts = parts();
-        parts.errand("messenger", std::future::ready(()));
-        let clerk = parts.run("clerk", std::future::ready(()));
+        let supervisor = supervisor();
+        supervisor.spawn_once("messenger", std::future::ready(()));
+        let clerk = supervisor.spawn("clerk", std::future::ready(()));
         // The first to go may do so before the node is known to stop.
-        tokio::time::sleep(LAST_WORD / 2).await;
-        parts.stop();
+        tokio::time::sleep(SHUTDOWN_GRACE / 2).await;
+        supervisor.stop();
         clerk.await.expect("no panic");
-        assert!(!parts.alarms.raised());
+        assert!(!supervisor.alarms.raised());
     }
 }

@@ -33,21 +33,21 @@ use crate::archive::Archive;
 use crate::backend::waiters::Waiters;
 use crate::base::config::Cluster;
 use crate::base::seams::Seams;
-use crate::byzantine::Falsify;
-use crate::cluster::founding::{Guard, RunRecord};
+use crate::byzantine::ByzantineConfig;
+use crate::cluster::founding::{FoundingGuard, RunRecord};
 use crate::cluster::membership;
 use crate::cluster::recovery;
 use crate::cluster::restored;
 use crate::cluster::rules_announcer;
-use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Peers, Survey};
-use crate::keys::last_signed::Record;
+use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, PeerProber, PeerService};
+use crate::keys::last_signed::LastSigned;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
 use crate::runtime::http_server::{self, HttpListener};
 use crate::runtime::notices::Notices;
-use crate::runtime::status::Board;
-use crate::runtime::supervisor::Parts;
+use crate::runtime::status::StatusCell;
+use crate::runtime::supervisor::Supervisor;
 use crate::state_machine::Machine;
 
 /// Offers that wait for the batcher; beyond, whoever offers waits.
@@ -71,7 +71,7 @@ pub struct NodeConfig {
     /// Whoever doesn't know it is no peer.
     pub peers_secret: raft::Secret,
     /// For demonstrations: in what this node is wrong.
-    pub falsify: Option<Falsify>,
+    pub falsify: Option<ByzantineConfig>,
 }
 
 /// What a node keeps next to its key, outside its disk.
@@ -87,7 +87,7 @@ pub struct Home {
 pub struct Node {
     gateway: Gateway,
     api_addr: String,
-    parts: Parts,
+    supervisor: Supervisor,
     http: JoinHandle<()>,
     foreign: watch::Receiver<Option<String>>,
 }
@@ -138,7 +138,7 @@ pub fn start_at(
             .map_err(StartError::Provenance)?;
 
         let ledger = Arc::new(RwLock::new(Ledger::new()));
-        let board = Board::new();
+        let status_cell = StatusCell::new();
         let alarms = Alarms::default();
         let waiters = Waiters::new(cluster.limits.pending);
         let backlog = Backlog::new(cluster.limits.body_bytes);
@@ -159,7 +159,7 @@ pub fn start_at(
         ));
         let machine = Machine {
             ledger: Arc::clone(&ledger),
-            board: board.clone(),
+            status_cell: status_cell.clone(),
             events: events.clone(),
             archive: Arc::clone(&archive),
             decoded: VecDeque::new(),
@@ -174,10 +174,10 @@ pub fn start_at(
         };
 
         let known_replica = Arc::new(OnceLock::new());
-        let parts = Parts::new(alarms.clone(), board.clone(), Arc::clone(&known_replica));
+        let supervisor = Supervisor::new(alarms.clone(), status_cell.clone(), Arc::clone(&known_replica));
         // A start applies what the log has: whoever recomputes it must be at work by then.
         let verified = actors::start_recomputing(
-            &parts,
+            &supervisor,
             cluster_id,
             Arc::clone(&ledger),
             feed,
@@ -186,20 +186,20 @@ pub fn start_at(
         // And who makes room for it in memory.
         let (ready_at, ready_seen) = watch::channel(None);
         let (begun, replica_seen) = watch::channel(None);
-        parts.run("archivist", Arc::clone(&archive).keep(ready_seen, replica_seen));
+        supervisor.spawn("archivist", Arc::clone(&archive).keep(ready_seen, replica_seen));
         let (offers, offered) = mpsc::channel(OFFERS);
-        let survey = Survey::new(
+        let prober = PeerProber::new(
             id,
             Arc::clone(&seams.clock),
             Arc::clone(&ledger),
-            board.clone(),
+            status_cell.clone(),
             cluster.seal,
         );
-        let peers = Arc::new(Peers::new(
+        let peers = Arc::new(PeerService::new(
             offers.clone(),
             Arc::clone(&ledger),
             Arc::clone(&known_replica),
-            survey,
+            prober,
         ));
         let mut raft_config = raft_config(
             id,
@@ -220,14 +220,14 @@ pub fn start_at(
             Arc::clone(&seams.disk),
             Arc::clone(&seams.network),
             Box::new(machine),
-            Arc::<Peers>::clone(&peers),
+            Arc::<PeerService>::clone(&peers),
         )
         .await
-        .inspect_err(|_| parts.stop())?;
+        .inspect_err(|_| supervisor.stop())?;
         let _ = known_replica.set(replica.clone());
         begun.send_replace(Some(replica.clone()));
         let notices = Notices::default();
-        let guard = Guard {
+        let guard = FoundingGuard {
             replica: replica.clone(),
             founders: is_founder(id, &genesis, &lineage).then(|| founders(&cluster, &genesis)),
             is_new: replica.started_empty(),
@@ -244,18 +244,18 @@ pub fn start_at(
                 notices.clone(),
                 events.clone(),
             );
-            parts.errand("copy monitor", watching);
+            supervisor.spawn_once("copy monitor", watching);
         }
         let started = finish(
-            Begun {
-                parts: parts.clone(),
+            Starting {
+                supervisor: supervisor.clone(),
                 id,
                 cluster,
                 genesis,
                 node_key,
                 gateway_key,
                 ledger,
-                board,
+                status_cell,
                 events,
                 archive,
                 alarms,
@@ -277,12 +277,12 @@ pub fn start_at(
         )
         .await;
         if started.is_err() {
-            parts.stop();
+            supervisor.stop();
             // The error at hand says more than what stopping might add.
             let _ = replica.shutdown().await;
             return started;
         }
-        parts.errand("founding guard", async move {
+        supervisor.spawn_once("founding guard", async move {
             if let Some(reason) = guard.run().await {
                 foreign.send_replace(Some(reason));
             }
@@ -291,47 +291,47 @@ pub fn start_at(
     })
 }
 
-struct Begun {
-    parts: Parts,
+struct Starting {
+    supervisor: Supervisor,
     id: NodeId,
     cluster: Cluster,
     genesis: Genesis,
     node_key: SigningKey,
     gateway_key: Option<SigningKey>,
     ledger: Arc<RwLock<Ledger>>,
-    board: Board,
+    status_cell: StatusCell,
     events: Events,
     archive: Arc<Archive>,
     alarms: Alarms,
     waiters: Arc<Waiters>,
     backlog: Arc<Backlog>,
     offers: mpsc::Sender<gateway::Offer>,
-    peers: Arc<Peers>,
+    peers: Arc<PeerService>,
     ready_at: watch::Sender<Option<u64>>,
     patience: Duration,
-    falsify: Option<Falsify>,
+    falsify: Option<ByzantineConfig>,
     lineage: Lineage,
     notices: Notices,
 }
 
 /// Everything behind the replica's start, which must be stopped again if this fails.
 async fn finish(
-    begun: Begun,
+    begun: Starting,
     seams: &Seams,
     replica: Replica,
     offered: mpsc::Receiver<gateway::Offer>,
     verified: mpsc::UnboundedReceiver<Header>,
     foreign: watch::Receiver<Option<String>>,
 ) -> Result<Node, StartError> {
-    let Begun {
-        parts,
+    let Starting {
+        supervisor,
         id,
         cluster,
         genesis,
         node_key,
         gateway_key,
         ledger,
-        board,
+        status_cell,
         events,
         archive,
         alarms,
@@ -346,7 +346,7 @@ async fn finish(
         notices,
     } = begun;
     let cluster_id = genesis.cluster();
-    let record = Record::open(&*seams.disk).await.map_err(StartError::Record)?;
+    let record = LastSigned::open(&*seams.disk).await.map_err(StartError::Record)?;
     // Checked by the caller.
     let bind_api = cluster
         .node(id)
@@ -382,34 +382,34 @@ async fn finish(
         );
     }
     let (signed, signed_seen) = watch::channel(None);
-    let majority = gateway::Majority::new();
-    let survey = Arc::clone(&peers.survey);
+    let majority = gateway::MajorityMonitor::new();
+    let prober = Arc::clone(&peers.prober);
     let gateway = Gateway::new(Inner {
         replica: replica.clone(),
         ledger: Arc::clone(&ledger),
-        board,
+        status_cell,
         events: events.clone(),
         parent: OnceLock::new(),
         archive: Arc::clone(&archive),
-        archived: tokio::sync::Semaphore::new(gateway::SHARES as usize),
+        archived: tokio::sync::Semaphore::new(gateway::ARCHIVE_SHARES as usize),
         cluster: cluster_id,
         peers,
         node_key: node_key.clone(),
         gateway_key,
         signs_for_all: genesis.development,
-        fresh: gateway::Fresh::default(),
+        freshness: gateway::Freshness::default(),
         waiters,
-        merging: gateway::Merging::default(),
+        coalescer: gateway::Coalescer::default(),
         offers,
         readers: gateway::start_barrier(
-            &parts,
+            &supervisor,
             replica.clone(),
             majority.clone(),
-            Arc::clone(&survey),
+            Arc::clone(&prober),
             patience,
         ),
         majority,
-        parts: parts.clone(),
+        supervisor: supervisor.clone(),
         entropy: Arc::clone(&seams.entropy),
         disk: Arc::clone(&seams.disk),
         alarms: alarms.clone(),
@@ -418,38 +418,38 @@ async fn finish(
         signed: signed_seen,
         backlog: Arc::clone(&backlog),
         ready_at,
-        given: gateway::Given::default(),
+        seen_commands: gateway::SeenCommands::default(),
         patience,
     });
-    let surveying = Arc::clone(&survey).run(
+    let probing = Arc::clone(&prober).run(
         replica.clone(),
         Arc::clone(&seams.disk),
         genesis.rules() > Some(1) || gateway.lineage().number() > 0,
     );
-    parts.run("survey", surveying);
+    supervisor.spawn("survey", probing);
     let batcher = Batcher {
         replica: replica.clone(),
         ledger: Arc::clone(&ledger),
-        survey,
+        prober,
         genesis,
         offers: offered,
         alarmed: alarms.watch(),
     };
-    parts.run("batcher", batcher.run());
-    parts.run("membership", membership::run(gateway.clone()));
-    parts.errand(
+    supervisor.spawn("batcher", batcher.run());
+    supervisor.spawn("membership", membership::run(gateway.clone()));
+    supervisor.spawn_once(
         "what says which rules it knows",
-        rules_announcer::say(gateway.clone()),
+        rules_announcer::run(gateway.clone()),
     );
-    parts.run(
+    supervisor.spawn(
         "teller of events",
-        events.tell(replica.clone(), alarms.clone(), parts.stopping()),
+        events.publish_status(replica.clone(), alarms.clone(), supervisor.stopping()),
     );
-    parts.run("resigner", resign_when_alarmed(replica.clone(), alarms.clone()));
+    supervisor.spawn("resigner", resign_when_alarmed(replica.clone(), alarms.clone()));
     let learner = gateway.clone();
-    parts.run("listener to the majority", async move { learner.listen().await });
+    supervisor.spawn("listener to the majority", async move { learner.listen().await });
     actors::start(actors::Setup {
-        parts: parts.clone(),
+        supervisor: supervisor.clone(),
         node: id,
         key: node_key,
         record,
@@ -463,12 +463,15 @@ async fn finish(
 
     let api_addr = listener.addr();
     let app = api::router(Arc::new(gateway.clone()), &cluster);
-    let http = parts.run("HTTP server", http_server::serve(listener, app, parts.stopping()));
+    let http = supervisor.spawn(
+        "HTTP server",
+        http_server::serve(listener, app, supervisor.stopping()),
+    );
     tracing::info!(node = id, cluster = %cluster_id, api = api_addr, peers = replica.listen_addr(), "started");
     Ok(Node {
         gateway,
         api_addr,
-        parts,
+        supervisor,
         http,
         foreign,
     })
@@ -514,7 +517,7 @@ impl Node {
     /// # Errors
     /// The fault, if it had stopped for one.
     pub async fn shutdown(self) -> Result<(), raft::Fault> {
-        self.parts.stop();
+        self.supervisor.stop();
         // Without a leader they would take longer, and learn nothing more.
         let _ = tokio::time::timeout(LAST_ANSWERS, self.http).await;
         self.gateway.replica().shutdown().await

@@ -7,7 +7,7 @@ use deal::Flow;
 use deal::figures::{Figures, Mix};
 use ledger::base::radix_map::Paged;
 
-use super::asset_numbers::{Num, ROOT_NUM};
+use super::asset_numbers::{AssetNum, ROOT_NUM};
 
 /// What a line is about; labels and contracts as numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,8 +24,8 @@ pub(crate) enum Subject {
 /// What one side delivers to the other, booked by one asset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Line {
-    pub(crate) from: Num,
-    pub(crate) to: Num,
+    pub(crate) from: AssetNum,
+    pub(crate) to: AssetNum,
     pub(crate) subject: Subject,
 }
 
@@ -34,7 +34,7 @@ pub(crate) struct Line {
 pub(crate) struct Change {
     pub(crate) line: Line,
     /// Whose line it is.
-    pub(crate) by: Num,
+    pub(crate) by: AssetNum,
     pub(crate) mix: Mix,
 }
 
@@ -88,23 +88,23 @@ impl Accounts {
     }
 
     /// An asset's account.
-    pub(crate) fn get(&self, asset: Num) -> Option<&Account> {
+    pub(crate) fn get(&self, asset: AssetNum) -> Option<&Account> {
         self.0.get(asset)
     }
 
     /// All that is past an asset's watermark is sealed now.
-    pub(crate) fn seal(&mut self, asset: Num) {
+    pub(crate) fn seal(&mut self, asset: AssetNum) {
         self.0.entry(asset).open = Open::default();
     }
 
     /// All of them.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (Num, &Account)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (AssetNum, &Account)> {
         self.0.iter()
     }
 }
 
 impl Account {
-    fn add(&mut self, asset: Num, change: &Change, open: bool) {
+    fn add(&mut self, asset: AssetNum, change: &Change, open: bool) {
         let Change { line, by, mix } = *change;
         let comes_in = line.to == asset;
         let flow = if comes_in { mix.energy } else { -mix.energy };
@@ -131,7 +131,7 @@ impl Account {
     }
 
     /// What the own meter fed in, and what it drew.
-    fn metered(&self, asset: Num) -> [Mix; 2] {
+    fn metered(&self, asset: AssetNum) -> [Mix; 2] {
         let [mut made, mut used] = [Mix::default(); 2];
         for (line, mix) in self.lines.iter() {
             match line.subject {
@@ -144,12 +144,12 @@ impl Account {
     }
 
     /// The same as the deal takes it.
-    pub(crate) fn values(&self, asset: Num) -> [Flow; 2] {
+    pub(crate) fn values(&self, asset: AssetNum) -> [Flow; 2] {
         self.metered(asset).map(flow)
     }
 
     /// The figures from which an asset's lines follow.
-    pub(crate) fn figures(&self, asset: Num) -> Figures {
+    pub(crate) fn figures(&self, asset: AssetNum) -> Figures {
         let [made, used] = self.metered(asset);
         Figures {
             made,

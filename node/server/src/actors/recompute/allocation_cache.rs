@@ -9,13 +9,13 @@ use ledger::model::contract::{Delivery, Direction};
 use ledger::model::merit_order::cap;
 
 use super::account::{Accounts, Change, Subject, flow};
-use super::asset_numbers::{Num, ROOT_NUM};
+use super::asset_numbers::{AssetNum, ROOT_NUM};
 use super::rules_version::Rules;
 use super::terms::Terms;
 
 /// What the valid contracts of an epoch deliver.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Deal {
+pub(crate) struct Allocation {
     /// The contracts' ages, ascending.
     ages: Vec<u32>,
     parts: Parts,
@@ -23,7 +23,7 @@ pub(crate) struct Deal {
     places: Paged<u32>,
 }
 
-impl Deal {
+impl Allocation {
     /// What a contract delivers; nothing if it isn't valid.
     pub(crate) fn get(&self, age: u32) -> Delivered {
         // Mostly all are valid.
@@ -38,9 +38,9 @@ impl Deal {
 
 /// The deal that was worked out last. It is kept while its values change.
 #[derive(Debug, Default)]
-pub(crate) struct Deals(Option<(Epoch, Arc<Deal>)>);
+pub(crate) struct AllocationCache(Option<(Epoch, Arc<Allocation>)>);
 
-impl Deals {
+impl AllocationCache {
     /// A term changed.
     pub(crate) fn forget(&mut self) {
         self.0 = None;
@@ -80,12 +80,12 @@ impl Deals {
 /// Assets as places in the columns of the deal.
 #[derive(Default)]
 struct Columns {
-    assets: Vec<Num>,
+    assets: Vec<AssetNum>,
     places: Paged<u32>,
 }
 
 impl Columns {
-    fn place(&mut self, asset: Num) -> u32 {
+    fn place(&mut self, asset: AssetNum) -> u32 {
         if asset == ROOT_NUM {
             return ROOT;
         }
@@ -99,14 +99,14 @@ impl Columns {
     }
 }
 
-impl Deals {
+impl AllocationCache {
     /// What contracts deliver in an epoch.
     pub(super) fn get(
         &mut self,
         epoch: Epoch,
         terms: &Terms,
         accounts: Option<&Accounts>,
-    ) -> Result<Arc<Deal>, String> {
+    ) -> Result<Arc<Allocation>, String> {
         let known = self.0.take().filter(|(known, _)| *known == epoch);
         let mut deal = match known {
             Some((_, deal)) => deal,
@@ -119,11 +119,11 @@ impl Deals {
         Ok(deal)
     }
 
-    fn compute(epoch: Epoch, all_terms: &Terms, accounts: Option<&Accounts>) -> Result<Deal, String> {
+    fn compute(epoch: Epoch, all_terms: &Terms, accounts: Option<&Accounts>) -> Result<Allocation, String> {
         let valid = all_terms.contracts().filter(|(_, owned)| owned.served_in(epoch));
         let valid: Vec<_> = valid.collect();
         if valid.is_empty() {
-            return Ok(Deal::default());
+            return Ok(Allocation::default());
         }
         let (mut columns, mut terms) = (Columns::default(), deal::Terms::default());
         let mut values = Values {
@@ -174,7 +174,7 @@ impl Deals {
         metered.resize(columns.assets.len(), [Flow::default(); 2]);
         (values.made, values.used) = metered.into_iter().map(|[made, used]| (made, used)).unzip();
         let parts = Parts::new(&terms, &values);
-        Ok(Deal {
+        Ok(Allocation {
             ages: valid.iter().map(|(age, _)| *age).collect(),
             parts: parts.map_err(|fault| format!("the deal of epoch {epoch} failed: {fault}"))?,
             places: columns.places,

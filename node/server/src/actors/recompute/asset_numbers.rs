@@ -5,24 +5,24 @@
 use ledger::{AssetId, ROOT};
 
 /// The number of a name.
-pub(crate) type Num = u32;
+pub(crate) type AssetNum = u32;
 /// The root's.
-pub(crate) const ROOT_NUM: Num = 0;
+pub(crate) const ROOT_NUM: AssetNum = 0;
 
 /// Names by number, and numbers by name.
 #[derive(Clone, Debug)]
-pub(crate) struct Names {
+pub(crate) struct AssetNumbers {
     names: Vec<AssetId>,
     #[expect(
         clippy::disallowed_types,
         reason = "it is only asked for single names, so its order can't leak"
     )]
-    numbers: std::collections::HashMap<AssetId, Num>,
+    numbers: std::collections::HashMap<AssetId, AssetNum>,
 }
 
-impl Default for Names {
+impl Default for AssetNumbers {
     fn default() -> Self {
-        let mut names = Names {
+        let mut names = AssetNumbers {
             names: Vec::new(),
             numbers: Default::default(),
         };
@@ -32,21 +32,21 @@ impl Default for Names {
     }
 }
 
-impl Names {
+impl AssetNumbers {
     /// The number of a name, given to it if it has none yet.
-    pub(crate) fn number(&mut self, name: &AssetId) -> Num {
+    pub(crate) fn number(&mut self, name: &AssetId) -> AssetNum {
         if let Some(number) = self.numbers.get(name) {
             return *number;
         }
         // Names of 2^32 assets would not fit into memory.
-        let next = Num::try_from(self.names.len()).expect("less than 2^32 names");
+        let next = AssetNum::try_from(self.names.len()).expect("less than 2^32 names");
         self.names.push(name.clone());
         self.numbers.insert(name.clone(), next);
         next
     }
 
     /// The name of a number that was given here.
-    pub(crate) fn name(&self, number: Num) -> &AssetId {
+    pub(crate) fn name(&self, number: AssetNum) -> &AssetId {
         &self.names[number as usize]
     }
 }

@@ -6,10 +6,10 @@ use ledger::{Action, Applied, Digest, Entry, Event, PublicKey, Refusal, Statemen
 
 use super::event_check;
 use super::rules_version::Rules;
-use super::shadow_ledger::{Memory, Work};
+use super::shadow_ledger::{EntryCursor, ShadowLedger};
 use super::terms::Aspect;
 
-impl Memory {
+impl ShadowLedger {
     /// Recomputes an entry; the digests of its seals.
     ///
     /// # Errors
@@ -25,26 +25,26 @@ impl Memory {
         if let Some(failed) = refusals.find(|refusal| matches!(refusal, Refusal::DealFailed { .. })) {
             return Err(failed.to_string());
         }
-        let told = applied.events.iter();
-        let told = told.filter(|event| !matches!(event, Event::AssetAdded { .. }));
-        let mut work = Work {
+        let claimed = applied.events.iter();
+        let claimed = claimed.filter(|event| !matches!(event, Event::AssetAdded { .. }));
+        let mut cursor = EntryCursor {
             next: StatementId {
                 index: applied.index,
                 position: 0,
             },
-            told: told.collect::<Vec<_>>().into_iter().peekable(),
+            claimed: claimed.collect::<Vec<_>>().into_iter().peekable(),
         };
         if let Some(rules) = event_check::first_rules(entry, applied) {
-            work.told.next();
+            cursor.claimed.next();
             self.take(Event::RulesAdopted { rules })?;
         }
         let mut seals = Vec::new();
         for (action, signer) in event_check::accepted(entry, applied) {
-            self.act(&mut work, action, signer)?;
+            self.act(&mut cursor, action, signer)?;
             while let Some(Event::Sealed(claim)) =
-                work.told.next_if(|event| matches!(event, Event::Sealed(_)))
+                cursor.claimed.next_if(|event| matches!(event, Event::Sealed(_)))
             {
-                seals.push(self.seal(&mut work, claim)?);
+                seals.push(self.seal(&mut cursor, claim)?);
             }
             if let Action::SealEpoch { epoch, .. } = action
                 && let Some(book) = self.books.get_mut(epoch)
@@ -52,7 +52,7 @@ impl Memory {
                 book.leaves = Leaves::default();
             }
         }
-        match work.told.next() {
+        match cursor.claimed.next() {
             None => Ok(seals),
             Some(event) => Err(format!(
                 "the ledger says {event:?}, and the log has nothing of it"
@@ -61,34 +61,39 @@ impl Memory {
     }
 
     /// All that an accepted action does but seal.
-    fn act(&mut self, work: &mut Work<'_>, action: &Action, signer: &PublicKey) -> Result<(), String> {
+    fn act(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        action: &Action,
+        signer: &PublicKey,
+    ) -> Result<(), String> {
         match action {
             Action::Settle { settlements } => {
                 for settlement in settlements {
-                    self.settled(work, settlement)?;
+                    self.settled(cursor, settlement)?;
                 }
             }
-            Action::SettleRoster { batch } => self.batch(work, batch)?,
+            Action::SettleRoster { batch } => self.batch(cursor, batch)?,
             Action::SetTotals { totals } => {
                 for total in totals {
-                    self.total(work, total)?;
+                    self.total(cursor, total)?;
                 }
             }
             Action::UpdateReading {
                 meter, time, reading, ..
-            } => self.read(work, meter, (*time, *reading))?,
+            } => self.read(cursor, meter, (*time, *reading))?,
             Action::SetRosterTotals { batch } => {
-                for total in self.spelled(batch)? {
-                    self.total(work, &total)?;
+                for total in self.expand_batch(batch)? {
+                    self.total(cursor, &total)?;
                 }
             }
             Action::SealEpoch { epoch, under } if self.rules_of(*epoch) == Rules::Two => {
-                self.trades(work, *epoch, under.as_ref())?;
+                self.trades(cursor, *epoch, under.as_ref())?;
             }
             _ => {
-                for place in 0..event_check::times(action) {
-                    let is_told = |event: &&Event| event_check::says(action, place, signer, event);
-                    if let Some(event) = work.told.next_if(is_told) {
+                for place in 0..event_check::event_count(action) {
+                    let matches = |event: &&Event| event_check::describes(action, place, signer, event);
+                    if let Some(event) = cursor.claimed.next_if(matches) {
                         self.agree(action, event)?;
                     }
                 }
@@ -99,7 +104,7 @@ impl Memory {
 
     /// Takes down what the log says was agreed.
     fn agree(&mut self, action: &Action, event: &Event) -> Result<(), String> {
-        self.deals.forget();
+        self.allocations.forget();
         match event {
             Event::ContractSetFrom { contract, valid_from } => {
                 let aspect = match action {
@@ -113,11 +118,11 @@ impl Memory {
         }
     }
 
-    fn seal(&mut self, work: &mut Work<'_>, claim: &Sealed) -> Result<Digest, String> {
+    fn seal(&mut self, cursor: &mut EntryCursor<'_>, claim: &Sealed) -> Result<Digest, String> {
         let (asset, epoch) = (&claim.seal.asset, claim.seal.epoch);
         let sealed = match self.rules_of(epoch) {
-            Rules::One => self.seal_one(work, claim),
-            Rules::Two => self.close(work, claim),
+            Rules::One => self.seal_v1(cursor, claim),
+            Rules::Two => self.seal_v2(cursor, claim),
         };
         sealed.map_err(|what| format!("seal of {asset}/{epoch}: {what}"))
     }

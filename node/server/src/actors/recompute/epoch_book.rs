@@ -15,7 +15,7 @@ use ledger::model::statement::{Label, MeterSide, Metered};
 use ledger::{Digest, Epoch, PublicKey, Statement, StatementId};
 
 use super::account::Accounts;
-use super::asset_numbers::{Names, Num, ROOT_NUM};
+use super::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
 
 /// A settlement's statement, made from the log's settlement and the meter's rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,8 +23,8 @@ pub(crate) struct Row {
     pub(crate) id: StatementId,
     pub(crate) energy: i64,
     pub(crate) co2: i64,
-    pub(crate) from: Num,
-    pub(crate) to: Num,
+    pub(crate) from: AssetNum,
+    pub(crate) to: AssetNum,
     /// On which side the meter stands.
     pub(crate) meter: MeterSide,
     /// The number of its label in the book.
@@ -33,37 +33,37 @@ pub(crate) struct Row {
 
 /// A statement as it is kept.
 #[derive(Clone, Copy, Debug)]
-struct Kept {
+struct StoredStatement {
     energy: i64,
     co2: i64,
     position: u32,
-    from: Num,
-    to: Num,
-    what: What,
+    from: AssetNum,
+    to: AssetNum,
+    what: KindTag,
 }
 
 /// What it is, with the number of its label or of the statement itself.
 #[derive(Clone, Copy, Debug)]
-struct What(u32);
+struct KindTag(u32);
 
-impl What {
+impl KindTag {
     const BITS: u32 = 30;
     const NUMBERS: u32 = 1 << Self::BITS;
 
-    fn new(kind: u32, number: usize) -> What {
+    fn new(kind: u32, number: usize) -> KindTag {
         // 2^30 statements of one epoch would take 40 GB.
         let number = u32::try_from(number)
             .ok()
             .filter(|number| *number < Self::NUMBERS);
-        What(kind << Self::BITS | number.expect("less than 2^30 statements in an epoch"))
+        KindTag(kind << Self::BITS | number.expect("less than 2^30 statements in an epoch"))
     }
 
-    fn metered(meter: MeterSide, label: u32) -> What {
-        What::new(u32::from(meter == MeterSide::From), label as usize)
+    fn metered(meter: MeterSide, label: u32) -> KindTag {
+        KindTag::new(u32::from(meter == MeterSide::From), label as usize)
     }
 
-    fn whole(number: usize) -> What {
-        What::new(2, number)
+    fn whole(number: usize) -> KindTag {
+        KindTag::new(2, number)
     }
 
     fn number(self) -> usize {
@@ -82,7 +82,7 @@ impl What {
 
 /// What is remembered of an asset's sealed part.
 #[derive(Clone, Debug)]
-pub(crate) struct Past {
+pub(crate) struct SealedPart {
     /// Version and digest of the newest seal.
     pub(crate) newest: (u32, Digest),
     /// The balance up to its watermark.
@@ -96,7 +96,7 @@ pub(crate) struct Past {
 struct Journal {
     /// Past the watermark.
     open: Numbers<Tally>,
-    past: Option<Box<Past>>,
+    past: Option<Box<SealedPart>>,
 }
 
 /// What is kept up to date of a long open part, so that recomputing its seal costs what came last.
@@ -142,7 +142,7 @@ fn extend(frontier: &mut Frontier, numbers: &[u32], mut leaf: impl FnMut(u32) ->
 /// Statements by number.
 #[derive(Clone, Debug, Default)]
 struct Statements {
-    kept: Chunks<Kept>,
+    kept: Chunks<StoredStatement>,
     /// From which number on statements are of the entry with this index.
     entries: Vec<(u32, u64)>,
     /// Those of them that are no settlements, or take one back.
@@ -158,7 +158,7 @@ struct Labels {
 
 /// One epoch.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Book {
+pub(crate) struct EpochBook {
     statements: Statements,
     labels: Labels,
     journals: Lists<Journal>,
@@ -167,19 +167,19 @@ pub(crate) struct Book {
     /// Whether any has a sealed one.
     pub(crate) is_sealed: bool,
     /// For the next seals.
-    approvals: BTreeMap<Num, BTreeSet<PublicKey>>,
+    approvals: BTreeMap<AssetNum, BTreeSet<PublicKey>>,
     /// Of an epoch that follows rules 2.
     pub(crate) accounts: Option<Accounts>,
     /// Hashes of statements, kept while the whole epoch is closed.
     pub(crate) leaves: Leaves,
 }
 
-impl Book {
+impl EpochBook {
     /// An empty one; with accounts where rules 2 are in force.
-    pub(crate) fn new(accounts: Option<Accounts>) -> Book {
-        Book {
+    pub(crate) fn new(accounts: Option<Accounts>) -> EpochBook {
+        EpochBook {
             accounts,
-            ..Book::default()
+            ..EpochBook::default()
         }
     }
 
@@ -201,17 +201,17 @@ impl Book {
     }
 
     /// Takes a settlement's statement into the journals of these of its sides.
-    pub(crate) fn settle(&mut self, row: &Row, sides: [bool; 2], epoch: Epoch, names: &Names) {
+    pub(crate) fn settle(&mut self, row: &Row, sides: [bool; 2], epoch: Epoch, names: &AssetNumbers) {
         if !is_needed([row.from, row.to], sides) {
             return;
         }
-        let kept = Kept {
+        let kept = StoredStatement {
             energy: row.energy,
             co2: row.co2,
             position: row.id.position,
             from: row.from,
             to: row.to,
-            what: What::metered(row.meter, row.label),
+            what: KindTag::metered(row.meter, row.label),
         };
         let number = self.statements.push(row.id.index, kept);
         self.enter(sides, number, epoch, names);
@@ -221,14 +221,14 @@ impl Book {
     pub(crate) fn add(
         &mut self,
         statement: &Statement,
-        [from, to]: [Num; 2],
+        [from, to]: [AssetNum; 2],
         sides: [bool; 2],
-        names: &Names,
+        names: &AssetNumbers,
     ) {
         if !is_needed([from, to], sides) {
             return;
         }
-        let kept = Kept {
+        let kept = StoredStatement {
             energy: statement.energy.get(),
             co2: statement.co2eq.get(),
             position: statement.id.position,
@@ -241,7 +241,7 @@ impl Book {
     }
 
     /// Enters a statement in the journals of these of its sides.
-    fn enter(&mut self, sides: [bool; 2], number: u32, epoch: Epoch, names: &Names) {
+    fn enter(&mut self, sides: [bool; 2], number: u32, epoch: Epoch, names: &AssetNumbers) {
         let kept = *self.statements.kept.at(number as usize);
         let (statements, labels, leaves) = (&self.statements, &self.labels, &mut self.leaves);
         let mut hash = |one| leaves.of(one, || statements.digest(one, epoch, labels, names));
@@ -272,7 +272,7 @@ impl Book {
     }
 
     /// What is remembered of an asset's sealed part; nothing if it has none.
-    pub(crate) fn past(&self, asset: Num) -> Option<&Past> {
+    pub(crate) fn past(&self, asset: AssetNum) -> Option<&SealedPart> {
         match self.journals.get(asset)? {
             List::One(_) => None,
             List::Full(journal) => journal.past.as_deref(),
@@ -280,7 +280,7 @@ impl Book {
     }
 
     /// The numbers of an asset's open part, and its tally if it is long.
-    fn open_part(&self, asset: Num) -> (&[u32], Option<&Tally>) {
+    fn open_part(&self, asset: AssetNum) -> (&[u32], Option<&Tally>) {
         match self.journals.get(asset) {
             None => (&[], None),
             Some(List::One(number)) => (std::slice::from_ref(number), None),
@@ -289,7 +289,7 @@ impl Book {
     }
 
     /// The balance of an asset's open part.
-    pub(crate) fn open(&self, asset: Num) -> Balance {
+    pub(crate) fn open(&self, asset: AssetNum) -> Balance {
         match self.open_part(asset) {
             (_, Some(tally)) => tally.balance,
             (numbers, None) => self.statements.sum(numbers, asset),
@@ -297,7 +297,13 @@ impl Book {
     }
 
     /// The Merkle frontier over all of an asset's statements, the open ones included.
-    pub(crate) fn frontier(&self, asset: Num, epoch: Epoch, names: &Names, leaves: &mut Leaves) -> Frontier {
+    pub(crate) fn frontier(
+        &self,
+        asset: AssetNum,
+        epoch: Epoch,
+        names: &AssetNumbers,
+        leaves: &mut Leaves,
+    ) -> Frontier {
         let (numbers, tally) = self.open_part(asset);
         let (mut frontier, hashed) = match tally {
             Some(tally) => (tally.ahead.clone(), tally.hashed),
@@ -315,7 +321,7 @@ impl Book {
     }
 
     /// Whether an asset has an open part.
-    pub(crate) fn has_open(&self, asset: Num) -> bool {
+    pub(crate) fn has_open(&self, asset: AssetNum) -> bool {
         !self.open_part(asset).0.is_empty()
     }
 
@@ -323,7 +329,7 @@ impl Book {
     pub(crate) fn statements<'a>(
         &'a self,
         epoch: Epoch,
-        names: &'a Names,
+        names: &'a AssetNumbers,
     ) -> impl Iterator<Item = Statement> + 'a {
         let numbers = (0..self.statements.kept.len()).filter_map(|number| u32::try_from(number).ok());
         numbers.map(move |number| {
@@ -336,7 +342,7 @@ impl Book {
     }
 
     /// All of the asset's open part is sealed now.
-    pub(crate) fn seal(&mut self, asset: Num, past: Past) {
+    pub(crate) fn seal(&mut self, asset: AssetNum, past: SealedPart) {
         let journal = self.journals.filled(asset, Journal::of);
         self.open -= usize::from(!journal.open.is_empty());
         journal.open = Numbers::default();
@@ -354,24 +360,24 @@ impl Book {
     }
 
     /// Approvals for an asset's next seal.
-    pub(crate) fn approvals(&self, asset: Num) -> BTreeSet<PublicKey> {
+    pub(crate) fn approvals(&self, asset: AssetNum) -> BTreeSet<PublicKey> {
         self.approvals.get(&asset).cloned().unwrap_or_default()
     }
 
     /// Takes down an approval.
-    pub(crate) fn approve(&mut self, asset: Num, auditor: PublicKey) {
+    pub(crate) fn approve(&mut self, asset: AssetNum, auditor: PublicKey) {
         self.approvals.entry(asset).or_default().insert(auditor);
     }
 
     /// Takes over the sealed part of an asset of which nothing is known here.
-    pub(crate) fn restore(&mut self, asset: Num, past: Past) {
+    pub(crate) fn restore(&mut self, asset: AssetNum, past: SealedPart) {
         self.journals.filled(asset, Journal::of).past = Some(Box::new(past));
         self.is_sealed = true;
     }
 }
 
 /// Whether a journal needs a statement that is open for these of its sides. The root's is not kept: it is never sealed.
-fn is_needed(assets: [Num; 2], sides: [bool; 2]) -> bool {
+fn is_needed(assets: [AssetNum; 2], sides: [bool; 2]) -> bool {
     assets
         .into_iter()
         .zip(sides)
@@ -380,8 +386,8 @@ fn is_needed(assets: [Num; 2], sides: [bool; 2]) -> bool {
 
 impl Statements {
     /// Keeps a statement of the entry with this index; its number.
-    fn push(&mut self, index: u64, kept: Kept) -> u32 {
-        // `What` has seen to it that there are fewer.
+    fn push(&mut self, index: u64, kept: StoredStatement) -> u32 {
+        // `KindTag` has seen to it that there are fewer.
         let number = u32::try_from(self.kept.len()).unwrap_or(u32::MAX);
         self.kept.push(kept);
         if self.entries.last().is_none_or(|(_, last)| *last != index) {
@@ -402,9 +408,9 @@ impl Statements {
         }
     }
 
-    fn whole(&mut self, statement: &Statement) -> What {
+    fn whole(&mut self, statement: &Statement) -> KindTag {
         self.whole.push(statement.clone());
-        What::whole(self.whole.len() - 1)
+        KindTag::whole(self.whole.len() - 1)
     }
 
     /// A settlement's statement, which is not kept as one.
@@ -413,7 +419,7 @@ impl Statements {
         number: u32,
         epoch: Epoch,
         labels: &'a Labels,
-        names: &'a Names,
+        names: &'a AssetNumbers,
     ) -> Option<Metered<'a>> {
         let kept = self.kept.at(number as usize);
         Some(Metered {
@@ -434,7 +440,7 @@ impl Statements {
     }
 
     /// A statement's digest. A settlement is hashed without being made.
-    fn digest(&self, number: u32, epoch: Epoch, labels: &Labels, names: &Names) -> Digest {
+    fn digest(&self, number: u32, epoch: Epoch, labels: &Labels, names: &AssetNumbers) -> Digest {
         match self.metered(number, epoch, labels, names) {
             Some(metered) => metered.digest(),
             None => self.other(number).digest(),
@@ -442,7 +448,7 @@ impl Statements {
     }
 
     /// Adds a statement as `asset` sees it.
-    fn add_to(&self, balance: &mut Balance, number: u32, asset: Num) {
+    fn add_to(&self, balance: &mut Balance, number: u32, asset: AssetNum) {
         let kept = self.kept.at(number as usize);
         let side = if kept.from == asset {
             MeterSide::From
@@ -453,7 +459,7 @@ impl Statements {
         balance.add_side(side, own, kept.energy.into(), kept.co2.into());
     }
 
-    fn sum(&self, numbers: &[u32], asset: Num) -> Balance {
+    fn sum(&self, numbers: &[u32], asset: AssetNum) -> Balance {
         let mut balance = Balance::default();
         numbers
             .iter()
@@ -495,9 +501,9 @@ mod tests {
     /// that over the digests, its balance the sum.
     #[test]
     fn a_journal_is_hashed_as_it_grows_like_all_at_once() {
-        let mut names = Names::default();
+        let mut names = AssetNumbers::default();
         let [street, meter] = ["street", "meter"].map(|name| names.number(&name.try_into().expect("a name")));
-        let mut book = Book::default();
+        let mut book = EpochBook::default();
         let (mut whole, mut open) = (Frontier::default(), 0);
         for index in 0..200 {
             let one = statement(index);
@@ -521,7 +527,7 @@ mod tests {
             assert_eq!(frontier, whole, "at {index}");
             assert_eq!(book.open(meter).total_in().energy, open, "at {index}");
             if [0, 14, 90].contains(&index) {
-                let past = Past {
+                let past = SealedPart {
                     newest: (0, Digest::ZERO),
                     sealed: book.open(meter),
                     frontier: whole.clone(),

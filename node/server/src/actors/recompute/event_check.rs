@@ -10,25 +10,29 @@ use ledger::{Action, Applied, AssetId, Body, ContractId, Entry, Event, Outcome, 
 
 /// The first thing in which a ledger's events differ from what an entry's accepted actions agree on.
 pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> {
-    let mut told = applied.events.iter().filter(|event| is_agreed(event)).peekable();
+    let mut claimed = applied.events.iter().filter(|event| is_agreed(event)).peekable();
     if let Some(rules) = first_rules(entry, applied)
-        && told.next() != Some(&Event::RulesAdopted { rules })
+        && claimed.next() != Some(&Event::RulesAdopted { rules })
     {
         return Some(format!(
             "the cluster was founded under rules {rules}, and the ledger did not adopt them"
         ));
     }
     for (action, signer) in accepted(entry, applied) {
-        for place in 0..times(action) {
-            let is_told = told.next_if(|event| says(action, place, signer, event)).is_some();
+        for place in 0..event_count(action) {
+            let matches = claimed
+                .next_if(|event| describes(action, place, signer, event))
+                .is_some();
             // Nothing is said of what was so already.
-            if !is_told && !matches!(action, Action::AddRoster { .. } | Action::AdoptRules { .. }) {
-                let told = told.peek();
-                return Some(format!("the ledger accepted {action:?}, and says {told:?} of it"));
+            if !matches && !matches!(action, Action::AddRoster { .. } | Action::AdoptRules { .. }) {
+                let claimed = claimed.peek();
+                return Some(format!(
+                    "the ledger accepted {action:?}, and says {claimed:?} of it"
+                ));
             }
         }
     }
-    let made_up = told.next()?;
+    let made_up = claimed.next()?;
     Some(format!(
         "the ledger says {made_up:?}, and the log has nothing of it"
     ))
@@ -59,7 +63,7 @@ pub(super) fn accepted<'a>(
 }
 
 /// How often something is told of an action that agrees on something.
-pub(super) fn times(action: &Action) -> usize {
+pub(super) fn event_count(action: &Action) -> usize {
     match action {
         Action::SetMeritOrder { contracts, .. } | Action::SetMeritOrderFrom { contracts, .. } => {
             contracts.len()
@@ -94,20 +98,20 @@ fn is_agreed(event: &Event) -> bool {
 
 /// Whether the event tells this action, signed by this key, or what stands at this place of a merit order. That a contract which changes in one thing stays as it was in
 /// all others is for the memory that has it to say.
-pub(super) fn says(action: &Action, place: usize, signer: &PublicKey, event: &Event) -> bool {
+pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event: &Event) -> bool {
     match (action, event) {
         (
             Action::UpsertAsset { asset, rule, .. },
             Event::RuleSet {
                 asset: of,
-                rule: told,
+                rule: claimed,
             }
             | Event::RuleSetFrom {
                 asset: of,
-                rule: told,
+                rule: claimed,
                 ..
             },
-        ) => asset == of && rule.as_ref() == Some(told),
+        ) => asset == of && rule.as_ref() == Some(claimed),
         (
             Action::UpsertAssetFrom {
                 asset,
@@ -117,10 +121,10 @@ pub(super) fn says(action: &Action, place: usize, signer: &PublicKey, event: &Ev
             },
             Event::RuleSetFrom {
                 asset: of,
-                rule: told,
+                rule: claimed,
                 valid_from: from,
             },
-        ) => asset == of && rule.as_ref() == Some(told) && valid_from == from,
+        ) => asset == of && rule.as_ref() == Some(claimed) && valid_from == from,
         (
             Action::AddContract {
                 terms,
@@ -170,7 +174,7 @@ pub(super) fn says(action: &Action, place: usize, signer: &PublicKey, event: &Ev
                 valid_from: from,
             },
         ) => orders(asset, contracts, place, contract) && valid_from == from,
-        (Action::AdoptRules { rules }, Event::RulesAdopted { rules: told }) => rules == told,
+        (Action::AdoptRules { rules }, Event::RulesAdopted { rules: claimed }) => rules == claimed,
         (
             Action::SetAuditRule {
                 asset,
@@ -187,7 +191,7 @@ pub(super) fn says(action: &Action, place: usize, signer: &PublicKey, event: &Ev
                 auditor,
             },
         ) => asset == of && epoch == in_epoch && signer == auditor,
-        (Action::AddRoster { meters }, Event::RosterAdded { meters: told, .. }) => meters == told,
+        (Action::AddRoster { meters }, Event::RosterAdded { meters: claimed, .. }) => meters == claimed,
         _ => false,
     }
 }

@@ -15,4 +15,4 @@ mod tests;
 mod v1;
 mod v2;
 
-pub(super) use shadow_ledger::Memory;
+pub(super) use shadow_ledger::ShadowLedger;

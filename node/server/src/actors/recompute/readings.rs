@@ -2,13 +2,13 @@
 
 use ledger::{AssetId, Event, Timestamp, Wh};
 
-use super::shadow_ledger::{Memory, Work};
+use super::shadow_ledger::{EntryCursor, ShadowLedger};
 
-impl Memory {
+impl ShadowLedger {
     /// Makes the settlements that a reading comes to. Of one that changed nothing the ledger says nothing.
     pub(super) fn read(
         &mut self,
-        work: &mut Work<'_>,
+        cursor: &mut EntryCursor<'_>,
         meter: &AssetId,
         (time, shown): (Option<Timestamp>, Wh),
     ) -> Result<(), String> {
@@ -21,13 +21,13 @@ impl Memory {
             } => of == meter && reading.reading == shown && time.is_none_or(|time| time == reading.time),
             _ => false,
         };
-        let told = work.told.next_if(is_asked);
+        let claimed = cursor.claimed.next_if(is_asked);
         let Some(Event::Read {
             last,
             reading,
             epoch_ms,
             ..
-        }) = told
+        }) = claimed
         else {
             let follows = known
                 .zip(time)
@@ -50,7 +50,7 @@ impl Memory {
             [links.from.is_some(), links.to.is_some()]
         };
         for settlement in last.settlements(meter, (reading.time, shown), *epoch_ms, rule_in) {
-            self.settled(work, &settlement)?;
+            self.settled(cursor, &settlement)?;
         }
         Ok(())
     }

@@ -3,7 +3,7 @@
 
 use ledger::model::statement::MeterSide;
 
-use super::asset_numbers::{Num, ROOT_NUM};
+use super::asset_numbers::{AssetNum, ROOT_NUM};
 
 /// A version of the rules.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -16,8 +16,8 @@ pub(crate) enum Rules {
 /// An asset's upstreams as its rule names them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Links {
-    pub(crate) from: Option<Num>,
-    pub(crate) to: Option<Num>,
+    pub(crate) from: Option<AssetNum>,
+    pub(crate) to: Option<AssetNum>,
 }
 
 impl Rules {
@@ -31,7 +31,7 @@ impl Rules {
     }
 
     /// Whom an asset draws from, and whom it delivers to.
-    pub(crate) fn upstreams(self, Links { from, to }: Links) -> [Num; 2] {
+    pub(crate) fn upstreams(self, Links { from, to }: Links) -> [AssetNum; 2] {
         let [from, to] = match self {
             Rules::One => [from, to],
             Rules::Two => [from.or(to), to.or(from)],
@@ -40,7 +40,7 @@ impl Rules {
     }
 
     /// On which side a meter stands when it reports this, and who stands on the other.
-    pub(crate) fn side(self, links: Links, consumption: i64) -> (MeterSide, Num) {
+    pub(crate) fn side(self, links: Links, consumption: i64) -> (MeterSide, AssetNum) {
         let fed = links.to.is_some() == (consumption >= 0);
         match self {
             Rules::One => {
@@ -53,7 +53,7 @@ impl Rules {
     }
 
     /// The same for what the meter fed in, or drew.
-    pub(crate) fn flow(self, links: Links, fed: bool) -> (MeterSide, Num) {
+    pub(crate) fn flow(self, links: Links, fed: bool) -> (MeterSide, AssetNum) {
         let [from, to] = self.upstreams(links);
         match fed {
             true => (MeterSide::From, to),

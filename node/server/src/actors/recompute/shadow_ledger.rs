@@ -22,37 +22,37 @@ use ledger::model::statement::{Kind, MeterSide, Metered};
 use ledger::{AssetId, ClusterId, Epoch, Event, RosterBatch, RosterId, Settlement, Statement, StatementId};
 
 use super::account::{Accounts, Change, Line, Subject};
-use super::allocation_cache::Deals;
-use super::asset_numbers::{Names, Num};
-use super::epoch_book::{Book, Past, Row};
+use super::allocation_cache::AllocationCache;
+use super::asset_numbers::{AssetNum, AssetNumbers};
+use super::epoch_book::{EpochBook, Row, SealedPart};
 use super::rules_version::{Links, Rules};
 use super::terms::Terms;
 use crate::actors::mismatch;
 
 /// The memory of a node.
 #[derive(Debug, Default)]
-pub(crate) struct Memory {
+pub(crate) struct ShadowLedger {
     pub(super) cluster: ClusterId,
-    pub(super) names: Names,
+    pub(super) names: AssetNumbers,
     pub(super) terms: Terms,
-    pub(super) books: BTreeMap<Epoch, Book>,
-    pub(super) deals: Deals,
-    rosters: BTreeMap<RosterId, Arc<[Num]>>,
+    pub(super) books: BTreeMap<Epoch, EpochBook>,
+    pub(super) allocations: AllocationCache,
+    rosters: BTreeMap<RosterId, Arc<[AssetNum]>>,
     /// The last of each meter that was read since the start.
-    pub(super) readings: BTreeMap<Num, Reading>,
+    pub(super) readings: BTreeMap<AssetNum, Reading>,
     /// The rules that epochs without a seal follow.
     in_force: Rules,
 }
 
 /// An entry that is being recomputed.
-pub(super) struct Work<'a> {
+pub(super) struct EntryCursor<'a> {
     /// The id of the next statement.
     pub(super) next: StatementId,
     /// What the ledger says it did, from here on. That a name became an asset means nothing here.
-    pub(super) told: Peekable<std::vec::IntoIter<&'a Event>>,
+    pub(super) claimed: Peekable<std::vec::IntoIter<&'a Event>>,
 }
 
-impl Work<'_> {
+impl EntryCursor<'_> {
     /// The id that the next statement will have.
     pub(super) fn next(&self) -> StatementId {
         self.next
@@ -66,12 +66,12 @@ impl Work<'_> {
     }
 }
 
-impl Memory {
+impl ShadowLedger {
     /// Remembers nothing yet.
     pub(crate) fn new(cluster: ClusterId) -> Self {
-        Memory {
+        ShadowLedger {
             cluster,
-            ..Memory::default()
+            ..ShadowLedger::default()
         }
     }
 
@@ -97,7 +97,7 @@ impl Memory {
             Event::ContractRestored { contract, booked } => self.terms.restore_booked(&contract, booked),
             Event::RulesAdopted { rules } => {
                 self.in_force = Rules::of(rules).ok_or_else(|| format!("nobody knows rules {rules}"))?;
-                self.deals.forget();
+                self.allocations.forget();
                 self.follow();
             }
             Event::AuditRuleSet { asset, rule } => self.terms.audit(self.names.number(&asset), rule),
@@ -130,7 +130,7 @@ impl Memory {
     pub(crate) fn forget(&mut self, epoch: Epoch) {
         self.books.remove(&epoch);
         self.terms.forget(epoch);
-        self.deals.forget_of(epoch);
+        self.allocations.forget_of(epoch);
     }
 
     fn link(&mut self, asset: &AssetId, rule: &Rule, valid_from: Option<Epoch>) {
@@ -166,20 +166,26 @@ impl Memory {
         }
     }
 
-    pub(super) fn book_of(&mut self, epoch: Epoch) -> &mut Book {
+    pub(super) fn book_of(&mut self, epoch: Epoch) -> &mut EpochBook {
         let accounts = || (self.in_force == Rules::Two).then(Accounts::default);
-        self.books.entry(epoch).or_insert_with(|| Book::new(accounts()))
+        self.books
+            .entry(epoch)
+            .or_insert_with(|| EpochBook::new(accounts()))
     }
 
     /// Makes a settlement's statement from the log's settlement and the meter's rule.
-    pub(super) fn settled(&mut self, work: &mut Work<'_>, settlement: &Settlement) -> Result<(), String> {
+    pub(super) fn settled(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        settlement: &Settlement,
+    ) -> Result<(), String> {
         let (epoch, rules) = (settlement.epoch, self.rules_of(settlement.epoch));
         let meter = self.names.number(&settlement.meter);
         let links = self.terms.links_in(meter, epoch);
         let (meter_side, other) = rules.side(links, settlement.consumption.get());
         let [from, to] = sides(meter_side, meter, other);
         let row = Row {
-            id: work.take_next(),
+            id: cursor.take_next(),
             energy: settlement.consumption.get().abs(),
             co2: settlement.co2eq.get(),
             from,
@@ -197,19 +203,19 @@ impl Memory {
             meter: meter_side,
             label: &settlement.label,
         };
-        told(work, &made.statement())?;
+        expect_booked(cursor, &made.statement())?;
         self.settle(&row, epoch, [true; 2]);
         Ok(())
     }
 
     /// Makes the statements of a batch from the log's rows and the meters' rules.
-    pub(super) fn batch(&mut self, work: &mut Work<'_>, batch: &RosterBatch) -> Result<(), String> {
+    pub(super) fn batch(&mut self, cursor: &mut EntryCursor<'_>, batch: &RosterBatch) -> Result<(), String> {
         if batch.rows.is_empty() {
             return Ok(());
         }
         let meters = self.meters(batch)?;
-        let wanted = (work.next().position, batch.rows.len(), sums_of(batch));
-        match work.told.next() {
+        let wanted = (cursor.next().position, batch.rows.len(), sums_of(batch));
+        match cursor.claimed.next() {
             // Before anything is signed: what stands in the journals shows only when they are sealed.
             Some(Event::RosterBooked {
                 first, count, sums, ..
@@ -230,7 +236,7 @@ impl Memory {
             let (meter_side, other) = rules.side(links, row.consumption);
             let [from, to] = sides(meter_side, meter, other);
             let row = Row {
-                id: work.take_next(),
+                id: cursor.take_next(),
                 energy: row.consumption.abs(),
                 co2: row.co2eq,
                 from,
@@ -243,7 +249,7 @@ impl Memory {
         Ok(())
     }
 
-    fn meters(&self, batch: &RosterBatch) -> Result<Arc<[Num]>, String> {
+    fn meters(&self, batch: &RosterBatch) -> Result<Arc<[AssetNum]>, String> {
         let known = self.rosters.get(&batch.roster).cloned();
         known.ok_or_else(|| {
             format!(
@@ -254,9 +260,9 @@ impl Memory {
     }
 
     /// A batch as settlements.
-    pub(super) fn spelled(&self, batch: &RosterBatch) -> Result<Vec<Settlement>, String> {
+    pub(super) fn expand_batch(&self, batch: &RosterBatch) -> Result<Vec<Settlement>, String> {
         let meters = self.meters(batch)?;
-        let spelled = batch.rows.iter().map(|row| {
+        let expand_batch = batch.rows.iter().map(|row| {
             let meter = *meters
                 .get(row.place as usize)
                 .ok_or_else(|| nowhere(batch, row.place))?;
@@ -269,7 +275,7 @@ impl Memory {
                 autoseal: None,
             })
         });
-        spelled.collect()
+        expand_batch.collect()
     }
 
     /// Takes a settlement's statement into the journals, and into what is open of them.
@@ -294,7 +300,7 @@ impl Memory {
                 mix: deal::figures::Mix::new(row.energy, row.co2),
             };
             accounts.add(&change, open);
-            self.deals.changed(epoch, &change);
+            self.allocations.changed(epoch, &change);
         }
     }
 
@@ -307,7 +313,7 @@ impl Memory {
             let energy = statement.energy.wide();
             let energy = if statement.back { -energy } else { energy };
             self.terms.book(age, statement.epoch, energy);
-            self.deals.forget_others(statement.epoch);
+            self.allocations.forget_others(statement.epoch);
         }
     }
 
@@ -344,14 +350,14 @@ impl Memory {
             // As the line runs.
             let open = if statement.back { [open[1], open[0]] } else { open };
             accounts.add(&change, open);
-            self.deals.changed(epoch, &change);
+            self.allocations.changed(epoch, &change);
         }
     }
 
     fn restore(&mut self, image: JournalImage) {
         let asset = self.names.number(&image.asset);
         let (seal, digest) = image.newest;
-        let past = Past {
+        let past = SealedPart {
             newest: (seal.version, digest),
             sealed: image.sealed,
             frontier: image.frontier,
@@ -366,7 +372,7 @@ impl Memory {
 }
 
 /// Who delivers and who receives, where the meter stands on this side.
-pub(super) fn sides(side: MeterSide, meter: Num, other: Num) -> [Num; 2] {
+pub(super) fn sides(side: MeterSide, meter: AssetNum, other: AssetNum) -> [AssetNum; 2] {
     match side {
         MeterSide::From => [meter, other],
         MeterSide::To => [other, meter],
@@ -374,11 +380,11 @@ pub(super) fn sides(side: MeterSide, meter: Num, other: Num) -> [Num; 2] {
 }
 
 /// Whether the ledger says next that it booked this.
-pub(super) fn told(work: &mut Work<'_>, made: &Statement) -> Result<(), String> {
-    match work.told.next() {
+pub(super) fn expect_booked(cursor: &mut EntryCursor<'_>, made: &Statement) -> Result<(), String> {
+    match cursor.claimed.next() {
         Some(Event::Booked { statement }) if statement == made => Ok(()),
-        told => {
-            let booked = told.and_then(|event| match event {
+        claimed => {
+            let booked = claimed.and_then(|event| match event {
                 Event::Booked { statement } => Some(statement),
                 _ => None,
             });
@@ -396,7 +402,12 @@ fn nowhere(batch: &RosterBatch, place: u32) -> String {
 }
 
 /// What a statement changes in the accounts. Residuals of rules 1 change none.
-fn change(statement: &Statement, book: &mut Book, names: &mut Names, terms: &Terms) -> Option<Change> {
+fn change(
+    statement: &Statement,
+    book: &mut EpochBook,
+    names: &mut AssetNumbers,
+    terms: &Terms,
+) -> Option<Change> {
     let [from, to] = [&statement.from, &statement.to].map(|id| names.number(id));
     let at = |side: MeterSide| if side == MeterSide::From { from } else { to };
     let owned = |id| Some((terms.age(id)?, terms.contract(terms.age(id)?).owner));

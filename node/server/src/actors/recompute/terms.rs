@@ -7,7 +7,7 @@ use ledger::model::by_epoch::ByEpoch;
 use ledger::model::contract::{Contract, Status};
 use ledger::{ContractId, Epoch, PublicKey};
 
-use super::asset_numbers::{Names, Num, ROOT_NUM};
+use super::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
 use super::rules_version::Links;
 
 /// The terms of all assets.
@@ -16,22 +16,22 @@ pub(crate) struct Terms {
     /// By asset.
     links: Vec<Links>,
     /// Of those whose rule isn't the same in all epochs.
-    dated: BTreeMap<Num, ByEpoch<Links>>,
-    audits: BTreeMap<Num, AuditRule>,
+    dated: BTreeMap<AssetNum, ByEpoch<Links>>,
+    audits: BTreeMap<AssetNum, AuditRule>,
     /// By age, the oldest first.
-    contracts: Vec<Owned>,
+    contracts: Vec<ContractState>,
     ages: BTreeMap<ContractId, u32>,
     /// The ages of each owner's contracts.
-    own: BTreeMap<Num, Vec<u32>>,
+    own: BTreeMap<AssetNum, Vec<u32>>,
 }
 
 /// One contract.
 #[derive(Clone, Debug)]
-pub(crate) struct Owned {
+pub(crate) struct ContractState {
     /// As it was last set; what it booked in its life is kept up to date.
     pub(crate) contract: Contract,
-    pub(crate) owner: Num,
-    pub(crate) partner: Num,
+    pub(crate) owner: AssetNum,
+    pub(crate) partner: AssetNum,
     status: ByEpoch<Status>,
     /// From here on it is cancelled.
     end: Option<Epoch>,
@@ -47,9 +47,9 @@ pub(crate) enum Aspect {
     Priority,
 }
 
-impl Owned {
-    fn new(contract: Contract, names: &mut Names) -> Owned {
-        let mut owned = Owned {
+impl ContractState {
+    fn new(contract: Contract, names: &mut AssetNumbers) -> ContractState {
+        let mut owned = ContractState {
             owner: names.number(&contract.terms.asset),
             partner: names.number(&contract.terms.partner),
             status: ByEpoch::always(contract.status),
@@ -105,7 +105,7 @@ impl Owned {
 
 impl Terms {
     /// An asset's upstreams in an epoch.
-    pub(crate) fn links_in(&self, asset: Num, epoch: Epoch) -> Links {
+    pub(crate) fn links_in(&self, asset: AssetNum, epoch: Epoch) -> Links {
         match self.dated.get(&asset) {
             Some(dated) => *dated.at(epoch),
             None => self.links.get(asset as usize).copied().unwrap_or_default(),
@@ -113,7 +113,7 @@ impl Terms {
     }
 
     /// Gives an asset upstreams, from an epoch on or for ever.
-    pub(crate) fn link(&mut self, asset: Num, links: Links, valid_from: Option<Epoch>) {
+    pub(crate) fn link(&mut self, asset: AssetNum, links: Links, valid_from: Option<Epoch>) {
         let place = asset as usize;
         if self.links.len() <= place {
             self.links.resize(place + 1, Links::default());
@@ -126,7 +126,7 @@ impl Terms {
     }
 
     /// Whether an asset is this one, or downstream of it in an epoch.
-    pub(crate) fn is_under(&self, asset: Num, top: Num, epoch: Epoch) -> bool {
+    pub(crate) fn is_under(&self, asset: AssetNum, top: AssetNum, epoch: Epoch) -> bool {
         let (mut seen, mut stack) = (BTreeSet::new(), vec![asset]);
         while let Some(asset) = stack.pop() {
             if asset == top || top == ROOT_NUM {
@@ -141,12 +141,16 @@ impl Terms {
     }
 
     /// Replaces an audit rule.
-    pub(crate) fn audit(&mut self, asset: Num, rule: AuditRule) {
+    pub(crate) fn audit(&mut self, asset: AssetNum, rule: AuditRule) {
         self.audits.insert(asset, rule);
     }
 
     /// The approvals of these that count for an asset's next seal, unless they are too few.
-    pub(crate) fn counting(&self, asset: Num, given: &BTreeSet<PublicKey>) -> Result<Vec<PublicKey>, String> {
+    pub(crate) fn counting(
+        &self,
+        asset: AssetNum,
+        given: &BTreeSet<PublicKey>,
+    ) -> Result<Vec<PublicKey>, String> {
         let Some(rule) = self.audits.get(&asset) else {
             return Ok(Vec::new());
         };
@@ -163,7 +167,7 @@ impl Terms {
 
     /// Takes down a contract as it now is for ever. What was agreed stands in the log ([`super::event_check`]), which changes one thing at a
     /// time; what it booked is known better here.
-    pub(crate) fn set(&mut self, now: &Contract, names: &mut Names) -> Result<(), String> {
+    pub(crate) fn set(&mut self, now: &Contract, names: &mut AssetNumbers) -> Result<(), String> {
         let Some(owned) = self.known(&now.terms.id) else {
             self.add(now.clone(), names);
             return Ok(());
@@ -182,7 +186,7 @@ impl Terms {
         now: &Contract,
         aspect: Aspect,
         valid_from: Epoch,
-        names: &mut Names,
+        names: &mut AssetNumbers,
     ) -> Result<(), String> {
         let Some(owned) = self.known(&now.terms.id) else {
             self.add(now.clone(), names);
@@ -199,16 +203,16 @@ impl Terms {
         Ok(())
     }
 
-    fn known(&mut self, id: &ContractId) -> Option<&mut Owned> {
+    fn known(&mut self, id: &ContractId) -> Option<&mut ContractState> {
         let age = *self.ages.get(id)?;
         self.contracts.get_mut(age as usize)
     }
 
-    fn add(&mut self, contract: Contract, names: &mut Names) {
+    fn add(&mut self, contract: Contract, names: &mut AssetNumbers) {
         // Names of 2^32 contracts would not fit into memory.
         let age = u32::try_from(self.contracts.len()).expect("less than 2^32 contracts");
         self.ages.insert(contract.terms.id.clone(), age);
-        let owned = Owned::new(contract, names);
+        let owned = ContractState::new(contract, names);
         self.own.entry(owned.owner).or_default().push(age);
         self.contracts.push(owned);
     }
@@ -246,17 +250,17 @@ impl Terms {
     }
 
     /// The contract of this age.
-    pub(crate) fn contract(&self, age: u32) -> &Owned {
+    pub(crate) fn contract(&self, age: u32) -> &ContractState {
         &self.contracts[age as usize]
     }
 
     /// All contracts with their ages, the oldest first.
-    pub(crate) fn contracts(&self) -> impl Iterator<Item = (u32, &Owned)> {
+    pub(crate) fn contracts(&self) -> impl Iterator<Item = (u32, &ContractState)> {
         (0..).zip(&self.contracts)
     }
 
     /// The ages of an owner's contracts that are served in an epoch.
-    pub(crate) fn served(&self, owner: Num, epoch: Epoch) -> Vec<u32> {
+    pub(crate) fn served(&self, owner: AssetNum, epoch: Epoch) -> Vec<u32> {
         let own = self.own.get(&owner).into_iter().flatten().copied();
         own.filter(|age| self.contract(*age).served_in(epoch)).collect()
     }

@@ -15,7 +15,7 @@ use ledger::{
 };
 use proptest::prelude::*;
 
-use super::shadow_ledger::Memory;
+use super::shadow_ledger::ShadowLedger;
 use crate::gateway::sign_envelope;
 use crate::testing;
 
@@ -194,7 +194,7 @@ fn adoption() -> [Action; 2] {
 /// A ledger and a memory that follows it.
 struct Both {
     ledger: Ledger,
-    memory: Memory,
+    memory: ShadowLedger,
     index: u64,
 }
 
@@ -217,7 +217,7 @@ impl Both {
 
     /// The memory begins anew.
     fn restore(&mut self) -> Result<(), String> {
-        self.memory = Memory::new(self.ledger.cluster());
+        self.memory = ShadowLedger::new(self.ledger.cluster());
         let export = self.ledger.export();
         export.events().try_for_each(|event| self.memory.take(event))
     }
@@ -236,7 +236,7 @@ fn follow(choices: &[(u8, u8, u8)], adopted: usize) -> Result<(), String> {
     let cluster = genesis.cluster();
     let mut both = Both {
         ledger: Ledger::new(),
-        memory: Memory::new(cluster),
+        memory: ShadowLedger::new(cluster),
         index: 0,
     };
     // Some are founded under rules 2, and adopt them a second time.
@@ -276,7 +276,7 @@ fn trading() -> (Both, impl FnMut(Action) -> Body) {
     let cluster = genesis.cluster();
     let mut both = Both {
         ledger: Ledger::new(),
-        memory: Memory::new(cluster),
+        memory: ShadowLedger::new(cluster),
         index: 0,
     };
     let mut nonce = 0;

@@ -10,15 +10,15 @@ use ledger::model::merit_order::PartnerView;
 use ledger::model::seal::{Opening, Partners, close};
 use ledger::{AssetId, Digest, Statement};
 
-use super::asset_numbers::Num;
-use super::epoch_book::{Book, Past};
+use super::asset_numbers::AssetNum;
+use super::epoch_book::{EpochBook, SealedPart};
 use super::rules_version::Rules;
-use super::shadow_ledger::{Memory, Work};
+use super::shadow_ledger::{EntryCursor, ShadowLedger};
 use crate::actors::mismatch;
 
-impl Memory {
+impl ShadowLedger {
     /// Makes a seal anew.
-    pub(super) fn seal_one(&mut self, work: &mut Work<'_>, claim: &Sealed) -> Result<Digest, String> {
+    pub(super) fn seal_v1(&mut self, cursor: &mut EntryCursor<'_>, claim: &Sealed) -> Result<Digest, String> {
         let (asset, epoch) = (&claim.seal.asset, claim.seal.epoch);
         let number = self.names.number(asset);
         let Some(book) = self.books.get(&epoch) else {
@@ -51,7 +51,7 @@ impl Memory {
                 .map(|owned| (&owned.contract, owned.booked_in(epoch)))
                 .collect(),
             approvals: self.terms.counting(number, &book.approvals(number))?,
-            first: work.next(),
+            first: cursor.next(),
         };
         let number_of = |contract: &Contract| {
             let age = self.terms.age(&contract.terms.id);
@@ -74,14 +74,14 @@ impl Memory {
             ));
         }
         for statement in closed.statements() {
-            work.take_next();
+            cursor.take_next();
             // On its own side it is sealed already.
             self.book(
                 statement,
                 [&statement.from, &statement.to].map(|side| side != asset),
             );
         }
-        let past = Past {
+        let past = SealedPart {
             newest: (closed.seal.version, closed.digest),
             sealed: closed.sealed,
             frontier: closed.frontier,
@@ -93,9 +93,9 @@ impl Memory {
 
 /// The other parties as this memory knows them, and what the sealing has moved on them so far.
 struct Others<'a> {
-    book: &'a Book,
+    book: &'a EpochBook,
     /// The number of a contract's partner.
-    number_of: &'a dyn Fn(&Contract) -> Option<Num>,
+    number_of: &'a dyn Fn(&Contract) -> Option<AssetNum>,
     moved: BTreeMap<AssetId, Flow>,
 }
 

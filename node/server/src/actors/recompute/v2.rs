@@ -15,17 +15,17 @@ use ledger::model::statement::{Kind, MeterSide};
 use ledger::{AssetId, Digest, Epoch, GramsCo2, MicroCurrency, Settlement, Statement, StatementId, Wh};
 
 use super::account::{Account, Change, Line, Lines, Subject};
-use super::asset_numbers::{Num, ROOT_NUM};
-use super::epoch_book::Past;
+use super::asset_numbers::{AssetNum, ROOT_NUM};
+use super::epoch_book::SealedPart;
 use super::rules_version::Rules;
-use super::shadow_ledger::{Memory, Work, sides, told};
+use super::shadow_ledger::{EntryCursor, ShadowLedger, expect_booked, sides};
 use crate::actors::mismatch;
 
-use super::allocation_cache::Deal;
+use super::allocation_cache::Allocation;
 
 /// A statement that a line lacks, and what it changes there.
 #[derive(Debug)]
-struct Made {
+struct Adjustment {
     statement: Statement,
     change: Change,
 }
@@ -38,9 +38,9 @@ enum Part {
     Trades,
 }
 
-impl Memory {
+impl ShadowLedger {
     /// Books what a total lacks.
-    pub(super) fn total(&mut self, work: &mut Work<'_>, total: &Settlement) -> Result<(), String> {
+    pub(super) fn total(&mut self, cursor: &mut EntryCursor<'_>, total: &Settlement) -> Result<(), String> {
         let epoch = total.epoch;
         if self.rules_of(epoch) != Rules::Two {
             return Err(format!("epoch {epoch} follows rules 1, which know no totals"));
@@ -62,27 +62,27 @@ impl Memory {
         let changes = others.map(|(other, has)| (*other, *has, Mix::default()));
         let mut made = Vec::new();
         for (line, has, should) in changes.chain([(line, has, should)]) {
-            made.extend(self.lacking(meter, epoch, &line, has, should)?);
+            made.extend(self.adjustment(meter, epoch, &line, has, should)?);
         }
         if known.is_empty() && should == Mix::default() {
             // That a meter reports nothing is information.
             made.push(self.made(meter, epoch, &line, should)?);
         }
         for made in made {
-            self.told(work, made)?;
+            self.book_checked(cursor, made)?;
         }
         Ok(())
     }
 
     /// Books what this memory made beside a sealing, if the ledger says the same.
-    fn told(&mut self, work: &mut Work<'_>, mut made: Made) -> Result<(), String> {
-        made.statement.id = work.take_next();
-        told(work, &made.statement)?;
+    fn book_checked(&mut self, cursor: &mut EntryCursor<'_>, mut made: Adjustment) -> Result<(), String> {
+        made.statement.id = cursor.take_next();
+        expect_booked(cursor, &made.statement)?;
         self.book_made(&made);
         Ok(())
     }
 
-    fn book_made(&mut self, Made { statement, change }: &Made) {
+    fn book_made(&mut self, Adjustment { statement, change }: &Adjustment) {
         let (epoch, line) = (statement.epoch, change.line);
         if let Subject::Metered(_) = line.subject {
             // These are kept as settlements are.
@@ -103,14 +103,14 @@ impl Memory {
         }
         if let Subject::Contract(age) = line.subject {
             self.terms.book(age, epoch, change.mix.energy);
-            self.deals.forget_others(epoch);
+            self.allocations.forget_others(epoch);
         }
     }
 
     /// What contracts and counters lack when a whole epoch is sealed, owner by owner, whose oldest contract is the oldest first.
     pub(super) fn trades(
         &mut self,
-        work: &mut Work<'_>,
+        cursor: &mut EntryCursor<'_>,
         epoch: Epoch,
         under: Option<&AssetId>,
     ) -> Result<(), String> {
@@ -123,7 +123,7 @@ impl Memory {
                 owners.push(owner);
             }
         }
-        let deal = self.deal_of(epoch)?;
+        let deal = self.allocation_of(epoch)?;
         if let Some(book) = self.books.get_mut(&epoch) {
             book.leaves = Leaves::kept();
         }
@@ -135,10 +135,10 @@ impl Memory {
             let approved = self.terms.counting(owner, &approvals.unwrap_or_default());
             // What is out of range is held when it is closed.
             let valid = self.merit_order(owner, epoch);
-            let made = self.lack(&deal, owner, epoch, Part::Trades, &valid);
+            let made = self.adjustments(&deal, owner, epoch, Part::Trades, &valid);
             if let (Ok(made), Ok(_)) = (made, approved) {
                 for made in made {
-                    self.told(work, made)?;
+                    self.book_checked(cursor, made)?;
                 }
             }
         }
@@ -146,12 +146,12 @@ impl Memory {
     }
 
     /// Closes an asset anew.
-    pub(super) fn close(&mut self, work: &mut Work<'_>, claim: &Sealed) -> Result<Digest, String> {
+    pub(super) fn seal_v2(&mut self, cursor: &mut EntryCursor<'_>, claim: &Sealed) -> Result<Digest, String> {
         let (id, epoch) = (&claim.seal.asset, claim.seal.epoch);
         let asset = self.names.number(id);
-        let deal = self.deal_of(epoch)?;
+        let deal = self.allocation_of(epoch)?;
         let valid = self.merit_order(asset, epoch);
-        let made = self.lack(&deal, asset, epoch, Part::All, &valid)?;
+        let made = self.adjustments(&deal, asset, epoch, Part::All, &valid)?;
         let book = self.book_of(epoch);
         if made.is_empty() && !book.has_open(asset) {
             return Err("nothing was due".to_owned());
@@ -170,7 +170,7 @@ impl Memory {
             ));
         }
         for (mut made, claimed) in made.into_iter().zip(&claim.lines) {
-            made.statement.id = work.take_next();
+            made.statement.id = cursor.take_next();
             if made.statement != *claimed {
                 return Err(format!(
                     "recomputed {}, but the ledger booked {}",
@@ -227,7 +227,7 @@ impl Memory {
         if digest != claim.digest {
             return Err(mismatch::between(&seal, &*claim.seal));
         }
-        let past = Past {
+        let past = SealedPart {
             newest: (seal.version, digest),
             sealed,
             frontier,
@@ -236,24 +236,30 @@ impl Memory {
         Ok(digest)
     }
 
-    fn deal_of(&mut self, epoch: Epoch) -> Result<Arc<Deal>, String> {
+    fn allocation_of(&mut self, epoch: Epoch) -> Result<Arc<Allocation>, String> {
         let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
-        self.deals.get(epoch, &self.terms, accounts)
+        self.allocations.get(epoch, &self.terms, accounts)
     }
 
-    fn account(&self, asset: Num, epoch: Epoch) -> &Account {
+    fn account(&self, asset: AssetNum, epoch: Epoch) -> &Account {
         static NOTHING: LazyLock<Account> = LazyLock::new(Account::default);
         let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
         let account = accounts.and_then(|accounts| accounts.get(asset));
         account.unwrap_or(&NOTHING)
     }
 
-    fn upstreams(&self, asset: Num, epoch: Epoch) -> [Num; 2] {
+    fn upstreams(&self, asset: AssetNum, epoch: Epoch) -> [AssetNum; 2] {
         Rules::Two.upstreams(self.terms.links_in(asset, epoch))
     }
 
     /// What an asset's valid contracts have in a seal, in merit order, and behind them those that ended and were taken back.
-    fn served(&self, deal: &Deal, asset: Num, epoch: Epoch, valid: &[u32]) -> Result<Vec<Served>, String> {
+    fn served(
+        &self,
+        deal: &Allocation,
+        asset: AssetNum,
+        epoch: Epoch,
+        valid: &[u32],
+    ) -> Result<Vec<Served>, String> {
         let mut booked = self.account(asset, epoch).open.traded.clone();
         let served = |age: u32, energy: i128, total: i64, reason| {
             let out_of_range = |error: ledger::base::units::OutOfRange| error.to_string();
@@ -276,7 +282,7 @@ impl Memory {
     }
 
     /// An asset's valid contracts: purchases before sales, then by priority, then by age.
-    fn merit_order(&self, asset: Num, epoch: Epoch) -> Vec<u32> {
+    fn merit_order(&self, asset: AssetNum, epoch: Epoch) -> Vec<u32> {
         let mut valid = self.terms.served(asset, epoch);
         valid.sort_by_key(|age| {
             let owned = self.terms.contract(*age);
@@ -287,14 +293,14 @@ impl Memory {
     }
 
     /// What an asset's lines lack, as statements without ids: those first that should no longer be there.
-    fn lack(
+    fn adjustments(
         &self,
-        deal: &Deal,
-        asset: Num,
+        deal: &Allocation,
+        asset: AssetNum,
         epoch: Epoch,
         part: Part,
         valid: &[u32],
-    ) -> Result<Vec<Made>, String> {
+    ) -> Result<Vec<Adjustment>, String> {
         let account = self.account(asset, epoch);
         let [upstream_from, upstream_to] = self.upstreams(asset, epoch);
         let mut should = Lines::default();
@@ -347,20 +353,20 @@ impl Memory {
         let mut made = Vec::new();
         for (line, should) in gone.chain(should.iter().copied()) {
             let has = account.lines.has(&line).unwrap_or_default();
-            made.extend(self.lacking(asset, epoch, &line, has, should)?);
+            made.extend(self.adjustment(asset, epoch, &line, has, should)?);
         }
         Ok(made)
     }
 
     /// The statement that makes up for what a line has too little or too much.
-    fn lacking(
+    fn adjustment(
         &self,
-        asset: Num,
+        asset: AssetNum,
         epoch: Epoch,
         line: &Line,
         has: Mix,
         should: Mix,
-    ) -> Result<Option<Made>, String> {
+    ) -> Result<Option<Adjustment>, String> {
         let more = should - has;
         if more == Mix::default() {
             return Ok(None);
@@ -377,7 +383,7 @@ impl Memory {
     }
 
     /// A statement of one of `asset`'s lines, without id and value: one that takes back where the energy is less than nothing.
-    fn made(&self, asset: Num, epoch: Epoch, line: &Line, mix: Mix) -> Result<Made, String> {
+    fn made(&self, asset: AssetNum, epoch: Epoch, line: &Line, mix: Mix) -> Result<Adjustment, String> {
         let change = Change {
             line: *line,
             by: asset,
@@ -425,7 +431,7 @@ impl Memory {
             kind,
             back,
         };
-        Ok(Made { statement, change })
+        Ok(Adjustment { statement, change })
     }
 }
 

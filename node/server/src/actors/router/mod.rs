@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 
 use super::attestor::{Attestor, Restart};
 use super::balancing::{Balancing, Work};
-use crate::runtime::feed::{Backlog, Fed, Origin};
+use crate::runtime::feed::{ApplyEvent, Backlog, RestorePoint};
 
 /// So many of an export's events are made and handed out before the next: some megabytes.
 const RESTORED_AT_ONCE: usize = 8192;
@@ -65,17 +65,17 @@ impl Router {
     }
 
     /// Runs until the state machine is gone. Must run on a `LocalSet`: it starts actors.
-    pub(crate) async fn run(mut self, mut feed: mpsc::UnboundedReceiver<Fed>) {
+    pub(crate) async fn run(mut self, mut feed: mpsc::UnboundedReceiver<ApplyEvent>) {
         let mut deaths = 0;
-        while let Some(fed) = feed.recv().await {
-            let bytes = fed.bytes();
-            let done = match fed {
-                Fed::Applied { entry, applied, .. } => self.entry(entry, applied).await,
-                Fed::Restored(origin) => self.begin(origin).await,
-                Fed::Frozen { index, epoch } => self.frozen(index, epoch).await,
-                Fed::Thawed { index, epoch, export } => self.thawed(index, epoch, &export).await,
+        while let Some(event) = feed.recv().await {
+            let bytes = event.bytes();
+            let done = match event {
+                ApplyEvent::Applied { entry, applied, .. } => self.entry(entry, applied).await,
+                ApplyEvent::Restored(origin) => self.begin(origin).await,
+                ApplyEvent::Frozen { index, epoch } => self.frozen(index, epoch).await,
+                ApplyEvent::Thawed { index, epoch, export } => self.thawed(index, epoch, &export).await,
                 #[cfg(test)]
-                Fed::Death => {
+                ApplyEvent::Death => {
                     self.balancing.do_send(super::balancing::Die);
                     Ok(())
                 }
@@ -89,14 +89,14 @@ impl Router {
                 tracing::error!(
                     "the balancing actor is gone; another begins anew from the ledger's journals"
                 );
-                let origin = Origin::of(&self.ledger.read());
+                let origin = RestorePoint::of(&self.ledger.read());
                 // A second failure in a row would show at the next entry again.
                 let _ = self.begin(origin).await;
             }
         }
     }
 
-    async fn begin(&mut self, origin: Origin) -> Result<(), Gone> {
+    async fn begin(&mut self, origin: RestorePoint) -> Result<(), Gone> {
         self.balancing = Balancing::new(self.cluster, self.attestor.clone()).start();
         self.known = Some(origin.index);
         self.attestor.do_send(Restart {

@@ -9,9 +9,9 @@ use tokio::sync::mpsc;
 use crate::actors::start_recomputing;
 use crate::gateway::sign_envelope;
 use crate::runtime::alarm::Alarms;
-use crate::runtime::feed::{Backlog, Fed};
-use crate::runtime::status::Board;
-use crate::runtime::supervisor::Parts;
+use crate::runtime::feed::{ApplyEvent, Backlog};
+use crate::runtime::status::StatusCell;
+use crate::runtime::supervisor::Supervisor;
 use crate::testing;
 
 fn epoch(n: u8) -> Epoch {
@@ -37,10 +37,10 @@ async fn a_node_verifies_on_after_an_actor_has_failed() {
         let cluster = genesis.cluster();
         let ledger = Arc::new(RwLock::new(Ledger::new()));
         let (alarms, backlog) = (Alarms::default(), Backlog::new(1 << 20));
-        let (feed, fed) = mpsc::unbounded_channel();
+        let (feed, event) = mpsc::unbounded_channel();
         let shared = (Arc::clone(&ledger), Arc::clone(&backlog));
-        let parts = Parts::new(alarms.clone(), Board::new(), Arc::default());
-        let mut verified = start_recomputing(&parts, cluster, shared.0, fed, shared.1);
+        let supervisor = Supervisor::new(alarms.clone(), StatusCell::new(), Arc::default());
+        let mut verified = start_recomputing(&supervisor, cluster, shared.0, event, shared.1);
         let apply = async |index: u64, body: Body| {
             let entry = Entry {
                 at: Timestamp::ZERO,
@@ -48,12 +48,12 @@ async fn a_node_verifies_on_after_an_actor_has_failed() {
             };
             let applied = ledger.write().apply(index, &entry);
             backlog.add(1);
-            let fed = Fed::Applied {
+            let event = ApplyEvent::Applied {
                 entry: Arc::new(entry),
                 applied: Arc::new(applied),
                 bytes: 1,
             };
-            assert!(feed.send(fed).is_ok(), "the actors are there");
+            assert!(feed.send(event).is_ok(), "the actors are there");
             while backlog.messages() > 0 {
                 tokio::task::yield_now().await;
             }
@@ -73,16 +73,16 @@ async fn a_node_verifies_on_after_an_actor_has_failed() {
             };
             act(round + 3, seal).await;
             assert_eq!(verified.recv().await.map(|header| header.index), Some(round + 3));
-            backlog.add(Fed::Death.bytes());
-            assert!(feed.send(Fed::Death).is_ok(), "the actors are there");
+            backlog.add(ApplyEvent::Death.bytes());
+            assert!(feed.send(ApplyEvent::Death).is_ok(), "the actors are there");
             // Noticed by this one.
             let settlements = vec![settlement(of, 7)];
             act(round + 4, Action::Settle { settlements }).await;
         }
         assert_eq!(alarms.list(), vec![]);
         // That it goes on so is no accident.
-        backlog.add(Fed::Death.bytes());
-        assert!(feed.send(Fed::Death).is_ok(), "the actors are there");
+        backlog.add(ApplyEvent::Death.bytes());
+        assert!(feed.send(ApplyEvent::Death).is_ok(), "the actors are there");
         let settlements = vec![settlement(0, 9)];
         act(30, Action::Settle { settlements }).await;
         let mut alarmed = alarms.watch();

@@ -18,6 +18,9 @@ use self::id::Checks;
 pub(crate) use self::id::EventId;
 use crate::runtime::alarm::Alarms;
 
+#[doc(hidden)]
+pub use crate::compat::events_names::*;
+
 /// Memory that is kept, in bytes: nearly, for what an entry did is only estimated.
 const MOST: usize = 16 << 20;
 /// What an entry takes, and each of its events.
@@ -26,7 +29,7 @@ const EVENT: usize = 512;
 
 /// Something that happened.
 #[derive(Clone, Debug)]
-pub enum Happened {
+pub enum NodeEvent {
     /// An entry was applied.
     Applied(Arc<Applied>),
     /// This node knows another leader, or a new term of the same.
@@ -40,20 +43,20 @@ pub enum Happened {
     Alarm(String),
 }
 
-impl Happened {
+impl NodeEvent {
     fn bytes(&self) -> usize {
         match self {
-            Happened::Applied(applied) => ENTRY + applied.events.len() * EVENT,
-            Happened::Leader { .. } | Happened::Alarm(_) => ENTRY,
+            NodeEvent::Applied(applied) => ENTRY + applied.events.len() * EVENT,
+            NodeEvent::Leader { .. } | NodeEvent::Alarm(_) => ENTRY,
         }
     }
 }
 
 /// What a listener hears.
 #[derive(Clone, Debug)]
-pub enum Heard {
+pub enum SubscriptionItem {
     /// The next thing that happened.
-    Happened(Happened),
+    Happened(NodeEvent),
     /// What happened since the last is not known here any more. What comes next happens after this.
     Gap,
 }
@@ -64,14 +67,14 @@ pub struct Events(Arc<Shared>);
 
 #[derive(Debug)]
 struct Shared {
-    kept: Mutex<Kept>,
+    buffer: Mutex<Buffer>,
     /// How many things have happened; changes with each.
     count: watch::Sender<u64>,
 }
 
 #[derive(Debug, Default)]
-struct Kept {
-    latest: VecDeque<Happened>,
+struct Buffer {
+    latest: VecDeque<NodeEvent>,
     bytes: usize,
     /// How many have happened, those included that aren't kept.
     count: u64,
@@ -88,19 +91,19 @@ struct Kept {
 impl Default for Events {
     fn default() -> Self {
         Events(Arc::new(Shared {
-            kept: Mutex::default(),
+            buffer: Mutex::default(),
             count: watch::Sender::new(0),
         }))
     }
 }
 
-impl Kept {
+impl Buffer {
     fn forget(&mut self) {
         let Some(oldest) = self.latest.pop_front() else {
             return;
         };
         self.bytes -= oldest.bytes();
-        if let Happened::Applied(applied) = oldest {
+        if let NodeEvent::Applied(applied) = oldest {
             self.forgotten = applied.index;
             self.checks.forget_before(applied.index);
         }
@@ -109,83 +112,83 @@ impl Kept {
 
 impl Events {
     /// Takes down what happened.
-    pub fn put(&self, happened: Happened) {
+    pub fn put(&self, event: NodeEvent) {
         let count = {
-            let mut kept = self.0.kept.lock();
-            if let Happened::Applied(applied) = &happened {
-                kept.newest = applied.index;
+            let mut buffer = self.0.buffer.lock();
+            if let NodeEvent::Applied(applied) = &event {
+                buffer.newest = applied.index;
             }
-            kept.bytes += happened.bytes();
-            kept.count += 1;
-            kept.latest.push_back(happened);
+            buffer.bytes += event.bytes();
+            buffer.count += 1;
+            buffer.latest.push_back(event);
             // Sealing a large epoch takes more than all there is. Whoever listens gets it all the same.
             let spared = usize::from(self.0.count.receiver_count() > 0);
-            while kept.bytes > MOST && kept.latest.len() > spared {
-                kept.forget();
+            while buffer.bytes > MOST && buffer.latest.len() > spared {
+                buffer.forget();
             }
-            kept.count
+            buffer.count
         };
         self.0.count.send_replace(count);
     }
 
     /// Records what an entry did, and the running digest after it.
     pub(crate) fn put_entry(&self, applied: Arc<Applied>, state: Digest) {
-        self.0.kept.lock().checks.push(applied.index, state);
-        self.put(Happened::Applied(applied));
+        self.0.buffer.lock().checks.push(applied.index, state);
+        self.put(NodeEvent::Applied(applied));
     }
 
     /// Sets the index after which this node's history may have been rolled back. While there is one, ids carry a check.
     pub(crate) fn set_rollback(&self, after: Option<u64>) {
-        self.0.kept.lock().rollback = after;
+        self.0.buffer.lock().rollback = after;
     }
 
     /// The ledger was replaced by one that has applied entries up to `index`: nobody here knows what they did.
     pub(crate) fn skip_to(&self, index: u64, state: Digest) {
         let count = {
-            let mut kept = self.0.kept.lock();
-            kept.latest.clear();
-            kept.checks = Checks::default();
-            kept.checks.push(index, state);
-            kept.bytes = 0;
-            (kept.forgotten, kept.newest) = (index, index);
+            let mut buffer = self.0.buffer.lock();
+            buffer.latest.clear();
+            buffer.checks = Checks::default();
+            buffer.checks.push(index, state);
+            buffer.bytes = 0;
+            (buffer.forgotten, buffer.newest) = (index, index);
             // One that nobody will find.
-            kept.count += 1;
-            kept.count
+            buffer.count += 1;
+            buffer.count
         };
         self.0.count.send_replace(count);
     }
 
     /// Nothing more happens: listeners hear the rest, and end.
     pub fn end(&self) {
-        self.0.kept.lock().ended = true;
+        self.0.buffer.lock().ended = true;
         self.0.count.send_modify(|_| {});
     }
 
     /// Listens from now on, or for what entries after this one did.
-    pub fn listen(&self, after: Option<u64>) -> Listener {
-        let kept = self.0.kept.lock();
+    pub fn listen(&self, after: Option<u64>) -> Subscription {
+        let buffer = self.0.buffer.lock();
         let next = match after {
-            None => kept.count,
-            Some(after) if after < kept.forgotten => u64::MAX,
-            Some(_) => kept.count - kept.latest.len() as u64,
+            None => buffer.count,
+            Some(after) if after < buffer.forgotten => u64::MAX,
+            Some(_) => buffer.count - buffer.latest.len() as u64,
         };
-        Listener {
+        Subscription {
             events: self.clone(),
             next,
-            position: after.unwrap_or(kept.newest),
+            position: after.unwrap_or(buffer.newest),
             unverified: None,
             changed: self.0.count.subscribe(),
         }
     }
 
     /// Listens for what happened after an event. The listener gets a gap if that event may belong to a history that was rolled back.
-    pub(crate) fn resume(&self, after: EventId) -> Listener {
+    pub(crate) fn resume(&self, after: EventId) -> Subscription {
         let mut listener = self.listen(Some(after.index));
         listener.unverified = after.check;
         if after.check.is_none()
             && self
                 .0
-                .kept
+                .buffer
                 .lock()
                 .rollback
                 .is_some_and(|shared| after.index > shared)
@@ -196,7 +199,12 @@ impl Events {
     }
 
     /// Tells of leaders and alarms, until the node stops.
-    pub(crate) async fn tell(self, replica: Replica, alarms: Alarms, mut stopping: watch::Receiver<bool>) {
+    pub(crate) async fn publish_status(
+        self,
+        replica: Replica,
+        alarms: Alarms,
+        mut stopping: watch::Receiver<bool>,
+    ) {
         let mut status = replica.watch_status();
         let mut raised = alarms.watch();
         // One may have been raised already.
@@ -215,14 +223,14 @@ impl Events {
                 _ = raised.changed() => {
                     let list = alarms.list();
                     for alarm in list.iter().skip(told) {
-                        self.put(Happened::Alarm(alarm.message.clone()));
+                        self.put(NodeEvent::Alarm(alarm.message.clone()));
                     }
                     told = list.len();
                     continue;
                 }
             }
             let (leader, term) = known;
-            self.put(Happened::Leader { leader, term });
+            self.put(NodeEvent::Leader { leader, term });
         }
         self.end();
     }
@@ -230,7 +238,7 @@ impl Events {
 
 /// One who listens, at his own pace.
 #[derive(Debug)]
-pub struct Listener {
+pub struct Subscription {
     events: Events,
     /// The number of what he hears next.
     next: u64,
@@ -240,7 +248,7 @@ pub struct Listener {
     changed: watch::Receiver<u64>,
 }
 
-impl Listener {
+impl Subscription {
     /// The last entry of which he heard, or would have.
     pub fn position(&self) -> u64 {
         self.position
@@ -248,13 +256,13 @@ impl Listener {
 
     /// The id with which a client resumes from here.
     pub(crate) fn id(&self) -> EventId {
-        let kept = self.events.0.kept.lock();
+        let buffer = self.events.0.buffer.lock();
         // A position that is about to get a gap must get it again after a reconnect, so it is not vouched for.
-        let is_valid = self.next != u64::MAX && self.position <= kept.newest;
-        let check = kept
+        let is_valid = self.next != u64::MAX && self.position <= buffer.newest;
+        let check = buffer
             .rollback
             .filter(|_| is_valid)
-            .and_then(|_| kept.checks.at(self.position));
+            .and_then(|_| buffer.checks.at(self.position));
         EventId {
             index: self.position,
             check: self.unverified.or(check),
@@ -267,30 +275,30 @@ impl Listener {
     }
 
     /// What happened next, once something has; `None` when the node ends. Safe to cancel.
-    pub async fn next(&mut self) -> Option<Heard> {
+    pub async fn next(&mut self) -> Option<SubscriptionItem> {
         loop {
             self.changed.mark_unchanged();
             {
-                let kept = self.events.0.kept.lock();
-                let oldest = kept.count - kept.latest.len() as u64;
-                let reached = self.unverified.take_if(|_| kept.newest >= self.position);
-                let differs = reached.is_some_and(|check| kept.checks.at(self.position) != Some(check));
+                let buffer = self.events.0.buffer.lock();
+                let oldest = buffer.count - buffer.latest.len() as u64;
+                let reached = self.unverified.take_if(|_| buffer.newest >= self.position);
+                let differs = reached.is_some_and(|check| buffer.checks.at(self.position) != Some(check));
                 if differs || self.next == u64::MAX || self.next < oldest {
                     self.unverified = None;
-                    (self.next, self.position) = (kept.count, kept.newest);
-                    return Some(Heard::Gap);
+                    (self.next, self.position) = (buffer.count, buffer.newest);
+                    return Some(SubscriptionItem::Gap);
                 }
                 let place = usize::try_from(self.next - oldest).unwrap_or(usize::MAX);
-                if let Some(happened) = kept.latest.get(place) {
+                if let Some(event) = buffer.latest.get(place) {
                     self.next += 1;
-                    match happened {
-                        Happened::Applied(applied) if self.position >= applied.index => continue,
-                        Happened::Applied(applied) => self.position = applied.index,
-                        Happened::Leader { .. } | Happened::Alarm(_) => {}
+                    match event {
+                        NodeEvent::Applied(applied) if self.position >= applied.index => continue,
+                        NodeEvent::Applied(applied) => self.position = applied.index,
+                        NodeEvent::Leader { .. } | NodeEvent::Alarm(_) => {}
                     }
-                    return Some(Heard::Happened(happened.clone()));
+                    return Some(SubscriptionItem::Happened(event.clone()));
                 }
-                if kept.ended {
+                if buffer.ended {
                     return None;
                 }
             }
@@ -309,11 +317,11 @@ mod tests {
 
     use super::*;
 
-    fn entry(index: u64, events: usize) -> Happened {
+    fn entry(index: u64, events: usize) -> NodeEvent {
         let event = Event::AssetAdded {
             asset: ledger::ROOT.clone(),
         };
-        Happened::Applied(Arc::new(Applied {
+        NodeEvent::Applied(Arc::new(Applied {
             index,
             now: Timestamp::ZERO,
             outcome: None,
@@ -326,12 +334,12 @@ mod tests {
     }
 
     /// The index of the entry that is heard next, 0 for a gap; `None` if nothing is.
-    async fn hear(listener: &mut Listener) -> Option<u64> {
+    async fn hear(listener: &mut Subscription) -> Option<u64> {
         let heard = timeout(Duration::from_secs(1), listener.next()).await.ok()??;
         match heard {
-            Heard::Happened(Happened::Applied(applied)) => Some(applied.index),
-            Heard::Happened(other) => panic!("{other:?}"),
-            Heard::Gap => Some(0),
+            SubscriptionItem::Happened(NodeEvent::Applied(applied)) => Some(applied.index),
+            SubscriptionItem::Happened(other) => panic!("{other:?}"),
+            SubscriptionItem::Gap => Some(0),
         }
     }
 
@@ -382,7 +390,7 @@ mod tests {
     fn branch(branch: u8, last: u8) -> Events {
         let events = Events::default();
         for index in 1..=last {
-            let Happened::Applied(applied) = entry(index.into(), 1) else {
+            let NodeEvent::Applied(applied) = entry(index.into(), 1) else {
                 panic!("an entry")
             };
             events.put_entry(
@@ -416,11 +424,11 @@ mod tests {
         let events = Events::default();
         let large = |index| entry(index, MOST / EVENT + 1);
         events.put(large(1));
-        assert!(events.0.kept.lock().latest.is_empty(), "nobody listened");
+        assert!(events.0.buffer.lock().latest.is_empty(), "nobody listened");
         let mut listener = events.listen(None);
         events.put(large(2));
         assert_eq!(hear(&mut listener).await, Some(2));
         events.put(entry(3, 1));
-        assert_eq!(events.0.kept.lock().latest.len(), 1, "it made room");
+        assert_eq!(events.0.buffer.lock().latest.len(), 1, "it made room");
     }
 }

@@ -8,7 +8,7 @@ use ledger::{Action, Body, Entry, Envelope, Timestamp};
 
 use super::three_nodes::{Three, act, key, on_local_set, reached, settle, stop, within};
 use crate::backend::ChangeRefusal;
-use crate::gateway::{Backend as _, Unanswered, sign_envelope};
+use crate::gateway::{Backend as _, RequestError, sign_envelope};
 use crate::start::Node;
 
 /// Nodes 1 and 2 without node 3: the leader, the follower, and the admin's removal of the follower.
@@ -31,8 +31,8 @@ async fn the_leader_checks_what_an_older_build_forwards() {
         let three = Three::new("");
         let (leader, follower, removal) = two_of(&three).await;
         // As released: version 1, `Propose`, one envelope, no attestations.
-        let parts = (0u8, vec![Bytes::from(removal.to_bytes())], Vec::<Bytes>::new());
-        let request = postcard::to_extend(&parts, vec![1]).expect("bytes");
+        let supervisor = (0u8, vec![Bytes::from(removal.to_bytes())], Vec::<Bytes>::new());
+        let request = postcard::to_extend(&supervisor, vec![1]).expect("bytes");
         let to = leader.gateway().status().node;
         let answer = follower
             .gateway()
@@ -88,7 +88,7 @@ async fn simultaneous_removals_at_leader_and_follower_are_both_told_why_not() {
         let both = async { tokio::join!(remove(&leader, id(&follower)), remove(&follower, id(&leader))) };
         let answers: [_; 2] = within("answers", both).await.into();
         for answer in answers {
-            let refused = matches!(&answer, Err(Unanswered::ChangeRefused(ChangeRefusal::NoMajorityLeft { silent, .. })) if *silent == [3]);
+            let refused = matches!(&answer, Err(RequestError::ChangeRefused(ChangeRefusal::NoMajorityLeft { silent, .. })) if *silent == [3]);
             assert!(refused, "{answer:?}");
         }
         stop([leader, follower]).await;

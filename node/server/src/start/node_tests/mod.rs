@@ -11,9 +11,9 @@ use self::three_nodes::{
     Held, Three, act, asked, certified, edge, epoch, has_begun, key, on_local_set, reached, settle, stop,
     story, upsert, within,
 };
-use crate::byzantine::{self, Falsify, Wrong};
-use crate::gateway::{Backend as _, Unanswered, sign_envelope};
-use crate::runtime::admin_command::{NotDone, Order, Task};
+use crate::byzantine::{self, ByzantineConfig, Misbehaviour};
+use crate::gateway::{Backend as _, RequestError, sign_envelope};
+use crate::runtime::admin_command::{AdminCommand, AdminError, AdminTask};
 use crate::start::Node;
 
 #[tokio::test]
@@ -173,7 +173,7 @@ async fn whoever_reads_at_a_node_whose_replica_has_stopped_is_told_so() {
         let node = three.start(1, None).await;
         node.gateway().replica().shutdown().await.expect("no fault");
         let read = within("an answer", node.gateway().barrier()).await;
-        assert_eq!(read, Err(Unanswered::Stopping));
+        assert_eq!(read, Err(RequestError::Stopping));
     })
     .await;
 }
@@ -254,9 +254,9 @@ async fn a_node_that_was_alone_for_longer_than_its_clients_waited_serves_once_ot
         let gateway = one.gateway();
         for nonce in [None, None, None, Some([7; 16])] {
             let settled = within("an answer", gateway.submit(settle("pv", 7, 5), nonce)).await;
-            assert_eq!(settled, Err(Unanswered::NoLeader));
+            assert_eq!(settled, Err(RequestError::NoLeader));
             let read = within("an answer", gateway.barrier()).await;
-            assert_eq!(read, Err(Unanswered::NoLeader));
+            assert_eq!(read, Err(RequestError::NoLeader));
         }
         assert_eq!(gateway.waiting(), []);
         assert_eq!(gateway.status().pending, 0);
@@ -291,7 +291,7 @@ async fn no_more_requests_wait_than_the_cluster_file_allows() {
         for (first, second) in [(merged(), merged()), (alone(1), alone(2)), (signed(3), signed(4))] {
             let (first, second) = within("answers", async { tokio::join!(first, second) }).await;
             assert!(first.is_ok(), "{first:?}");
-            assert!(matches!(second, Err(Unanswered::Busy { .. })), "{second:?}");
+            assert!(matches!(second, Err(RequestError::Busy { .. })), "{second:?}");
         }
         stop([one, two]).await;
     })
@@ -311,15 +311,15 @@ async fn leadership_that_nobody_took_over_is_not_said_to_be_handed_over() {
         let follower = nodes.remove(usize::from(leader == 1));
         let to = follower.gateway().status().node;
         stop([follower]).await;
-        let order = Order {
+        let order = AdminCommand {
             cluster: three.genesis.cluster(),
             node: leader,
-            order: Task::Transfer { to },
+            order: AdminTask::Transfer { to },
             not_after: Timestamp::new(u64::from(u32::MAX) * 1_000).expect("a moment"),
             nonce: "once".to_owned(),
         };
         let obeyed = within("an answer", nodes[0].gateway().obey(order)).await;
-        assert!(matches!(obeyed, Err(NotDone::Unknown(_))), "{obeyed:?}");
+        assert!(matches!(obeyed, Err(AdminError::Unknown(_))), "{obeyed:?}");
         stop(nodes).await;
     })
     .await;
@@ -382,7 +382,7 @@ async fn only_a_development_cluster_signs_for_whoever_asks() {
         // What could be merged with others', and what can't.
         for action in [settle("pv", 7, 5), upsert("pv", None, None)] {
             let refused = within("a refusal", one.gateway().submit(action, None)).await;
-            assert_eq!(refused, Err(Unanswered::UnsignedRefused));
+            assert_eq!(refused, Err(RequestError::UnsignedRefused));
         }
         has_begun(&one).await;
         let (cluster, not_after) = (
@@ -473,21 +473,21 @@ async fn what_a_start_seals_again_goes_into_the_archive_while_it_starts() {
 
 #[tokio::test]
 async fn a_node_whose_ledger_books_wrongly_falls_out_and_the_others_go_on() {
-    falls_out(Wrong::Books).await;
+    falls_out(Misbehaviour::Books).await;
 }
 
 #[tokio::test]
 async fn a_node_whose_ledger_seals_wrongly_falls_out_and_the_others_go_on() {
-    falls_out(Wrong::Seals).await;
+    falls_out(Misbehaviour::Seals).await;
 }
 
 #[tokio::test]
 async fn a_node_whose_signer_panics_is_not_ready_and_hands_over() {
     on_local_set(async {
         let three = Three::new("");
-        let dies = Some(Falsify {
+        let dies = Some(ByzantineConfig {
             from: 0,
-            what: Wrong::Dies,
+            what: Misbehaviour::Dies,
         });
         let nodes = [
             three.start(1, dies).await,
@@ -529,9 +529,9 @@ async fn a_node_whose_signer_panics_is_not_ready_and_hands_over() {
 async fn what_a_node_signs_falsely_counts_for_nothing_and_alarms_nobody() {
     on_local_set(async {
         let three = Three::new("");
-        let lies = Some(Falsify {
+        let lies = Some(ByzantineConfig {
             from: 0,
-            what: Wrong::Signs,
+            what: Misbehaviour::Signs,
         });
         // As long as these two are alone, no block is certified without the one that lies.
         let (one, two) = (three.start(1, None).await, three.start(2, lies).await);
@@ -558,9 +558,9 @@ async fn a_node_signs_anew_what_it_had_written_down_and_the_log_does_not_have() 
     on_local_set(async {
         let three = Three::new("");
         // It writes down what it computed, and a signature that counts for nothing gets into the log: as if power had failed between.
-        let lies = Some(Falsify {
+        let lies = Some(ByzantineConfig {
             from: 0,
-            what: Wrong::Signs,
+            what: Misbehaviour::Signs,
         });
         let (one, two) = (three.start(1, None).await, three.start(2, lies).await);
         let newest = || one.gateway().ledger().read().head().cloned().expect("a block");
@@ -586,12 +586,12 @@ async fn a_node_signs_anew_what_it_had_written_down_and_the_log_does_not_have() 
     .await;
 }
 
-async fn falls_out(what: Wrong) {
+async fn falls_out(what: Misbehaviour) {
     on_local_set(async {
         let three = Three::new("");
         let nodes = [
             three.start(1, None).await,
-            three.start(2, Some(Falsify { from: 0, what })).await,
+            three.start(2, Some(ByzantineConfig { from: 0, what })).await,
             three.start(3, None).await,
         ];
         for action in story(7) {
@@ -627,7 +627,10 @@ async fn falls_out(what: Wrong) {
             "a node with an alarm vouches for nothing"
         );
         let refused = within("a refusal", nodes[1].gateway().submit(settle("pv", 7, 5), None)).await;
-        assert!(matches!(refused, Err(Unanswered::Alarmed { .. })), "{refused:?}");
+        assert!(
+            matches!(refused, Err(RequestError::Alarmed { .. })),
+            "{refused:?}"
+        );
         let mut withheld = nodes[1].gateway().replica().watch_withheld();
         within(
             "an end of its snapshots for others",

@@ -19,13 +19,13 @@ use tower::ServiceExt as _;
 
 use crate::base::config::Cluster;
 use crate::base::seams::{Clock, Seams, SystemClock, SystemEntropy};
-use crate::byzantine::Falsify;
+use crate::byzantine::ByzantineConfig;
 use crate::gateway::{Backend as _, Receipt};
 use crate::start::{Node, NodeConfig, start};
 
 /// Connections are pairs of pipes; an address is a name.
 #[derive(Clone, Default)]
-struct Memory {
+struct ShadowLedger {
     listening: Arc<Mutex<BTreeMap<String, mpsc::UnboundedSender<BoxStream>>>>,
     /// Addresses that nobody reaches.
     hidden: Arc<Mutex<BTreeSet<String>>>,
@@ -36,7 +36,7 @@ struct Accepting {
     streams: mpsc::UnboundedReceiver<BoxStream>,
 }
 
-impl Network for Memory {
+impl Network for ShadowLedger {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
             let (near, far) = tokio::io::duplex(1 << 20);
@@ -93,7 +93,7 @@ impl Clock for Shifted {
 /// Three nodes, and what they need to start again.
 pub(super) struct Three {
     dir: tempfile::TempDir,
-    network: Memory,
+    network: ShadowLedger,
     config: Cluster,
     clocks: [Arc<Shifted>; 3],
     pub(super) genesis: Genesis,
@@ -117,7 +117,7 @@ impl Three {
         let text = format!("epoch_ms = 900000\ndevelopment = true\n{nodes}{more}");
         Three {
             dir: tempfile::tempdir().expect("a directory"),
-            network: Memory::default(),
+            network: ShadowLedger::default(),
             config: Cluster::parse("test", &text).expect("a cluster file"),
             clocks: Default::default(),
             genesis: Genesis {
@@ -170,7 +170,7 @@ impl Three {
         self.network.hidden.lock().remove(&format!("127.0.0.1:100{id}"));
     }
 
-    pub(super) async fn start(&self, id: u8, falsify: Option<Falsify>) -> Node {
+    pub(super) async fn start(&self, id: u8, falsify: Option<ByzantineConfig>) -> Node {
         let config = NodeConfig {
             id: u64::from(id),
             cluster: self.config.clone(),
