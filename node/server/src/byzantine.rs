@@ -1,5 +1,5 @@
-//! For demonstrations and tests: a ledger that computes wrongly, so that its own node can be seen to notice, and a signer that
-//! lies, so that the others can.
+//! Deliberate misbehaviour for demonstrations and tests: a ledger that miscalculates, which its own node must detect, and a
+//! signer that signs wrong headers, which the other nodes must detect.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::keys::identity::sign_envelope;
 #[doc(hidden)]
 pub use crate::compat::byzantine_names::*;
 
-/// From when on a node is wrong, and in what.
+/// How a node misbehaves, and from which log index on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ByzantineConfig {
     /// The first log index.
@@ -32,7 +32,7 @@ impl ByzantineConfig {
     }
 }
 
-/// What a node does wrongly.
+/// A kind of misbehaviour.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Misbehaviour {

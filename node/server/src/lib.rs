@@ -1,12 +1,11 @@
-//! The GridSeal node: parties who don't trust one machine agree on the seals of off-grid trades.
+//! A GridSeal node: parties who don't trust a single machine agree on the seals of off-grid trades.
 //!
-//! A request is parsed at the edge ([`api`]), signed and ordered through the [`gateway`], replicated by the crate
-//! `raft`, and applied by the crate `ledger` inside the state machine. What was applied feeds the balancing
-//! actors, which recompute every seal on their own memory; the node signs what they agree on, and a quorum's
-//! signatures in the log make it final.
+//! [`api`] parses a request, the [`gateway`] signs and proposes it, the crate `raft` replicates it, and the state machine applies
+//! it to the `ledger`. The balancing actor recomputes every seal on a shadow ledger. The node signs a block only if both results
+//! match, and a quorum of signatures in the log makes it final.
 //!
-//! One way in (the log), one mutation (`Ledger::apply`), one way out (its events). [`start::start`] joins the
-//! parts over the [`seams`], the same in production and in the simulator.
+//! The log is the only input, `Ledger::apply` the only mutation, and its events the only output. [`start::start`] wires a node to
+//! the [`base::seams`], in production and in the simulator alike.
 
 pub(crate) mod actors;
 pub mod api;

@@ -1,9 +1,7 @@
-//! What a node counts, in the Prometheus text format: one registry a node, no globals, so that many nodes can live in
-//! one process.
+//! Prometheus metrics. Each node has its own registry, so many nodes can share a process.
 //!
-//! Requests are counted as they are answered; everything else is read from the node when somebody asks, so a metric
-//! can't drift from what it measures. What always holds: labels come from fixed lists (actions, statuses), so no client can
-//! make a series.
+//! Requests are counted on completion; everything else is read from the node at scrape time, so it can't drift. Labels come from
+//! fixed lists (actions, statuses), so a client can't create a series.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -163,7 +161,7 @@ impl Metrics {
             ("is_leader", "1 on the leader", &gauges.leads),
             (
                 "majority",
-                "1 if a majority of the voters answers; without one nothing is written",
+                "1 if a majority of the voters is reachable; writes need one",
                 &gauges.majority,
             ),
             (
@@ -179,9 +177,17 @@ impl Metrics {
                 &gauges.committed,
             ),
             ("voters", "Nodes that vote", &gauges.voters),
-            ("learners", "Nodes that only listen", &gauges.learners),
-            ("ready", "1 if the node is ready, as /readyz says", &gauges.ready),
-            ("alarms", "What this node found to be wrong", &gauges.alarms),
+            (
+                "learners",
+                "Nodes that replicate the log without voting",
+                &gauges.learners,
+            ),
+            (
+                "ready",
+                "1 if the node is ready, as reported by /readyz",
+                &gauges.ready,
+            ),
+            ("alarms", "Alarms raised on this node", &gauges.alarms),
             (
                 "pending_requests",
                 "Requests waiting for their outcome",
@@ -189,11 +195,11 @@ impl Metrics {
             ),
             (
                 "actor_backlog",
-                "Log entries that the balancing actors have not worked off",
+                "Log entries awaiting verification",
                 &gauges.backlog,
             ),
             ("blocks", "Seal blocks in the chain", &gauges.blocks),
-            ("seals", "Seals in those blocks", &gauges.seals),
+            ("seals", "Seals in the chain", &gauges.seals),
             (
                 "certified_index",
                 "Log index up to which blocks are certified",
@@ -206,13 +212,13 @@ impl Metrics {
             ),
             (
                 "archived_epochs",
-                "Epochs that lie in files instead of memory",
+                "Epochs stored in archive files instead of memory",
                 &gauges.archived_epochs,
             ),
-            ("archived_bytes", "Bytes of those files", &gauges.archived_bytes),
+            ("archived_bytes", "Bytes of archive files", &gauges.archived_bytes),
             (
                 "archive_damaged_files",
-                "Files of the archive that are damaged or gone, and that no other node has given yet",
+                "Archive files that are corrupt or missing and not yet repaired from another node",
                 &gauges.archive_damaged,
             ),
             (
@@ -252,13 +258,13 @@ impl Metrics {
             (
                 "archive_epoch_thaws",
                 "archive_thaws",
-                "Epochs brought back into memory for late values",
+                "Archived epochs loaded back into memory for late values",
                 &gauges.archive_thaws,
             ),
             (
                 "archive_batch_waits",
                 "archive_waits",
-                "Batches of entries that waited for epochs to leave memory",
+                "Batches of entries that waited for epochs to be archived",
                 &gauges.archive_waits,
             ),
             (

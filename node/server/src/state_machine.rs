@@ -1,8 +1,7 @@
-//! The state machine: committed bytes become the ledger's entries, and everyone concerned hears of it.
+//! Raft's state machine: decodes committed entries and applies them to the ledger.
 //!
-//! It is the only place that changes the ledger. Outcomes go to whoever waits here, entries and what they did go
-//! to the actors. It never waits and never fails: what can't be decoded is refused by the ledger, on every node
-//! alike, and what lies in the archive was fetched before.
+//! Outcomes go to the waiting requests, and entries with their events to the actors. Applying never waits or fails: the ledger
+//! refuses an undecodable entry, identically on every node, and archived epochs are loaded beforehand.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -65,7 +64,7 @@ impl Machine {
         let entry = match self.decode(index, bytes) {
             Ok(entry) => entry,
             Err(error) => {
-                tracing::warn!(index, %error, "an entry that is none");
+                tracing::warn!(index, %error, "undecodable log entry; refused");
                 ledger.apply_raw(index, bytes);
                 return false;
             }
@@ -153,7 +152,11 @@ impl Machine {
             if !differs {
                 continue;
             }
-            tracing::warn!(node, block, "a node signed another block than this ledger made");
+            tracing::warn!(
+                node,
+                block,
+                "a node signed a block that differs from this ledger's"
+            );
             let signers = self.contradicted.entry(block).or_default();
             signers.insert(node);
             let voters = ledger.block(block).map_or(ledger.voters(), |block| &block.voters);

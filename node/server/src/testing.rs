@@ -1,4 +1,4 @@
-//! A cluster of one node, whose one key may do everything, for unit tests.
+//! Test fixtures: a one-node cluster whose only key has every role.
 
 use ed25519_dalek::SigningKey;
 use ledger::{Genesis, PublicKey, Timestamp};

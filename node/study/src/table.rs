@@ -1,4 +1,4 @@
-//! Tables of results, as CSV for spreadsheets and as Parquet for notebooks.
+//! Writes tables of results as CSV for spreadsheets and as Parquet for notebooks.
 
 use std::fs::File;
 use std::io;

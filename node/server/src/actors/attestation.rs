@@ -1,10 +1,10 @@
-//! What a node may sign: the pure core of [`super::attestor`].
+//! Decides which block headers this node may sign; the pure logic of [`super::attestor`].
 //!
-//! A block is verified if the Merkle root over the digests *that the balancing actor computed*, their count, the cluster and the chain of
-//! headers *as verified here* give the ledger's header. Blocks come in log order. After the first contradiction nothing is verified any more.
+//! The header is rebuilt from the seal digests that the balancing actor computed (Merkle root and count), the cluster id and the
+//! previous verified header, and must equal the ledger's. Blocks arrive in log order. Verification stops at the first mismatch.
 //!
-//! Taken from the ledger unverified: `state` and `voters`, which the actors' memory doesn't know. A ledger whose
-//! `state` alone is wrong signs headers that the others' quorum contradicts, which raises its alarm too.
+//! `state` and `voters` are copied from the ledger unverified. If only `state` is wrong, the node signs headers that the quorum
+//! contradicts, which also raises its alarm.
 
 use ledger::crypto::merkle;
 use ledger::log::block::Header;

@@ -1,4 +1,4 @@
-//! The attestor: the shell round [`Attestation`]. Verified headers go to the signer, contradictions to the alarm.
+//! The actor around [`Attestation`]: sends verified headers to the signer and raises an alarm on a mismatch.
 
 use actix::{Actor, Context, Handler, Message};
 use ledger::log::block::Header;

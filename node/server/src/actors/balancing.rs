@@ -1,6 +1,4 @@
-//! The balancing actor: the shell round [`ShadowLedger`].
-//!
-//! It answers nobody and waits for nobody: work arrives in log order, results go to the attestor.
+//! The actor around [`ShadowLedger`]: receives entries in log order and sends its results to the attestor.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! What differs between what was recomputed and what the ledger has, in words for an alarm.
+//! Describes, for an alarm, how a recomputed result differs from the ledger's.
 
 use ledger::Statement;
 use serde::Serialize;

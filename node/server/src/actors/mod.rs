@@ -1,16 +1,15 @@
-//! The actors of a node: they recompute every seal on their own memory, and the node signs what they agree on.
+//! The actors that recompute every seal, compare it with the ledger's, and sign the blocks that match.
 //!
 //! ```text
-//! state machine ─ Fed ─► router ─ Work ─► balancing actor ─ Recomputed ─► attestor ─► signer ─► log
-//!                                                  └────── Contradiction ────┘└─► alarm
+//! state machine ─ ApplyEvent ─► router ─ Work ─► balancing actor ─ Recomputed ─► attestor ─► signer ─► log
+//!                                                       └────── Contradiction ────┘└─► alarm
 //! ```
 //!
-//! Decisions are made by pure cores ([`memory`], [`attestation`]); the files of the actors' names
-//! are shells. No actor waits for another, none touches the ledger, and none has state across an await.
+//! The logic is in pure modules ([`recompute`], [`attestation`]); the actors only wrap them. No actor waits for another, modifies
+//! the ledger, or holds state across an await.
 //!
-//! After a restart the memory begins with the snapshot's journals, which this node or a peer without an alarm
-//! wrote: from there on it is independent of the ledger, about what came before it believes it. The same is true of an
-//! epoch that comes back from the archive: its books were given away with it, and are believed when they return.
+//! After a restart the shadow ledger starts from the snapshot's journals, written by this node or by a peer without an alarm, and
+//! trusts them. It likewise trusts an epoch that is loaded back from the archive.
 
 mod attestation;
 mod attestor;
@@ -51,9 +50,8 @@ pub(crate) struct Setup {
     pub(crate) falsify: Option<ByzantineConfig>,
 }
 
-/// Recomputes what is applied, from now on, and returns the headers that it verified. To be called before anything is applied: else
-/// whoever applies fills the backlog and waits for nobody. Must be called on a `LocalSet` (tokio's, or a simulated host's); it ends
-/// with it, or when the state machine is gone.
+/// Starts the recomputation and returns the verified headers. Call it on a `LocalSet` before anything is applied, or the backlog fills
+/// and blocks the state machine. It ends with the `LocalSet` or the state machine.
 pub(crate) fn start_recomputing(
     supervisor: &Supervisor,
     cluster: ClusterId,

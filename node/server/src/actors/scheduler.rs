@@ -1,8 +1,8 @@
-//! The scheduler: on the leader, proposes to seal what is due. Off unless `seal.auto` is set.
+//! On the leader, proposes to seal the epochs that are due. Off unless `seal.auto` is set.
 //!
-//! An epoch is due once the ledger's time is past its end and the grace. What was held then is tried again at once when
-//! something else is open as well, and else ever more seldom (an approval may have come meanwhile), so that a stuck
-//! epoch doesn't fill the log. Two leaders that overlap may both propose: the second finds nothing open.
+//! An epoch is due when the ledger's time has passed its end plus the grace period. Held assets are retried at once if the set of
+//! open assets changes, and otherwise with exponential backoff (an approval may have arrived), so a stuck epoch doesn't fill the
+//! log. Overlapping leaders may both propose; the second finds nothing open.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -103,7 +103,7 @@ impl Scheduler {
                 match gateway.act(Action::SealEpoch { epoch, under: None }, nonce).await {
                     Ok(receipt) => left.push((epoch, held(&receipt.outcome))),
                     // Nothing is known of it, so the next look proposes it again.
-                    Err(error) => tracing::warn!(%epoch, %error, "an epoch that is due was not sealed yet"),
+                    Err(error) => tracing::warn!(%epoch, %error, "automatic sealing failed; will retry"),
                 }
             }
             left

@@ -1,13 +1,10 @@
-//! The signer: from verified headers to signatures in the log.
+//! Signs verified headers and gets the signatures into the log.
 //!
-//! What always holds: a header is signed only if this node's own actors verified it; the last one is durable
-//! before any signature of its batch leaves ([`LastSigned`]); and before the first signature after a start the
-//! record must stand in this node's chain, or the disk is not the one that the node signed with, and the alarm
-//! is raised. Headers of one chain are signed in its order, so a newer record covers its ancestors. Where the record
-//! can't be written the node stops, as it does when its log can't.
-//!
-//! A signature that may not have reached the log is offered again until the ledger has it or the block is
-//! certified without it.
+//! - Only headers that this node verified are signed, in chain order, so the newest record covers its ancestors.
+//! - The last header of a batch is durable ([`LastSigned`]) before any of its signatures is sent. If that write fails, the node
+//!   stops.
+//! - After a start, the recorded header must be in this node's chain. Otherwise the disk was swapped, and an alarm is raised.
+//! - A signature is offered again until the ledger has it or the block is certified without it.
 
 use std::time::Duration;
 
@@ -89,7 +86,7 @@ impl Signer {
                 tracing::warn!(
                     signs_with = thumbprint(&self.public()),
                     registered = known.map(|known| thumbprint(&known)),
-                    "this node's key is not the one registered for it: its signatures count for nothing"
+                    "this node's key is not the one registered for it: its signatures are ignored"
                 );
             }
             strange = is_strange;
@@ -105,7 +102,7 @@ impl Signer {
                 && let Err(error) = self.record.put(last).await
             {
                 // Not a disagreement, so no alarm: the disk is lost, and the node with it.
-                tracing::error!(index = last.index, %error, "can't record what is signed");
+                tracing::error!(index = last.index, %error, "can't write the last-signed record");
                 self.gateway.replica().disk_failed(&error);
                 return;
             }

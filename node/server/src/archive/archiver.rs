@@ -1,4 +1,4 @@
-//! The archivist: moves epochs out of memory, one at a time, beside everything else.
+//! The background task that moves epochs from memory into files, one at a time.
 
 use std::io;
 use std::sync::Arc;
@@ -44,7 +44,7 @@ impl Archive {
         loop {
             self.due.notified().await;
             if let Err(error) = self.archive_all(&ready_at).await {
-                tracing::error!(%error, "nothing is archived any more");
+                tracing::error!(%error, "archiver stopped");
                 return error;
             }
         }
@@ -118,8 +118,7 @@ impl Archive {
         Ok((files, held))
     }
 
-    /// Lets go of a book, unless it has changed, at a moment when no entry is about to be applied: now, or right after
-    /// those at hand, since under load there may be no other.
+    /// Evicts an unchanged epoch while no entry is about to be applied: now, or right after the current batch.
     async fn evict(&self, book: Arc<FrozenEpoch>, files: Vec<ArchiveFile>) -> bool {
         let (told, answer) = oneshot::channel();
         *self.leaving.lock() = Some(PendingEviction { book, files, told });
@@ -138,7 +137,7 @@ async fn known(mut replica: watch::Receiver<Option<Replica>>) -> Option<Replica>
     replica.wait_for(Option::is_some).await.ok()?.clone()
 }
 
-/// The archivist, as long as it runs: when it ends, nobody will make room any more, so nobody must wait for it.
+/// Releases the state machine's backpressure when the archiver exits.
 struct ArchiverGuard<'a>(&'a Archive);
 
 impl Drop for ArchiverGuard<'_> {

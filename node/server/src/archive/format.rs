@@ -1,17 +1,19 @@
-//! The files of a frozen epoch: two Parquet tables, for people and programs to read, and for the ledger to get its
-//! numbers back from.
+//! The files of an archived epoch: two Parquet tables, readable by other tools and by the ledger.
 //!
 //! # Format, version 1
 //!
-//! `EEEEEEEEEEEEE-statements-HHHHHHHHHHHHHHHH.parquet`, `…-seals-…`: the epoch, and the first eight bytes of the file's
-//! SHA-256, so that a name has one content. All nodes that archive an epoch in the same state write the same bytes.
+//! Names are `EEEEEEEEEEEEE-statements-HHHHHHHHHHHHHHHH.parquet` and `…-seals-…`: the epoch and the first eight bytes of the
+//! file's SHA-256. All nodes that archive an epoch in the same state write the same bytes.
 //!
 //! Statements, in booking order: `index`, `position` (together the id), `from`, `to`, `epoch`, `energy_wh`, `co2eq_g`, `kind`
-//! (metered, residual, contract, counter), and where they apply `label`, `meter`, `contract_id`, `value_micro`. A statement that takes back
-//! is less than 0 of what it takes back, so that sums are what was delivered. Seals,
-//! by asset (in the order in which they were first named) and version: every figure of the seal, `digest`, `previous` and `root` (32 bytes), the `block`'s index and the
-//! seal's `leaf` in it, and `content`: the canonical bytes that the digest is of. Columns named `…_number`, `booked` and `frontier`
-//! are for the ledger. Notes: `gridseal.format`, `.table`, `.cluster`, `.epoch`, `.rest` (see [`FrozenEpoch::rest`], base64).
+//! (metered, residual, contract, counter), and where they apply `label`, `meter`, `contract_id`, `value_micro`. A reversal has
+//! negative amounts, so sums give what was delivered.
+//!
+//! Seals, by asset (in order of first use) and version: every figure of the seal; `digest`, `previous` and `root` (32 bytes); the
+//! `block`'s index and the seal's `leaf` in it; and `content`, the canonical bytes that were hashed.
+//!
+//! The columns `…_number`, `booked` and `frontier` are internal. Metadata keys: `gridseal.format`, `.table`, `.cluster`,
+//! `.epoch`, `.rest` ([`FrozenEpoch::rest`], base64).
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -167,7 +169,7 @@ impl Names {
     }
 }
 
-/// Numbers in the order in which they were met, and what each means. They lie densely: the ledger gave them in order.
+/// The numbers in order of first use, and what each stands for. The ledger assigns them densely.
 struct NumberTable<T> {
     /// One more than the place of a number; zero for one that was not met.
     places: Vec<u32>,
@@ -329,7 +331,7 @@ fn epoch_number(epoch: Epoch) -> i64 {
 /// They are not such files, or contradict one another.
 pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Bytes]) -> io::Result<FrozenEpoch> {
     let [statements, seals] = files else {
-        return Err(io::Error::other("an epoch has two files"));
+        return Err(io::Error::other("expected two archive files for an epoch"));
     };
     let statements = open(statements, "statements", epoch)?;
     let seals = open(seals, "seals", epoch)?;

@@ -1,15 +1,14 @@
-//! The archive: sealed, aged epochs lie in files instead of memory.
+//! The archive: old sealed epochs are stored in files instead of memory.
 //!
-//! Which epochs do is this node's own matter ([`ledger::state::archive`]); what it answers, seals and signs is the same. Epochs
-//! leave one by one ([`archivist`]): the book is lent, encoded beside the ledger into two Parquet tables ([`files`]), and
-//! let go of once those are durable. They come back whole when an entry needs them, before it is applied ([`Archive::thaw`]),
-//! and as a copy when someone reads ([`Archive::show`]).
+//! Each node decides for itself what to archive ([`ledger::state::archive`]); its responses, seals and signatures don't depend on
+//! it. The [`archiver`] writes an epoch as two Parquet tables ([`mod@format`]) and evicts it once they are durable. An epoch is
+//! loaded before an entry that needs it is applied ([`Archive::thaw`]), or cached for readers ([`Archive::show`]).
 //!
-//! What always holds: a snapshot or the ledger refers to a file only once it is durable, and what is read from one fits
-//! its SHA-256. A damaged file is fetched again from another node; until one gave it, readers of its epoch are refused, and
-//! an entry that needs it waits. If all were asked and none has it, that entry stops the node, which says its name.
+//! The ledger and snapshots refer only to durable files, and every read is checked against the file's SHA-256. A damaged file is
+//! fetched from another node; meanwhile reads of its epoch are refused and an entry that needs it waits. If no node has it, that
+//! entry stops the node with an error that names the file.
 //!
-//! A thawed epoch comes back to the balancing actors as after a restart: about it they believe this node's own archive.
+//! The shadow ledger trusts an epoch that is loaded from this node's archive.
 
 mod archiver;
 mod format;
@@ -67,7 +66,7 @@ pub(crate) struct Archive {
 /// How many of those are remembered.
 const REMEMBERED: usize = 10_000;
 
-/// A book on its way out of memory.
+/// An archived epoch that waits to be evicted from memory.
 struct PendingEviction {
     book: Arc<FrozenEpoch>,
     files: Vec<ArchiveFile>,

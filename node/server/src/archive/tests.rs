@@ -1,4 +1,4 @@
-//! What goes into the files comes out again, and whatever was damaged is found.
+//! Archive files round-trip, and damage is detected.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

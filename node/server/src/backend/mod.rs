@@ -1,15 +1,12 @@
-//! What the HTTP edge asks of a node: order an action, fix a read point, show the ledger, sign a seal.
+//! [`Backend`]: the interface between the HTTP API and a node.
 //!
-//! The edge knows nothing of Raft, of signatures under envelopes or of time; it programs against [`Backend`],
-//! which the gateway is in a node and a lone ledger is in the tests. Everything here is safe to call from any
-//! task and from a simulator: there is no socket, clock or operating system behind it but what the node was
-//! started with.
+//! The API knows nothing of Raft, envelope signing or clocks. A node implements the trait with its gateway, and tests with a bare
+//! ledger. It may be called from any task and under simulation: all I/O goes through the node's seams.
 //!
-//! What must hold of every implementation:
-//! - a [`Receipt`] is given only after the entry is applied to the ledger that [`Backend::ledger`] shows, so
-//!   what it names can be read there at once;
-//! - an [`RequestError`] other than [`RequestError::Unknown`] means that the action had no effect and never will;
-//! - after [`Backend::barrier`] returns, the ledger shows everything acknowledged before it was called.
+//! Every implementation guarantees:
+//! - a [`Receipt`] is returned only after its entry is applied to [`Backend::ledger`], so its effects can be read at once;
+//! - any [`RequestError`] but [`RequestError::Unknown`] means that the action had no effect and never will;
+//! - after [`Backend::barrier`] returns, the ledger has everything that was acknowledged before the call.
 
 pub(crate) mod waiters;
 
@@ -143,16 +140,16 @@ pub struct Receipt {
     pub now: Timestamp,
 }
 
-/// Why there is no receipt.
+/// Why a request has no receipt.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RequestError {
     /// Certainly without effect: no leader is known, or none could be reached.
     #[error(
-        "no leader is known: too few nodes answer, or they are electing one; reads with consistency=local are answered all the same"
+        "no leader is known: too few nodes are reachable, or an election is in progress; reads with consistency=local still work"
     )]
     NoLeader,
     /// Certainly without effect: too much is under way.
-    #[error("too many requests are under way")]
+    #[error("too many requests are in flight")]
     Busy {
         /// When to try again.
         retry_after: Duration,
@@ -168,16 +165,14 @@ pub enum RequestError {
     },
     /// Certainly without effect: the cluster takes no unsigned requests, or this node lacks the key to sign them with.
     #[error(
-        "this node signs for nobody: the cluster takes signed envelopes only, or the node has no gateway.key"
+        "unsigned requests are disabled: the cluster accepts only signed envelopes, or the node has no gateway.key"
     )]
     UnsignedRefused,
     /// Certainly without effect: it has more bytes than a log entry may have.
     #[error("the action is too large for a log entry")]
     TooLarge,
     /// Certainly without effect: it is about more archived epochs than may come back into memory for one request.
-    #[error(
-        "this is about {needed} epochs that lie in the archive; at most {most} may be in one request, so send it in parts"
-    )]
+    #[error("the request touches {needed} archived epochs, and the limit is {most}; send it in parts")]
     TooManyArchived {
         /// How many it is about.
         needed: usize,
@@ -187,8 +182,8 @@ pub enum RequestError {
     /// Certainly without effect: this needs archived epochs back in memory, and there is no room for them, because others
     /// can't leave or other requests brought back as many as may be.
     #[error(
-        "there is no room for an epoch of the archive: once what is late has been corrected, or others who bring some back are \
-         through, there is"
+        "no memory to load an archived epoch; retry after late values have been corrected or other requests for archived epochs have \
+         finished"
     )]
     ArchiveBusy {
         /// When to try again.

@@ -1,10 +1,9 @@
-//! Who waits for which envelope's outcome on this node.
+//! The requests that wait on this node for an envelope's outcome. The state machine delivers each outcome here after applying it.
 //!
-//! An answer leaves only after the entry was applied *here*: the state machine hands every outcome to this
-//! table, which knows whether someone is waiting. Two requests may bear one name, `(signer, nonce)`: a retry, which gets what
-//! the first one got, and a mistake or a forgery, which must not. So a request is handed what its very own envelope was
-//! told, and what another of its name was told only if that asked for the same and was let in. Requests are bounded by places; one that was merged with others
-//! has a place of its own and no registration. Who has a place is never dropped for a newcomer.
+//! Two requests may share a `(signer, nonce)`: a retry must get the first outcome, but a mistake or forgery must not. So a
+//! request receives the outcome of its own envelope, or of another with that id only if it was admitted and has the same action.
+//!
+//! Each request holds one of a bounded number of slots and is never evicted. A coalesced request has a slot but no registration.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -51,7 +50,7 @@ impl Waiting {
     }
 }
 
-/// Whom an outcome concerns.
+/// Identifies the requests that an outcome completes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Completion<'a> {
     /// The name.
@@ -62,7 +61,7 @@ pub(crate) struct Completion<'a> {
     pub(crate) action: Option<&'a Digest>,
 }
 
-/// One request under way. Dropping it makes room for another.
+/// The slot of one in-flight request, released on drop.
 #[derive(Debug)]
 pub(crate) struct Slot(Arc<Waiters>);
 

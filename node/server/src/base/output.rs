@@ -1,4 +1,4 @@
-//! Standard output, whose reader may have seen enough (`| head`): what was begun is finished, and the exit code counts.
+//! Printing that ignores EPIPE, so `gridseal … | head` finishes and keeps its exit code.
 
 use std::fmt::Arguments;
 use std::io::{self, ErrorKind, Write as _};
@@ -6,7 +6,7 @@ use std::io::{self, ErrorKind, Write as _};
 #[doc(hidden)]
 pub use crate::compat::output_names::*;
 
-/// Prints as `println!` does, unless nobody reads any more; what ends a line already gets no second end.
+/// Like `println!`, but ignores a closed pipe and adds no second newline.
 #[macro_export]
 macro_rules! outln {
     ($($args:tt)*) => {
@@ -14,7 +14,7 @@ macro_rules! outln {
     };
 }
 
-/// Prints as `eprintln!` does, for people; if it can't be printed, it isn't.
+/// Like `eprintln!`, but ignores write errors.
 #[macro_export]
 macro_rules! errln {
     ($($args:tt)*) => {
@@ -38,10 +38,10 @@ pub fn print_line(args: Arguments<'_>) {
     }
 }
 
-/// Prints a text, with the end of its last line, in one write: other threads and processes may write to the same terminal.
+/// Prints a text and its final newline in one write, as other processes may share the terminal.
 ///
 /// # Errors
-/// Standard output can't be written to, for another reason than that nobody reads it any more.
+/// Writing fails for any reason but a closed pipe.
 pub fn print_text(mut text: String) -> io::Result<()> {
     if !text.ends_with('\n') {
         text.push('\n');

@@ -1,8 +1,6 @@
-//! The five places where a node touches the world: network, disk, wall clock, randomness, and (through
-//! tokio) timers.
+//! A node's interfaces to its environment: network, disk, wall clock and randomness. Timers come from tokio.
 //!
-//! Everything above them is the same code, to the byte, in production and in simulation. What is absent
-//! on purpose: any other way to ask for the time or for a random number; `clippy.toml` forbids them.
+//! All code above them is identical in production and in simulation. `clippy.toml` forbids other sources of time and randomness.
 
 use std::sync::Arc;
 
@@ -77,6 +75,6 @@ impl Entropy for SystemEntropy {
         reason = "without randomness no nonce is safe, so the process must not go on"
     )]
     fn fill(&self, bytes: &mut [u8]) {
-        getrandom::fill(bytes).expect("the operating system gives no randomness");
+        getrandom::fill(bytes).expect("the operating system provides no randomness");
     }
 }

@@ -1,8 +1,7 @@
-//! The binary stream: settlements without HTTP's and JSON's cost a request, over one connection.
+//! The binary stream: settlements over one connection, without the per-request cost of HTTP and JSON.
 //!
-//! A client asks `GET /api/stream` with `Connection: Upgrade` and `Upgrade: gridseal-stream/1`. After the answer
-//! `101 Switching Protocols` both sides send frames, as many as they like and without waiting for one another:
-//! questions with numbers of the client's choice, answers with the same numbers in whatever order they come.
+//! A client sends `GET /api/stream` with `Connection: Upgrade` and `Upgrade: gridseal-stream/1`. After `101 Switching Protocols`
+//! both sides send frames without waiting. The client numbers its requests; responses carry the same numbers, in any order.
 //!
 //! # Format, version 1 (integers big-endian)
 //!
@@ -25,21 +24,22 @@
 //! text           length in bytes u16 · UTF-8
 //! ```
 //!
-//! `settle` is what `balancing.addSettlements` is, or with totals `balancing.setSettlements`: unsigned, for development clusters, all or none, and its key
-//! makes a retry on any node do nothing and get the first answer. (HTTP's `Idempotency-Key: K` is the nonce of the
-//! first 16 bytes of SHA-256 over `gridseal/idempotency-key/v1\0` and K.) `envelope` is `envelope.submit`.
+//! `settle` equals `balancing.addSettlements`, or with totals `balancing.setSettlements`: unsigned, for development clusters, and
+//! atomic. With a key, a retry on any node has no effect and returns the first response. (HTTP's `Idempotency-Key: K` is the
+//! nonce made of the first 16 bytes of SHA-256 over `gridseal/idempotency-key/v1\0` and K.) `envelope` equals `envelope.submit`.
 //!
-//! `done` names the statements `index.first` up to `index.(first + count − 1)`, one a settlement, in order; a total has as many as it
-//! lacked, often none. For other actions `first` and `count` are 0. What became of an `autoseal` is not told here; `balancing.isSealed` knows.
-//! `failed` has the status and code that HTTP would give (`/api/openapi.json` lists them). `now` is the ledger's time in milliseconds.
+//! `done` names the statements `index.first` to `index.(first + count − 1)`, one per settlement, in order; a total yields as many
+//! as its adjustment needs, often none. For other actions `first` and `count` are 0. The result of an `autoseal` is not reported;
+//! use `balancing.isSealed`. `failed` has HTTP's status and code (see `/api/openapi.json`). `now` is the ledger's time in
+//! milliseconds.
 //!
-//! What always holds: an answer comes after the entry is applied on the node that was asked. If the connection ends,
-//! what was not answered is unknown, as after HTTP's 504. A frame that isn't one is answered under its number (0
-//! if it has none) and ends the connection; one whose content isn't right is answered, and the stream goes on. The node
-//! closes a stream on which for 90 seconds no question was open and less than 64 KiB came or went.
+//! A response is sent after the entry is applied on the receiving node. If the connection ends, unanswered requests have an
+//! unknown outcome, as after a 504. A malformed frame is answered under its number (0 if it has none) and closes the connection;
+//! invalid content is answered and the stream continues. The node closes a stream after 90 seconds with no open request and less
+//! than 64 KiB of traffic.
 //!
-//! Absent on purpose: a checksum. The settlements of an entry are signed (or named by nonce) end to end, and
-//! between client and node this is as safe as the HTTP it began as.
+//! There is no checksum: settlements are signed (or named by nonce) end to end, and the stream is as reliable as its HTTP
+//! connection.
 
 use std::io;
 
@@ -75,14 +75,14 @@ pub struct Frame {
     pub content: Bytes,
 }
 
-/// Why bytes are no frame. Nothing behind them can be read.
+/// Why a frame is malformed. The rest of the stream can't be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// Too short for kind and number.
-    #[error("a frame of {0} bytes; it has at least {HEAD}")]
+    #[error("invalid frame of {0} bytes; the minimum is {HEAD}")]
     TooShort(usize),
     /// Longer than the node takes.
-    #[error("a frame of {bytes} bytes; at most {limit} are taken")]
+    #[error("invalid frame of {bytes} bytes; the maximum is {limit}")]
     TooLong {
         /// What was announced.
         bytes: usize,
@@ -131,7 +131,7 @@ fn put(out: &mut BytesMut, kind: u8, number: u64, fill: impl FnOnce(&mut BytesMu
     out[start..start + LENGTH].copy_from_slice(&length.to_be_bytes());
 }
 
-/// What a client asks.
+/// A client's request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StreamRequest {
     /// Unsigned, with the client's key if it has one.
@@ -196,7 +196,7 @@ impl StreamRequest {
     }
 }
 
-/// What became of a question.
+/// A node's response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StreamResponse {
     /// It is in the ledger.
@@ -258,7 +258,7 @@ impl StreamResponse {
     /// `InvalidData` if it is no answer.
     pub fn read(frame: Frame) -> io::Result<StreamResponse> {
         let mut content = frame.content;
-        let bad = || io::Error::new(io::ErrorKind::InvalidData, "not an answer of this version");
+        let bad = || io::Error::new(io::ErrorKind::InvalidData, "invalid response frame");
         let reply = match frame.kind {
             DONE => StreamResponse::Done {
                 index: content.try_get_u64().map_err(|_| bad())?,

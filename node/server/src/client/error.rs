@@ -1,4 +1,4 @@
-//! Why there is no answer, or none that was hoped for.
+//! Errors of a client call.
 
 /// What a call can come to besides its answer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -1,4 +1,4 @@
-//! A small client of a cluster's HTTP API: keeps connections, goes on to the next node, follows the leader.
+//! A client of a cluster's HTTP API, with connection pooling and failover between nodes.
 //!
 //! ```no_run
 //! # use gridseal_server as gridseal;
@@ -17,16 +17,11 @@
 //! # }
 //! ```
 //!
-//! What always holds: a write made with [`ApiRequest::once`] carries an `Idempotency-Key`, the same on every node it is
-//! tried on, so trying again after silence never does a thing twice. A refusal is an answer and is returned at
-//! once; only silence, 429, 503 and 504 are tried again.
+//! A write made with [`ApiRequest::once`] carries the same `Idempotency-Key` to every node, so a retry never applies it twice.
+//! [`Client::call`] retries only network failures, timeouts, 429, 503 and 504; a refusal is returned at once. [`Client::send`]
+//! makes one attempt and doesn't parse the body. [`stream::StreamClient`] pipelines requests without HTTP's overhead.
 //!
-//! [`Client::call`] is for those who want an answer; [`Client::send`] asks one node once and leaves the body as
-//! it came, for those who count microseconds.
-//!
-//! [`stream::StreamClient`] asks many things at once over one connection, without HTTP's cost a request.
-//!
-//! Absent on purpose: TLS, redirects, proxies, cookies. The cluster speaks plain HTTP on a trusted interface.
+//! TLS, redirects, proxies and cookies are not supported: the cluster serves plain HTTP on a trusted interface.
 
 mod endpoint;
 mod error;
@@ -49,14 +44,13 @@ use endpoint::Endpoint;
 #[doc(hidden)]
 pub use crate::compat::client_names::*;
 
-/// How long a node may be silent: longer than its own deadline, so that its 504 arrives. A long answer may take longer, if it goes on
-/// coming.
+/// How long to wait for the next bytes of a response. Longer than the node's own deadline, so that its 504 arrives.
 const ATTEMPT: Duration = Duration::from_secs(15);
-/// How long a node may take to say what it knows of itself. One that is well does so at once.
+/// The timeout of [`Client::request_all`].
 const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 /// The pause after every node was tried without an answer.
 const PAUSE: Duration = Duration::from_millis(50);
-/// A call that takes longer is told of, if anybody wants to hear.
+/// A call that takes longer reports its progress.
 const LONG: Duration = Duration::from_secs(5);
 
 /// A client of one cluster. Calls may run at once; each takes a connection of its own from those that are idle.
@@ -68,7 +62,7 @@ pub struct Client {
     progress: Option<Progress>,
 }
 
-/// Hears what calls wait for.
+/// The progress callback.
 struct Progress(Box<dyn Fn(&str) + Send + Sync>);
 
 impl std::fmt::Debug for Progress {
@@ -87,7 +81,7 @@ impl Client {
         }
     }
 
-    /// Has `progress` hear, again and again, what a call that takes long is waiting for.
+    /// Calls `progress` repeatedly with what a slow call is waiting for.
     #[must_use]
     pub fn with_progress(self, progress: impl Fn(&str) + Send + Sync + 'static) -> Self {
         Self {
@@ -149,7 +143,7 @@ impl Client {
         }
     }
 
-    /// As [`Client::request`], and tells of a node that takes long.
+    /// Like [`Client::request`], and reports a slow node.
     async fn request_with_progress(
         &self,
         node: usize,
@@ -171,7 +165,7 @@ impl Client {
         }
     }
 
-    /// Asks one node once. The inner error is silence, in words: a write may have taken effect.
+    /// Sends a request to one node, once. The inner error describes a network failure or timeout: a write may have taken effect.
     ///
     /// # Errors
     /// [`Error::Impossible`] only.
@@ -184,8 +178,7 @@ impl Client {
         Ok(reply.map(|reply| ApiResponse::of(reply, self.address(node))))
     }
 
-    /// Asks all nodes at once for what each knows of itself. In their order; the inner errors are silence, in words, of those that
-    /// have said nothing for three seconds.
+    /// Sends a request to all nodes at once, with a timeout of three seconds. Results are in node order.
     ///
     /// # Errors
     /// [`Error::Impossible`] only.

@@ -1,4 +1,4 @@
-//! What is asked of a node.
+//! An API request, which can be sent to any node.
 
 use http_body_util::Full;
 use hyper::body::Bytes;
@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::Error;
 
-/// One request, to whichever node.
+/// One request, for any node.
 #[derive(Debug, Clone)]
 pub struct ApiRequest {
     /// `service.action`, or an absolute path that begins with `/`.
@@ -74,7 +74,7 @@ impl ApiRequest {
             Some((service, action)) => format!("/api/{service}/{action}"),
             None => {
                 let message = format!(
-                    "{:?} is no action: expected SERVICE.ACTION, as balancing.seal",
+                    "{:?} is not an action: expected SERVICE.ACTION, such as balancing.seal",
                     self.action
                 );
                 return Err(Error::Impossible(message));
@@ -97,6 +97,6 @@ impl ApiRequest {
         }
         request
             .body(Full::new(self.body.clone().unwrap_or_default()))
-            .map_err(|error| Error::Impossible(format!("{}: not a possible request: {error}", self.action)))
+            .map_err(|error| Error::Impossible(format!("{}: invalid request: {error}", self.action)))
     }
 }

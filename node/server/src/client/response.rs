@@ -1,11 +1,11 @@
-//! What a node said.
+//! A node's response, raw or parsed as JSON.
 
 use hyper::body::Bytes;
 use serde_json::Value;
 
 use super::Error;
 
-/// What a node said, with the body as it came.
+/// A response with its body unparsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RawResponse {
     /// Its HTTP status.
@@ -24,7 +24,7 @@ impl RawResponse {
     }
 }
 
-/// What a node said, understood.
+/// A response with its body parsed as JSON.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ApiResponse {
     /// Its HTTP status.

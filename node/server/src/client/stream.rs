@@ -1,8 +1,7 @@
-//! A client of the binary stream (see [`crate::base::stream_protocol`] for what travels on it).
+//! A client of the binary stream ([`crate::base::stream_protocol`]).
 //!
-//! Many may ask at once over one connection; what they ask meanwhile leaves in one piece, and so do the answers
-//! that come back. A connection that breaks is not mended: whoever waits on it learns that his outcome is
-//! unknown, and asks again on another, with the same nonce. So does whoever comes after 90 seconds in which nobody asked.
+//! Concurrent requests share one connection and are written in batches. There is no reconnect: if the connection breaks, or the
+//! node closes it after 90 idle seconds, the outcome is unknown, and the caller retries on a new one with the same nonce.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -67,7 +66,7 @@ impl StreamClient {
         tokio::spawn(async move {
             let ended = read(reading, inbox, &open).await;
             if let Err(error) = ended {
-                tracing::debug!(%error, "a stream ended");
+                tracing::debug!(%error, "stream closed");
             }
             // All that wait learn that nobody will answer.
             open.lock().take();
@@ -107,7 +106,7 @@ impl StreamClient {
             .await
     }
 
-    /// Asks, and waits for the answer.
+    /// Sends a request and waits for its response.
     ///
     /// # Errors
     /// The connection ended: the outcome is unknown.
@@ -127,7 +126,10 @@ async fn switched(io: &mut (impl AsyncRead + Unpin)) -> io::Result<BytesMut> {
             break end + 4;
         }
         if inbox.len() > HEAD {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "an endless head"));
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                "the HTTP response head is too long",
+            ));
         }
         if io.read_buf(&mut inbox).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
@@ -139,7 +141,7 @@ async fn switched(io: &mut (impl AsyncRead + Unpin)) -> io::Result<BytesMut> {
     }
     let text = String::from_utf8_lossy(&head);
     let status = text.lines().next().unwrap_or_default();
-    Err(io::Error::other(format!("no stream but {status}")))
+    Err(io::Error::other(format!("stream upgrade refused: {status}")))
 }
 
 /// Writes questions, as many at once as there are.
@@ -181,7 +183,11 @@ async fn read<S: AsyncRead>(mut reading: ReadHalf<S>, mut inbox: BytesMut, open:
             match answer {
                 // Whoever asked may have given up.
                 Some(answer) => drop(answer.send(reply)),
-                None => return Err(io::Error::other(format!("an answer to no question: {reply:?}"))),
+                None => {
+                    return Err(io::Error::other(format!(
+                        "response to an unknown request: {reply:?}"
+                    )));
+                }
             }
         }
         inbox.reserve(64 << 10);

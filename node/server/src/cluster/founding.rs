@@ -1,10 +1,10 @@
-//! A cluster is founded once.
+//! Forms the Raft group, and ensures that this happens only once.
 //!
 //! Founders with empty disks form the Raft group. If a majority did that a second time after losing their disks, they would start a
 //! second ledger under the same cluster id. Two guards prevent it:
 //!
 //! 1. A node records the id of its disk next to its key ([`RunRecord`]), and refuses to start with another disk.
-//! 2. A founder with an empty log first greets the other founders, and stops if one has met it with another disk ([`FoundingGuard`]).
+//! 2. A founder with an empty log first contacts the other founders, and stops if one knows it with another disk ([`FoundingGuard`]).
 //!
 //! Keys that were restored without the record, while no surviving founder is reachable, can't be told from a new cluster.
 
@@ -130,7 +130,7 @@ impl FoundingGuard {
             .await
             .is_err()
         {
-            tracing::info!("not all founders answer; forming the cluster with those that do");
+            tracing::info!("some founders are unreachable; forming the cluster with the others");
         }
     }
 
@@ -147,7 +147,7 @@ impl FoundingGuard {
                 ));
             };
             let reason = format!(
-                "node {peer} has met node {me} with another disk, so node {me} has lost its data. {}",
+                "node {peer} knows node {me} with another disk, so node {me} has lost its data. {}",
                 lost_disk_remedy(me)
             );
             // An established node is not stopped on the word of one peer.

@@ -1,9 +1,8 @@
-//! Membership: what the ledger says the group should be, and the leader's steps towards it.
+//! Reconciles Raft's membership with the members and voters that admins recorded in the ledger.
 //!
-//! Admins say in the log who the members and the voters are; whoever leads takes Raft there, one step at a time,
-//! and a new leader goes on where the old one stopped. So a change needs no second door, survives any crash,
-//! and is recorded in the log with the key that asked for it. The leader has checked the change before it entered the log, and checks again
-//! before it changes the voters: a node may have died since.
+//! The leader takes one step at a time, and a new leader continues where the last one stopped. A change therefore survives
+//! crashes and is logged with the key that requested it. The leader checks again before it changes the voters, as a node may have
+//! died since the change entered the log.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -122,7 +121,7 @@ pub(crate) async fn run(gateway: Gateway) {
             if is_news {
                 tracing::warn!(
                     ?voters,
-                    "the voters change only once a majority of the new ones responds"
+                    "voter change postponed until a majority of the new voters responds"
                 );
             }
             continue;
@@ -136,7 +135,7 @@ pub(crate) async fn run(gateway: Gateway) {
             && is_news
         {
             // Looked at again at the next tick, by whoever leads then.
-            tracing::warn!(?step, %error, "the membership is not changed yet");
+            tracing::warn!(?step, %error, "membership change failed; will retry");
         }
     }
 }

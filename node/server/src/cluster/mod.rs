@@ -1,4 +1,4 @@
-//! Tasks that keep the cluster itself in order: founding, membership, restored disks and the rules version.
+//! The cluster's life cycle: founding, membership, restored disks, disaster recovery and the rules version.
 
 pub(crate) mod founding;
 pub(crate) mod membership;

@@ -1,7 +1,7 @@
-//! Recovery: from a backup or a survivor's disk to the first disk of a new generation.
+//! Disaster recovery: builds the first disk of a new generation from a backup or a survivor's disk.
 //!
-//! The *cut* is the last entry that the source knows to be committed. Entries after it may have been acknowledged by the lost majority, or
-//! replaced there by others. Their requests are kept, but applied after the recovery, so the old generation's history is never extended.
+//! The *cut* is the last entry that the source knows to be committed. The lost majority may have acknowledged or replaced later
+//! entries. Their requests are kept but applied after the recovery, so the old generation's history is never extended.
 
 use std::collections::BTreeMap;
 use std::io;

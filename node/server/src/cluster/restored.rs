@@ -1,4 +1,4 @@
-//! A node that was started from a copy of its disk.
+//! Handles a node that was started from a copy of its disk.
 //!
 //! The process that starts the node detects the copy and calls [`mark`]. The node then starts in Raft's quarantine
 //! ([`Replica::start_in`]), and shows a notice until an operator deletes the mark or recovers the cluster.

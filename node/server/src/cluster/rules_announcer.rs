@@ -1,7 +1,7 @@
-//! Rules that a node's build knows: each node says so in the log, with its own key, and tells its operator once when newer ones than those
-//! in force are known to all.
+//! Announces in the log, under the node's key, the newest rules that this build supports, and logs once when all voters support
+//! newer rules than those in force.
 //!
-//! Every node that is spoken to can read such an entry: builds older than that speak another version of the peers' protocol.
+//! Every peer can decode the announcement: older builds use another version of the peer protocol.
 
 use std::time::Duration;
 
@@ -37,7 +37,7 @@ pub(crate) async fn run(gateway: Gateway) {
                 let rules = NEWEST;
                 // Whoever leads may be found at the next look.
                 if let Err(error) = gateway.act_as_node(Action::KnowRules { node, rules }).await {
-                    tracing::debug!(%error, "which rules this node knows is not in the log yet");
+                    tracing::debug!(%error, "announcing the supported rules failed; will retry");
                 }
             }
             Next::Wait => {}

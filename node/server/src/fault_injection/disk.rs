@@ -1,4 +1,4 @@
-//! A disk that can be slow: what is to be durable takes a while longer.
+//! A disk whose syncs can be delayed.
 
 use std::io;
 use std::sync::Arc;

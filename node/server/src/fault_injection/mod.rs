@@ -1,8 +1,8 @@
-//! Faults on purpose, in a development cluster that `gridseal up` started: so that one can watch what the others make of them.
+//! Fault injection for a development cluster started by `gridseal up`.
 //!
-//! Who has them done is `up`, the parent of the nodes: it starts and stops them, and tells them what their networks and disks are to
-//! suffer, over the node's standard input, which is a socket. A node asks its parent over the same socket for what its page or a
-//! command wants. So there is no port, file or key for it, and a node that has no such parent can't be broken.
+//! `up` is the nodes' parent process. It starts and stops them, and sends network and disk faults over each node's standard
+//! input, which is a socket. A node forwards requests from its page or the command line over the same socket. There is no port,
+//! file or key, so faults can't be injected into a node without such a parent.
 
 mod disk;
 mod network;
@@ -21,29 +21,29 @@ pub use parent_channel::{ParentChannel, ParentMessage, json_line};
 #[doc(hidden)]
 pub use crate::compat::fault_injection_names::*;
 
-/// What can be done to a node. The first three, and mending, also to the link between two.
+/// A fault of a node. `Cut`, `Deaf`, `Mute` and `Mend` also apply to a single link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum FaultKind {
-    /// The other nodes and this one hear nothing of each other. Clients still reach it
+    /// Block its traffic to and from the other nodes; clients still reach it
     Cut,
-    /// It hears nothing of the other nodes, which hear it
+    /// Block its incoming traffic from the other nodes
     Deaf,
-    /// The other nodes hear nothing of it, and it hears them
+    /// Block its outgoing traffic to the other nodes
     Mute,
-    /// Each write to its disk takes a fifth of a second
+    /// Delay each sync of its disk by 200 ms
     Slow,
-    /// It starts again, and computes each block of seals with a watt-hour too much
+    /// Restart it so that it computes each block of seals with one watt-hour too much
     Wrong,
-    /// It hands over and ends
+    /// Stop it gracefully, handing over leadership
     Stop,
-    /// It ends at once, as in a power cut
+    /// Kill it at once, as in a power cut
     Kill,
-    /// It suffers nothing any more, and runs
+    /// Remove all its faults, and start it if it is down
     Mend,
 }
 
-/// What somebody wants done.
+/// A request to inject or remove a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FaultCommand {
@@ -56,16 +56,16 @@ pub struct FaultCommand {
     pub other: Option<NodeId>,
 }
 
-/// What is broken.
+/// The faults in effect in the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultState {
-    /// What nodes suffer.
+    /// Faults by node.
     pub nodes: BTreeMap<NodeId, BTreeSet<FaultKind>>,
-    /// Nothing that the first says reaches the second.
+    /// Blocked links, as (sender, receiver).
     pub links: BTreeSet<(NodeId, NodeId)>,
 }
 
-/// Which way something goes, as a node sees it.
+/// The direction of traffic, seen from this node.
 #[derive(Clone, Copy, Debug)]
 enum Direction {
     In,
@@ -89,7 +89,7 @@ impl FaultState {
     }
 }
 
-/// What a node's own seams suffer, as its parent last said.
+/// One node's view of the faults, as last sent by its parent.
 #[derive(Clone, Debug)]
 pub struct ActiveFaults {
     node: NodeId,

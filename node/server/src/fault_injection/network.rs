@@ -1,4 +1,4 @@
-//! A network that can be cut: what is sent waits, as packets do that are lost and sent again.
+//! A network that can be partitioned. Data waits until the link heals, as with TCP retransmission.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,4 +1,4 @@
-//! What a node and the `up` that started it say to each other: a line of JSON each.
+//! The channel between a node and its parent `gridseal up`: one line of JSON per message.
 
 use std::io;
 use std::os::fd::AsFd as _;
@@ -14,7 +14,7 @@ use tokio::sync::{Mutex, mpsc, watch};
 
 use super::{ActiveFaults, FaultCommand, FaultState};
 
-/// What the parent of a node says to it.
+/// A message from the parent process to a node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ParentMessage {
@@ -24,7 +24,7 @@ pub enum ParentMessage {
     Suffer(FaultState),
 }
 
-/// The parent of this node.
+/// The channel to this node's parent process.
 #[derive(Clone, Debug)]
 pub struct ParentChannel(Arc<Mutex<Line>>);
 
@@ -71,7 +71,7 @@ impl ParentChannel {
     }
 }
 
-/// A line.
+/// Encodes a message as one line of JSON.
 pub fn json_line(what: &impl Serialize) -> Vec<u8> {
     // Whatever is said here can be written.
     let mut line = serde_json::to_vec(what).unwrap_or_default();
@@ -90,7 +90,7 @@ async fn listen(
         match serde_json::from_str(&line) {
             Ok(ParentMessage::Suffer(broken)) => drop(suffer.send_replace(broken)),
             Ok(ParentMessage::Answer(given)) => drop(answer.send(given).await),
-            Err(error) => tracing::warn!(%error, "the parent said something that this build doesn't know"),
+            Err(error) => tracing::warn!(%error, "undecodable message from the parent process"),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Orders of admins to this node: each is carried out once, and only while it may be.
+//! Executes admin commands on this node, each at most once.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::runtime::admin_command::{AdminError, AdminOutcome, AdminTask};
 /// How long a snapshot may take while someone waits for it.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(60);
 
-/// The orders that were given, until their time has passed.
+/// The commands received, until they expire.
 #[derive(Debug, Default)]
 pub(crate) struct SeenCommands(Mutex<BTreeMap<Digest, Timestamp>>);
 
@@ -25,7 +25,7 @@ impl SeenCommands {
     }
 }
 
-/// Does what an order says.
+/// Executes a command's task.
 pub(super) async fn execute(replica: &Replica, task: AdminTask) -> Result<AdminOutcome, AdminError> {
     match task {
         AdminTask::Transfer { to } => {
@@ -35,7 +35,7 @@ pub(super) async fn execute(replica: &Replica, task: AdminTask) -> Result<AdminO
                 .map_err(|error| match error {
                     ChangeError::NotLeader { leader } => AdminError::NotLeader { leader },
                     ChangeError::Refused(_) => {
-                        AdminError::Impossible(format!("node {to} has no vote, so it can't lead"))
+                        AdminError::Impossible(format!("node {to} is not a voter, so it can't lead"))
                     }
                     ChangeError::Unknown(why) => AdminError::Unknown(why),
                     ChangeError::Stopped => AdminError::Stopping,
@@ -43,11 +43,13 @@ pub(super) async fn execute(replica: &Replica, task: AdminTask) -> Result<AdminO
             Ok(AdminOutcome::Leads(leader))
         }
         AdminTask::Snapshot {} => {
-            let waited = |error| match error {
+            let waited = |error| {
+                match error {
                 WaitError::Deadline => AdminError::Unknown(
-                    "the snapshot takes long, or waits until all blocks are certified".to_owned(),
+                    "the snapshot timed out; it may still be running, or waiting for all blocks to be certified".to_owned(),
                 ),
                 WaitError::Stopped => AdminError::Stopping,
+            }
             };
             let covered = replica
                 .trigger_snapshot(SNAPSHOT_PATIENCE)

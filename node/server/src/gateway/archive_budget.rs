@@ -1,6 +1,6 @@
-//! How many archived epochs requests may bring back into memory: on every node, and before anything else is applied.
+//! Limits how many archived epochs requests may load, because every node must load them before it applies anything else.
 //!
-//! There are [`ARCHIVE_SHARES`] for all requests that are under way at a node. A request takes one an epoch, and more where the epoch's files are large.
+//! A node's in-flight requests share [`ARCHIVE_SHARES`]. A request takes one per epoch, and more if the epoch's files are large.
 
 use std::time::Duration;
 
@@ -87,7 +87,7 @@ impl Gateway {
         room.ok().and_then(Result::ok).map(Some).ok_or(busy)
     }
 
-    /// How many shares of the room for archived epochs requests under way have taken; none while there are no requests.
+    /// How many shares of the archive budget in-flight requests hold.
     pub fn archive_shares_taken(&self) -> usize {
         (ARCHIVE_SHARES as usize).saturating_sub(self.inner.archived.available_permits())
     }

@@ -1,4 +1,4 @@
-//! TODO
+//! The gateway's implementation of [`Backend`], which the HTTP API calls.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +25,7 @@ const SIGNATURE_PATIENCE: Duration = Duration::from_secs(1);
 const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(5);
 
 impl Gateway {
-    /// What this envelope would be answered if it were not let in, as far as this node knows.
+    /// The refusal for an envelope that this node's ledger would not admit.
     async fn precheck(&self, envelope: &Envelope) -> Option<Receipt> {
         let ledger = self.read_ledger().await;
         let refusal = ledger.check_envelope(envelope).err()?;
@@ -244,7 +244,7 @@ impl Backend for Gateway {
             {
                 return Err(AdminError::Repeated);
             }
-            tracing::info!(task = ?order.order, nonce = order.nonce, "an admin's order");
+            tracing::info!(task = ?order.order, nonce = order.nonce, "executing an admin command");
             admin_commands::execute(&self.inner.replica, order.order).await
         })
     }

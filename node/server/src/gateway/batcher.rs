@@ -1,10 +1,10 @@
-//! Group commit: what arrives while batches are under way leaves together as the next one.
+//! Group commit: offers that arrive while batches are in flight form the next batch.
 //!
-//! On the leader a batch becomes one log entry of envelopes (and one of attestations), stamped with the
-//! ledger's time; elsewhere it is one request to the leader. No timer delays anyone: an idle batcher sends a
-//! lone envelope at once, a busy one fills up by itself. Only signatures wait, for each other ([`Signatures`]).
+//! On the leader a batch becomes one timestamped log entry of envelopes (and one of attestations); on a follower it is one
+//! request to the leader. There is no timer: an idle batcher sends a single envelope at once. Only signatures are held back
+//! ([`Signatures`]).
 //!
-//! Absent on purpose: retries. Whoever offers learns what is certain and decides ([`super::Gateway`]).
+//! The batcher never retries; the caller decides that ([`super::delivery`]).
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -192,7 +192,7 @@ impl Batcher {
             // `created` in the genesis is one machine's clock, perhaps days ago: the ledger's time doesn't begin there.
             policy if !self.begun() => (policy.target()?, Body::founding(self.genesis.clone())),
             TimePolicy::Jump(at) => {
-                tracing::info!(from = %stamper.stamp(), to = %at, "the ledger's time catches up with the clocks");
+                tracing::info!(from = %stamper.stamp(), to = %at, "advancing the ledger's time to the majority's clocks");
                 (at, Body::Jump {})
             }
             TimePolicy::Follow(_) | TimePolicy::Creep(_) => (stamper.stamp(), Body::Tick {}),

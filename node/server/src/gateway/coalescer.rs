@@ -1,20 +1,18 @@
-//! Small requests that wait at the same time travel as one envelope, under one signature.
+//! Merges small, concurrent, unsigned settlement requests into one envelope with one signature.
 //!
-//! A signature costs 22–56 µs to check on every node, more than all else that a settlement costs: single
-//! settlements are only fast if many share one. Whoever signs for himself is not touched by this. But for an
-//! unsigned request the gateway signs, and it may sign several at once.
+//! Verifying a signature costs 22–56 µs on every node, more than the rest of a settlement. Envelopes that clients sign are not
+//! merged.
 //!
 //! ```text
 //! request ─ queue ─┐
-//! request ─ queue ─┼─ one Settle, one nonce ─ deliver ─ one outcome ─ each one's part of it
+//! request ─ queue ─┼─ one Settle, one nonce ─ deliver ─ one outcome ─ split by request
 //! request ─ queue ─┘
 //! ```
 //!
-//! What always holds: nobody's answer differs from what it would have been alone. What is merged books settlements
-//! and nothing else, and none of them can be refused for what it says ([`merges`]), so no request's fate hangs on
-//! another's; what remains (an alarm, an unknown outcome) would have met each. Only those give up whose own patience has
-//! ended. A client's key stays the name of one request: such are never merged. No timer holds a request up: while fewer
-//! than [`IN_FLIGHT`] envelopes are under way a lone one leaves at once, else it gathers company.
+//! Merging never changes a response. Only settlements that can't be refused for their content are merged ([`merges`]), so no
+//! request depends on another; an alarm or an unknown outcome would have hit each alone. Each keeps its own deadline. Requests
+//! with an idempotency key are never merged. There is no timer: a request leaves at once while fewer than [`IN_FLIGHT`] envelopes
+//! are in flight.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -30,7 +28,7 @@ use super::{Deadlines, Gateway, Receipt, RequestError};
 const IN_FLIGHT: usize = 2;
 /// A request with more settlements is worth a signature of its own.
 const SMALL: usize = 256;
-/// How much longer than its own patience a request waits: whoever carries it knows by then whether something has come of it.
+/// How long a request waits past its deadline for the delivering task to report whether it had an effect.
 const REPLY_GRACE: Duration = Duration::from_millis(300);
 /// Bytes of one merged envelope, about.
 const ENVELOPE_BYTES: usize = 512 << 10;
@@ -50,7 +48,7 @@ struct Waiting {
     answer: oneshot::Sender<Result<Receipt, RequestError>>,
 }
 
-/// What waits, and how many envelopes are under way.
+/// The queued requests and the number of envelopes in flight.
 #[derive(Default)]
 pub(crate) struct Coalescer(Mutex<State>);
 
@@ -132,7 +130,7 @@ impl Gateway {
             let gateway = self.clone();
             self.inner
                 .supervisor
-                .spawn_once("carrier of requests", async move { gateway.carry().await });
+                .spawn_once("request coalescer", async move { gateway.carry().await });
         }
         // Others who travel along may wait longer.
         let outcome = tokio::time::timeout_at(deadline + REPLY_GRACE, outcome).await;

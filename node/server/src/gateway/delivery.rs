@@ -1,4 +1,5 @@
-//! How an envelope gets to the leader: through the batcher, or alone if it changes the membership, so that a refusal finds its way back.
+//! Signs an envelope and retries it until it is applied or times out. Envelopes go through the batcher; a membership change goes
+//! to the leader alone, so that its refusal can be returned.
 
 use std::time::Duration;
 

@@ -1,10 +1,10 @@
-//! Entries put together from parts that are encoded already: a batch is copied once, not encoded again.
+//! Builds a log entry from envelopes or attestations that are already encoded, without encoding them again.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use ledger::log::entry::VERSION;
 use ledger::{Envelope, Timestamp};
 
-/// What an entry carries, as the ledger's `Body` numbers it.
+/// The entry's body, numbered as in `ledger::Body`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BodyKind {
     /// `ledger::Body::Envelopes`.

@@ -1,7 +1,7 @@
-//! Whether this node may be behind, as far as it can tell without asking.
+//! Estimates, without asking a peer, whether this node's ledger may be stale.
 //!
-//! The ledger's time moves on while anyone leads, at least every twenty seconds, and between jumps at most at double speed. So from a moment at which
-//! the node had everything it knows how late it can be by now.
+//! While there is a leader, the ledger's time advances at least every twenty seconds, and between jumps at most at double speed.
+//! The last moment at which the node was up to date therefore bounds the current time.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use super::timestamp::millis;
 /// Half of what the ledger's time may lack.
 const LAG: Duration = Duration::from_secs(60);
 
-/// The last moment at which this node had everything, and the ledger's time then.
+/// The last moment at which this node was up to date, and the ledger's time then.
 #[derive(Debug, Default)]
 pub(crate) struct Freshness(Mutex<Option<(Instant, Timestamp)>>);
 

@@ -1,9 +1,8 @@
-//! Whether a majority answers this node.
+//! Tracks whether this node can reach a majority.
 //!
-//! Raft alone doesn't tell: a leader whose followers are gone goes on leading, and a follower whose leader is gone goes on naming it
-//! until another one is elected, which takes a majority. What tells is a read point ([`super::read_barrier`]), for the leader gives one only
-//! after a majority has confirmed it. Who reads asks for them all the time; where nobody does, the node asks by itself. While disks are
-//! slow a read point may take longer than a write: entries that become committed tell as much.
+//! Raft's state doesn't show it: an isolated leader keeps leading, and a follower keeps naming a dead leader until a majority
+//! elects another. A read point ([`super::read_barrier`]) does, because a majority must confirm it; an idle node requests one
+//! periodically. Newly committed entries count too, since a read point can take longer than a write on slow disks.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +15,7 @@ pub(super) const EVERY: Duration = Duration::from_secs(1);
 /// Without an answer for so long there is no majority. An election takes about a second.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// What the rounds of readers have shown. Clones are the same.
+/// The result of the latest read rounds. Clones share it.
 #[derive(Clone, Debug)]
 pub(crate) struct MajorityMonitor(Arc<Mutex<Shown>>);
 

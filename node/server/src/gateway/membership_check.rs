@@ -1,7 +1,7 @@
-//! The check of a membership change before it enters the log.
+//! Checks a membership change before it enters the log.
 //!
-//! Whether nodes respond is nothing that the ledger could know, and the ledger must go on applying old logs as it always did. So the leader
-//! checks, one change at a time, and doesn't propose a change that would stop the cluster or destroy a member's key.
+//! The ledger can't know which nodes respond, and must keep applying old logs unchanged. So the leader checks one change at a
+//! time, and refuses one that would stop the cluster or revoke a member's key by accident.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! From a request to its receipt: sign, offer to the leader, wait until it is applied here.
+//! Takes a request to its receipt: signs it, offers it to the leader, and waits until it is applied on this node.
 //!
 //! ```text
 //! submit ─ sign ─ register ─┬─ batcher ─ propose (leader) ─ Raft ─┐
@@ -6,11 +6,8 @@
 //!          receipt ◄─ waiters ◄─────────── state machine here ◄───┘
 //! ```
 //!
-//! What always holds: an answer leaves only after the entry was applied on this node. An envelope whose fate is
-//! not certain is offered again, to whoever leads then, until the client's patience ends; the ledger's nonces
-//! make that safe. [`RequestError`] other than `Unknown` promises that nothing happened and nothing will.
-//!
-//! Absent on purpose: knowledge of what actions mean.
+//! An envelope with an unknown outcome is offered again to the current leader until the request times out; the ledger's nonces
+//! make that safe. Any [`RequestError`] but `Unknown` guarantees that the request had no effect and never will.
 
 mod admin_commands;
 mod archive_budget;
@@ -70,12 +67,12 @@ use crate::runtime::supervisor::Supervisor;
 #[doc(hidden)]
 pub use crate::compat::backend_names::*;
 
-/// Until when requests that travel together wait.
+/// The deadlines of the requests in one envelope.
 #[derive(Clone, Copy, Debug)]
 struct Deadlines {
-    /// When the first of them has waited long enough. If nothing has come of them by then, and nothing will, that is said.
+    /// The earliest. Delivery fails then if it has certainly had no effect.
     first: Instant,
-    /// When nobody waits any more.
+    /// The latest.
     last: Instant,
 }
 
@@ -102,10 +99,10 @@ pub(crate) struct Inner {
     pub(crate) events: Events,
     pub(crate) parent: OnceLock<ParentChannel>,
     pub(crate) archive: Arc<Archive>,
-    /// Room for archived epochs that requests under way bring back ([`archived`]).
+    /// The budget for loading archived epochs ([`archive_budget`]).
     pub(crate) archived: Semaphore,
     pub(crate) cluster: ClusterId,
-    /// Checks membership changes on the leader, and holds the survey of the members.
+    /// Checks membership changes on the leader, and holds the prober.
     pub(crate) peers: Arc<PeerService>,
     pub(crate) node_key: SigningKey,
     /// Signs what the scheduler proposes, and unsigned requests; absent if the cluster doesn't know this gateway.
@@ -133,7 +130,7 @@ pub(crate) struct Inner {
     pub(crate) backlog: Arc<Backlog>,
     /// See [`NodeStatus::ready_at`].
     pub(crate) ready_at: watch::Sender<Option<u64>>,
-    /// Orders that admins have given this process.
+    /// Admin commands that this process has received.
     pub(crate) seen_commands: SeenCommands,
     /// How long a client waits.
     pub(crate) patience: Duration,
@@ -146,7 +143,7 @@ impl Gateway {
         }
     }
 
-    /// Lets the one who started this node break it on purpose.
+    /// Lets the parent process inject faults into this node.
     pub fn enable_fault_injection(&self, parent: ParentChannel) {
         // It has one parent.
         let _ = self.inner.parent.set(parent);

@@ -1,4 +1,4 @@
-//! TODO
+//! An offer: encoded envelopes or signatures to be proposed, and the reasons why one may fail.
 
 use bytes::Bytes;
 use tokio::sync::oneshot;
@@ -12,8 +12,7 @@ pub(crate) struct Offer {
     pub(crate) envelopes: Vec<Bytes>,
     /// Of `ledger::log::block::Attestation`s.
     pub(crate) attestations: Vec<Bytes>,
-    /// It came from another node: propose or refuse it, never pass it on, or two nodes that take each other
-    /// for the leader would play ball with it.
+    /// It came from another node. It is never forwarded again, or two nodes that take each other for the leader would loop.
     pub(crate) forwarded: bool,
     /// What became of it.
     pub(crate) answer: oneshot::Sender<Result<(), NotProposed>>,
@@ -46,5 +45,5 @@ pub(crate) enum NotProposed {
     Stopping,
 }
 
-/// Whoever waits for an offer.
+/// The result channels of offers.
 pub(super) type Answers = Vec<oneshot::Sender<Result<(), NotProposed>>>;

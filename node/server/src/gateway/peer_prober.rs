@@ -1,8 +1,7 @@
-//! Every node probes every other member once a second: for its clock, for the entries that its build reads, and for whether the asking
-//! node was removed.
+//! Probes every other member once a second for its clock, its entry version, and whether this node was removed.
 //!
-//! The leader stamps entries by these clocks ([`super::timestamp`]). Followers probe too, so that they show lag and skew, and know the time
-//! as soon as they lead.
+//! The leader stamps entries by these clocks ([`super::timestamp`]). Followers probe too, to report lag and skew and to know the
+//! time as soon as they lead.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -34,7 +33,7 @@ const VALID: Duration = Duration::from_secs(5);
 const UPGRADED: &str = "upgraded/entries-3";
 const UPGRADED_DIR: &str = "upgraded";
 
-/// What the probes of one node have shown.
+/// Probes the other members and holds the results.
 pub(crate) struct PeerProber {
     node: NodeId,
     clock: Arc<dyn Clock>,

@@ -1,7 +1,7 @@
-//! What nodes ask each other beside Raft's own messages: to propose for them, for a read point, and for their clocks.
+//! Requests between nodes besides Raft's own: forwarded proposals, read points and clock probes.
 //!
-//! Whoever asks knows the peers' secret (crate `raft`), no more; what a request carries is signed on its own:
-//! a peer can withhold or repeat an envelope, never make one.
+//! A peer is authenticated only by the shared secret (crate `raft`). Payloads are signed separately, so a peer can drop or replay
+//! an envelope but not forge one.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,6 @@
-//! Serves what other nodes ask, mostly of the leader.
+//! Serves the requests of other nodes, mostly on the leader.
 //!
-//! Whoever asks knows the peers' secret, no more. So the leader takes from peers only what its own HTTP edge would take from
+//! A peer has only proved that it knows the shared secret, so the leader accepts from peers only what it would accept from
 //! clients.
 
 use std::sync::{Arc, OnceLock};
@@ -68,7 +68,11 @@ impl PeerService {
         let taken =
             archive_budget::needed(&ledger, &envelope.action).is_ok_and(|shares| shares == 0 || !stranger);
         if !taken {
-            tracing::warn!(signer = ?envelope.signer, "too many archived epochs, or a stranger who asks for one: left out");
+            let why = match stranger {
+                true => "unknown signer requests an archived epoch",
+                false => "archived-epoch limit exceeded",
+            };
+            tracing::warn!(signer = ?envelope.signer, "envelope dropped: {why}");
             return Some(Intake::LeaveOut);
         }
         Some(match membership_check::is_change(&envelope.action) {
@@ -182,11 +186,7 @@ impl Service for PeerService {
                 }) => self.propose(from, envelopes, attestations).await,
                 Some(Request::ReadPoint) => self.read_point().await,
                 None => {
-                    tracing::warn!(
-                        from,
-                        bytes = request.len(),
-                        "a peer sent something that is no request"
-                    );
+                    tracing::warn!(from, bytes = request.len(), "malformed peer request");
                     Response::Malformed
                 }
             };

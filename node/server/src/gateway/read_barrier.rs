@@ -1,7 +1,7 @@
 //! Linearizable reads: one ReadIndex round serves all readers that were waiting when it began.
 //!
-//! A reader joins the *next* round, never one under way: a round that began before the reader arrived may have
-//! fixed its index before a write that the reader's client already saw acknowledged.
+//! A reader joins the *next* round. A round that began earlier may have fixed its index before a write that the reader's client
+//! already saw acknowledged.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -120,7 +120,7 @@ pub(crate) fn start_barrier(
     patience: Duration,
 ) -> mpsc::Sender<Reader> {
     let (readers, queue) = mpsc::channel(1024);
-    supervisor.spawn("barrier", run(queue, replica, majority, prober, patience));
+    supervisor.spawn("read barrier", run(queue, replica, majority, prober, patience));
     readers
 }
 

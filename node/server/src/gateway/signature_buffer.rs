@@ -1,11 +1,8 @@
-//! Signatures that have reached the leader, and wait for each other before they go into the log.
+//! Buffers block signatures on the leader until they certify a block.
 //!
-//! One signature under a block changes nothing; a quorum certifies it. So the leader keeps them until, with those that
-//! the ledger has, they certify something: a block costs one entry more, with one sync on every disk, and not one for
-//! every node that signs it. What comes later is not needed any more. Where a quorum is not to be had they go after
-//! [`PATIENCE`], and count once there are enough.
-//!
-//! Absent on purpose: trust. Whether a signature is good shows when it is applied; a bad one only has others leave early.
+//! A block then costs one extra log entry and sync instead of one per signer; later signatures are dropped. Without a quorum they
+//! are proposed after [`PATIENCE`] anyway. Signatures are verified only when applied, so an invalid one just flushes the buffer
+//! early.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,8 +1,8 @@
-//! The leader's time stamp: the time that a majority of the voters' clocks have reached.
+//! The leader's timestamps: the time that a majority of the voters' clocks have reached.
 //!
-//! One wrong clock, the leader's included, moves nothing. A small gap to that time is closed by the next entry. A large one, after an
-//! outage, takes a [`ledger::Body::Jump`], which keeps idempotency keys alive. While older builds are members there is no such entry, and
-//! the gap closes at twice the speed of the leader's monotonic clock.
+//! One wrong clock, even the leader's, has no effect. The next entry closes a small gap. A large gap after an outage takes a
+//! [`ledger::Body::Jump`], which keeps idempotency keys alive. While older builds are members there are no jumps, and the gap
+//! closes at twice the speed of the leader's monotonic clock.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Lists of the nodes' public keys as JWK sets (RFC 7517, RFC 8037): what whoever verifies seals holds them against.
+//! The nodes' public keys as a JWK set (RFC 7517, RFC 8037), which clients use to verify seals.
 
 use ledger::PublicKey;
 use ledger::crypto::jws::thumbprint;

@@ -6,10 +6,10 @@
 //!          ours:  version, digest, block, cluster
 //! ```
 //!
-//! It says that the node recomputed the seal and signed its block; it is one party's word. The certificate is the quorum's. What
-//! always holds: the same claims give the same token on the same node (`iat` is the ledger's time when it was asked for). The key stays with whoever has it: this module only
-//! asks for signatures. Absent on purpose: other algorithms, and tokens without `typ` (RFC 8725 §3.11), so that no
-//! signature made for something else passes for a seal.
+//! It attests that one node recomputed the seal and signed its block; only a certificate speaks for the quorum. The same claims
+//! give the same token on the same node (`iat` is the ledger's time of the request). The caller signs, so this module never sees
+//! a secret key. Other algorithms and tokens without `typ` are refused (RFC 8725 §3.11), so that no other signature can pass for
+//! a seal.
 
 use ledger::crypto::jws::{base64url, base64url_decode, protected, thumbprint};
 use ledger::{PublicKey, Signature};

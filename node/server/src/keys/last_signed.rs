@@ -1,15 +1,13 @@
-//! The last header this node signed, durable before the signature leaves it (SPEC §7).
+//! The last header that this node signed, made durable before the signature is sent.
 //!
-//! It is what keeps a node honest across a crash: whatever its log says after a restart, it signs no second
-//! header for an index. Two slots are written in turn, each with a checksum and a sequence number, so that a
-//! torn write can only cost the slot that was not the newest; the newest slot was synced before its signature
-//! was sent.
+//! It keeps a node from signing two headers for one index after a crash, whatever its log contains. Two slots are written in
+//! turn, each with a checksum and a sequence number, so a torn write never destroys the newest synced slot.
 //!
 //! ```text
 //! slot, at 0 and 4096:  magic "GSSIGND2" | sequence u64 | index u64 | header digest 32 | first u64 | CRC32C u32
 //! ```
 //!
-//! Builds from before 20 December 2026 wrote `GSSIGNED`, and no `first`.
+//! Older builds wrote the magic `GSSIGNED` and no `first`.
 
 use std::io;
 use std::sync::Arc;
@@ -39,7 +37,7 @@ pub(crate) struct Signed {
     pub(crate) first: u64,
 }
 
-/// The blocks that this node verified and signed without a gap.
+/// The contiguous range of blocks that this node verified and signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct SignedRange {
     /// The first one's index.
@@ -132,7 +130,7 @@ impl LastSigned {
             // The very first write may have been torn: it was not synced, so nothing left this node.
             None if written && file.size().await? > SLOT => Err(io::Error::new(
                 io::ErrorKind::InvalidData,
-                format!("{FILE}: neither slot is intact, so it isn't known what this node has signed"),
+                format!("{FILE}: both slots are corrupt, so the last signed block is unknown"),
             )),
             None => Ok(LastSigned {
                 file,

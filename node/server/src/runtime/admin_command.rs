@@ -1,15 +1,14 @@
-//! Orders of admins to one node: what belongs in no log, because it changes nothing that anyone must agree on.
+//! Signed admin commands to one node ("orders" on the wire). They change no replicated state, so they bypass the log.
 //!
-//! An order is a compact JWS (RFC 7515, EdDSA by RFC 8037) with the `typ` of its own, so that no signature made for
-//! something else passes for one:
+//! A command is a compact JWS (RFC 7515, EdDSA per RFC 8037) with its own `typ`, so that no other signature can pass for one:
 //!
 //! ```text
 //! header   {"alg":"EdDSA","kid":<RFC 7638 thumbprint>,"typ":"gridseal-order+jws"}
 //! payload  {"cluster": …, "node": 2, "order": {"do": "transfer", "to": 3}, "not_after": …, "nonce": …}
 //! ```
 //!
-//! What always holds: it counts for one node of one cluster, until its time has passed, once in the life of that node's
-//! process. Who may give it: the genesis' admins, and in a development cluster whoever may everything.
+//! It is valid for one node of one cluster, until `not_after`, and once per process. It must be signed by an admin of the genesis
+//! or, in a development cluster, by a gateway key.
 
 use ledger::crypto::jws::{base64url, base64url_decode, protected};
 use ledger::{ClusterId, Digest, Genesis, NodeId, PublicKey, Refusal, Signature, Timestamp};
@@ -25,7 +24,7 @@ const MAX_ORDER: usize = 2 << 10;
 /// How far ahead an order's end may lie, in milliseconds.
 pub const LIFETIME_MS: u64 = 60_000;
 
-/// What a node is told to do.
+/// What the node should do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
 pub enum AdminTask {
@@ -38,7 +37,7 @@ pub enum AdminTask {
     Snapshot {},
 }
 
-/// An order.
+/// A command from an admin to one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AdminCommand {
@@ -62,7 +61,7 @@ impl AdminCommand {
     }
 }
 
-/// What became of one.
+/// The result of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AdminOutcome {
     /// This node leads now.
@@ -71,11 +70,11 @@ pub enum AdminOutcome {
     Snapshot(Option<u64>),
 }
 
-/// Why an order was not carried out.
+/// Why a command was not executed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdminError {
     /// It was given before.
-    #[error("this order was given before")]
+    #[error("this admin command was already received")]
     Repeated,
     /// Leadership is not this node's to hand over.
     #[error("this node does not lead{}", leader.map(|leader| format!("; node {leader} does")).unwrap_or_default())]

@@ -1,8 +1,7 @@
-//! The alarm: this node's own recomputation, or a certificate, contradicts its ledger; or a part of the node has ended.
+//! Alarms: the recomputation or a quorum contradicts this node's ledger, or a supervised task has exited.
 //!
-//! Once raised it stays until the process ends. The node then signs nothing, gives up leadership, sends no
-//! snapshots and refuses sealed reads; each of them asks this board. A node whose ledger is contradicted starts anew on
-//! an empty disk and under a new id; one that lacks a part need only be started again.
+//! An alarm stays until the process ends. The node then signs nothing, gives up leadership, sends no snapshots and refuses sealed
+//! reads. After a contradiction the node must be replaced (empty disk, new id); after a task's exit a restart is enough.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
-//! What the state machine tells the actors, and what of that they have yet to work off.
+//! The events that the state machine sends to the actors, and backpressure on their backlog.
 //!
-//! They may lag behind the ledger, and what they lag by lies in memory. A node that takes requests says no to them before it
-//! is much; one that only follows applies what others took, and waits here.
+//! The backlog is held in memory. A node refuses requests before it grows large; a follower applying other nodes' entries waits
+//! here.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -16,7 +16,7 @@ const MOST: u64 = 64 << 20;
 /// and of so many of the largest requests.
 const REQUESTS: u64 = 8;
 
-/// What the state machine tells, in log order.
+/// What the state machine sends to the actors, in log order.
 pub(crate) enum ApplyEvent {
     /// An entry as it stands in the log, and what the ledger made of it.
     Applied {
@@ -40,7 +40,7 @@ pub(crate) enum ApplyEvent {
     Death,
 }
 
-/// Where a memory begins.
+/// The state from which a shadow ledger starts.
 pub(crate) struct RestorePoint {
     /// The index up to which `export` tells.
     pub(crate) index: u64,

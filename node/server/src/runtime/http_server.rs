@@ -1,4 +1,4 @@
-//! HTTP over the network seam, with a bound on connections and on how long one may be silent.
+//! Serves HTTP over the network seam, with a connection limit and idle timeouts.
 
 use std::io;
 use std::pin::{Pin, pin};
@@ -22,11 +22,10 @@ use tokio::time::{Sleep, sleep};
 /// wait by default: a thousand clients of one node leave room for those who ask how it is.
 const CONNECTIONS: usize = 4096;
 
-/// How long a connection may take to send a request's head, or a stream's next question, the wait for its first byte
-/// included: a client that says nothing must not keep a place for ever. Longer than clients usually keep an idle connection.
+/// How long a client may take to send a request's head or a stream's next request. Longer than clients usually keep idle connections.
 pub(crate) const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// How long a client may leave an answer untaken: what is written for him, and his room, must not be kept for ever.
+/// How long a client may leave a response unread before the connection is closed and its memory freed.
 const STALL: Duration = Duration::from_secs(30);
 
 /// Serves until told to stop, and returns when the requests under way then are answered.
@@ -65,7 +64,7 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
                 }
             };
             if let Err(error) = ended {
-                tracing::debug!(%error, "a client's connection broke");
+                tracing::debug!(%error, "client connection failed");
             }
         });
     }
@@ -73,7 +72,7 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
     connections.closed().await;
 }
 
-/// Where a connection comes from; requests have it among their extensions.
+/// The client's address, stored in each request's extensions.
 #[derive(Clone, Debug)]
 pub(crate) struct ClientAddr(pub(crate) Arc<str>);
 

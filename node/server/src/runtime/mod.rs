@@ -1,4 +1,4 @@
-//! Services that the tasks of a running node share: supervision, status, events and alarms.
+//! Services that a running node's tasks share: supervision, status, events, alarms and the HTTP server.
 
 pub mod admin_command;
 pub mod alarm;

@@ -1,4 +1,4 @@
-//! Conditions that an operator should know about, and that don't stop the node. They are logged, and listed in `cluster.status`.
+//! Warnings for the operator that don't stop the node. They are logged and listed in `cluster.status`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
-//! Looking at a ledger without making anyone wait: what is asked of it all the time is to be had without its lock.
+//! The ledger's status, readable without its lock, and ways to take that lock without stalling other tasks.
 //!
-//! Sealing a large epoch holds the ledger for seconds. Whoever asks how a node is, or only needs the ledger's time, must not wait for
-//! that. So the state machine writes down where the ledger stands after each entry, before anyone is told what became of the entry.
+//! Sealing a large epoch holds the lock for seconds, and health checks must not wait for that. The state machine publishes the
+//! status after each entry, before it delivers the entry's outcomes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ pub use crate::compat::status_names::*;
 /// How long applying most entries takes at most.
 const MOMENT: Duration = Duration::from_millis(1);
 
-/// Where a ledger stands after one entry.
+/// The ledger's status after an entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LedgerStatus {
     /// The cluster's id; zeros before the genesis.
@@ -37,7 +37,7 @@ pub struct LedgerStatus {
     pub unaware: Vec<NodeId>,
 }
 
-/// A block without its seals, and how many signed it.
+/// A block's header and signature count.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BlockSummary {
     /// What is signed.
@@ -78,7 +78,7 @@ impl BlockSummary {
     }
 }
 
-/// Where the state machine writes it down. Clones are the same place.
+/// Shared handle to the latest ledger status.
 #[derive(Clone, Debug)]
 pub(crate) struct StatusCell(Arc<RwLock<LedgerStatus>>);
 
@@ -96,12 +96,12 @@ impl StatusCell {
     }
 }
 
-/// A figure that takes some counting in the ledger, for those who would rather have an old one than wait.
+/// A figure computed from the ledger, for callers that prefer a stale value to waiting for the lock.
 #[derive(Debug, Default)]
 pub(crate) struct CachedCount<T>(Mutex<Option<T>>);
 
 impl<T: Clone> CachedCount<T> {
-    /// Counts anew, from what was counted last, unless the ledger is held for long; then that has to do. Only the first count waits.
+    /// Updates the figure from its last value, or returns that value if the ledger stays locked. Only the first call blocks.
     pub(crate) fn count(&self, ledger: &RwLock<Ledger>, count: impl FnOnce(&Ledger, Option<T>) -> T) -> T {
         let ledger = match ledger.try_read_for(MOMENT) {
             Some(ledger) => ledger,
@@ -120,15 +120,13 @@ impl<T: Clone> CachedCount<T> {
     }
 }
 
-/// Reads the ledger, for tasks. While an epoch is sealed, which may take seconds, they wait aside: heartbeats must not wait with them.
-/// Not for actors, who can't leave their thread.
+/// Takes the read lock. A long wait moves off the executor, so heartbeats continue. Not for actors, which can't leave their thread.
 pub(crate) fn read(ledger: &RwLock<Ledger>) -> RwLockReadGuard<'_, Ledger> {
     let soon = ledger.try_read_for(MOMENT);
     soon.unwrap_or_else(|| raft::aside(|| ledger.read()))
 }
 
-/// The same for tasks and actors, where they can await it. The lock itself can't be awaited, and a thread for each request that waits
-/// would be too many: they ask again from time to time.
+/// Takes the read lock by polling, which needs no thread per waiting request. Safe for actors.
 pub(crate) async fn read_async(ledger: &RwLock<Ledger>) -> RwLockReadGuard<'_, Ledger> {
     if let Some(ledger) = ledger.try_read_for(MOMENT) {
         return ledger;

@@ -1,9 +1,7 @@
-//! The parts of a node that it can't do without: tasks and actors that run as long as it does.
+//! Spawns and supervises the tasks and actors that a node can't run without.
 //!
-//! All of them are started here, so that none ends unnoticed. One that panics, or ends before the node, is an alarm that names it: the
-//! node takes no more writes, signs nothing, hands leadership over and isn't ready, whatever the part was for. A restart mends that.
-//!
-//! Absent on purpose: what serves a single client or peer. If that ends, only they are concerned, and they notice.
+//! If one panics or exits early, an alarm names it. The node then refuses writes, signs nothing, hands over leadership and is not
+//! ready until it is restarted. Tasks that serve a single client or peer are not supervised.
 
 use std::any::Any;
 use std::panic::AssertUnwindSafe;
@@ -19,10 +17,10 @@ use tokio::task::JoinHandle;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::status::StatusCell;
 
-/// When a node ends, its parts do so in any order, and the reason may be told last: so much later at most.
+/// How long to wait for the shutdown cause before reporting a task's exit.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 
-/// Starts the parts of one node. Clones are the same.
+/// Spawns the tasks of one node. Clones share state.
 #[derive(Clone)]
 pub(crate) struct Supervisor {
     alarms: Alarms,
@@ -42,7 +40,7 @@ impl Supervisor {
         }
     }
 
-    /// Runs a task that ends only with the node.
+    /// Spawns a task that must run until the node stops.
     pub(crate) fn spawn(
         &self,
         name: &'static str,
@@ -51,7 +49,7 @@ impl Supervisor {
         tokio::spawn(self.clone().supervise(name, task.boxed()))
     }
 
-    /// The same on this thread, which must run a `LocalSet`.
+    /// Like [`Supervisor::spawn`], on this thread's `LocalSet`.
     pub(crate) fn spawn_local(&self, name: &'static str, task: impl Future<Output = ()> + 'static) {
         tokio::task::spawn_local(self.clone().supervise(name, task.boxed_local()));
     }
@@ -68,7 +66,7 @@ impl Supervisor {
         addr
     }
 
-    /// Runs a task that ends when it is done, while others rely on its being done.
+    /// Spawns a task that may finish; only a panic raises an alarm.
     pub(crate) fn spawn_once(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
         let supervisor = self.clone();
         tokio::spawn(async move {
@@ -78,22 +76,22 @@ impl Supervisor {
         });
     }
 
-    /// Where it is raised when one ends.
+    /// The node's alarms.
     pub(crate) fn alarms(&self) -> &Alarms {
         &self.alarms
     }
 
-    /// From now on parts may end.
+    /// Begins shutdown: from now on tasks may exit.
     pub(crate) fn stop(&self) {
         self.stopping.send_replace(true);
     }
 
-    /// Whether they may.
+    /// Becomes `true` when shutdown begins.
     pub(crate) fn stopping(&self) -> watch::Receiver<bool> {
         self.stopping.subscribe()
     }
 
-    /// Parts come boxed, so that this and tokio's machinery around it are compiled twice, and not for each of them.
+    /// Tasks arrive boxed, so that this is compiled twice rather than once per task.
     async fn supervise(self, name: &'static str, task: impl Future<Output = ()>) {
         let mut task = Box::pin(AssertUnwindSafe(task).catch_unwind());
         let ended = (&mut task).await;
@@ -129,11 +127,11 @@ impl Supervisor {
     fn panicked(&self, name: &str, panic: &(dyn Any + Send)) {
         let text = panic.downcast_ref::<&str>().copied();
         let text = text.or_else(|| panic.downcast_ref::<String>().map(String::as_str));
-        self.raise(name, &format!("panicked ({})", text.unwrap_or("without a word")));
+        self.raise(name, &format!("panicked ({})", text.unwrap_or("no message")));
     }
 
     fn raise(&self, name: &str, how: &str) {
-        let message = format!("the {name} {how}, and this node can't do without it: restart the node");
+        let message = format!("the {name} {how}; restart the node");
         self.alarms.raise(self.status_cell.get().applied, message);
     }
 }

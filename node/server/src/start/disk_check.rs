@@ -1,4 +1,4 @@
-//! Whether a node may start on its disk.
+//! Checks that a node is started on its own disk.
 
 use std::sync::Arc;
 

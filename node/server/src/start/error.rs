@@ -1,4 +1,4 @@
-//! Why a node does not start.
+//! Errors that keep a node from starting.
 
 use std::io;
 
@@ -34,7 +34,7 @@ pub enum StartError {
     #[error("can't form the group: {0}")]
     Form(raft::ChangeError),
     /// What was signed can't be read.
-    #[error("can't read what this node has signed: {0}")]
+    #[error("can't read the last-signed record: {0}")]
     Record(io::Error),
     /// The node has run before, with another disk.
     #[error("node {0} has run before, and its disk is now empty or another one. {remedy}", remedy = lost_disk_remedy(*.0))]
@@ -50,7 +50,7 @@ pub enum StartError {
         expected: u32,
     },
     /// The record of earlier runs, or the mark of a copy, can't be read.
-    #[error("can't read where this node's disk comes from: {0}")]
+    #[error("can't read this node's run record or copy mark: {0}")]
     Provenance(io::Error),
     /// The HTTP port.
     #[error("can't listen on {addr} for HTTP: {source}")]

@@ -1,10 +1,9 @@
-//! One start, for `main` and for the simulator.
+//! Starts a node, for `main` and for the simulator.
 //!
-//! [`start`] joins the parts in the order in which they can fail: disk and log, the record of what was signed,
-//! the HTTP port; then it takes part. Everything it spawns ends with the returned [`Node`]'s shutdown, or with
-//! the runtime, as in a crash.
+//! [`start`] opens the disk and log, the last-signed record and the HTTP port, in that order, then joins the cluster. Its tasks
+//! end when the [`Node`] shuts down, or with the runtime, as in a crash.
 //!
-//! Its future is boxed, so that a node is compiled with this crate, and not again with each that starts one.
+//! The future is boxed so that it is compiled once, in this crate.
 
 mod disk_check;
 mod error;
@@ -186,7 +185,7 @@ pub fn start_at(
         // And who makes room for it in memory.
         let (ready_at, ready_seen) = watch::channel(None);
         let (begun, replica_seen) = watch::channel(None);
-        supervisor.spawn("archivist", Arc::clone(&archive).keep(ready_seen, replica_seen));
+        supervisor.spawn("archiver", Arc::clone(&archive).keep(ready_seen, replica_seen));
         let (offers, offered) = mpsc::channel(OFFERS);
         let prober = PeerProber::new(
             id,
@@ -378,7 +377,7 @@ async fn finish(
     });
     if cluster.seal.auto && gateway_key.is_none() {
         tracing::warn!(
-            "this node has no gateway key of the genesis, so it seals nothing by itself when it leads"
+            "this node has no gateway key of the genesis, so automatic sealing is off while it leads"
         );
     }
     let (signed, signed_seen) = watch::channel(None);
@@ -426,7 +425,7 @@ async fn finish(
         Arc::clone(&seams.disk),
         genesis.rules() > Some(1) || gateway.lineage().number() > 0,
     );
-    supervisor.spawn("survey", probing);
+    supervisor.spawn("peer prober", probing);
     let batcher = Batcher {
         replica: replica.clone(),
         ledger: Arc::clone(&ledger),
@@ -437,17 +436,17 @@ async fn finish(
     };
     supervisor.spawn("batcher", batcher.run());
     supervisor.spawn("membership", membership::run(gateway.clone()));
-    supervisor.spawn_once(
-        "what says which rules it knows",
-        rules_announcer::run(gateway.clone()),
-    );
+    supervisor.spawn_once("rules announcer", rules_announcer::run(gateway.clone()));
     supervisor.spawn(
-        "teller of events",
+        "event publisher",
         events.publish_status(replica.clone(), alarms.clone(), supervisor.stopping()),
     );
-    supervisor.spawn("resigner", resign_when_alarmed(replica.clone(), alarms.clone()));
+    supervisor.spawn(
+        "leadership handover task",
+        resign_when_alarmed(replica.clone(), alarms.clone()),
+    );
     let learner = gateway.clone();
-    supervisor.spawn("listener to the majority", async move { learner.listen().await });
+    supervisor.spawn("majority monitor", async move { learner.listen().await });
     actors::start(actors::Setup {
         supervisor: supervisor.clone(),
         node: id,
@@ -496,7 +495,7 @@ impl Node {
         let fault = async {
             match fault.wait_for(Option::is_some).await {
                 Ok(fault) => fault.as_ref().map(ToString::to_string).unwrap_or_default(),
-                Err(_) => "the replica is gone".to_owned(),
+                Err(_) => "the replica has stopped".to_owned(),
             }
         };
         let foreign = async {

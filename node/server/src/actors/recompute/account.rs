@@ -1,5 +1,4 @@
-//! Accounts: what an asset's lines have in an epoch under rules 2, kept up to date with every statement. Closing asks for nothing else, so
-//! what is sealed needn't be read again.
+//! Running totals per asset and epoch under rules 2. Sealing needs nothing else, so sealed statements are never read again.
 
 use std::collections::BTreeMap;
 

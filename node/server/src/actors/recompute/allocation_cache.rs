@@ -1,4 +1,4 @@
-//! The deal of an epoch, worked out from the actors' own memory.
+//! Computes what an epoch's contracts deliver from the shadow ledger's accounts, and caches the latest result.
 
 use std::sync::Arc;
 
@@ -36,7 +36,7 @@ impl Allocation {
     }
 }
 
-/// The deal that was worked out last. It is kept while its values change.
+/// The latest allocation, updated incrementally as metered values change.
 #[derive(Debug, Default)]
 pub(crate) struct AllocationCache(Option<(Epoch, Arc<Allocation>)>);
 

@@ -1,6 +1,4 @@
-//! Names as numbers: the actors' own numbering, in the order in which they first met each name.
-//!
-//! It only grows, and has nothing to do with the ledger's handles.
+//! Interns asset ids in order of first use. The table only grows and is unrelated to the ledger's handles.
 
 use ledger::{AssetId, ROOT};
 

@@ -1,4 +1,4 @@
-//! TODO
+//! Recomputes one log entry: dispatches each accepted action and checks the ledger's events in order.
 
 use ledger::crypto::leaf_cache::Leaves;
 use ledger::log::event::Sealed;
@@ -10,10 +10,10 @@ use super::shadow_ledger::{EntryCursor, ShadowLedger};
 use super::terms::Aspect;
 
 impl ShadowLedger {
-    /// Recomputes an entry; the digests of its seals.
+    /// Recomputes an entry and returns the digests of its seals.
     ///
     /// # Errors
-    /// In what the ledger is contradicted.
+    /// The first mismatch with the ledger.
     pub(crate) fn entry(&mut self, entry: &Entry, applied: &Applied) -> Result<Vec<Digest>, String> {
         if let Some(contradiction) = event_check::contradiction(entry, applied) {
             return Err(contradiction);
@@ -55,12 +55,12 @@ impl ShadowLedger {
         match cursor.claimed.next() {
             None => Ok(seals),
             Some(event) => Err(format!(
-                "the ledger says {event:?}, and the log has nothing of it"
+                "the ledger emitted {event:?}, which matches no action in the log"
             )),
         }
     }
 
-    /// All that an accepted action does but seal.
+    /// Applies an accepted action, except for its seals.
     fn act(
         &mut self,
         cursor: &mut EntryCursor<'_>,
@@ -102,7 +102,7 @@ impl ShadowLedger {
         Ok(())
     }
 
-    /// Takes down what the log says was agreed.
+    /// Records a change of terms.
     fn agree(&mut self, action: &Action, event: &Event) -> Result<(), String> {
         self.allocations.forget();
         match event {

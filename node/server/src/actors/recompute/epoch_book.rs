@@ -1,7 +1,7 @@
-//! One epoch of the actors' memory: the assets' journals as far as they are not sealed, and what is left of the sealed part.
+//! One epoch of the shadow ledger: each asset's unsealed statements and a summary of its sealed ones.
 //!
-//! A statement is kept once, a settlement in 32 bytes; it is hashed when a seal covers it, or as it comes where many come. Of a sealed part
-//! remain two balances and a Merkle frontier, whose size doesn't grow with the statements, and under rules 2 the accounts.
+//! A statement is stored once (a settlement in 32 bytes) and hashed when it is sealed, or on arrival in a long journal. The
+//! sealed part keeps only two balances, a Merkle frontier and, under rules 2, the accounts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +31,7 @@ pub(crate) struct Row {
     pub(crate) label: u32,
 }
 
-/// A statement as it is kept.
+/// A statement in compact form.
 #[derive(Clone, Copy, Debug)]
 struct StoredStatement {
     energy: i64,
@@ -42,7 +42,7 @@ struct StoredStatement {
     what: KindTag,
 }
 
-/// What it is, with the number of its label or of the statement itself.
+/// A statement's kind, with the number of its label or of the full statement.
 #[derive(Clone, Copy, Debug)]
 struct KindTag(u32);
 
@@ -80,7 +80,7 @@ impl KindTag {
     }
 }
 
-/// What is remembered of an asset's sealed part.
+/// The summary of an asset's sealed statements.
 #[derive(Clone, Debug)]
 pub(crate) struct SealedPart {
     /// Version and digest of the newest seal.

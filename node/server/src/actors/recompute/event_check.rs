@@ -1,9 +1,7 @@
-//! What was agreed stands in the log: rules, contracts, rosters and approvals are taken from the ledger's events only as the entry's
-//! accepted actions say them. A ledger that takes one down wrongly would otherwise hand the mistake on to the memories that are to
-//! find it.
+//! Checks the ledger's events about rules, contracts, rosters and approvals against the entry's accepted actions. Otherwise a
+//! ledger that recorded one wrongly would pass the error on to the shadow ledger.
 //!
-//! Events come in the order of the actions, one each; a merit order makes one for each contract it lists, and a roster that is known
-//! already none.
+//! Events follow the order of the actions, one each, except that a merit order emits one per contract and a known roster none.
 
 use ledger::model::contract::{Change, Contract, Terms};
 use ledger::{Action, Applied, AssetId, Body, ContractId, Entry, Event, Outcome, PublicKey};
@@ -26,15 +24,13 @@ pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> 
             // Nothing is said of what was so already.
             if !matches && !matches!(action, Action::AddRoster { .. } | Action::AdoptRules { .. }) {
                 let claimed = claimed.peek();
-                return Some(format!(
-                    "the ledger accepted {action:?}, and says {claimed:?} of it"
-                ));
+                return Some(format!("the ledger accepted {action:?}, but emitted {claimed:?}"));
             }
         }
     }
     let made_up = claimed.next()?;
     Some(format!(
-        "the ledger says {made_up:?}, and the log has nothing of it"
+        "the ledger emitted {made_up:?}, which matches no action in the log"
     ))
 }
 
@@ -62,7 +58,7 @@ pub(super) fn accepted<'a>(
         .map(|(envelope, _)| (&envelope.action, &envelope.signer))
 }
 
-/// How often something is told of an action that agrees on something.
+/// How many events an action that changes terms emits.
 pub(super) fn event_count(action: &Action) -> usize {
     match action {
         Action::SetMeritOrder { contracts, .. } | Action::SetMeritOrderFrom { contracts, .. } => {
@@ -96,8 +92,8 @@ fn is_agreed(event: &Event) -> bool {
     )
 }
 
-/// Whether the event tells this action, signed by this key, or what stands at this place of a merit order. That a contract which changes in one thing stays as it was in
-/// all others is for the memory that has it to say.
+/// Whether the event matches this action and signer, or this position of a merit order. The shadow ledger checks that a contract's
+/// other fields are unchanged.
 pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event: &Event) -> bool {
     match (action, event) {
         (

@@ -1,4 +1,12 @@
-//! TODO
+//! Recomputes each log entry on a [`ShadowLedger`], without access to the ledger, and returns the seal digests or the first
+//! mismatch.
+//!
+//! - Statements of settlements, totals and readings are rebuilt from the log and the meters' balancing rules.
+//! - Events about rules, contracts, rosters and approvals must match the logged actions ([`event_check`]).
+//! - Seals are rebuilt by [`v1`] under rules 1 and by [`v2`] under rules 2.
+//!
+//! The arithmetic is shared with the ledger, so this catches corrupted state, not a wrong formula. One input is trusted: the
+//! epoch from which an undated change of terms applies, which may depend on archived epochs.
 
 mod account;
 mod allocation_cache;

@@ -1,4 +1,4 @@
-//! Readings of counters: what has flowed between two follows from them and from the meter's rules, so the settlements are made anew.
+//! Recomputes the settlements that follow from two consecutive readings of a meter.
 
 use ledger::{AssetId, Event, Timestamp, Wh};
 
@@ -33,14 +33,14 @@ impl ShadowLedger {
                 .zip(time)
                 .is_some_and(|(last, time)| last.precedes(time, shown));
             return match follows {
-                true => Err(format!("the ledger left out that {meter} showed {shown}")),
+                true => Err(format!("the ledger skipped the reading {shown} of {meter}")),
                 false => Ok(()),
             };
         };
         let follows = last.is_none_or(|last| last.precedes(reading.time, shown));
         if !follows || known.is_some_and(|known| Some(known) != *last) {
             return Err(format!(
-                "{meter} showed {shown} after {known:?}, but the ledger says {reading:?} after {last:?}"
+                "{meter} read {shown} after {known:?}, but the ledger recorded {reading:?} after {last:?}"
             ));
         }
         self.readings.insert(number, *reading);

@@ -1,5 +1,4 @@
-//! What differs between the versions of the rules when energy is booked to an asset's upstreams. How an asset is closed stands in
-//! [`super::v1`] for rules 1 and in [`super::v2`] for rules 2.
+//! How each rules version picks an asset's upstreams and a meter's side. Sealing is in [`super::v1`] and [`super::v2`].
 
 use ledger::model::statement::MeterSide;
 

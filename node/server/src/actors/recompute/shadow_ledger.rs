@@ -1,15 +1,4 @@
-//! What the balancing actor remembers and how it recomputes: its pure core.
-//!
-//! It is fed with the log's entries and with what the ledger says it made of them, and answers with the digests of its own seals, or with the
-//! first contradiction that it finds:
-//!
-//! - statements of settlements, totals and readings are made anew from the log and the meters' rules;
-//! - rules, contracts, rosters and approvals are believed only as the log has them ([`super::event_check`]);
-//! - seals are made anew from this memory: by the ledger crate's pure `close` under rules 1 ([`super::v1`]), from the accounts and
-//!   the deal under rules 2 ([`super::v2`]).
-//!
-//! Taken from the ledger is only from which epoch on a change of terms holds that doesn't say so itself: that may depend on epochs in the
-//! archive. Absent on purpose: any access to the ledger.
+//! The shadow ledger's state: booking statements, and restoring from a snapshot or the archive.
 
 use std::collections::BTreeMap;
 use std::iter::Peekable;
@@ -29,7 +18,7 @@ use super::rules_version::{Links, Rules};
 use super::terms::Terms;
 use crate::actors::mismatch;
 
-/// The memory of a node.
+/// A second copy of the state that seals depend on, built from the log.
 #[derive(Debug, Default)]
 pub(crate) struct ShadowLedger {
     pub(super) cluster: ClusterId,
@@ -44,11 +33,11 @@ pub(crate) struct ShadowLedger {
     in_force: Rules,
 }
 
-/// An entry that is being recomputed.
+/// The position within the entry that is being recomputed.
 pub(super) struct EntryCursor<'a> {
     /// The id of the next statement.
     pub(super) next: StatementId,
-    /// What the ledger says it did, from here on. That a name became an asset means nothing here.
+    /// The ledger's remaining events, without `AssetAdded`.
     pub(super) claimed: Peekable<std::vec::IntoIter<&'a Event>>,
 }
 
@@ -96,7 +85,7 @@ impl ShadowLedger {
             } => self.terms.restore_course(&contract, status, end, priority),
             Event::ContractRestored { contract, booked } => self.terms.restore_booked(&contract, booked),
             Event::RulesAdopted { rules } => {
-                self.in_force = Rules::of(rules).ok_or_else(|| format!("nobody knows rules {rules}"))?;
+                self.in_force = Rules::of(rules).ok_or_else(|| format!("unknown rules version {rules}"))?;
                 self.allocations.forget();
                 self.follow();
             }
@@ -222,7 +211,7 @@ impl ShadowLedger {
             }) if (*first, *count as usize, *sums) == wanted => {}
             other => {
                 return Err(format!(
-                    "the log has a batch of settlements {wanted:?}, but the ledger says {other:?}"
+                    "the log has a batch of settlements {wanted:?}, but the ledger emitted {other:?}"
                 ));
             }
         }
@@ -253,7 +242,7 @@ impl ShadowLedger {
         let known = self.rosters.get(&batch.roster).cloned();
         known.ok_or_else(|| {
             format!(
-                "the ledger booked a batch of roster {}, which nobody gave",
+                "the ledger booked a batch of roster {}, which was never registered",
                 batch.roster
             )
         })
@@ -379,7 +368,7 @@ pub(super) fn sides(side: MeterSide, meter: AssetNum, other: AssetNum) -> [Asset
     }
 }
 
-/// Whether the ledger says next that it booked this.
+/// Checks that the ledger's next event books this statement.
 pub(super) fn expect_booked(cursor: &mut EntryCursor<'_>, made: &Statement) -> Result<(), String> {
     match cursor.claimed.next() {
         Some(Event::Booked { statement }) if statement == made => Ok(()),
@@ -398,7 +387,10 @@ pub(super) fn expect_booked(cursor: &mut EntryCursor<'_>, made: &Statement) -> R
 }
 
 fn nowhere(batch: &RosterBatch, place: u32) -> String {
-    format!("the ledger booked place {place} of roster {}", batch.roster)
+    format!(
+        "the ledger booked position {place} of roster {}, which is out of range",
+        batch.roster
+    )
 }
 
 /// What a statement changes in the accounts. Residuals of rules 1 change none.

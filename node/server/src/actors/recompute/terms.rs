@@ -1,4 +1,4 @@
-//! What was agreed, as the log says it: rules, audit rules, and contracts with what they booked. Each holds in some epochs.
+//! Balancing rules, audit rules and contracts by epoch, and the energy that each contract has booked.
 
 use std::collections::{BTreeMap, BTreeSet};
 

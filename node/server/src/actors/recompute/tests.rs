@@ -1,6 +1,5 @@
-//! The memory agrees with the ledger: fed with a random history, in the midst of which rules 2 may be adopted, it makes the same seals and
-//! contradicts nothing. One that begins with an export, or gets an epoch back by one, goes on as if it had seen everything: exports are
-//! strewn into the histories.
+//! On random histories, which may adopt rules 2 midway, the shadow ledger makes the same seals as the ledger and reports no
+//! mismatch. The histories include restores from an export, of the whole ledger or of one epoch.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Seals under rules 1, made anew by the ledger crate's pure [`close`] on the actors' memory.
+//! Recomputes a seal under rules 1, by running the ledger crate's pure [`close`] on the shadow ledger.
 
 use std::collections::BTreeMap;
 
@@ -17,12 +17,12 @@ use super::shadow_ledger::{EntryCursor, ShadowLedger};
 use crate::actors::mismatch;
 
 impl ShadowLedger {
-    /// Makes a seal anew.
+    /// Recomputes a seal and returns its digest.
     pub(super) fn seal_v1(&mut self, cursor: &mut EntryCursor<'_>, claim: &Sealed) -> Result<Digest, String> {
         let (asset, epoch) = (&claim.seal.asset, claim.seal.epoch);
         let number = self.names.number(asset);
         let Some(book) = self.books.get(&epoch) else {
-            return Err("nothing was ever booked".to_owned());
+            return Err("the epoch has no statements".to_owned());
         };
         let links = self.terms.links_in(number, epoch);
         let [upstream_from, upstream_to] = Rules::One

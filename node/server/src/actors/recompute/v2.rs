@@ -1,5 +1,5 @@
-//! Closing under rules 2: what an asset's lines should have follows from its account and from the deal; the ledger must have booked the
-//! difference, and sealed what comes of it.
+//! Recomputes totals and seals under rules 2. An asset's account and the allocation give the target of each line; the ledger must
+//! have booked the difference and sealed the result.
 
 use std::sync::{Arc, LazyLock};
 
@@ -23,7 +23,7 @@ use crate::actors::mismatch;
 
 use super::allocation_cache::Allocation;
 
-/// A statement that a line lacks, and what it changes there.
+/// An adjusting statement and the change it makes to its line.
 #[derive(Debug)]
 struct Adjustment {
     statement: Statement,
@@ -43,7 +43,9 @@ impl ShadowLedger {
     pub(super) fn total(&mut self, cursor: &mut EntryCursor<'_>, total: &Settlement) -> Result<(), String> {
         let epoch = total.epoch;
         if self.rules_of(epoch) != Rules::Two {
-            return Err(format!("epoch {epoch} follows rules 1, which know no totals"));
+            return Err(format!(
+                "epoch {epoch} follows rules 1, which don't support totals"
+            ));
         }
         let meter = self.names.number(&total.meter);
         let subject = Subject::Metered(self.book_of(epoch).label(&total.label));
@@ -74,7 +76,7 @@ impl ShadowLedger {
         Ok(())
     }
 
-    /// Books what this memory made beside a sealing, if the ledger says the same.
+    /// Books an adjustment outside a seal, if the ledger booked the same.
     fn book_checked(&mut self, cursor: &mut EntryCursor<'_>, mut made: Adjustment) -> Result<(), String> {
         made.statement.id = cursor.take_next();
         expect_booked(cursor, &made.statement)?;
@@ -145,7 +147,7 @@ impl ShadowLedger {
         Ok(())
     }
 
-    /// Closes an asset anew.
+    /// Recomputes a seal and returns its digest.
     pub(super) fn seal_v2(&mut self, cursor: &mut EntryCursor<'_>, claim: &Sealed) -> Result<Digest, String> {
         let (id, epoch) = (&claim.seal.asset, claim.seal.epoch);
         let asset = self.names.number(id);
@@ -154,7 +156,7 @@ impl ShadowLedger {
         let made = self.adjustments(&deal, asset, epoch, Part::All, &valid)?;
         let book = self.book_of(epoch);
         if made.is_empty() && !book.has_open(asset) {
-            return Err("nothing was due".to_owned());
+            return Err("there was nothing to seal".to_owned());
         }
         let approvals = book.approvals(asset);
         let approvals = self.terms.counting(asset, &approvals)?;
@@ -187,7 +189,7 @@ impl ShadowLedger {
             .map(|upstream| self.names.name(upstream).clone());
         let (cluster, names) = (self.cluster, &self.names);
         let Some(book) = self.books.get_mut(&epoch) else {
-            return Err("nothing was ever booked".to_owned());
+            return Err("the epoch has no statements".to_owned());
         };
         let mut leaves = std::mem::take(&mut book.leaves);
         let mut frontier = book.frontier(asset, epoch, names, &mut leaves);
@@ -292,7 +294,7 @@ impl ShadowLedger {
         valid
     }
 
-    /// What an asset's lines lack, as statements without ids: those first that should no longer be there.
+    /// The adjustments for an asset's lines, without ids. Reversals of obsolete lines come first.
     fn adjustments(
         &self,
         deal: &Allocation,
@@ -358,7 +360,7 @@ impl ShadowLedger {
         Ok(made)
     }
 
-    /// The statement that makes up for what a line has too little or too much.
+    /// The adjusting statement (target minus booked), or `None` if they are equal.
     fn adjustment(
         &self,
         asset: AssetNum,
@@ -406,7 +408,7 @@ impl ShadowLedger {
                 let label = book.map(|book| book.label_of(label).clone());
                 Kind::Metered {
                     meter: by,
-                    label: label.ok_or("nothing was ever booked")?,
+                    label: label.ok_or("the epoch has no statements")?,
                 }
             }
             Subject::Residual { net } => Kind::Closing { by, net },

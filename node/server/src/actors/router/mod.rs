@@ -1,9 +1,8 @@
-//! The router: hands every applied entry to the balancing actor, in log order.
+//! Passes every applied entry to the balancing actor in log order, and supervises that actor.
 //!
-//! It is also its supervisor. An actor that is gone took its memory with it, so another begins anew from the ledger's journals, as after a
-//! restart from a snapshot. That is the one moment at which the memory trusts the ledger; blocks in between are left to the signatures of
-//! others, which later blocks of this node confirm through the chain. One that dies again and again is beyond that: the router ends, which
-//! is an alarm.
+//! A crashed actor loses its shadow ledger, so its replacement starts from the ledger's journals, as after a restart. Blocks in
+//! between are left for other nodes to sign; this node's later blocks confirm them through the chain. After repeated crashes the
+//! router exits, which raises an alarm.
 
 #[cfg(test)]
 mod tests;
@@ -86,9 +85,7 @@ impl Router {
                 if deaths > DEATHS {
                     return;
                 }
-                tracing::error!(
-                    "the balancing actor is gone; another begins anew from the ledger's journals"
-                );
+                tracing::error!("balancing actor stopped; restarting it from the ledger's journals");
                 let origin = RestorePoint::of(&self.ledger.read());
                 // A second failure in a row would show at the next entry again.
                 let _ = self.begin(origin).await;

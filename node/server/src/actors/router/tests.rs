@@ -1,4 +1,4 @@
-//! The router replaces an actor that failed.
+//! The router replaces a crashed balancing actor.
 
 use std::sync::Arc;
 

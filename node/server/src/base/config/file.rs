@@ -1,4 +1,4 @@
-//! The cluster file as written, and all that must hold of it.
+//! Parses and validates the cluster file.
 
 use std::collections::BTreeSet;
 
@@ -77,7 +77,7 @@ struct Node {
     genesis: Option<bool>,
 }
 
-/// SPEC's default: an hour.
+/// One hour.
 fn default_epoch_ms() -> Spanned<u64> {
     Spanned::new(0..0, 3_600_000)
 }
@@ -161,7 +161,7 @@ impl Located<'_> {
             Rule {
                 holds: t.election_max_ms > t.election_min_ms && t.election_max_ms <= 600_000,
                 expected: format!(
-                    "more than election_min_ms ({}), so that two nodes rarely stand at once, and at most 600000 ms",
+                    "more than election_min_ms ({}), so that elections rarely tie, and at most 600000 ms",
                     t.election_min_ms
                 ),
                 found: t.election_max_ms,
@@ -232,10 +232,7 @@ impl Located<'_> {
             };
             for (key, place) in [("api", &node.api), ("peer", &node.peer)] {
                 if !addresses.insert(place.get_ref().clone()) {
-                    let message = format!(
-                        "expected an address of its own, found {:?} twice",
-                        place.get_ref()
-                    );
+                    let message = format!("expected a unique address, found {:?} twice", place.get_ref());
                     return Err(self.field(place, name(key), message));
                 }
             }
@@ -325,7 +322,7 @@ mod tests {
             ),
             (
                 "[[node]]\nid = 1\napi = \"a:1\"\npeer = \"a:1\"",
-                "c.toml:4: node[1].peer: expected an address of its own, found \"a:1\" twice",
+                "c.toml:4: node[1].peer: expected a unique address, found \"a:1\" twice",
             ),
         ];
         for (text, expected) in cases {

@@ -1,12 +1,11 @@
-//! The cluster file: who the nodes are, how patient they are, what they accept.
+//! The cluster file: nodes, timeouts and limits.
 //!
-//! A [`Cluster`] that exists is a good one: [`Cluster::parse`] is the only way to read one, and it refuses what
-//! could not work, naming the file, the line, the field and what was expected. Unknown keys are errors, so a
-//! misspelt option is never a silent default. Every option but the nodes has a default; the `cluster.toml` at
-//! the repository's root shows them all and is built into the binary ([`Cluster::shipped`]).
+//! [`Cluster::parse`] refuses an invalid file and names the file, line, field and expected value. Unknown keys are errors, so a
+//! misspelt option never falls back to its default. Everything but the nodes has a default; `node/server/cluster.toml` lists all
+//! options and is built into the binary ([`Cluster::shipped`]).
 //!
-//! Absent on purpose: keys (they are files of their own, see [`crate::keys::identity`]), and anything that changes
-//! what the ledger computes, except `epoch_ms` and `development`, which the genesis fixes for ever.
+//! Keys have their own files ([`crate::keys::identity`]). No option affects what the ledger computes, except `epoch_ms` and
+//! `development`, which the genesis fixes.
 
 mod file;
 

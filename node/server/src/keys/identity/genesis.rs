@@ -1,4 +1,4 @@
-//! `genesis.json`: the genesis for people to read. What can be computed from the rest is checked against it.
+//! `genesis.json`: the genesis in human-readable form. Derived fields are checked on reading.
 
 use ledger::crypto::jws::thumbprint;
 use ledger::state::rules_version::NEWEST;

@@ -1,4 +1,4 @@
-//! Key files: one secret key each, for nobody but its owner to read.
+//! Key files: one secret key each, readable only by the owner.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};

@@ -1,21 +1,18 @@
-//! Who a node is: the genesis that everyone shares, and the keys that only it holds.
+//! A node's identity: the shared genesis and its secret keys.
 //!
 //! ```text
-//! DATA/genesis.json         the genesis, for people to read and to hand to new nodes
+//! DATA/genesis.json         the genesis, human-readable; new nodes get a copy
 //! DATA/generation.json      the generation, once the cluster has been recovered
-//! DATA/gateway.key          signs what a node seals by itself, and the unsigned calls of a development cluster
+//! DATA/gateway.key          signs automatic seals, and unsigned requests in a development cluster
 //! DATA/admin.key            signs changes of membership and of audit rules
-//! DATA/peers.key            the same on all nodes: whoever doesn't know it is no peer
-//! DATA/node-<id>/node.key   signs the block headers of that node
+//! DATA/peers.key            the shared secret that authenticates peers
+//! DATA/node-<id>/node.key   signs that node's block headers
 //! ```
 //!
-//! What always holds: [`init`] never overwrites, and `genesis.json` is the last file it makes, so a data
-//! directory either has its genesis and every key that it names, or has none and can be finished. A key file
-//! that others may read is refused, not used. A cluster file that disagrees with the genesis is refused with
-//! both values.
+//! [`init`] never overwrites and writes `genesis.json` last, so a data directory is either complete or can be completed. A key
+//! file that others can read is refused. A cluster file that disagrees with the genesis is refused with both values.
 //!
-//! Absent on purpose: keys in logs and messages (only public keys and thumbprints are ever shown), and any
-//! randomness but the caller's.
+//! Logs and messages show only public keys and thumbprints. All randomness comes from the caller.
 
 mod generation;
 mod genesis;
@@ -78,7 +75,7 @@ pub enum IdentityError {
         mode: u32,
     },
     /// The cluster file and the genesis say different things.
-    #[error("{cluster}: {field} is {here}, but {} says {there}; a genesis never changes, so correct the former", genesis.display())]
+    #[error("{cluster}: {field} is {here}, but {} says {there}; a genesis never changes, so correct the cluster file", genesis.display())]
     Disagreement {
         /// The cluster file.
         cluster: String,

@@ -1,4 +1,4 @@
-//! Event ids: the index of a log entry, and on a restored node a check that tells two histories with that index apart.
+//! Event ids: a log index and, on a restored node, a checksum that distinguishes histories with the same index.
 
 use std::collections::VecDeque;
 use std::fmt;

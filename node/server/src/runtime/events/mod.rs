@@ -1,8 +1,7 @@
-//! What happened lately on this node, for those who listen ([`crate::api`] serves it as `GET /api/events`).
+//! A bounded buffer of this node's recent events, which [`crate::api`] serves as `GET /api/events`.
 //!
-//! The state machine puts here what each entry did. Nothing is copied or written out until somebody listens, and only the latest is
-//! kept, so neither listeners nor their absence cost the ledger anything. Whoever falls behind, or comes back too late, is told that
-//! there is a gap, and reads the journals.
+//! The state machine appends the result of each entry. Nothing is copied or serialized until a client subscribes. A subscriber
+//! that falls behind or resumes too late receives a gap and must read the journals.
 
 mod id;
 
@@ -27,7 +26,7 @@ const MOST: usize = 16 << 20;
 const ENTRY: usize = 512;
 const EVENT: usize = 512;
 
-/// Something that happened.
+/// An event on this node.
 #[derive(Clone, Debug)]
 pub enum NodeEvent {
     /// An entry was applied.
@@ -52,7 +51,7 @@ impl NodeEvent {
     }
 }
 
-/// What a listener hears.
+/// What a subscription yields.
 #[derive(Clone, Debug)]
 pub enum SubscriptionItem {
     /// The next thing that happened.
@@ -61,7 +60,7 @@ pub enum SubscriptionItem {
     Gap,
 }
 
-/// Where it is kept. Clones are the same place.
+/// The event buffer. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Events(Arc<Shared>);
 
@@ -198,7 +197,7 @@ impl Events {
         listener
     }
 
-    /// Tells of leaders and alarms, until the node stops.
+    /// Publishes leader changes and alarms until the node stops.
     pub(crate) async fn publish_status(
         self,
         replica: Replica,
@@ -236,11 +235,11 @@ impl Events {
     }
 }
 
-/// One who listens, at his own pace.
+/// A subscriber's cursor into the event buffer.
 #[derive(Debug)]
 pub struct Subscription {
     events: Events,
-    /// The number of what he hears next.
+    /// The sequence number of the next event.
     next: u64,
     position: u64,
     /// The check of the id that it resumed from, until this node has reached that entry.
@@ -249,7 +248,7 @@ pub struct Subscription {
 }
 
 impl Subscription {
-    /// The last entry of which he heard, or would have.
+    /// The index of the last entry that was yielded or skipped.
     pub fn position(&self) -> u64 {
         self.position
     }

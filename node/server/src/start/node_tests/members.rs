@@ -1,4 +1,4 @@
-//! The leader's check of membership changes, on the ways that the command line doesn't take.
+//! The leader's check of membership changes, on paths that the command line doesn't use.
 
 use std::time::Duration;
 

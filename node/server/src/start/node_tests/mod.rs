@@ -1,4 +1,4 @@
-//! Whole nodes: what they sign, what they do before they know the time or have a leader, and when one falls out.
+//! Whole nodes: signing, behaviour without a leader or a known time, and node failures.
 
 mod members;
 mod three_nodes;

@@ -1,4 +1,4 @@
-//! Three nodes in one process, over a network in memory and real files, and what tests ask of them.
+//! Test harness: three nodes in one process, with an in-memory network and real files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
