@@ -6,14 +6,15 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use crate::common::http::Request;
-use crate::common::{eventually, gridseal, ports};
+use crate::common::{eventually, gridseal};
+use local_cluster::{NodeAddresses, cluster_file};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
 /// A directory with a cluster file of three nodes on free ports.
 pub struct Place {
     dir: tempfile::TempDir,
-    apis: Vec<u16>,
+    apis: [String; 3],
 }
 
 impl Place {
@@ -28,19 +29,14 @@ impl Place {
 
     /// Where a node takes calls.
     pub fn api(&self, node: usize) -> String {
-        format!("127.0.0.1:{}", self.apis[node - 1])
+        self.apis[node - 1].clone()
     }
 
     fn with(development: bool) -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        let apis: Vec<u16> = (0..3).map(|_| ports::free()).collect();
-        let mut text = format!("epoch_ms = 900000\ndevelopment = {development}\n");
-        for (position, api) in apis.iter().enumerate() {
-            let (id, peer) = (position + 1, ports::free());
-            text.push_str(&format!(
-                "[[node]]\nid = {id}\napi = \"127.0.0.1:{api}\"\npeer = \"127.0.0.1:{peer}\"\n"
-            ));
-        }
+        let nodes = [1, 2, 3].map(|id| NodeAddresses::free(id).expect("free ports"));
+        let text = cluster_file(900_000, development, &nodes);
+        let apis = nodes.map(|node| node.api);
         std::fs::write(dir.path().join("cluster.toml"), text).expect("the cluster file");
         Self { dir, apis }
     }
@@ -82,7 +78,7 @@ impl Place {
     fn nobody_answers(&self) -> bool {
         self.apis
             .iter()
-            .all(|port| std::net::TcpStream::connect(("127.0.0.1", *port)).is_err())
+            .all(|api| std::net::TcpStream::connect(api).is_err())
     }
 }
 

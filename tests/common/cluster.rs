@@ -1,18 +1,19 @@
 //! A cluster of real node processes, each of which can be killed, paused, cut off and started again.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
-use std::fs::{File, OpenOptions};
+use std::ffi::OsString;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::ExitStatus;
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
+use local_cluster::{NodeAddresses, NodeProcess, NodeSpec, Proxy, cluster_file, free_address, read_log};
+use rustix::process::{Pid, Signal};
 use serde_json::{Value, json};
+use tokio::runtime::Runtime;
 
 use super::http::{Answer, Request};
-use super::proxy::Proxy;
-use super::{binary, eventually, gridseal, ports};
+use super::{binary, eventually, gridseal};
 
 /// How long anything may take that should happen soon. Generous: the machine may be busy with other tests.
 pub const SOON: Duration = Duration::from_secs(60);
@@ -29,7 +30,7 @@ pub struct Plan {
     /// Further lines of the cluster file, after the nodes (tables only).
     pub options: String,
     /// Further environment of single nodes.
-    pub env: BTreeMap<u64, Vec<(String, String)>>,
+    pub env: BTreeMap<u64, Vec<(String, OsString)>>,
     /// A node whose log can't be written.
     pub mute: Option<u64>,
     /// The `--rules` of `keys init`: 1, so that tests can adopt later ones. `None` leaves the option out.
@@ -87,14 +88,13 @@ impl Plan {
         self.env
             .entry(node)
             .or_default()
-            .push((key.to_owned(), value.to_owned()));
+            .push((key.to_owned(), value.into()));
         self
     }
 
     /// Starts the cluster and waits until every node is ready.
     pub fn start(self) -> Cluster {
-        let cluster = self.prepare();
-        let mut cluster = cluster;
+        let mut cluster = self.prepare();
         for id in cluster.ids() {
             cluster.spawn(id);
         }
@@ -111,11 +111,13 @@ impl Plan {
             dir,
             plan: self.clone(),
             nodes: BTreeMap::new(),
-            proxy: Proxy::default(),
-            joined: Vec::new(),
+            running: BTreeMap::new(),
+            proxy: self
+                .proxied
+                .then(|| (Proxy::default(), Runtime::new().expect("a runtime"))),
         };
         for id in 1..=self.nodes {
-            cluster.place(id);
+            cluster.add_node(id, true);
         }
         cluster.write_file();
         cluster.init_keys();
@@ -123,66 +125,35 @@ impl Plan {
     }
 }
 
-/// Where one node is.
-#[derive(Debug)]
-struct Place {
-    api: u16,
-    peer: u16,
-    bind_peer: u16,
-    child: Option<Child>,
-}
-
 /// A running cluster. Dropping it kills every node.
 #[derive(Debug)]
 pub struct Cluster {
     dir: tempfile::TempDir,
     plan: Plan,
-    nodes: BTreeMap<u64, Place>,
-    proxy: Proxy,
-    joined: Vec<u64>,
+    nodes: BTreeMap<u64, NodeAddresses>,
+    running: BTreeMap<u64, NodeProcess>,
+    proxy: Option<(Proxy, Runtime)>,
 }
 
 impl Cluster {
-    fn place(&mut self, id: u64) {
-        let bind_peer = ports::free();
-        let peer = if self.plan.proxied {
-            ports::free()
-        } else {
-            bind_peer
-        };
-        if self.plan.proxied {
-            self.proxy.serve(id, peer, bind_peer);
+    fn add_node(&mut self, id: u64, genesis: bool) {
+        let mut node = NodeAddresses::free(id).expect("free ports");
+        node.genesis = genesis;
+        if let Some((proxy, runtime)) = &self.proxy {
+            let listening = proxy.serve(id, Ipv4Addr::LOCALHOST.into(), node.bind_peer.clone());
+            node.peer = runtime.block_on(listening).expect("the proxy listens");
         }
-        self.nodes.insert(
-            id,
-            Place {
-                api: ports::free(),
-                peer,
-                bind_peer,
-                child: None,
-            },
-        );
+        self.nodes.insert(id, node);
     }
 
     fn write_file(&self) {
-        let mut text = format!("epoch_ms = 900000\ndevelopment = {}\n", self.plan.development);
-        for (id, node) in &self.nodes {
-            let genesis = !self.joined.contains(id);
-            write!(
-                text,
-                "[[node]]\nid = {id}\napi = \"127.0.0.1:{}\"\npeer = \"127.0.0.1:{}\"\nbind_peer = \"127.0.0.1:{}\"\ngenesis = {genesis}\n",
-                node.api, node.peer, node.bind_peer
-            )
-            .expect("writing to a string");
-        }
-        text.push_str(&self.plan.options);
-        std::fs::write(self.dir.path().join("cluster.toml"), text).expect("the cluster file");
+        let text = cluster_file(900_000, self.plan.development, self.nodes.values()) + &self.plan.options;
+        std::fs::write(self.file(), text).expect("the cluster file");
     }
 
     /// Makes room for a node that joins later, and returns its key's `x`.
     pub fn join(&mut self, id: u64) -> String {
-        self.joined.push(id);
-        self.place(id);
+        self.add_node(id, false);
         self.write_file();
         let (code, out, error) = gridseal(&[
             "keys",
@@ -201,8 +172,8 @@ impl Cluster {
     /// Gives a node that is down another peer address, and returns it. The cluster file has it; running nodes don't know.
     pub fn relocate(&mut self, id: u64) -> String {
         let node = self.nodes.get_mut(&id).expect("a node");
-        node.peer = ports::free();
-        node.bind_peer = node.peer;
+        node.peer = free_address().expect("a free port");
+        node.bind_peer.clone_from(&node.peer);
         self.write_file();
         self.peer(id)
     }
@@ -255,71 +226,50 @@ impl Cluster {
 
     /// `host:port` of a node's API.
     pub fn api(&self, id: u64) -> String {
-        format!("127.0.0.1:{}", self.nodes[&id].api)
+        self.nodes[&id].api.clone()
     }
 
     /// `host:port` at which peers reach a node.
     pub fn peer(&self, id: u64) -> String {
-        format!("127.0.0.1:{}", self.nodes[&id].peer)
+        self.nodes[&id].peer.clone()
     }
 
     /// What a node has logged so far.
     pub fn log(&self, id: u64) -> String {
-        std::fs::read_to_string(self.path(&format!("node-{id}.log"))).unwrap_or_default()
+        read_log(&self.log_path(id))
+    }
+
+    fn log_path(&self, id: u64) -> PathBuf {
+        self.path(&format!("node-{id}.log"))
+    }
+
+    /// The last lines of a node's log.
+    fn tail(&self, id: u64) -> String {
+        let text = self.log(id);
+        let lines: Vec<&str> = text.lines().collect();
+        lines[lines.len().saturating_sub(25)..].join("\n")
     }
 
     // Processes.
 
     /// Starts a node's process.
     pub fn spawn(&mut self, id: u64) {
-        let log = |name: &str| -> File {
-            let path = match self.plan.mute == Some(id) {
-                true => "/dev/full".into(),
-                false => self.path(&format!("node-{id}.{name}")),
-            };
-            OpenOptions::new()
-                .create(true)
-                .append(true)
-                .open(path)
-                .expect("the log")
+        let log = match self.plan.mute == Some(id) {
+            true => "/dev/full".into(),
+            false => self.log_path(id),
         };
-        let mut command = Command::new(binary());
-        command
-            .args([
-                "node",
-                "--id",
-                &id.to_string(),
-                "--cluster",
-                &self.file(),
-                "--data",
-                &self.data(),
-            ])
-            .stdin(Stdio::null())
-            .stdout(log("out"))
-            .stderr(log("log"));
-        for (key, value) in self.plan.env.get(&id).into_iter().flatten() {
-            command.env(key, value);
-        }
-        let child = command.spawn().expect("the node starts");
-        self.nodes.get_mut(&id).expect("a node").child = Some(child);
+        let (file, data) = (self.path("cluster.toml"), self.path("data"));
+        let spec = NodeSpec::new(Path::new(&binary()), id, Some(&file), &data, log);
+        let env = self.plan.env.get(&id).map_or(&[][..], Vec::as_slice);
+        self.running.insert(id, spec.spawn(env).expect("the node starts"));
     }
 
     #[track_caller]
     pub fn wait_ready(&mut self, id: u64) {
         let request = Request::get(&self.api(id), "/readyz").within(Duration::from_secs(2));
         eventually(&format!("node {id} is ready"), SOON, || {
-            let child = self
-                .nodes
-                .get_mut(&id)
-                .expect("a node")
-                .child
-                .as_mut()
-                .expect("it was started");
-            if let Ok(Some(status)) = child.try_wait() {
-                panic!(
-                    "node {id} ended with {status}:\n{}",
-                    tail(&self.dir.path().join(format!("node-{id}.log")))
-                );
+            if let Some(status) = self.running.get_mut(&id).expect("it was started").exit_status() {
+                panic!("node {id} exited with {status}:\n{}", self.tail(id));
             }
             request.send().filter(Answer::is_ok)
         });
@@ -334,61 +284,50 @@ impl Cluster {
 
     /// kill -9.
     pub fn kill9(&mut self, id: u64) {
-        if let Some(mut child) = self.nodes.get_mut(&id).expect("a node").child.take() {
-            // It may have died on its own.
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        self.running.remove(&id);
     }
 
     /// SIGTERM, and how the node ended.
     #[track_caller]
     pub fn terminate(&mut self, id: u64) -> ExitStatus {
-        self.signal(id, Signal::TERM);
+        self.running[&id].signal(Signal::TERM);
         self.wait_exit(id)
     }
 
     /// Waits until a node's process has ended.
     #[track_caller]
     pub fn wait_exit(&mut self, id: u64) -> ExitStatus {
-        let mut child = self
-            .nodes
-            .get_mut(&id)
-            .expect("a node")
-            .child
-            .take()
-            .expect("it runs");
-        eventually(&format!("node {id} ends"), SOON, || {
-            child.try_wait().expect("a child")
-        })
+        let mut process = self.running.remove(&id).expect("it runs");
+        eventually(&format!("node {id} exits"), SOON, || process.exit_status())
     }
 
     /// SIGSTOP.
     pub fn pause(&self, id: u64) {
-        self.signal(id, Signal::STOP);
+        self.running[&id].signal(Signal::STOP);
     }
 
     /// SIGCONT.
     pub fn resume(&self, id: u64) {
-        self.signal(id, Signal::CONT);
-    }
-
-    fn signal(&self, id: u64, signal: Signal) {
-        kill_process(self.pid(id), signal).expect("the signal is sent");
+        self.running[&id].signal(Signal::CONT);
     }
 
     pub fn pid(&self, id: u64) -> Pid {
-        Pid::from_child(self.nodes[&id].child.as_ref().expect("the node runs"))
+        self.running[&id].pid()
     }
 
     /// Cuts these nodes off from all others.
     pub fn cut_off(&self, these: &[u64]) {
-        assert!(self.plan.proxied, "only a proxied cluster can be cut");
-        self.proxy.isolate(these, &self.ids());
+        for &other in self.nodes.keys().filter(|id| !these.contains(id)) {
+            these.iter().for_each(|&id| self.proxy().disconnect(id, other));
+        }
     }
 
     pub fn heal(&self) {
-        self.proxy.heal();
+        self.proxy().heal();
+    }
+
+    fn proxy(&self) -> &Proxy {
+        &self.proxy.as_ref().expect("a proxied cluster").0
     }
 
     // Calls.
@@ -543,26 +482,11 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        let ids = self.ids();
-        for &id in &ids {
-            self.kill9(id);
-        }
+        self.running.clear();
         if std::thread::panicking() {
-            for id in ids {
-                eprintln!(
-                    "--- node {id}, last lines\n{}",
-                    tail(&self.dir.path().join(format!("node-{id}.log")))
-                );
+            for id in self.ids() {
+                eprintln!("--- node {id}, last lines\n{}", self.tail(id));
             }
         }
     }
-}
-
-/// The end of a log.
-fn tail(log: &Path) -> String {
-    let text = std::fs::read(log)
-        .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
-        .unwrap_or_default();
-    let lines: Vec<&str> = text.lines().collect();
-    lines[lines.len().saturating_sub(25)..].join("\n")
 }

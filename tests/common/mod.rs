@@ -6,8 +6,6 @@
 
 pub mod cluster;
 pub mod http;
-pub mod ports;
-pub mod proxy;
 pub mod wait;
 
 pub use cluster::{Cluster, Plan};

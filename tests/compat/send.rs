@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::recording::{Answer, Step};
 use super::shape;
-use crate::common::{Cluster, binary, ports};
+use crate::common::{Cluster, binary};
 
 /// Sends the step to node 1 and returns what is compared of the answer.
 pub(crate) fn send(cluster: &Cluster, step: &Step) -> Answer {
@@ -172,7 +172,7 @@ fn http(cluster: &Cluster, step: &Step) -> Answer {
 fn run(cluster: &Cluster, step: &Step) -> Answer {
     let place = |word: &str| {
         word.replace("{api}", &cluster.api(1))
-            .replace("{closed}", &format!("127.0.0.1:{}", ports::free()))
+            .replace("{closed}", &local_cluster::free_address().expect("a free port"))
             .replace("{data}", &cluster.data())
             .replace("{cluster}", &cluster.file())
     };

@@ -1,12 +1,10 @@
-//! A TCP proxy in front of nodes, which does to each direction of each link what it is told.
+//! A TCP proxy in front of the nodes' peer ports that can cut, delay, throttle or reset each direction of each link.
 //!
-//! There is one listener for each node that is reached through it. Who dials it learns from the first frame of a
-//! connection, raft's hello: 8 bytes of frame head, 6 of magic, 2 of version, 1 of lane, 32 of cluster, then `from`
-//! and `to`, 8 bytes big-endian each.
+//! There is one listener per node. It reads the caller's id from a connection's first frame, raft's hello: 8 bytes of frame
+//! header, 6 of magic, 2 of version, 1 of lane, 32 of cluster, then `from` and `to`, 8 bytes big-endian each.
 //!
-//! As on a wire, a cut of one direction stops its bytes on all connections between the two, whoever dialled, and
-//! what was sent meanwhile arrives when the cut ends: TCP repeats it until then. Not even a closed connection is
-//! noticed through a cut. A proxy can't lose or reorder bytes; only network namespaces can, below TCP.
+//! As on a real network, cutting one direction holds its bytes (and a close) on all connections between the two nodes, and
+//! delivers them when the cut ends. A proxy can't drop or reorder bytes; that takes network namespaces.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -24,14 +22,14 @@ const MAGIC: &[u8] = b"GSPEER";
 const HELLO: usize = 67;
 const MAGIC_AT: std::ops::Range<usize> = 8..14;
 const FROM_AT: std::ops::Range<usize> = 51..59;
-/// How long a connection may take to say who it is.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// How long to wait for a hello, or for the last write before a reset.
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// Bytes under way in one direction of a connection; more stay with the sender.
 const IN_FLIGHT: usize = 256 << 10;
 
-/// What the way from one node to another is like.
+/// The faults on one direction of a link.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Air {
+struct Link {
     /// So many faults cut it just now.
     cuts: u32,
     /// So many refuse connections.
@@ -46,20 +44,20 @@ struct Air {
 
 /// All proxies of one cluster.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Proxy(Arc<Mutex<State>>);
+pub struct Proxy(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    ways: BTreeMap<(u64, u64), watch::Sender<Air>>,
+    links: BTreeMap<(u64, u64), watch::Sender<Link>>,
     /// Connections that were forwarded.
     forwarded: u64,
     /// Connections that were not raft's.
-    strangers: u64,
+    invalid: u64,
 }
 
 impl Proxy {
     /// Listens on a free port for node `to`, which itself listens at `target`; returns `host:port`.
-    pub(super) async fn serve(&self, to: u64, on: IpAddr, target: String) -> io::Result<String> {
+    pub async fn serve(&self, to: u64, on: IpAddr, target: String) -> io::Result<String> {
         let listener = TcpListener::bind((on, 0)).await?;
         let address = listener.local_addr()?.to_string();
         let proxy = self.clone();
@@ -78,82 +76,97 @@ impl Proxy {
         Ok(address)
     }
 
-    fn change(&self, from: u64, to: u64, change: impl FnOnce(&mut Air)) {
+    fn change(&self, from: u64, to: u64, change: impl FnOnce(&mut Link)) {
         self.0
             .lock()
-            .ways
+            .links
             .entry((from, to))
             .or_default()
             .send_modify(change);
     }
 
-    fn way(&self, from: u64, to: u64) -> watch::Receiver<Air> {
-        self.0.lock().ways.entry((from, to)).or_default().subscribe()
+    fn link(&self, from: u64, to: u64) -> watch::Receiver<Link> {
+        self.0.lock().links.entry((from, to)).or_default().subscribe()
     }
 
-    /// From here on, until as many [`Proxy::mend`]s, nothing gets from one to the other.
-    pub(super) fn cut(&self, from: u64, to: u64) {
-        self.change(from, to, |air| air.cuts += 1);
+    /// Holds all bytes in this direction until [`Proxy::mend`] has been called once per cut.
+    pub fn cut(&self, from: u64, to: u64) {
+        self.change(from, to, |link| link.cuts += 1);
     }
 
     /// Takes one cut back.
-    pub(super) fn mend(&self, from: u64, to: u64) {
-        self.change(from, to, |air| air.cuts = air.cuts.saturating_sub(1));
+    pub fn mend(&self, from: u64, to: u64) {
+        self.change(from, to, |link| link.cuts = link.cuts.saturating_sub(1));
     }
 
-    /// New connections are reset, or no more.
-    pub(super) fn refuse(&self, from: u64, to: u64, refuse: bool) {
-        self.change(from, to, |air| {
-            air.refusals = if refuse {
-                air.refusals + 1
+    /// Starts or stops resetting new connections. Calls nest.
+    pub fn refuse(&self, from: u64, to: u64, refuse: bool) {
+        self.change(from, to, |link| {
+            link.refusals = if refuse {
+                link.refusals + 1
             } else {
-                air.refusals.saturating_sub(1)
+                link.refusals.saturating_sub(1)
             };
         });
     }
 
-    /// Bytes take so long; 0 for as long as they take.
-    pub(super) fn delay(&self, from: u64, to: u64, ms: u64) {
-        self.change(from, to, |air| air.delay_ms = ms);
+    /// Delays bytes by `ms`; 0 ends the delay.
+    pub fn delay(&self, from: u64, to: u64, ms: u64) {
+        self.change(from, to, |link| link.delay_ms = ms);
     }
 
-    /// So many bytes a second get through.
-    pub(super) fn slow(&self, from: u64, to: u64, rate: Option<u64>) {
-        self.change(from, to, |air| air.rate = rate.map(|rate| rate.max(1)));
+    /// Limits the link to `rate` bytes per second; `None` ends the limit.
+    pub fn slow(&self, from: u64, to: u64, rate: Option<u64>) {
+        self.change(from, to, |link| link.rate = rate.map(|rate| rate.max(1)));
     }
 
-    /// Resets every connection between two, each after at most so many more bytes in a direction: in the middle of a
-    /// frame, as like as not.
-    pub(super) fn reset(&self, a: u64, b: u64, after: usize) {
+    /// Resets every connection between two, each after at most `after` more bytes per direction, possibly mid-frame.
+    pub fn reset(&self, a: u64, b: u64, after: usize) {
         for (from, to) in [(a, b), (b, a)] {
-            self.change(from, to, |air| air.resets = (air.resets.0 + 1, after));
+            self.change(from, to, |link| link.resets = (link.resets.0 + 1, after));
+        }
+    }
+
+    /// Resets and refuses all connections between two nodes until [`Proxy::heal`].
+    pub fn disconnect(&self, a: u64, b: u64) {
+        self.refuse(a, b, true);
+        self.refuse(b, a, true);
+        self.reset(a, b, 0);
+    }
+
+    /// Ends all refusals.
+    pub fn heal(&self) {
+        for link in self.0.lock().links.values() {
+            link.send_modify(|link| link.refusals = 0);
         }
     }
 
     /// How many connections were forwarded, and how many were not raft's.
-    pub(super) fn counts(&self) -> (u64, u64) {
+    pub fn counts(&self) -> (u64, u64) {
         let state = self.0.lock();
-        (state.forwarded, state.strangers)
+        (state.forwarded, state.invalid)
     }
 
     async fn forward(&self, to: u64, mut inbound: TcpStream, target: &str) -> io::Result<()> {
         inbound.set_nodelay(true)?;
         let mut hello = [0; HELLO];
-        timeout(PATIENCE, inbound.read_exact(&mut hello)).await??;
+        timeout(TIMEOUT, inbound.read_exact(&mut hello)).await??;
         let from = <[u8; 8]>::try_from(&hello[FROM_AT])
             .map(u64::from_be_bytes)
             .unwrap_or_default();
         if hello[MAGIC_AT] != *MAGIC {
-            self.0.lock().strangers += 1;
+            self.0.lock().invalid += 1;
             return Err(io::Error::other("not raft's hello"));
         }
-        let (mut there, mut back) = (self.way(from, to), self.way(to, from));
+        let (mut there, mut back) = (self.link(from, to), self.link(to, from));
+        // Read before the refusals, so that a concurrent `disconnect` either refuses this connection or resets it.
+        let resets = (there.borrow().resets.0, back.borrow().resets.0);
         if there.borrow_and_update().refusals > 0 {
             return inbound.set_zero_linger();
         }
         // The handshake needs both ways.
-        gone(there.wait_for(|air| air.cuts == 0).await)?;
-        gone(back.wait_for(|air| air.cuts == 0).await)?;
+        or_closed(there.wait_for(|link| link.cuts == 0).await)?;
+        or_closed(back.wait_for(|link| link.cuts == 0).await)?;
         let mut outbound = TcpStream::connect(target).await?;
         outbound.set_nodelay(true)?;
         self.0.lock().forwarded += 1;
@@ -161,8 +174,8 @@ impl Proxy {
             let (in_read, in_write) = inbound.split();
             let (out_read, out_write) = outbound.split();
             tokio::try_join!(
-                pump(in_read, out_write, there, hello.to_vec()),
-                pump(out_read, in_write, back, Vec::new()),
+                pump(in_read, out_write, there, resets.0, hello.to_vec()),
+                pump(out_read, in_write, back, resets.1, Vec::new()),
             )
         };
         if ended.is_err() {
@@ -174,50 +187,50 @@ impl Proxy {
     }
 }
 
-/// The proxies are gone, and with them who could tell.
-fn gone<T>(told: Result<T, watch::error::RecvError>) -> io::Result<()> {
+/// Turns a dropped [`Proxy`] into an I/O error.
+fn or_closed<T>(told: Result<T, watch::error::RecvError>) -> io::Result<()> {
     told.map(drop).map_err(|_| io::ErrorKind::BrokenPipe.into())
 }
 
-/// Carries bytes one way, as the air allows, until the sender has no more. `first` were read already.
+/// Forwards `first` and then one direction's bytes until EOF, or until the link's reset count differs from `resets`.
 async fn pump(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
-    mut air: watch::Receiver<Air>,
+    mut link: watch::Receiver<Link>,
+    resets: u64,
     first: Vec<u8>,
 ) -> io::Result<()> {
-    let resets = air.borrow().resets.0;
-    let mut under_way = VecDeque::from([(Instant::now(), first)]);
+    let mut queue = VecDeque::from([(Instant::now(), first)]);
     let mut size = 0_usize;
     let mut ended = false;
     let mut buffer = vec![0; 16 << 10];
     loop {
-        let now = air.borrow_and_update().clone();
+        let now = link.borrow_and_update().clone();
         if now.resets.0 != resets {
             let mut left = now.resets.1;
-            for (_, bytes) in &under_way {
+            for (_, bytes) in &queue {
                 let some = &bytes[..bytes.len().min(left)];
                 left -= some.len();
                 // The receiver may be gone already, which is what this is about.
-                drop(timeout(PATIENCE, to.write_all(some)).await);
+                drop(timeout(TIMEOUT, to.write_all(some)).await);
             }
             return Err(io::ErrorKind::ConnectionReset.into());
         }
         let open = now.cuts == 0;
-        let due = under_way.front().map(|(due, _)| *due);
+        let due = queue.front().map(|(due, _)| *due);
         if open && ended && due.is_none() {
             return to.shutdown().await;
         }
         tokio::select! {
-            changed = air.changed() => gone(changed)?,
+            changed = link.changed() => or_closed(changed)?,
             () = sleep_until(due.unwrap_or_else(Instant::now)), if open && due.is_some() => {
-                if let Some((_, bytes)) = under_way.pop_front() {
+                if let Some((_, bytes)) = queue.pop_front() {
                     size = size.saturating_sub(bytes.len());
                     to.write_all(&bytes).await?;
                     if let Some(rate) = now.rate {
                         let ms = (bytes.len() as u64).saturating_mul(1_000) / rate;
                         let written = Instant::now();
-                        if let Some((due, _)) = under_way.front_mut() {
+                        if let Some((due, _)) = queue.front_mut() {
                             *due = (*due).max(written + Duration::from_millis(ms));
                         }
                     }
@@ -229,7 +242,7 @@ async fn pump(
                     ended = true;
                 } else {
                     size += read;
-                    under_way.push_back((Instant::now() + Duration::from_millis(now.delay_ms), buffer[..read].to_vec()));
+                    queue.push_back((Instant::now() + Duration::from_millis(now.delay_ms), buffer[..read].to_vec()));
                 }
             }
         }
@@ -355,6 +368,17 @@ mod tests {
         proxy.refuse(1, 2, false);
         let mut again = greeted(&address).await;
         assert!(echoed(&mut again, HELLO).await.is_some());
+    }
+
+    #[tokio::test]
+    async fn disconnected_nodes_stay_apart_until_healed() {
+        let (proxy, address, mut stream) = echo().await;
+        echoed(&mut stream, HELLO).await.expect("hello");
+        proxy.disconnect(2, 1);
+        assert_eq!(echoed(&mut stream, 1).await, None);
+        assert_eq!(echoed(&mut greeted(&address).await, 1).await, None);
+        proxy.heal();
+        assert!(echoed(&mut greeted(&address).await, HELLO).await.is_some());
     }
 
     #[tokio::test]

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 /// Takes everything back when it is dropped.
 #[derive(Debug, Default)]
-pub(super) struct Undo {
+pub(super) struct Cleanup {
     steps: Vec<Step>,
 }
 
@@ -15,7 +15,7 @@ enum Step {
     Remove(PathBuf),
 }
 
-impl Undo {
+impl Cleanup {
     /// Runs this command at the end.
     pub(super) fn run(&mut self, command: &[&str]) {
         self.steps
@@ -33,7 +33,7 @@ impl Undo {
     }
 }
 
-impl Drop for Undo {
+impl Drop for Cleanup {
     fn drop(&mut self) {
         for step in self.steps.drain(..).rev() {
             match step {
@@ -70,10 +70,10 @@ mod tests {
         std::fs::create_dir_all(dir.join("inner")).expect("a directory");
         let (inner, outer) = (dir.join("inner"), dir.clone());
         let result = std::panic::catch_unwind(move || {
-            let mut undo = Undo::default();
-            undo.remove(outer);
+            let mut cleanup = Cleanup::default();
+            cleanup.remove(outer);
             // Works only while the directory is still there; a file in it would be removed with it.
-            undo.run(&["rmdir", &inner.display().to_string()]);
+            cleanup.run(&["rmdir", &inner.display().to_string()]);
             panic!("a bug");
         });
         assert!(result.is_err());
@@ -84,11 +84,11 @@ mod tests {
     fn what_is_kept_stays_and_commands_run_all_the_same() {
         let dir = std::env::temp_dir().join(format!("gridseal-kept-{}", std::process::id()));
         std::fs::create_dir_all(dir.join("inner")).expect("a directory");
-        let mut undo = Undo::default();
-        undo.remove(dir.clone());
-        undo.run(&["rmdir", &dir.join("inner").display().to_string()]);
-        undo.keep();
-        drop(undo);
+        let mut cleanup = Cleanup::default();
+        cleanup.remove(dir.clone());
+        cleanup.run(&["rmdir", &dir.join("inner").display().to_string()]);
+        cleanup.keep();
+        drop(cleanup);
         assert!(dir.exists() && !dir.join("inner").exists());
         std::fs::remove_dir(&dir).expect("empty");
     }

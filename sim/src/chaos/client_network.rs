@@ -5,31 +5,31 @@ use std::io;
 use std::net::SocketAddr;
 
 use futures::future::BoxFuture;
+use local_cluster::NodeAddresses;
 use raft::{BoxStream, Listener, Network, TcpNetwork};
 
-use super::layout::Place;
 use crate::env::host::ip;
 use crate::workload::http::API_PORT;
 
 /// TCP, under the addresses of the simulation.
 #[derive(Debug)]
-pub(super) struct Doors {
+pub(super) struct ClientNetwork {
     real: BTreeMap<String, String>,
 }
 
-impl Doors {
-    pub(super) fn new(places: &[Place]) -> Self {
-        let name = |place: &Place| SocketAddr::new(ip(place.id), API_PORT).to_string();
-        Doors {
-            real: places
+impl ClientNetwork {
+    pub(super) fn new(addresses: &[NodeAddresses]) -> Self {
+        let name = |node: &NodeAddresses| SocketAddr::new(ip(node.id), API_PORT).to_string();
+        ClientNetwork {
+            real: addresses
                 .iter()
-                .map(|place| (name(place), place.api.clone()))
+                .map(|node| (name(node), node.api.clone()))
                 .collect(),
         }
     }
 }
 
-impl Network for Doors {
+impl Network for ClientNetwork {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         match self.real.get(addr) {
             Some(real) => TcpNetwork.dial(real),

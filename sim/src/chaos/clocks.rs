@@ -1,6 +1,7 @@
 //! Wrong clocks: libfaketime shows each node the machine's time with an offset, which a file says and may change at any moment.
 //! Time that only passes (`CLOCK_MONOTONIC`) stays as it is.
 
+use std::ffi::OsString;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -26,17 +27,19 @@ impl Clocks {
             library: shown.trim().to_owned(),
             data: layout.data.clone(),
         };
-        clocks.tried()?;
+        clocks.self_test()?;
         Ok(clocks)
     }
 
     /// Whether a program sees what a file says.
-    fn tried(&self) -> io::Result<()> {
+    fn self_test(&self) -> io::Result<()> {
         let file = self.data.join("try.clock");
         set(&file, 86_400_000)?;
-        let mut date = Command::new("date");
-        self.show(&mut date, &file);
-        let shown = date.arg("+%s").output()?.stdout;
+        let shown = Command::new("date")
+            .envs(self.env(&file))
+            .arg("+%s")
+            .output()?
+            .stdout;
         fs::remove_file(&file)?;
         let shown: i64 = String::from_utf8_lossy(&shown).trim().parse().unwrap_or(0);
         let now = std::time::UNIX_EPOCH.elapsed().map_err(io::Error::other)?;
@@ -50,14 +53,13 @@ impl Clocks {
         )))
     }
 
-    /// Has the process of a node see its own clock.
-    pub(super) fn give(&self, id: u64, node: &mut Command) -> io::Result<()> {
+    /// Returns the environment that gives a node its own clock.
+    pub(super) fn node_env(&self, id: u64) -> io::Result<Vec<(String, OsString)>> {
         let file = self.file(id);
         if !file.exists() {
             set(&file, 0)?;
         }
-        self.show(node, &file);
-        Ok(())
+        Ok(self.env(&file))
     }
 
     /// The clock of a node is so many milliseconds ahead from now on.
@@ -69,16 +71,18 @@ impl Clocks {
         self.data.join(format!("node-{id}.clock"))
     }
 
-    fn show(&self, program: &mut Command, file: &Path) {
-        program
-            .env("LD_PRELOAD", &self.library)
-            .env("FAKETIME_TIMESTAMP_FILE", file)
-            // Looks at the file whenever it is asked for the time.
-            .env("FAKETIME_NO_CACHE", "1")
-            .env("FAKETIME_DONT_FAKE_MONOTONIC", "1")
-            .env("NO_FAKE_STAT", "1")
-            // It would be left behind by whoever is killed.
-            .env("FAKETIME_DISABLE_SHM", "1");
+    fn env(&self, file: &Path) -> Vec<(String, OsString)> {
+        let variables = [
+            ("LD_PRELOAD", self.library.as_ref()),
+            ("FAKETIME_TIMESTAMP_FILE", file.as_os_str()),
+            // Reads the file on every call.
+            ("FAKETIME_NO_CACHE", "1".as_ref()),
+            ("FAKETIME_DONT_FAKE_MONOTONIC", "1".as_ref()),
+            ("NO_FAKE_STAT", "1".as_ref()),
+            // A killed process would leak it.
+            ("FAKETIME_DISABLE_SHM", "1".as_ref()),
+        ];
+        variables.map(|(name, value)| (name.into(), value.into())).into()
     }
 }
 

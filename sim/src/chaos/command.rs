@@ -9,7 +9,7 @@ use tokio::process::Command;
 use tokio::time::timeout;
 
 /// Tools that take longer hang.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs a command to its end and returns what it printed.
 ///
@@ -31,9 +31,9 @@ pub(super) async fn run<S: AsRef<OsStr>>(words: &[S]) -> io::Result<String> {
         .stdin(Stdio::null())
         .kill_on_drop(true)
         .output();
-    let output = timeout(PATIENCE, child)
+    let output = timeout(TIMEOUT, child)
         .await
-        .map_err(|_| io::Error::other(format!("{}: no end after {} s", shown(), PATIENCE.as_secs())))?
+        .map_err(|_| io::Error::other(format!("{}: no end after {} s", shown(), TIMEOUT.as_secs())))?
         .map_err(|e| io::Error::new(e.kind(), format!("{}: {e}", shown())))?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());

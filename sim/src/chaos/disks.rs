@@ -12,7 +12,7 @@ use std::time::Duration;
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
 
-use super::cleanup::Undo;
+use super::cleanup::Cleanup;
 use super::command::{need_root, run};
 use super::layout::Layout;
 
@@ -28,26 +28,26 @@ const SHUTDOWN: rustix::ioctl::Opcode = 0x8004_587d;
 const NO_LOG_FLUSH: u32 = 2;
 
 /// Whether it can be done here: by doing it.
-pub(super) async fn possible(layout: &Layout, undo: &mut Undo) -> io::Result<()> {
+pub(super) async fn possible(layout: &Layout, cleanup: &mut Cleanup) -> io::Result<()> {
     need_root()?;
     let (image, disk) = (layout.data.join("try.img"), layout.data.join("try"));
-    make(&image, &disk, 16 << 20, undo).await?;
-    forget(&disk)?;
+    make(&image, &disk, 16 << 20, cleanup).await?;
+    shut_down(&disk)?;
     unmount(&disk).await?;
     fs::remove_dir(&disk)?;
     fs::remove_file(&image)
 }
 
 /// Gives a node a new disk.
-pub(super) async fn mount_new(layout: &Layout, id: u64, undo: &mut Undo) -> io::Result<()> {
-    make(&image(layout, id), &layout.disk(id), IMAGE_BYTES, undo).await
+pub(super) async fn mount_new(layout: &Layout, id: u64, cleanup: &mut Cleanup) -> io::Result<()> {
+    make(&image(layout, id), &layout.disk(id), IMAGE_BYTES, cleanup).await
 }
 
 fn image(layout: &Layout, id: u64) -> std::path::PathBuf {
     layout.data.join(format!("node-{id}.img"))
 }
 
-async fn make(image: &Path, disk: &Path, bytes: u64, undo: &mut Undo) -> io::Result<()> {
+async fn make(image: &Path, disk: &Path, bytes: u64, cleanup: &mut Cleanup) -> io::Result<()> {
     fs::create_dir_all(disk)?;
     File::create(image)?.set_len(bytes)?;
     run(&[
@@ -60,8 +60,8 @@ async fn make(image: &Path, disk: &Path, bytes: u64, undo: &mut Undo) -> io::Res
     mount(image, disk).await?;
     // If something still holds it, it goes with that.
     let shown = disk.display().to_string();
-    undo.run(&["umount", "--lazy", &shown]);
-    undo.run(&["umount", &shown]);
+    cleanup.run(&["umount", "--lazy", &shown]);
+    cleanup.run(&["umount", &shown]);
     Ok(())
 }
 
@@ -91,7 +91,7 @@ async fn unmount(disk: &Path) -> io::Result<()> {
 
 /// The power is off: the disk of this node, whose process is stopped, forgets what was not synced.
 pub(super) fn cut(layout: &Layout, id: u64) -> io::Result<()> {
-    forget(&layout.disk(id))
+    shut_down(&layout.disk(id))
 }
 
 /// The power is on again, the process gone.
@@ -121,7 +121,7 @@ pub(super) fn free(layout: &Layout, id: u64) -> io::Result<()> {
     fs::remove_file(layout.disk(id).join(BALLAST))
 }
 
-fn forget(disk: &Path) -> io::Result<()> {
+fn shut_down(disk: &Path) -> io::Result<()> {
     let directory = File::open(disk)?;
     #[expect(
         unsafe_code,

@@ -13,7 +13,7 @@ use super::layout::Layout;
 
 /// strace, attached to a node. Lets go when it is dropped.
 #[derive(Debug)]
-pub(super) struct Tracer {
+pub(super) struct Strace {
     strace: Child,
     record: PathBuf,
 }
@@ -36,7 +36,7 @@ pub(super) async fn possible() -> io::Result<()> {
     .map(drop)
 }
 
-impl Tracer {
+impl Strace {
     /// The first sync of each thread fails from here on.
     pub(super) fn fail(layout: &Layout, id: u64, pid: Pid) -> io::Result<Self> {
         Self::attach(layout, id, pid, "error=EIO:when=1")
@@ -69,18 +69,18 @@ impl Tracer {
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()?;
-        Ok(Tracer { strace, record })
+        Ok(Strace { strace, record })
     }
 
     /// Lets go; whether any sync failed.
     pub(super) fn finish(mut self) -> bool {
         // It writes its record down at its end.
-        self.let_go();
+        self.detach();
         fs::read_to_string(&self.record)
             .is_ok_and(|record| record.contains("(INJECTED)") && record.contains("EIO"))
     }
 
-    fn let_go(&mut self) {
+    fn detach(&mut self) {
         // On SIGTERM it lets go in good order. An error means that it is gone, with the process it traced.
         if let Ok(None) = self.strace.try_wait() {
             let _ = kill_process(Pid::from_child(&self.strace), Signal::TERM);
@@ -89,9 +89,9 @@ impl Tracer {
     }
 }
 
-impl Drop for Tracer {
+impl Drop for Strace {
     fn drop(&mut self) {
-        self.let_go();
+        self.detach();
         let _ = fs::remove_file(&self.record);
     }
 }

@@ -10,18 +10,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::Violation;
+use local_cluster::Proxy;
 use parking_lot::Mutex;
 use rustix::process::Signal;
 
 use super::disks;
-use super::fsync_faults::Tracer;
+use super::fsync_faults::Strace;
 use super::layout::Layout;
-use super::monitor::Seen;
+use super::monitor::Observations;
 use super::netns::Namespaces;
 use super::nodes::Nodes;
-use super::plan::{Fault, Plan, Weather, What, Whom};
-use super::proxy::Proxy;
-use super::report::Log;
+use super::plan::{FaultPlan, LinkFault, NodeFault, PlannedFault, Target};
+use super::report::EventLog;
 
 /// How finely time is looked at.
 const TICK: Duration = Duration::from_millis(20);
@@ -43,7 +43,7 @@ const STOPS_FOR_ROOM_MS: u64 = 1_000;
 
 /// The end of a fault.
 #[derive(Clone, Debug)]
-enum Ending {
+enum Recovery {
     /// The node starts.
     Start(u64),
     /// The power of its machine is on again, and it starts.
@@ -65,51 +65,51 @@ enum Ending {
     /// These links carry again.
     Mend(Vec<(u64, u64)>),
     /// The weather is good again, in these other ways.
-    Clear(Weather),
+    Clear(LinkFault),
 }
 
 /// Carries out a plan.
-pub(super) struct Storm {
+pub(super) struct Injector {
     // Dropped in this order: what traces a node lets go before the node is killed.
-    tracers: BTreeMap<u64, Tracer>,
+    straces: BTreeMap<u64, Strace>,
     nodes: Nodes,
-    steps: VecDeque<(u64, Fault, u64)>,
+    steps: VecDeque<(u64, PlannedFault, u64)>,
     quiet_from_ms: u64,
-    agenda: Vec<(u64, Ending)>,
+    recoveries: Vec<(u64, Recovery)>,
     /// Who suffers something, and from what.
-    suffering: BTreeMap<u64, What>,
+    active_faults: BTreeMap<u64, NodeFault>,
     proxy: Option<Proxy>,
     namespaces: Option<Namespaces>,
     layout: Layout,
-    seen: Arc<Mutex<Seen>>,
-    log: Log,
+    observations: Arc<Mutex<Observations>>,
+    log: EventLog,
     healed: bool,
     counts: BTreeMap<&'static str, u64>,
     /// Nodes that ended for no reason, or did not although they had one.
     pub(super) violations: Vec<Violation>,
 }
 
-impl Storm {
+impl Injector {
     pub(super) fn new(
-        plan: Plan,
+        plan: FaultPlan,
         nodes: Nodes,
         proxy: Option<Proxy>,
         namespaces: Option<Namespaces>,
         layout: Layout,
-        seen: Arc<Mutex<Seen>>,
-        log: Log,
+        observations: Arc<Mutex<Observations>>,
+        log: EventLog,
     ) -> Self {
-        Storm {
-            tracers: BTreeMap::new(),
+        Injector {
+            straces: BTreeMap::new(),
             nodes,
             steps: plan.steps.into(),
             quiet_from_ms: plan.quiet_from_ms,
-            agenda: Vec::new(),
-            suffering: BTreeMap::new(),
+            recoveries: Vec::new(),
+            active_faults: BTreeMap::new(),
             proxy,
             namespaces,
             layout,
-            seen,
+            observations,
             log,
             healed: false,
             counts: BTreeMap::new(),
@@ -131,31 +131,34 @@ impl Storm {
                 ("connections of strangers", strangers),
             ]);
         }
-        let seen = self.seen.lock();
-        counts.extend([("leaders seen", seen.reigns), ("looks", seen.looks)]);
+        let observations = self.observations.lock();
+        counts.extend([
+            ("leaders seen", observations.leaders),
+            ("looks", observations.polls),
+        ]);
         counts
     }
 
     /// Carries out the plan and heals; then watches over the nodes until `late` says why it has waited long enough,
     /// which is returned.
-    pub(super) async fn rage(&mut self, late: impl Fn() -> Option<String>) -> io::Result<String> {
+    pub(super) async fn run(&mut self, late: impl Fn() -> Option<String>) -> io::Result<String> {
         loop {
             let now = self.log.now_ms();
-            self.notice_ends(now);
+            self.handle_exits(now);
             while let Some((_, fault, ms)) = self.steps.pop_front_if(|(at, ..)| *at <= now) {
                 match fault {
                     _ if now >= self.quiet_from_ms => {}
-                    Fault::Node(whom, what) => self.strike(whom, what, now, ms).await?,
-                    Fault::Weather(weather) => self.weather(weather, now, ms).await?,
+                    PlannedFault::Node(target, what) => self.inject(target, what, now, ms).await?,
+                    PlannedFault::Link(link_fault) => self.link_fault(link_fault, now, ms).await?,
                 }
             }
-            let due: Vec<Ending> = self
-                .agenda
+            let due: Vec<Recovery> = self
+                .recoveries
                 .extract_if(.., |(due, _)| *due <= now)
-                .map(|(_, ending)| ending)
+                .map(|(_, recovery)| recovery)
                 .collect();
-            for ending in due {
-                self.end(ending, now).await?;
+            for recovery in due {
+                self.end(recovery, now).await?;
             }
             if now >= self.quiet_from_ms {
                 if !self.healed {
@@ -170,126 +173,127 @@ impl Storm {
     }
 
     /// Whom a fault strikes: none of those who suffer already.
-    fn struck(&self, whom: Whom) -> Vec<u64> {
-        let all = match whom {
-            Whom::Node(id) => vec![id],
-            Whom::Leader => self.seen.lock().leader().into_iter().collect(),
-            Whom::All => self.nodes.ids(),
+    fn targets(&self, target: Target) -> Vec<u64> {
+        let all = match target {
+            Target::Node(id) => vec![id],
+            Target::Leader => self.observations.lock().leader().into_iter().collect(),
+            Target::All => self.nodes.ids(),
         };
         all.into_iter()
-            .filter(|id| !self.suffering.contains_key(id) && self.nodes.pid(*id).is_some())
+            .filter(|id| !self.active_faults.contains_key(id) && self.nodes.pid(*id).is_some())
             .collect()
     }
 
-    fn plan(&mut self, due: u64, ending: Ending) {
-        self.agenda.push((due, ending));
+    fn plan(&mut self, due: u64, recovery: Recovery) {
+        self.recoveries.push((due, recovery));
     }
 
     fn count(&mut self, what: &'static str, n: usize) {
         *self.counts.entry(what).or_default() += n as u64;
     }
 
-    async fn strike(&mut self, whom: Whom, what: What, now: u64, ms: u64) -> io::Result<()> {
-        let struck = self.struck(whom);
-        if struck.is_empty() {
+    async fn inject(&mut self, target: Target, what: NodeFault, now: u64, ms: u64) -> io::Result<()> {
+        let targets = self.targets(target);
+        if targets.is_empty() {
             self.count("faults that found their node down", 1);
             return Ok(());
         }
-        let names: Vec<String> = struck.iter().map(|id| format!("n{id}")).collect();
+        let names: Vec<String> = targets.iter().map(|id| format!("n{id}")).collect();
         self.log
-            .say(format!("{what}, for {ms} ms, of {whom}: {}", names.join(" ")));
+            .record(format!("{what}, for {ms} ms, of {target}: {}", names.join(" ")));
         self.count(
             match what {
-                What::Kill => "kills",
-                What::Stop => "stops",
-                What::PowerCut => "power cuts",
-                What::FailSync => "syncs that should fail",
-                What::SlowSync(_) => "slow disks",
-                What::FullDisk => "full disks",
-                What::Clock(_) => "clocks that jumped",
+                NodeFault::Kill => "kills",
+                NodeFault::Stop => "stops",
+                NodeFault::PowerCut => "power cuts",
+                NodeFault::FailSync => "syncs that should fail",
+                NodeFault::SlowSync(_) => "slow disks",
+                NodeFault::FullDisk => "full disks",
+                NodeFault::Clock(_) => "clocks that jumped",
             },
-            struck.len(),
+            targets.len(),
         );
-        if what == What::PowerCut {
-            self.cut_power(&struck).await?;
+        if what == NodeFault::PowerCut {
+            self.cut_power(&targets).await?;
         }
-        for id in struck {
+        for id in targets {
             let pid = self.nodes.pid(id);
-            let (ms, ending) = match what {
-                What::Kill => {
+            let (ms, recovery) = match what {
+                NodeFault::Kill => {
                     self.nodes.kill(id);
-                    (ms, Ending::Start(id))
+                    (ms, Recovery::Start(id))
                 }
-                What::Stop => {
+                NodeFault::Stop => {
                     self.nodes.signal(id, Signal::STOP);
-                    (ms, Ending::Continue(id))
+                    (ms, Recovery::Continue(id))
                 }
-                What::PowerCut => (ms, Ending::PowerOn(id)),
-                What::FailSync | What::SlowSync(_) => {
+                NodeFault::PowerCut => (ms, Recovery::PowerOn(id)),
+                NodeFault::FailSync | NodeFault::SlowSync(_) => {
                     let Some(pid) = pid else { continue };
-                    let (tracer, ending) = match what {
-                        What::SlowSync(by) => {
-                            let tracer = Tracer::slow(&self.layout, id, pid, by)?;
-                            (tracer, (ms, Ending::Release(id)))
+                    let (strace, recovery) = match what {
+                        NodeFault::SlowSync(by) => {
+                            let strace = Strace::slow(&self.layout, id, pid, by)?;
+                            (strace, (ms, Recovery::Release(id)))
                         }
                         _ => {
-                            let tracer = Tracer::fail(&self.layout, id, pid)?;
-                            (tracer, (SYNCS_WITHIN_MS, Ending::SyncFailed(id, ms)))
+                            let strace = Strace::fail(&self.layout, id, pid)?;
+                            (strace, (SYNCS_WITHIN_MS, Recovery::SyncFailed(id, ms)))
                         }
                     };
-                    self.tracers.insert(id, tracer);
-                    ending
+                    self.straces.insert(id, strace);
+                    recovery
                 }
-                What::FullDisk => {
+                NodeFault::FullDisk => {
                     disks::fill(&self.layout, id)?;
-                    (ms, Ending::Room(id))
+                    (ms, Recovery::Room(id))
                 }
-                What::Clock(ahead) => {
+                NodeFault::Clock(ahead) => {
                     self.nodes.set_clock(id, ahead)?;
-                    let of_it = |ending: &Ending| matches!(ending, Ending::RightTime(of) if *of == id);
-                    self.agenda.retain(|(_, ending)| !of_it(ending));
-                    (ms, Ending::RightTime(id))
+                    let of_it =
+                        |recovery: &Recovery| matches!(recovery, Recovery::RightTime(of) if *of == id);
+                    self.recoveries.retain(|(_, recovery)| !of_it(recovery));
+                    (ms, Recovery::RightTime(id))
                 }
             };
             // A wrong clock keeps nobody from working: other faults may strike it meanwhile.
-            if !matches!(what, What::Clock(_)) {
-                self.suffering.insert(id, what);
+            if !matches!(what, NodeFault::Clock(_)) {
+                self.active_faults.insert(id, what);
             }
-            self.plan(now + ms, ending);
+            self.plan(now + ms, recovery);
         }
         Ok(())
     }
 
     /// All at once: each is stopped before any forgets, and has forgotten before any is gone.
-    async fn cut_power(&mut self, struck: &[u64]) -> io::Result<()> {
-        for id in struck {
+    async fn cut_power(&mut self, targets: &[u64]) -> io::Result<()> {
+        for id in targets {
             self.nodes.signal(*id, Signal::STOP);
         }
-        for id in struck {
+        for id in targets {
             // A thread inside a system call stops when that returns.
             while !self.nodes.has_stopped(*id) {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         }
-        for id in struck {
+        for id in targets {
             disks::cut(&self.layout, *id)?;
         }
-        for id in struck {
+        for id in targets {
             self.nodes.kill(*id);
         }
         Ok(())
     }
 
-    async fn weather(&mut self, weather: Weather, now: u64, ms: u64) -> io::Result<()> {
-        self.log.say(format!("{weather}, for {ms} ms"));
+    async fn link_fault(&mut self, link_fault: LinkFault, now: u64, ms: u64) -> io::Result<()> {
+        self.log.record(format!("{link_fault}, for {ms} ms"));
         let due = now + ms;
-        match &weather {
-            Weather::Cut(links) => self.cut(links.iter().copied().collect(), due).await?,
-            Weather::IsolateLeader => {
-                let Some(leader) = self.seen.lock().leader() else {
+        match &link_fault {
+            LinkFault::Cut(links) => self.cut(links.iter().copied().collect(), due).await?,
+            LinkFault::IsolateLeader => {
+                let Some(leader) = self.observations.lock().leader() else {
                     return Ok(());
                 };
-                self.log.say(format!("it is n{leader}"));
+                self.log.record(format!("it is n{leader}"));
                 let others: Vec<u64> = self.nodes.ids().into_iter().filter(|id| *id != leader).collect();
                 let links = others
                     .into_iter()
@@ -299,31 +303,31 @@ impl Storm {
             }
             other => {
                 let what = match other {
-                    Weather::Delay(..) => "delayed links",
-                    Weather::Slow(..) => "slow links",
-                    Weather::Refuse(..) => "refusals",
-                    Weather::Reset(..) => "resets",
+                    LinkFault::Delay(..) => "delayed links",
+                    LinkFault::Slow(..) => "slow links",
+                    LinkFault::Refuse(..) => "refusals",
+                    LinkFault::Reset(..) => "resets",
                     _ => "lossy links",
                 };
                 self.count(what, 1);
                 self.set(other, true).await?;
-                self.plan(due, Ending::Clear(weather));
+                self.plan(due, Recovery::Clear(link_fault));
             }
         }
         Ok(())
     }
 
     /// Makes the weather on a link so, or good again.
-    async fn set(&self, weather: &Weather, bad: bool) -> io::Result<()> {
+    async fn set(&self, link_fault: &LinkFault, bad: bool) -> io::Result<()> {
         let if_bad = |much: u64| if bad { much } else { 0 };
-        match (weather, &self.proxy, &self.namespaces) {
-            (Weather::Delay(from, to, by), Some(proxy), _) => proxy.delay(*from, *to, if_bad(*by)),
-            (Weather::Slow(from, to, rate), Some(proxy), _) => proxy.slow(*from, *to, bad.then_some(*rate)),
-            (Weather::Refuse(from, to), Some(proxy), _) => proxy.refuse(*from, *to, bad),
-            (Weather::Reset(a, b, after), Some(proxy), _) if bad => {
+        match (link_fault, &self.proxy, &self.namespaces) {
+            (LinkFault::Delay(from, to, by), Some(proxy), _) => proxy.delay(*from, *to, if_bad(*by)),
+            (LinkFault::Slow(from, to, rate), Some(proxy), _) => proxy.slow(*from, *to, bad.then_some(*rate)),
+            (LinkFault::Refuse(from, to), Some(proxy), _) => proxy.refuse(*from, *to, bad),
+            (LinkFault::Reset(a, b, after), Some(proxy), _) if bad => {
                 proxy.reset(*a, *b, usize::try_from(*after).unwrap_or(0));
             }
-            (Weather::Loss(id, percent), _, Some(namespaces)) => {
+            (LinkFault::Loss(id, percent), _, Some(namespaces)) => {
                 namespaces.lose(*id, if_bad(*percent)).await?
             }
             _ => {}
@@ -340,109 +344,109 @@ impl Storm {
         if let Some(namespaces) = &self.namespaces {
             namespaces.cut(&links).await?;
         }
-        self.plan(due, Ending::Mend(links));
+        self.plan(due, Recovery::Mend(links));
         Ok(())
     }
 
-    async fn end(&mut self, ending: Ending, now: u64) -> io::Result<()> {
-        match ending {
-            Ending::Start(id) => self.start(id)?,
-            Ending::PowerOn(id) => {
+    async fn end(&mut self, recovery: Recovery, now: u64) -> io::Result<()> {
+        match recovery {
+            Recovery::Start(id) => self.start(id)?,
+            Recovery::PowerOn(id) => {
                 disks::restore(&self.layout, id).await?;
                 self.start(id)?;
             }
-            Ending::Continue(id) => {
+            Recovery::Continue(id) => {
                 self.nodes.signal(id, Signal::CONT);
-                self.suffering.remove(&id);
-                self.log.say(format!("n{id} goes on"));
+                self.active_faults.remove(&id);
+                self.log.record(format!("n{id} goes on"));
             }
-            Ending::Room(id) => {
+            Recovery::Room(id) => {
                 disks::free(&self.layout, id)?;
-                self.log.say(format!("the disk of n{id} has room again"));
-                self.plan(now + STOPS_FOR_ROOM_MS, Ending::HadRoom(id));
+                self.log.record(format!("the disk of n{id} has room again"));
+                self.plan(now + STOPS_FOR_ROOM_MS, Recovery::HadRoom(id));
             }
-            Ending::HadRoom(id) => match self.nodes.pid(id) {
-                Some(_) => drop(self.suffering.remove(&id)),
+            Recovery::HadRoom(id) => match self.nodes.pid(id) {
+                Some(_) => drop(self.active_faults.remove(&id)),
                 None => self.start(id)?,
             },
-            Ending::RightTime(id) => {
+            Recovery::RightTime(id) => {
                 self.nodes.set_clock(id, 0)?;
-                self.log.say(format!("the clock of n{id} is right again"));
+                self.log.record(format!("the clock of n{id} is right again"));
             }
-            Ending::Release(id) => {
-                self.tracers.remove(&id);
-                self.suffering.remove(&id);
-                self.log.say(format!("the disk of n{id} is well again"));
+            Recovery::Release(id) => {
+                self.straces.remove(&id);
+                self.active_faults.remove(&id);
+                self.log.record(format!("the disk of n{id} is well again"));
             }
-            Ending::SyncFailed(id, down) => self.sync_failed(id, down, now),
-            Ending::MustHaveStopped(id) => {
+            Recovery::SyncFailed(id, down) => self.sync_failed(id, down, now),
+            Recovery::MustHaveStopped(id) => {
                 // By now it may have stopped and be another process.
-                if self.suffering.get(&id) == Some(&What::FailSync) && self.nodes.pid(id).is_some() {
+                if self.active_faults.get(&id) == Some(&NodeFault::FailSync) && self.nodes.pid(id).is_some() {
                     self.violate(
                         now,
                         "fail-stop",
                         format!("n{id} goes on {STOPS_WITHIN_MS} ms after a failed sync"),
                     );
-                    self.suffering.remove(&id);
+                    self.active_faults.remove(&id);
                 }
             }
-            Ending::Mend(links) => {
+            Recovery::Mend(links) => {
                 if let Some(proxy) = &self.proxy {
                     links.iter().for_each(|(from, to)| proxy.mend(*from, *to));
                 }
                 if let Some(namespaces) = &self.namespaces {
                     namespaces.mend(&links).await?;
                 }
-                self.log.say("a cut heals");
+                self.log.record("a cut heals");
             }
-            Ending::Clear(weather) => self.set(&weather, false).await?,
+            Recovery::Clear(link_fault) => self.set(&link_fault, false).await?,
         }
         Ok(())
     }
 
     fn start(&mut self, id: u64) -> io::Result<()> {
         self.nodes.start(id)?;
-        self.suffering.remove(&id);
-        self.log.say(format!("n{id} is started"));
+        self.active_faults.remove(&id);
+        self.log.record(format!("n{id} is started"));
         Ok(())
     }
 
     /// The time in which a sync should have failed is over.
     fn sync_failed(&mut self, id: u64, down: u64, now: u64) {
-        let failed = self.tracers.remove(&id).is_some_and(Tracer::finish);
+        let failed = self.straces.remove(&id).is_some_and(Strace::finish);
         let runs = self.nodes.pid(id).is_some();
         match (failed, runs) {
-            (true, true) => self.plan(now + STOPS_WITHIN_MS, Ending::MustHaveStopped(id)),
-            (true, false) => self.plan(now + down, Ending::Start(id)),
+            (true, true) => self.plan(now + STOPS_WITHIN_MS, Recovery::MustHaveStopped(id)),
+            (true, false) => self.plan(now + down, Recovery::Start(id)),
             (false, true) => {
                 self.count("faults that found nothing to fail", 1);
-                self.log.say(format!("n{id} did not sync"));
-                self.suffering.remove(&id);
+                self.log.record(format!("n{id} did not sync"));
+                self.active_faults.remove(&id);
             }
             (false, false) => {
                 self.violate(now, "stays up", format!("n{id} ended, and no sync had failed"));
-                self.plan(now + AGAIN_MS, Ending::Start(id));
+                self.plan(now + AGAIN_MS, Recovery::Start(id));
             }
         }
         self.count("failed syncs", usize::from(failed));
     }
 
     /// Nodes that ended on their own: as they should, or for no reason.
-    fn notice_ends(&mut self, now: u64) {
+    fn handle_exits(&mut self, now: u64) {
         for id in self.nodes.ids() {
             let Some(how) = self.nodes.ended(id) else { continue };
-            let words = self.nodes.last_words(id);
-            if self.suffering.get(&id) == Some(&What::FailSync) {
-                self.log.say(format!("n{id} stops, as it must: {words}"));
+            let words = self.nodes.last_log_line(id);
+            if self.active_faults.get(&id) == Some(&NodeFault::FailSync) {
+                self.log.record(format!("n{id} stops, as it must: {words}"));
                 // What is planned already starts it, unless it took longer than that.
-                if !self.tracers.contains_key(&id) {
-                    self.plan(now + AGAIN_MS, Ending::Start(id));
+                if !self.straces.contains_key(&id) {
+                    self.plan(now + AGAIN_MS, Recovery::Start(id));
                 }
                 continue;
             }
-            if self.suffering.get(&id) == Some(&What::FullDisk) && words.contains(NO_ROOM) {
+            if self.active_faults.get(&id) == Some(&NodeFault::FullDisk) && words.contains(NO_ROOM) {
                 self.count("nodes that stopped for want of room", 1);
-                self.log.say(format!("n{id} stops for want of room: {words}"));
+                self.log.record(format!("n{id} stops for want of room: {words}"));
                 continue;
             }
             self.violate(
@@ -450,34 +454,36 @@ impl Storm {
                 "stays up",
                 format!("n{id} ended for no reason ({how}): {words}"),
             );
-            self.suffering.insert(id, What::Kill);
+            self.active_faults.insert(id, NodeFault::Kill);
             if self.violations.len() < ENOUGH {
-                self.plan(now + AGAIN_MS, Ending::Start(id));
+                self.plan(now + AGAIN_MS, Recovery::Start(id));
             }
         }
     }
 
     fn violate(&mut self, at_ms: u64, checker: &'static str, what: String) {
-        self.log.say(format!("VIOLATION {checker}: {what}"));
+        self.log.record(format!("VIOLATION {checker}: {what}"));
         self.violations.push(Violation { at_ms, checker, what });
     }
 
     /// Everything ends now.
     async fn heal(&mut self, now: u64) -> io::Result<()> {
         self.healed = true;
-        self.log.say("everything heals");
+        self.log.record("everything heals");
         // The grace of a node whose sync failed is not shortened.
-        let rest: Vec<Ending> = self
-            .agenda
-            .extract_if(.., |(_, ending)| !matches!(ending, Ending::MustHaveStopped(_)))
-            .map(|(_, ending)| ending)
+        let rest: Vec<Recovery> = self
+            .recoveries
+            .extract_if(.., |(_, recovery)| {
+                !matches!(recovery, Recovery::MustHaveStopped(_))
+            })
+            .map(|(_, recovery)| recovery)
             .collect();
-        for ending in rest {
-            let ending = match ending {
-                Ending::SyncFailed(id, _) => Ending::SyncFailed(id, 0),
+        for recovery in rest {
+            let recovery = match recovery {
+                Recovery::SyncFailed(id, _) => Recovery::SyncFailed(id, 0),
                 other => other,
             };
-            self.end(ending, now).await?;
+            self.end(recovery, now).await?;
         }
         let down: BTreeSet<u64> = self
             .nodes
@@ -497,7 +503,7 @@ impl Storm {
         let violation = |checker, what| Violation { at_ms, checker, what };
         let panics = self.nodes.panics().into_iter();
         let mut found: Vec<Violation> = panics.map(|what| violation("panic", what)).collect();
-        self.tracers.clear();
+        self.straces.clear();
         for id in self.nodes.ids() {
             self.nodes.signal(id, Signal::CONT);
             self.nodes.signal(id, Signal::TERM);
@@ -509,7 +515,7 @@ impl Storm {
                     if !how.success() {
                         let what = format!(
                             "n{id} was asked to stop and ended badly ({how}): {}",
-                            self.nodes.last_words(id)
+                            self.nodes.last_log_line(id)
                         );
                         found.push(violation("stops in good order", what));
                     }

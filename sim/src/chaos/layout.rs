@@ -3,23 +3,21 @@
 use std::fmt::Write as _;
 use std::fs;
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, TcpListener};
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
 use checkers::history::History;
 use ed25519_dalek::SigningKey;
+use local_cluster::{NodeAddresses, Proxy, cluster_file};
 use server::base::config::{Archiving, Cluster, Limits, Log, Sealing, Timing};
 use server::keys::identity::{Identity, node_dir};
 
-use super::cleanup::Undo;
+use super::cleanup::Cleanup;
 use super::command;
 use super::netns::Namespaces;
-use super::proxy::Proxy;
 use crate::support::cargo;
 use crate::support::rng::Rng;
 
-/// Ports of nodes that share this machine's address: below those from which the system takes its own.
-const PORTS: std::ops::Range<u16> = 10_000..30_000;
 /// Ports of nodes with an address of their own.
 const OWN_PORTS: (u16, u16) = (3_000, 4_000);
 
@@ -30,18 +28,6 @@ pub(super) struct Layout {
     pub(super) data: PathBuf,
     /// The product.
     pub(super) gridseal: PathBuf,
-}
-
-/// Where a node is.
-#[derive(Clone, Debug)]
-pub(super) struct Place {
-    pub(super) id: u64,
-    /// `host:port` for clients.
-    pub(super) api: String,
-    /// `host:port` at which its peers reach it, perhaps through a proxy.
-    pub(super) peer: String,
-    /// `host:port` at which it listens for them.
-    pub(super) bind_peer: String,
 }
 
 /// The `gridseal` beside this executable. `cargo run -p sim` has built the simulator alone: then it is built first, in the same
@@ -61,7 +47,11 @@ fn beside() -> io::Result<PathBuf> {
 
 impl Layout {
     /// Finds the binary and makes the directory.
-    pub(super) fn make(data: Option<&Path>, gridseal: Option<&Path>, undo: &mut Undo) -> io::Result<Self> {
+    pub(super) fn make(
+        data: Option<&Path>,
+        gridseal: Option<&Path>,
+        cleanup: &mut Cleanup,
+    ) -> io::Result<Self> {
         let gridseal = match gridseal {
             Some(path) => path.to_owned(),
             None => beside()?,
@@ -84,7 +74,7 @@ impl Layout {
             None => {
                 let data = std::env::temp_dir().join(format!("gridseal-chaos-{}", std::process::id()));
                 fs::create_dir_all(&data)?;
-                undo.remove(data.clone());
+                cleanup.remove(data.clone());
                 data
             }
         };
@@ -95,8 +85,8 @@ impl Layout {
     }
 
     /// The data directory stays after all.
-    pub(super) fn keep(&self, undo: &mut Undo) -> PathBuf {
-        undo.keep();
+    pub(super) fn keep(&self, cleanup: &mut Cleanup) -> PathBuf {
+        cleanup.keep();
         self.data.clone()
     }
 
@@ -116,50 +106,45 @@ impl Layout {
     }
 
     /// Chooses addresses, and starts proxies.
-    pub(super) async fn places(
+    pub(super) async fn addresses(
         &self,
         ids: &[u64],
         seed: u64,
         proxy: Option<&Proxy>,
         namespaces: Option<&Namespaces>,
-    ) -> io::Result<Vec<Place>> {
+    ) -> io::Result<Vec<NodeAddresses>> {
         let rng = &mut Rng::fork(seed, "places");
-        let mut free = Ports::default();
-        let mut places = Vec::new();
+        let mut addresses = Vec::new();
         for &id in ids {
-            let (host, outside, api, bind) = match namespaces {
-                Some(namespaces) => (namespaces.ip(id), namespaces.outside(), OWN_PORTS.0, OWN_PORTS.1),
-                None => {
-                    let here = IpAddr::V4(Ipv4Addr::LOCALHOST);
-                    (here, here, free.next()?, free.next()?)
+            let (mut node, outside) = match namespaces {
+                Some(namespaces) => {
+                    let at = |port| format!("{}:{port}", namespaces.ip(id));
+                    (
+                        NodeAddresses::new(id, at(OWN_PORTS.0), at(OWN_PORTS.1)),
+                        namespaces.outside(),
+                    )
                 }
+                None => (NodeAddresses::free(id)?, Ipv4Addr::LOCALHOST.into()),
             };
-            let bind_peer = format!("{host}:{bind}");
-            let peer = match proxy {
-                // With both, half of the nodes are reached through the proxy and half directly.
-                Some(proxy) if namespaces.is_none() || rng.below(2) == 0 => {
-                    proxy.serve(id, outside, bind_peer.clone()).await?
-                }
-                _ => bind_peer.clone(),
-            };
-            places.push(Place {
-                id,
-                api: format!("{host}:{api}"),
-                peer,
-                bind_peer,
-            });
+            // With both, half of the nodes are reached through the proxy and half directly.
+            if let Some(proxy) = proxy
+                && (namespaces.is_none() || rng.below(2) == 0)
+            {
+                node.peer = proxy.serve(id, outside, node.bind_peer.clone()).await?;
+            }
+            addresses.push(node);
         }
-        Ok(places)
+        Ok(addresses)
     }
 
     /// Writes the cluster file: as the given one says, or as the seed draws, but with these addresses.
     pub(super) fn write_cluster(
         &self,
         given: Option<&Cluster>,
-        places: &[Place],
+        addresses: &[NodeAddresses],
         seed: u64,
     ) -> io::Result<()> {
-        let text = cluster_text(given, places, seed);
+        let text = cluster_text(given, addresses, seed);
         Cluster::parse("the cluster file of this run", &text).map_err(io::Error::other)?;
         fs::write(self.cluster_file(), text)
     }
@@ -206,7 +191,7 @@ impl Layout {
     }
 }
 
-fn cluster_text(given: Option<&Cluster>, places: &[Place], seed: u64) -> String {
+fn cluster_text(given: Option<&Cluster>, addresses: &[NodeAddresses], seed: u64) -> String {
     let rng = &mut Rng::fork(seed, "config");
     let drawn = Log {
         snapshot_after_entries: *rng.pick(&[100, 500, 10_000]),
@@ -235,21 +220,8 @@ fn cluster_text(given: Option<&Cluster>, places: &[Place], seed: u64) -> String 
             },
         ),
     };
-    let mut text = String::new();
-    // The clients don't sign: gateways do it for them. Writing to a string can't fail.
-    let _ = writeln!(text, "epoch_ms = {epoch_ms}\ndevelopment = true");
-    for Place {
-        id,
-        api,
-        peer,
-        bind_peer,
-    } in places
-    {
-        let _ = writeln!(
-            text,
-            "\n[[node]]\nid = {id}\napi = \"{api}\"\npeer = \"{peer}\"\nbind_peer = \"{bind_peer}\""
-        );
-    }
+    // Development mode: the clients don't sign, the gateways do. Writing to a string can't fail.
+    let mut text = cluster_file(epoch_ms, true, addresses);
     let _ = writeln!(
         text,
         "\n[timing]\nheartbeat_ms = {}\nelection_min_ms = {}\nelection_max_ms = {}\nrequest_ms = {}",
@@ -284,46 +256,22 @@ fn cluster_text(given: Option<&Cluster>, places: &[Place], seed: u64) -> String 
     text
 }
 
-/// Ports that nobody uses.
-#[derive(Debug, Default)]
-struct Ports {
-    taken: u16,
-}
-
-impl Ports {
-    fn next(&mut self) -> io::Result<u16> {
-        // Runs at the same time begin elsewhere.
-        let many = u32::from(PORTS.end - PORTS.start);
-        let first = std::process::id().wrapping_mul(197) % many;
-        while u32::from(self.taken) < many {
-            let turn = u32::from(self.taken);
-            self.taken += 1;
-            let port = PORTS.start + u16::try_from((first + turn) % many).unwrap_or(0);
-            if TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok() {
-                return Ok(port);
-            }
-        }
-        Err(io::Error::other(format!(
-            "no free port between {} and {}",
-            PORTS.start, PORTS.end
-        )))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn the_file_that_is_made_is_accepted_and_keeps_what_was_given() {
-        let place = |id: u64| Place {
+        let node = |id: u64| NodeAddresses {
             id,
             api: format!("127.0.0.1:{}", 3_000 + id),
             peer: format!("127.0.0.1:{}", 4_000 + id),
             bind_peer: format!("127.0.0.1:{}", 5_000 + id),
+            genesis: true,
         };
-        let places = [place(1), place(2), place(3)];
-        let read = |given| Cluster::parse("made", &cluster_text(given, &places, 7)).expect("it is accepted");
+        let addresses = [node(1), node(2), node(3)];
+        let read =
+            |given| Cluster::parse("made", &cluster_text(given, &addresses, 7)).expect("it is accepted");
         let drawn = read(None);
         assert_eq!(drawn.nodes.len(), 3);
         assert_eq!(
@@ -337,12 +285,5 @@ mod tests {
             (shipped.timing, shipped.log, shipped.limits, shipped.seal)
         );
         assert!(kept.development, "the clients don't sign");
-    }
-
-    #[test]
-    fn ports_differ() {
-        let mut ports = Ports::default();
-        let (a, b) = (ports.next().expect("a port"), ports.next().expect("another"));
-        assert!(a != b && PORTS.contains(&a) && PORTS.contains(&b));
     }
 }

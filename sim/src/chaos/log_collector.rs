@@ -12,7 +12,7 @@ use checkers::wal::{Directory, Platter};
 use super::layout::Layout;
 
 /// Between two looks at the disks.
-const LOOK: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// So much of a node's log is kept: its disk must not fill up with what it has given up.
 const KEPT_BYTES: u64 = 400 << 20;
 /// Where, on the node's own disk: names of one file are of one file system.
@@ -21,13 +21,13 @@ const LOG: &str = "log";
 
 /// Keeps what nodes write.
 #[derive(Debug)]
-pub(super) struct Archive {
+pub(super) struct LogCollector {
     disks: Vec<(u64, PathBuf)>,
 }
 
-impl Archive {
+impl LogCollector {
     pub(super) fn new(layout: &Layout, ids: &[u64]) -> Self {
-        Archive {
+        LogCollector {
             disks: ids.iter().map(|id| (*id, layout.disk(*id))).collect(),
         }
     }
@@ -38,20 +38,23 @@ impl Archive {
             for (_, disk) in &self.disks {
                 keep(disk);
             }
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
     /// All that was on the disks, once no process runs any more.
-    pub(super) fn shelves(&self) -> Vec<(u64, Shelf)> {
-        let shelf = |disk: &PathBuf| {
+    pub(super) fn collect(&self) -> Vec<(u64, CollectedDisk)> {
+        let collected = |disk: &PathBuf| {
             keep(disk);
-            Shelf {
+            CollectedDisk {
                 disk: Directory(disk.clone()),
                 kept: Directory(disk.join(KEPT)),
             }
         };
-        self.disks.iter().map(|(id, disk)| (*id, shelf(disk))).collect()
+        self.disks
+            .iter()
+            .map(|(id, disk)| (*id, collected(disk)))
+            .collect()
     }
 }
 
@@ -89,12 +92,12 @@ fn bytes(directory: &Path) -> u64 {
 
 /// A node's disk, with what it has given up.
 #[derive(Debug)]
-pub(super) struct Shelf {
+pub(super) struct CollectedDisk {
     disk: Directory,
     kept: Directory,
 }
 
-impl Platter for Shelf {
+impl Platter for CollectedDisk {
     fn list(&self, dir: &str) -> Vec<String> {
         let names: BTreeSet<String> = [&self.disk, &self.kept]
             .iter()
@@ -128,14 +131,14 @@ mod tests {
         fs::remove_file(log.join("1.wal")).expect("removed");
         fs::remove_file(log.join("2.wal")).expect("removed");
         fs::write(log.join("2.wal"), "two").expect("written");
-        let archive = Archive {
+        let archive = LogCollector {
             disks: vec![(1, root.path().to_owned())],
         };
-        let (_, shelf) = archive.shelves().pop().expect("a shelf");
+        let (_, collected) = archive.collect().pop().expect("a shelf");
         fs::remove_file(log.join("2.wal")).expect("removed");
-        assert_eq!(shelf.list(LOG), ["1.wal", "2.wal", "3.spare"]);
-        assert_eq!(shelf.read("log/1.wal", 0, 9), b"one more");
-        assert_eq!(shelf.read("log/2.wal", 0, 9), b"two");
-        assert_eq!(shelf.read("log/4.wal", 0, 9), b"");
+        assert_eq!(collected.list(LOG), ["1.wal", "2.wal", "3.spare"]);
+        assert_eq!(collected.read("log/1.wal", 0, 9), b"one more");
+        assert_eq!(collected.read("log/2.wal", 0, 9), b"two");
+        assert_eq!(collected.read("log/4.wal", 0, 9), b"");
     }
 }

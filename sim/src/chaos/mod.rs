@@ -9,7 +9,7 @@
 //!
 //! # What always holds
 //!
-//! - Nothing is left behind: [`cleanup::Undo`] takes back, in reverse order, whatever was made outside the data directory
+//! - Nothing is left behind: [`cleanup::Cleanup`] takes back, in reverse order, whatever was made outside the data directory
 //!   (processes, namespaces, mounts), when the run ends, when it fails, on Ctrl-C, and when it panics.
 //! - A fault that can't be made on this machine is said, with the reason; it is never silently skipped.
 //! - All is healed and started again before the clients' final questions.
@@ -33,7 +33,6 @@ mod monitor;
 mod netns;
 mod nodes;
 mod plan;
-mod proxy;
 mod report;
 
 use std::io;
@@ -45,6 +44,7 @@ use checkers::Violation;
 use checkers::history::History;
 use checkers::wal::Platter;
 use clap::Args;
+use local_cluster::Proxy;
 use parking_lot::Mutex;
 use server::base::config::{Cluster, Timing};
 use server::keys::identity;
@@ -56,16 +56,15 @@ use crate::harness::product::Product;
 use crate::workload;
 use crate::workload::roster::Roster;
 
-use self::cleanup::Undo;
+use self::cleanup::Cleanup;
 use self::clocks::Clocks;
-use self::injector::Storm;
+use self::injector::Injector;
 use self::layout::Layout;
-use self::log_collector::Archive;
+use self::log_collector::LogCollector;
 use self::netns::Namespaces;
 use self::nodes::Nodes;
-use self::plan::{Class, Plan};
-use self::proxy::Proxy;
-use self::report::{Log, Verdict};
+use self::plan::{FaultClass, FaultPlan};
+use self::report::{EventLog, Report};
 
 /// How long the nodes may take to be ready at first. Generous: the machine may be busy.
 const READY: Duration = Duration::from_secs(60);
@@ -126,25 +125,25 @@ pub fn main(options: &Options) -> io::Result<bool> {
         .worker_threads(2)
         .enable_all()
         .build()?;
-    let verdict = runtime.block_on(async {
+    let report = runtime.block_on(async {
         let mut stop = Stop::new()?;
         tokio::select! {
-            verdict = run(options) => verdict,
+            report = run(options) => report,
             () = stop.asked() => Err(io::Error::new(io::ErrorKind::Interrupted, "stopped; nothing was judged")),
         }
     });
     // A file system call under way must not keep a finished run.
     runtime.shutdown_background();
-    let verdict = verdict?;
+    let report = report?;
     if options.json {
-        say!("{}", verdict.json());
+        say!("{}", report.json());
     } else {
-        say!("{}", verdict.tell());
+        say!("{}", report.text());
     }
-    Ok(verdict.violations.is_empty())
+    Ok(report.violations.is_empty())
 }
 
-async fn run(options: &Options) -> io::Result<Verdict> {
+async fn run(options: &Options) -> io::Result<Report> {
     let wrong = |what: String| io::Error::new(io::ErrorKind::InvalidInput, what);
     if !(0.0..=60.0 * 24.0 * 7.0).contains(&options.minutes) {
         return Err(wrong(format!(
@@ -162,12 +161,12 @@ async fn run(options: &Options) -> io::Result<Verdict> {
         Some(file) => Some(Cluster::read(file).map_err(|e| wrong(e.to_string()))?),
         None => None,
     };
-    let (wanted, everything) = Class::parse(&options.faults).map_err(wrong)?;
+    let (wanted, everything) = FaultClass::parse(&options.faults).map_err(wrong)?;
     // Dropped in reverse order: what needs the directory goes before it.
-    let mut undo = Undo::default();
-    let layout = Layout::make(options.data.as_deref(), options.gridseal.as_deref(), &mut undo)?;
+    let mut cleanup = Cleanup::default();
+    let layout = Layout::make(options.data.as_deref(), options.gridseal.as_deref(), &mut cleanup)?;
     let time = Time::real();
-    let log = Log::new(time.clone(), !options.json);
+    let log = EventLog::new(time.clone(), !options.json);
     let ids: Vec<u64> = match &given {
         Some(cluster) => cluster.nodes.iter().map(|node| node.id).collect(),
         None => (1..=options.nodes).collect(),
@@ -186,18 +185,18 @@ async fn run(options: &Options) -> io::Result<Verdict> {
     let mut clocks = None;
     for class in wanted {
         let possible = match class {
-            Class::Kill | Class::Stop | Class::Proxy => Ok(()),
-            Class::Netns => Namespaces::make(&ids, &mut undo)
+            FaultClass::Kill | FaultClass::Stop | FaultClass::Proxy => Ok(()),
+            FaultClass::Netns => Namespaces::make(&ids, &mut cleanup)
                 .await
                 .map(|made| namespaces = Some(made)),
-            Class::Powercut | Class::Fulldisk => disks::possible(&layout, &mut undo).await,
-            Class::Fsync => fsync_faults::possible().await,
-            Class::Clock => Clocks::make(&layout).await.map(|made| clocks = Some(made)),
+            FaultClass::Powercut | FaultClass::Fulldisk => disks::possible(&layout, &mut cleanup).await,
+            FaultClass::Fsync => fsync_faults::possible().await,
+            FaultClass::Clock => Clocks::make(&layout).await.map(|made| clocks = Some(made)),
         };
         match possible {
             Ok(()) => faults.push(class),
             Err(why) => {
-                log.say(format!("no {class} here: {why}"));
+                log.record(format!("no {class} here: {why}"));
                 missing.push((class, why.to_string()));
             }
         }
@@ -208,40 +207,40 @@ async fn run(options: &Options) -> io::Result<Verdict> {
         ));
     }
 
-    let proxy = if faults.contains(&Class::Proxy) {
+    let proxy = if faults.contains(&FaultClass::Proxy) {
         Some(Proxy::default())
     } else {
         None
     };
-    let places = layout
-        .places(&ids, options.seed, proxy.as_ref(), namespaces.as_ref())
+    let addresses = layout
+        .addresses(&ids, options.seed, proxy.as_ref(), namespaces.as_ref())
         .await?;
-    layout.write_cluster(given.as_ref(), &places, options.seed)?;
+    layout.write_cluster(given.as_ref(), &addresses, options.seed)?;
     layout.init_keys().await?;
     let genesis = identity::load_genesis(&layout.data).map_err(io::Error::other)?;
-    if faults.contains(&Class::Powercut) || faults.contains(&Class::Fulldisk) {
+    if faults.contains(&FaultClass::Powercut) || faults.contains(&FaultClass::Fulldisk) {
         for id in &ids {
-            disks::mount_new(&layout, *id, &mut undo).await?;
+            disks::mount_new(&layout, *id, &mut cleanup).await?;
         }
     }
 
-    let network: Arc<dyn raft::Network> = Arc::new(client_network::Doors::new(&places));
+    let network: Arc<dyn raft::Network> = Arc::new(client_network::ClientNetwork::new(&addresses));
     let mut nodes = Nodes::new(layout.clone(), namespaces.clone(), clocks, &ids);
     for id in &ids {
         nodes.start(*id)?;
     }
-    log.say(format!(
+    log.record(format!(
         "{} nodes started, data in {}",
         ids.len(),
         layout.data.display()
     ));
-    let watch = monitor::Watch::new(Arc::clone(&network), time.clone(), ids.len() as u64);
-    let archive = Archive::new(&layout, &ids);
-    watch.ready(&mut nodes, READY).await?;
+    let monitor = monitor::Monitor::new(Arc::clone(&network), time.clone(), ids.len() as u64);
+    let collector = LogCollector::new(&layout, &ids);
+    monitor.ready(&mut nodes, READY).await?;
 
     // The plan and the clients count from the start of the run; setting up took some of it.
     let began_ms = time.now_ms();
-    let plan = Plan::draw(
+    let plan = FaultPlan::draw(
         options.seed,
         ids.len() as u64,
         began_ms,
@@ -269,30 +268,32 @@ async fn run(options: &Options) -> io::Result<Verdict> {
         time.clone(),
         Arc::clone(&history),
     );
-    let mut storm = Storm::new(
+    let mut injector = Injector::new(
         plan,
         nodes,
         proxy,
         namespaces,
         layout.clone(),
-        watch.seen(),
+        monitor.observations(),
         log.clone(),
     );
-    let patience = {
+    let timeout = {
         let history = Arc::clone(&history);
-        let (time, quiet_from_ms) = (time.clone(), storm.quiet_from_ms());
-        move || patience(&history.lock().phase, time.now_ms().saturating_sub(quiet_from_ms))
+        let (time, quiet_from_ms) = (time.clone(), injector.quiet_from_ms());
+        move || timeout(&history.lock().phase, time.now_ms().saturating_sub(quiet_from_ms))
     };
     let ended = tokio::select! {
         ended = clients => ended,
-        late = storm.rage(patience) => Err(late?),
-        () = watch.look() => watch_ended(),
-        () = archive.keep() => watch_ended(),
+        late = injector.run(timeout) => Err(late?),
+        () = monitor.poll() => monitor_ended(),
+        () = collector.keep() => monitor_ended(),
     };
 
-    let mut verdict = Verdict::new(options.seed, time.now_ms(), &faults, missing);
-    verdict.violations.append(&mut watch.seen().lock().violations);
-    verdict.violations.append(&mut storm.violations);
+    let mut report = Report::new(options.seed, time.now_ms(), &faults, missing);
+    report
+        .violations
+        .append(&mut monitor.observations().lock().violations);
+    report.violations.append(&mut injector.violations);
     {
         let history = history.lock();
         if let Err(why) = ended {
@@ -300,36 +301,38 @@ async fn run(options: &Options) -> io::Result<Verdict> {
                 "after the faults, while \"{}\" was to be shown: {why}",
                 history.phase
             );
-            verdict.violations.push(Violation {
+            report.violations.push(Violation {
                 at_ms: time.now_ms(),
                 checker: "liveness",
                 what,
             });
         }
-        verdict.count_history(&history);
+        report.count_history(&history);
     }
-    verdict.counts.extend(storm.counts());
-    verdict.violations.extend(storm.stop().await);
-    autopsy(&mut verdict, &archive, &history.lock(), time.now_ms());
-    verdict.story = log.lines();
-    if !verdict.violations.is_empty() {
-        verdict.kept = Some(layout.keep(&mut undo));
+    report.counts.extend(injector.counts());
+    report.violations.extend(injector.stop().await);
+    check_disks(&mut report, &collector, &history.lock(), time.now_ms());
+    report.story = log.lines();
+    if !report.violations.is_empty() {
+        report.kept = Some(layout.keep(&mut cleanup));
         layout.write_history(&history.lock())?;
     }
-    Ok(verdict)
+    Ok(report)
 }
 
 /// Judges the logs and snapshots that the processes leave behind, and what clients saw by them.
-fn autopsy(verdict: &mut Verdict, archive: &Archive, history: &History, at_ms: u64) {
-    let shelves = archive.shelves();
-    let disks = shelves.iter().map(|(id, shelf)| (*id, shelf as &dyn Platter));
+fn check_disks(report: &mut Report, collector: &LogCollector, history: &History, at_ms: u64) {
+    let collect = collector.collect();
+    let disks = collect
+        .iter()
+        .map(|(id, collected)| (*id, collected as &dyn Platter));
     let found = checkers::watch::Watch::post_mortem::<Product>(at_ms, disks, history);
-    verdict.violations.extend(found.violations);
-    verdict.counts.extend(found.reached);
+    report.violations.extend(found.violations);
+    report.counts.extend(found.reached);
     match found.replayed {
-        Some(entries) => drop(verdict.counts.insert("entries replayed", entries)),
+        Some(entries) => drop(report.counts.insert("entries replayed", entries)),
         // It was meant to be kept: what can't be judged is not well.
-        None => verdict.violations.push(Violation {
+        None => report.violations.push(Violation {
             at_ms,
             checker: "replay",
             what: "the log is not known from its beginning, so that nothing could be replayed".to_owned(),
@@ -338,7 +341,7 @@ fn autopsy(verdict: &mut Verdict, archive: &Archive, history: &History, at_ms: u
 }
 
 /// Whether a healed cluster has been silent for too long in this phase of the clients' work.
-fn patience(phase: &str, healed_ms: u64) -> Option<String> {
+fn timeout(phase: &str, healed_ms: u64) -> Option<String> {
     let bound = match phase {
         "every node shows the same" | "done" => SHOWN,
         _ => HEALED,
@@ -348,7 +351,7 @@ fn patience(phase: &str, healed_ms: u64) -> Option<String> {
 }
 
 /// The watch looks for ever.
-fn watch_ended() -> Result<(), String> {
+fn monitor_ended() -> Result<(), String> {
     Err("the watch on the nodes ended".to_owned())
 }
 

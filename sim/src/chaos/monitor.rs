@@ -17,15 +17,15 @@ use crate::env::clock::Time;
 use crate::workload::http::Http;
 
 /// Between two looks at a node.
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A node that says nothing for so long is asked again.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 /// States that are remembered; nodes are never further apart, snapshots aside.
 const REMEMBERED: usize = 100_000;
 
 /// What was seen.
 #[derive(Debug, Default)]
-pub(super) struct Seen {
+pub(super) struct Observations {
     /// The ledger's running digest at each log index at which a node was seen, and by whom.
     states: BTreeMap<u64, (u64, String)>,
     /// The newest term, and who leads in it.
@@ -33,28 +33,28 @@ pub(super) struct Seen {
     /// Each node's newest term.
     terms: BTreeMap<u64, u64>,
     /// Terms in which somebody was seen to lead.
-    pub(super) reigns: u64,
+    pub(super) leaders: u64,
     /// Answers.
-    pub(super) looks: u64,
+    pub(super) polls: u64,
     /// What broke a promise.
     pub(super) violations: Vec<Violation>,
 }
 
-impl Seen {
+impl Observations {
     /// Who leads, as far as anyone says.
     pub(super) fn leader(&self) -> Option<u64> {
         self.leader.and_then(|(_, leader)| leader)
     }
 
     /// Takes in what a node answers to `cluster.status`.
-    fn look(&mut self, at_ms: u64, node: u64, status: &Value) {
+    fn poll(&mut self, at_ms: u64, node: u64, status: &Value) {
         let mut violate = |checker, what| {
             // The first few say it all.
             if self.violations.len() < 20 {
                 self.violations.push(Violation { at_ms, checker, what });
             }
         };
-        self.looks += 1;
+        self.polls += 1;
         if let (Some(applied), Some(state)) = (status["applied"].as_u64(), status["state"].as_str()) {
             let (first, known) = self
                 .states
@@ -90,7 +90,7 @@ impl Seen {
                 }
             }
             _ => {
-                self.reigns += u64::from(leader.is_some());
+                self.leaders += u64::from(leader.is_some());
                 self.leader = Some((term, leader));
             }
         }
@@ -98,43 +98,43 @@ impl Seen {
 }
 
 /// Looks at all nodes.
-pub(super) struct Watch {
+pub(super) struct Monitor {
     network: Arc<dyn raft::Network>,
     time: Time,
     nodes: u64,
-    seen: Arc<Mutex<Seen>>,
+    observations: Arc<Mutex<Observations>>,
 }
 
-impl Watch {
+impl Monitor {
     pub(super) fn new(network: Arc<dyn raft::Network>, time: Time, nodes: u64) -> Self {
-        Watch {
+        Monitor {
             network,
             time,
             nodes,
-            seen: Arc::default(),
+            observations: Arc::default(),
         }
     }
 
-    pub(super) fn seen(&self) -> Arc<Mutex<Seen>> {
-        Arc::clone(&self.seen)
+    pub(super) fn observations(&self) -> Arc<Mutex<Observations>> {
+        Arc::clone(&self.observations)
     }
 
     /// Waits until every node knows a leader.
     ///
     /// # Errors
     /// One ends, or it takes longer than `patience`.
-    pub(super) async fn ready(&self, nodes: &mut Nodes, patience: Duration) -> io::Result<()> {
+    pub(super) async fn ready(&self, nodes: &mut Nodes, timeout: Duration) -> io::Result<()> {
         let mut http = Http::new(Arc::clone(&self.network));
-        let give_up = tokio::time::Instant::now() + patience;
+        let give_up = tokio::time::Instant::now() + timeout;
         for id in nodes.ids() {
             loop {
                 if let Some(how) = nodes.ended(id) {
                     return Err(io::Error::other(format!(
                         "n{id} ended ({how}): {}",
-                        nodes.last_words(id)
+                        nodes.last_log_line(id)
                     )));
                 }
-                let status = http.call(id, "cluster.status", None, &json!({}), PATIENCE).await;
+                let status = http.call(id, "cluster.status", None, &json!({}), TIMEOUT).await;
                 if status
                     .as_ref()
                     .is_ok_and(|answer| answer.status == 200 && answer.body["leader"].is_u64())
@@ -142,31 +142,31 @@ impl Watch {
                     break;
                 }
                 if tokio::time::Instant::now() > give_up {
-                    let what = format!("n{id} is not ready after {} s: {status:?}", patience.as_secs());
+                    let what = format!("n{id} is not ready after {} s: {status:?}", timeout.as_secs());
                     return Err(io::Error::other(what));
                 }
-                tokio::time::sleep(LOOK).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         }
         Ok(())
     }
 
     /// Looks, for ever.
-    pub(super) async fn look(&self) {
-        futures::future::join_all((1..=self.nodes).map(|node| self.look_at(node))).await;
+    pub(super) async fn poll(&self) {
+        futures::future::join_all((1..=self.nodes).map(|node| self.poll_node(node))).await;
     }
 
-    async fn look_at(&self, node: u64) {
+    async fn poll_node(&self, node: u64) {
         let mut http = Http::new(Arc::clone(&self.network));
         loop {
-            if let Ok(answer) = http
-                .call(node, "cluster.status", None, &json!({}), PATIENCE)
-                .await
+            if let Ok(answer) = http.call(node, "cluster.status", None, &json!({}), TIMEOUT).await
                 && answer.status == 200
             {
-                self.seen.lock().look(self.time.now_ms(), node, &answer.body);
+                self.observations
+                    .lock()
+                    .poll(self.time.now_ms(), node, &answer.body);
             }
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }
@@ -179,12 +179,13 @@ mod tests {
         json!({"term": term, "leader": leader, "applied": applied, "state": state, "alarms": []})
     }
 
-    fn broken(looks: &[(u64, Value)]) -> Vec<&'static str> {
-        let mut seen = Seen::default();
-        for (node, status) in looks {
-            seen.look(0, *node, status);
+    fn broken(polls: &[(u64, Value)]) -> Vec<&'static str> {
+        let mut observations = Observations::default();
+        for (node, status) in polls {
+            observations.poll(0, *node, status);
         }
-        seen.violations
+        observations
+            .violations
             .iter()
             .map(|violation| violation.checker)
             .collect()
@@ -192,13 +193,17 @@ mod tests {
 
     #[test]
     fn nodes_that_agree_break_nothing_and_the_newest_term_says_who_leads() {
-        let mut seen = Seen::default();
-        seen.look(1, 1, &status(1, 1, 5, "a"));
-        seen.look(2, 2, &status(1, 1, 5, "a"));
-        seen.look(3, 3, &status(2, 3, 6, "b"));
-        seen.look(4, 2, &status(1, 1, 6, "b"));
-        assert!(seen.violations.is_empty(), "{:?}", seen.violations);
-        assert_eq!((seen.leader(), seen.reigns), (Some(3), 2));
+        let mut observations = Observations::default();
+        observations.poll(1, 1, &status(1, 1, 5, "a"));
+        observations.poll(2, 2, &status(1, 1, 5, "a"));
+        observations.poll(3, 3, &status(2, 3, 6, "b"));
+        observations.poll(4, 2, &status(1, 1, 6, "b"));
+        assert!(
+            observations.violations.is_empty(),
+            "{:?}",
+            observations.violations
+        );
+        assert_eq!((observations.leader(), observations.leaders), (Some(3), 2));
     }
 
     #[test]

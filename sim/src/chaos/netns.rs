@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::cleanup::Undo;
+use super::cleanup::Cleanup;
 use super::command::{need_root, run};
 
 /// The namespaces of one run. Their names carry the process's id, so that runs don't meet.
@@ -22,7 +22,7 @@ pub(super) struct Namespaces {
 
 impl Namespaces {
     /// Makes them.
-    pub(super) async fn make(ids: &[u64], undo: &mut Undo) -> io::Result<Self> {
+    pub(super) async fn make(ids: &[u64], cleanup: &mut Cleanup) -> io::Result<Self> {
         need_root()?;
         let made = Namespaces {
             run: std::process::id(),
@@ -30,7 +30,7 @@ impl Namespaces {
         };
         let (bridge, table) = (made.bridge(), made.table());
         run(&["ip", "link", "add", &bridge, "type", "bridge"]).await?;
-        undo.run(&["ip", "link", "del", &bridge]);
+        cleanup.run(&["ip", "link", "del", &bridge]);
         run(&[
             "ip",
             "addr",
@@ -42,7 +42,7 @@ impl Namespaces {
         .await?;
         run(&["ip", "link", "set", &bridge, "up"]).await?;
         run(&["nft", "add", "table", "bridge", &table]).await?;
-        undo.run(&["nft", "delete", "table", "bridge", &table]);
+        cleanup.run(&["nft", "delete", "table", "bridge", &table]);
         for rule in [
             format!("add set bridge {table} cuts {{ type ifname . ifname ; }}"),
             format!("add chain bridge {table} forward {{ type filter hook forward priority 0 ; }}"),
@@ -53,13 +53,13 @@ impl Namespaces {
         for &id in ids {
             let (name, port) = (made.name(id), made.port(id));
             run(&["ip", "netns", "add", &name]).await?;
-            undo.run(&["ip", "netns", "del", &name]);
+            cleanup.run(&["ip", "netns", "del", &name]);
             run(&[
                 "ip", "link", "add", &port, "type", "veth", "peer", "name", "eth0", "netns", &name,
             ])
             .await?;
             // A namespace that is deleted lets go of its end a little later.
-            undo.run(&["ip", "link", "del", &port]);
+            cleanup.run(&["ip", "link", "del", &port]);
             run(&["ip", "link", "set", &port, "master", &bridge, "up"]).await?;
             run(&[
                 "ip",

@@ -4,12 +4,12 @@
 //! node's standard input ends, on which it stops.
 
 use std::collections::BTreeMap;
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io;
-use std::os::unix::process::CommandExt as _;
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::ExitStatus;
 
-use rustix::process::{Pid, Signal, kill_process};
+use local_cluster::{NodeProcess, NodeSpec, last_log_line, read_log};
+use rustix::process::{Pid, Signal};
 
 use super::clocks::Clocks;
 use super::layout::Layout;
@@ -21,7 +21,8 @@ pub(super) struct Nodes {
     layout: Layout,
     namespaces: Option<Namespaces>,
     clocks: Option<Clocks>,
-    running: BTreeMap<u64, Option<Child>>,
+    ids: Vec<u64>,
+    running: BTreeMap<u64, NodeProcess>,
 }
 
 impl Nodes {
@@ -35,12 +36,13 @@ impl Nodes {
             layout,
             namespaces,
             clocks,
-            running: ids.iter().map(|id| (*id, None)).collect(),
+            ids: ids.to_vec(),
+            running: BTreeMap::new(),
         }
     }
 
     pub(super) fn ids(&self) -> Vec<u64> {
-        self.running.keys().copied().collect()
+        self.ids.clone()
     }
 
     /// Starts a node, if it does not run.
@@ -48,35 +50,23 @@ impl Nodes {
         if self.pid(id).is_some() {
             return Ok(());
         }
-        let log = OpenOptions::new()
-            .create(true)
-            .append(true)
-            .open(self.layout.log(id))?;
-        let mut command = match &self.namespaces {
-            // It becomes the node: the process keeps its id. (`ip netns exec` would give it copies of all mounts as well,
-            // which keep the disks of others in use.)
-            Some(namespaces) => {
-                let mut command = Command::new("nsenter");
-                command.arg(namespaces.option(id)).arg(&self.layout.gridseal);
-                command
-            }
-            None => Command::new(&self.layout.gridseal),
-        };
-        if let Some(clocks) = &self.clocks {
-            clocks.give(id, &mut command)?;
+        let layout = &self.layout;
+        let file = layout.cluster_file();
+        let mut spec =
+            NodeSpec::new(&layout.gridseal, id, Some(&file), &layout.data, layout.log(id)).supervised();
+        if let Some(namespaces) = &self.namespaces {
+            // nsenter execs the node, which keeps its process id. (`ip netns exec` would also copy all mounts, which keeps
+            // the other nodes' disks busy.)
+            let program = std::mem::replace(&mut spec.program, "nsenter".into());
+            spec.arguments
+                .splice(..0, [namespaces.option(id).into(), program.into()]);
         }
-        let child = command
-            .args(["node", "--id", &id.to_string(), "--until-stdin-ends", "--cluster"])
-            .arg(self.layout.cluster_file())
-            .arg("--data")
-            .arg(&self.layout.data)
-            .stdin(Stdio::piped())
-            .stdout(log.try_clone()?)
-            .stderr(log)
-            // Ctrl-C is for this process, which then stops the nodes.
-            .process_group(0)
-            .spawn()?;
-        self.running.insert(id, Some(child));
+        let env = self
+            .clocks
+            .as_ref()
+            .map(|clocks| clocks.node_env(id))
+            .transpose()?;
+        self.running.insert(id, spec.spawn(&env.unwrap_or_default())?);
         Ok(())
     }
 
@@ -90,14 +80,13 @@ impl Nodes {
 
     /// The process of a node, while there is one.
     pub(super) fn pid(&self, id: u64) -> Option<Pid> {
-        self.running.get(&id)?.as_ref().map(Pid::from_child)
+        self.running.get(&id).map(NodeProcess::pid)
     }
 
     /// Sends a signal to a node, if it runs.
     pub(super) fn signal(&self, id: u64, signal: Signal) {
-        if let Some(pid) = self.pid(id) {
-            // It has not been waited for, so the process's id is still its own; an error means that it is dead.
-            let _ = kill_process(pid, signal);
+        if let Some(process) = self.running.get(&id) {
+            process.signal(signal);
         }
     }
 
@@ -117,35 +106,26 @@ impl Nodes {
 
     /// kill -9, awaited.
     pub(super) fn kill(&mut self, id: u64) {
-        if let Some(mut child) = self.running.get_mut(&id).and_then(Option::take) {
-            // It may have died on its own.
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        self.running.remove(&id);
     }
 
-    /// How a node ended, if it did since it was last asked.
+    /// Returns a node's exit status, once, after it has exited.
     pub(super) fn ended(&mut self, id: u64) -> Option<ExitStatus> {
-        let child = self.running.get_mut(&id)?;
-        let status = child.as_mut()?.try_wait().ok().flatten()?;
-        *child = None;
+        let status = self.running.get_mut(&id)?.exit_status()?;
+        self.running.remove(&id);
         Some(status)
     }
 
     /// The last line a node logged.
-    pub(super) fn last_words(&self, id: u64) -> String {
-        let bytes = fs::read(self.layout.log(id)).unwrap_or_default();
-        let text = String::from_utf8_lossy(&bytes);
-        let last = text.lines().rev().find(|line| !line.trim().is_empty());
-        last.unwrap_or("it said nothing").chars().take(400).collect()
+    pub(super) fn last_log_line(&self, id: u64) -> String {
+        last_log_line(&self.layout.log(id)).unwrap_or_else(|| "its log is empty".to_owned())
     }
 
     /// Lines of all logs that tell of a panic.
     pub(super) fn panics(&self) -> Vec<String> {
         let mut found = Vec::new();
-        for id in self.running.keys() {
-            let bytes = fs::read(self.layout.log(*id)).unwrap_or_default();
-            let text = String::from_utf8_lossy(&bytes);
+        for id in &self.ids {
+            let text = read_log(&self.layout.log(*id));
             let lines: Vec<&str> = text.lines().collect();
             for (at, line) in lines
                 .iter()
@@ -157,13 +137,5 @@ impl Nodes {
             }
         }
         found
-    }
-}
-
-impl Drop for Nodes {
-    fn drop(&mut self) {
-        for id in self.ids() {
-            self.kill(id);
-        }
     }
 }

@@ -1,6 +1,6 @@
 //! What is done to whom and when: drawn from the seed before the run begins.
 //!
-//! Each fault ends by itself after its time, and all before [`Plan::quiet_from_ms`]. Who leads is not known beforehand,
+//! Each fault ends by itself after its time, and all before [`FaultPlan::quiet_from_ms`]. Who leads is not known beforehand,
 //! so a plan may say "the leader".
 
 use std::collections::BTreeSet;
@@ -11,7 +11,7 @@ use crate::support::rng::{PerMillion, Rng};
 
 /// A kind of faults, as `--faults` names it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Class {
+pub(super) enum FaultClass {
     /// kill -9 of one, the leader, or all.
     Kill,
     /// SIGSTOP, and SIGCONT some time later.
@@ -30,20 +30,20 @@ pub(super) enum Class {
     Clock,
 }
 
-impl Class {
-    pub(super) const ALL: [Class; 8] = [
-        Class::Kill,
-        Class::Stop,
-        Class::Proxy,
-        Class::Netns,
-        Class::Powercut,
-        Class::Fsync,
-        Class::Fulldisk,
-        Class::Clock,
+impl FaultClass {
+    pub(super) const ALL: [FaultClass; 8] = [
+        FaultClass::Kill,
+        FaultClass::Stop,
+        FaultClass::Proxy,
+        FaultClass::Netns,
+        FaultClass::Powercut,
+        FaultClass::Fsync,
+        FaultClass::Fulldisk,
+        FaultClass::Clock,
     ];
 
     /// Reads names, and whether they were "all".
-    pub(super) fn parse(names: &[String]) -> Result<(Vec<Class>, bool), String> {
+    pub(super) fn parse(names: &[String]) -> Result<(Vec<FaultClass>, bool), String> {
         if names.iter().any(|name| name == "all") {
             return Ok((Self::ALL.to_vec(), true));
         }
@@ -51,7 +51,7 @@ impl Class {
         for name in names {
             let found = Self::ALL.into_iter().find(|class| class.to_string() == *name);
             chosen.insert(found.ok_or_else(|| {
-                let known: Vec<String> = Self::ALL.iter().map(Class::to_string).collect();
+                let known: Vec<String> = Self::ALL.iter().map(FaultClass::to_string).collect();
                 format!("--faults {name}: expected all, or some of {}", known.join(","))
             })?);
         }
@@ -59,24 +59,24 @@ impl Class {
     }
 }
 
-impl fmt::Display for Class {
+impl fmt::Display for FaultClass {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Class::Kill => "kill",
-            Class::Stop => "stop",
-            Class::Proxy => "proxy",
-            Class::Netns => "netns",
-            Class::Powercut => "powercut",
-            Class::Fsync => "fsync",
-            Class::Fulldisk => "fulldisk",
-            Class::Clock => "clock",
+            FaultClass::Kill => "kill",
+            FaultClass::Stop => "stop",
+            FaultClass::Proxy => "proxy",
+            FaultClass::Netns => "netns",
+            FaultClass::Powercut => "powercut",
+            FaultClass::Fsync => "fsync",
+            FaultClass::Fulldisk => "fulldisk",
+            FaultClass::Clock => "clock",
         })
     }
 }
 
 /// Whom it strikes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Whom {
+pub(super) enum Target {
     /// This node.
     Node(u64),
     /// Whoever leads by then.
@@ -85,19 +85,19 @@ pub(super) enum Whom {
     All,
 }
 
-impl fmt::Display for Whom {
+impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Whom::Node(id) => write!(f, "n{id}"),
-            Whom::Leader => f.write_str("the leader"),
-            Whom::All => f.write_str("every node"),
+            Target::Node(id) => write!(f, "n{id}"),
+            Target::Leader => f.write_str("the leader"),
+            Target::All => f.write_str("every node"),
         }
     }
 }
 
 /// What is done to the links of the nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Weather {
+pub(super) enum LinkFault {
     /// These links, from the first to the second, carry nothing.
     Cut(BTreeSet<(u64, u64)>),
     /// The leader's links, both ways.
@@ -114,30 +114,30 @@ pub(super) enum Weather {
     Loss(u64, u64),
 }
 
-impl fmt::Display for Weather {
+impl fmt::Display for LinkFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Weather::Cut(links) => {
+            LinkFault::Cut(links) => {
                 f.write_str("cut:")?;
                 links
                     .iter()
                     .try_for_each(|(from, to)| write!(f, " n{from}>n{to}"))
             }
-            Weather::IsolateLeader => f.write_str("the leader is cut off"),
-            Weather::Delay(from, to, ms) => write!(f, "n{from}>n{to} delays by {ms} ms"),
-            Weather::Slow(from, to, rate) => write!(f, "n{from}>n{to} carries {rate} bytes/s"),
-            Weather::Refuse(from, to) => write!(f, "n{to} refuses connections of n{from}"),
-            Weather::Reset(a, b, bytes) => {
+            LinkFault::IsolateLeader => f.write_str("the leader is cut off"),
+            LinkFault::Delay(from, to, ms) => write!(f, "n{from}>n{to} delays by {ms} ms"),
+            LinkFault::Slow(from, to, rate) => write!(f, "n{from}>n{to} carries {rate} bytes/s"),
+            LinkFault::Refuse(from, to) => write!(f, "n{to} refuses connections of n{from}"),
+            LinkFault::Reset(a, b, bytes) => {
                 write!(f, "connections between n{a} and n{b} reset within {bytes} bytes")
             }
-            Weather::Loss(node, percent) => write!(f, "n{node} loses {percent} % of its packets"),
+            LinkFault::Loss(node, percent) => write!(f, "n{node} loses {percent} % of its packets"),
         }
     }
 }
 
 /// What is done to a node, for some time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum What {
+pub(super) enum NodeFault {
     /// kill -9, and a start behind it.
     Kill,
     /// SIGSTOP, and SIGCONT behind it.
@@ -154,41 +154,47 @@ pub(super) enum What {
     Clock(i64),
 }
 
-impl fmt::Display for What {
+impl fmt::Display for NodeFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            What::Kill => f.write_str("kill -9"),
-            What::Stop => f.write_str("SIGSTOP"),
-            What::PowerCut => f.write_str("a power cut"),
-            What::FailSync => f.write_str("a failing sync"),
-            What::SlowSync(by) => write!(f, "syncs that take {by} ms longer"),
-            What::FullDisk => f.write_str("a full disk"),
-            What::Clock(ahead) => write!(f, "a clock that jumps by {ahead} ms"),
+            NodeFault::Kill => f.write_str("kill -9"),
+            NodeFault::Stop => f.write_str("SIGSTOP"),
+            NodeFault::PowerCut => f.write_str("a power cut"),
+            NodeFault::FailSync => f.write_str("a failing sync"),
+            NodeFault::SlowSync(by) => write!(f, "syncs that take {by} ms longer"),
+            NodeFault::FullDisk => f.write_str("a full disk"),
+            NodeFault::Clock(ahead) => write!(f, "a clock that jumps by {ahead} ms"),
         }
     }
 }
 
 /// One thing that is done.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Fault {
+pub(super) enum PlannedFault {
     /// To nodes.
-    Node(Whom, What),
+    Node(Target, NodeFault),
     /// To their links.
-    Weather(Weather),
+    Link(LinkFault),
 }
 
 /// What happens when.
 #[derive(Clone, Debug)]
-pub(super) struct Plan {
+pub(super) struct FaultPlan {
     /// In order of time: at which millisecond of the run, what, and for how many.
-    pub(super) steps: Vec<(u64, Fault, u64)>,
+    pub(super) steps: Vec<(u64, PlannedFault, u64)>,
     /// Nothing goes wrong from here on.
     pub(super) quiet_from_ms: u64,
 }
 
-impl Plan {
+impl FaultPlan {
     /// Draws faults of these classes for nodes 1 to `nodes`.
-    pub(super) fn draw(seed: u64, nodes: u64, from_ms: u64, quiet_from_ms: u64, classes: &[Class]) -> Self {
+    pub(super) fn draw(
+        seed: u64,
+        nodes: u64,
+        from_ms: u64,
+        quiet_from_ms: u64,
+        classes: &[FaultClass],
+    ) -> Self {
         let rng = &mut Rng::fork(seed, "chaos");
         let mut steps = Vec::new();
         // The community is founded in peace.
@@ -200,58 +206,58 @@ impl Plan {
                 turn.extend(classes);
                 rng.shuffle(&mut turn);
             }
-            let (fault, lasts) = fault(rng, turn.pop().unwrap_or(Class::Kill), nodes);
+            let (fault, lasts) = fault(rng, turn.pop().unwrap_or(FaultClass::Kill), nodes);
             let ms = rng.within(lasts).min(quiet_from_ms - at);
             steps.push((at, fault, ms));
             at += rng.within(300..=4_000);
         }
-        Plan { steps, quiet_from_ms }
+        FaultPlan { steps, quiet_from_ms }
     }
 }
 
 /// A fault of this class, and how many milliseconds it may last.
-fn fault(rng: &mut Rng, class: Class, nodes: u64) -> (Fault, RangeInclusive<u64>) {
+fn fault(rng: &mut Rng, class: FaultClass, nodes: u64) -> (PlannedFault, RangeInclusive<u64>) {
     // How often it strikes all at once, in percent.
     let (what, all, lasts) = match class {
-        Class::Kill => (What::Kill, 12, 0..=8_000),
-        Class::Stop => (What::Stop, 5, 50..=6_000),
-        Class::Powercut => (What::PowerCut, 25, 0..=5_000),
-        Class::Fsync if rng.chance(PerMillion::percent(50)) => (What::FailSync, 0, 0..=4_000),
-        Class::Fsync => (What::SlowSync(rng.within(20..=400)), 0, 1_000..=6_000),
-        Class::Fulldisk => (What::FullDisk, 5, 2_000..=8_000),
-        Class::Clock => {
+        FaultClass::Kill => (NodeFault::Kill, 12, 0..=8_000),
+        FaultClass::Stop => (NodeFault::Stop, 5, 50..=6_000),
+        FaultClass::Powercut => (NodeFault::PowerCut, 25, 0..=5_000),
+        FaultClass::Fsync if rng.chance(PerMillion::percent(50)) => (NodeFault::FailSync, 0, 0..=4_000),
+        FaultClass::Fsync => (NodeFault::SlowSync(rng.within(20..=400)), 0, 1_000..=6_000),
+        FaultClass::Fulldisk => (NodeFault::FullDisk, 5, 2_000..=8_000),
+        FaultClass::Clock => {
             let jumps = [-3_600_000, -5_000, -300, 300, 5_000, 3_600_000];
-            (What::Clock(*rng.pick(&jumps)), 10, 500..=10_000)
+            (NodeFault::Clock(*rng.pick(&jumps)), 10, 500..=10_000)
         }
-        Class::Proxy | Class::Netns => {
-            let weather = match class {
-                Class::Proxy => through_proxy(rng, nodes),
+        FaultClass::Proxy | FaultClass::Netns => {
+            let link_fault = match class {
+                FaultClass::Proxy => through_proxy(rng, nodes),
                 _ if rng.chance(PerMillion::percent(35)) => {
-                    Weather::Loss(rng.within(1..=nodes), rng.within(5..=30))
+                    LinkFault::Loss(rng.within(1..=nodes), rng.within(5..=30))
                 }
                 _ => cut(rng, nodes),
             };
-            return (Fault::Weather(weather), 500..=10_000);
+            return (PlannedFault::Link(link_fault), 500..=10_000);
         }
     };
-    let whom = if rng.chance(PerMillion::percent(all)) {
-        Whom::All
+    let target = if rng.chance(PerMillion::percent(all)) {
+        Target::All
     } else if rng.chance(PerMillion::percent(35)) {
-        Whom::Leader
+        Target::Leader
     } else {
-        Whom::Node(rng.within(1..=nodes))
+        Target::Node(rng.within(1..=nodes))
     };
-    (Fault::Node(whom, what), lasts)
+    (PlannedFault::Node(target, what), lasts)
 }
 
-fn through_proxy(rng: &mut Rng, nodes: u64) -> Weather {
+fn through_proxy(rng: &mut Rng, nodes: u64) -> LinkFault {
     let from = rng.within(1..=nodes);
     let to = other(rng, nodes, from);
     match rng.below(10) {
-        0 => Weather::Delay(from, to, rng.within(20..=800)),
-        1 => Weather::Slow(from, to, rng.within(2_000..=200_000)),
-        2 => Weather::Refuse(from, to),
-        3 | 4 => Weather::Reset(from, to, rng.within(0..=300)),
+        0 => LinkFault::Delay(from, to, rng.within(20..=800)),
+        1 => LinkFault::Slow(from, to, rng.within(2_000..=200_000)),
+        2 => LinkFault::Refuse(from, to),
+        3 | 4 => LinkFault::Reset(from, to, rng.within(0..=300)),
         _ => cut(rng, nodes),
     }
 }
@@ -264,14 +270,14 @@ fn other(rng: &mut Rng, nodes: u64, than: u64) -> u64 {
 }
 
 /// Any of the shapes in which networks fall apart.
-fn cut(rng: &mut Rng, nodes: u64) -> Weather {
+fn cut(rng: &mut Rng, nodes: u64) -> LinkFault {
     let all: Vec<u64> = (1..=nodes).collect();
     let pairs = |apart: &dyn Fn(u64, u64) -> bool| {
         let pairs = all.iter().flat_map(|&a| all.iter().map(move |&b| (a, b)));
-        Weather::Cut(pairs.filter(|&(a, b)| a != b && apart(a, b)).collect())
+        LinkFault::Cut(pairs.filter(|&(a, b)| a != b && apart(a, b)).collect())
     };
     match rng.below(5) {
-        0 => Weather::IsolateLeader,
+        0 => LinkFault::IsolateLeader,
         1 => {
             let from = rng.within(1..=nodes);
             let to = other(rng, nodes, from);
@@ -302,7 +308,7 @@ mod tests {
     #[test]
     fn a_seed_is_one_plan_and_plans_end_in_time() {
         for seed in 0..200 {
-            let draw = || Plan::draw(seed, 5, 1_000, 61_000, &Class::ALL);
+            let draw = || FaultPlan::draw(seed, 5, 1_000, 61_000, &FaultClass::ALL);
             let plan = draw();
             assert_eq!(plan.steps, draw().steps);
             assert!(plan.steps.is_sorted_by_key(|(at, ..)| *at));
@@ -316,26 +322,29 @@ mod tests {
     #[test]
     fn only_what_was_asked_for_is_drawn_and_all_of_it_within_half_a_minute() {
         for seed in 0..100 {
-            let plan = Plan::draw(seed, 3, 0, 30_000, &[Class::Kill, Class::Netns]);
-            let is_kill = |fault: &Fault| matches!(fault, Fault::Node(_, What::Kill));
+            let plan = FaultPlan::draw(seed, 3, 0, 30_000, &[FaultClass::Kill, FaultClass::Netns]);
+            let is_kill = |fault: &PlannedFault| matches!(fault, PlannedFault::Node(_, NodeFault::Kill));
             let kills = plan.steps.iter().filter(|(_, fault, _)| is_kill(fault)).count();
             // All else needs a proxy.
-            let is_weather = |fault: &Fault| match fault {
-                Fault::Weather(of) => {
-                    matches!(of, Weather::Cut(_) | Weather::IsolateLeader | Weather::Loss(..))
+            let is_weather = |fault: &PlannedFault| match fault {
+                PlannedFault::Link(of) => {
+                    matches!(
+                        of,
+                        LinkFault::Cut(_) | LinkFault::IsolateLeader | LinkFault::Loss(..)
+                    )
                 }
-                Fault::Node(..) => false,
+                PlannedFault::Node(..) => false,
             };
-            let weather = plan
+            let link_fault = plan
                 .steps
                 .iter()
                 .filter(|(_, fault, _)| is_weather(fault))
                 .count();
-            assert_eq!(kills + weather, plan.steps.len(), "seed {seed}");
-            assert!(kills > 0 && kills.abs_diff(weather) <= 1, "seed {seed}");
+            assert_eq!(kills + link_fault, plan.steps.len(), "seed {seed}");
+            assert!(kills > 0 && kills.abs_diff(link_fault) <= 1, "seed {seed}");
             assert_eq!(plan.steps.iter().filter(|(at, ..)| *at >= 30_000).count(), 0);
         }
-        assert!(Plan::draw(1, 3, 0, 30_000, &[]).steps.is_empty());
+        assert!(FaultPlan::draw(1, 3, 0, 30_000, &[]).steps.is_empty());
     }
 
     #[test]
@@ -343,7 +352,7 @@ mod tests {
         let rng = &mut Rng::new(1);
         let mut one_way = 0;
         for _ in 0..500 {
-            if let Weather::Cut(links) = cut(rng, 5) {
+            if let LinkFault::Cut(links) = cut(rng, 5) {
                 assert!(
                     links
                         .iter()
@@ -355,7 +364,7 @@ mod tests {
         assert!((50..200).contains(&one_way), "{one_way} of 500");
         // One node has nobody to be cut off from.
         for _ in 0..100 {
-            assert!(!matches!(cut(rng, 1), Weather::Cut(links) if !links.is_empty()));
+            assert!(!matches!(cut(rng, 1), LinkFault::Cut(links) if !links.is_empty()));
         }
     }
 
@@ -363,11 +372,14 @@ mod tests {
     fn names_are_read_and_wrong_ones_named() {
         let names = |list: &[&str]| list.iter().map(|&name| name.to_owned()).collect::<Vec<_>>();
         assert_eq!(
-            Class::parse(&names(&["stop", "kill"])),
-            Ok((vec![Class::Kill, Class::Stop], false))
+            FaultClass::parse(&names(&["stop", "kill"])),
+            Ok((vec![FaultClass::Kill, FaultClass::Stop], false))
         );
-        assert_eq!(Class::parse(&names(&["all"])), Ok((Class::ALL.to_vec(), true)));
-        let error = Class::parse(&names(&["kil"])).expect_err("it is none");
+        assert_eq!(
+            FaultClass::parse(&names(&["all"])),
+            Ok((FaultClass::ALL.to_vec(), true))
+        );
+        let error = FaultClass::parse(&names(&["kil"])).expect_err("it is none");
         assert!(error.contains("kil:") && error.contains("powercut"), "{error}");
     }
 }

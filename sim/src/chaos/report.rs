@@ -10,31 +10,31 @@ use checkers::history::History;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
-use super::plan::Class;
+use super::plan::FaultClass;
 use crate::env::clock::Time;
 use server::say;
 
 /// What happens, line by line.
 #[derive(Clone, Debug)]
-pub(super) struct Log {
+pub(super) struct EventLog {
     time: Time,
-    aloud: bool,
+    print: bool,
     lines: Arc<Mutex<Vec<(u64, String)>>>,
 }
 
-impl Log {
+impl EventLog {
     /// A log that prints each line as well, or not.
-    pub(super) fn new(time: Time, aloud: bool) -> Self {
-        Log {
+    pub(super) fn new(time: Time, print: bool) -> Self {
+        EventLog {
             time,
-            aloud,
+            print,
             lines: Arc::default(),
         }
     }
 
-    pub(super) fn say(&self, what: impl Into<String>) {
+    pub(super) fn record(&self, what: impl Into<String>) {
         let (at_ms, what) = (self.time.now_ms(), what.into());
-        if self.aloud {
+        if self.print {
             say!("{:>8.3} s  {what}", seconds(at_ms));
         }
         self.lines.lock().push((at_ms, what));
@@ -52,11 +52,11 @@ impl Log {
 
 /// What a run found.
 #[derive(Debug)]
-pub(super) struct Verdict {
+pub(super) struct Report {
     seed: u64,
     ended_ms: u64,
-    faults: Vec<Class>,
-    missing: Vec<(Class, String)>,
+    faults: Vec<FaultClass>,
+    missing: Vec<(FaultClass, String)>,
     /// Promises that were broken.
     pub(super) violations: Vec<Violation>,
     /// How often there was what.
@@ -67,9 +67,14 @@ pub(super) struct Verdict {
     pub(super) kept: Option<PathBuf>,
 }
 
-impl Verdict {
-    pub(super) fn new(seed: u64, ended_ms: u64, faults: &[Class], missing: Vec<(Class, String)>) -> Self {
-        Verdict {
+impl Report {
+    pub(super) fn new(
+        seed: u64,
+        ended_ms: u64,
+        faults: &[FaultClass],
+        missing: Vec<(FaultClass, String)>,
+    ) -> Self {
+        Report {
             seed,
             ended_ms,
             faults: faults.to_vec(),
@@ -90,7 +95,7 @@ impl Verdict {
 
     /// As `sim run --json`, but for `trace`: real processes leave none that could be compared.
     pub(super) fn json(&self) -> Value {
-        let faults: Vec<String> = self.faults.iter().map(Class::to_string).collect();
+        let faults: Vec<String> = self.faults.iter().map(FaultClass::to_string).collect();
         let missing: BTreeMap<String, &String> = self
             .missing
             .iter()
@@ -112,9 +117,9 @@ impl Verdict {
     }
 
     /// For a person; the story was told as it happened.
-    pub(super) fn tell(&self) -> String {
+    pub(super) fn text(&self) -> String {
         let mut out = String::new();
-        let verdict = if self.violations.is_empty() {
+        let report = if self.violations.is_empty() {
             "every promise held"
         } else {
             "A PROMISE WAS BROKEN"
@@ -122,11 +127,11 @@ impl Verdict {
         // Writing to a string can't fail.
         let _ = writeln!(
             out,
-            "\nseed {}: {verdict}, in {:.1} s",
+            "\nseed {}: {report}, in {:.1} s",
             self.seed,
             seconds(self.ended_ms)
         );
-        let faults: Vec<String> = self.faults.iter().map(Class::to_string).collect();
+        let faults: Vec<String> = self.faults.iter().map(FaultClass::to_string).collect();
         let _ = writeln!(
             out,
             "faults: {}",

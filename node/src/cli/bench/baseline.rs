@@ -28,12 +28,12 @@ const BOUND: f64 = 1.5;
 
 /// Median and 99th percentile, microseconds.
 #[derive(Debug, Clone, Copy)]
-struct Spread {
+struct Percentiles {
     p50: u64,
     p99: u64,
 }
 
-impl Spread {
+impl Percentiles {
     fn of(mut latencies: Latencies) -> Self {
         Self {
             p50: latencies.at(0.5),
@@ -46,15 +46,15 @@ impl Spread {
     }
 }
 
-/// The machine's floor.
+/// The machine's baseline.
 #[derive(Debug, Clone)]
-pub(super) struct Floor {
+pub(super) struct Baseline {
     /// By size: one file, and three at once.
-    writes: Vec<(usize, Spread, Spread)>,
-    trip: Spread,
+    writes: Vec<(usize, Percentiles, Percentiles)>,
+    trip: Percentiles,
 }
 
-impl Floor {
+impl Baseline {
     /// Measures it in a directory; takes a second or two.
     pub(super) fn measure(dir: &Path) -> io::Result<Self> {
         let writes = WRITES
@@ -117,7 +117,7 @@ impl Floor {
 }
 
 /// `files` threads, each with a preallocated file of its own, write and sync `count` times.
-fn write_and_sync(dir: &Path, bytes: usize, count: usize, files: usize) -> io::Result<Spread> {
+fn write_and_sync(dir: &Path, bytes: usize, count: usize, files: usize) -> io::Result<Percentiles> {
     let begin = Barrier::new(files);
     let all: Vec<io::Result<Latencies>> = thread::scope(|scope| {
         let threads: Vec<_> = (0..files)
@@ -147,7 +147,7 @@ fn write_and_sync(dir: &Path, bytes: usize, count: usize, files: usize) -> io::R
     for latencies in all {
         joined.join(latencies?);
     }
-    Ok(Spread::of(joined))
+    Ok(Percentiles::of(joined))
 }
 
 /// A file of zeros, written and synced, as the log prepares its own.
@@ -178,7 +178,7 @@ fn synced_writes(file: &File, bytes: usize, count: usize) -> io::Result<Latencie
 }
 
 /// Messages to another thread and back, over TCP.
-fn round_trips() -> io::Result<Spread> {
+fn round_trips() -> io::Result<Percentiles> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     let address = listener.local_addr()?;
     thread::scope(|scope| {
@@ -205,6 +205,6 @@ fn round_trips() -> io::Result<Spread> {
         drop(stream);
         echo.join()
             .unwrap_or_else(|_| Err(io::Error::other("the echoing thread panicked")))?;
-        Ok(Spread::of(latencies))
+        Ok(Percentiles::of(latencies))
     })
 }

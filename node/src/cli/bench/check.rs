@@ -11,7 +11,7 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::super::Failure;
-use super::load::Sent;
+use super::load::LoadResult;
 use super::payload::LABEL;
 use super::population::{Population, Side, Slice, mixed};
 use server::client::{Ask, Client};
@@ -47,7 +47,7 @@ struct Statement {
 pub(super) async fn check(
     client: &Client,
     population: &Population,
-    sent: &Sent,
+    sent: &LoadResult,
     budget: Duration,
 ) -> Result<Checked, Failure> {
     let mut known = BTreeMap::<u64, Expected>::new();

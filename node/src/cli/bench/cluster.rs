@@ -3,19 +3,18 @@
 //! The nodes are processes as `gridseal up` starts them, with the shipped cluster file's options; only ports and
 //! directory differ. What always holds: none of them outlives this process, and the directory goes with the value.
 
-use std::fmt::Write as _;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use local_cluster::{NodeAddresses, NodeProcess, NodeSpec, cluster_file};
 use raft::DiskWork;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::super::Failure;
-use super::super::children::{Recipe, Running, keep_old, spawn};
+use super::super::children::rotate_log;
 use super::super::up::{ready, recipes};
 use super::procfs;
 use server::base::config::Cluster as File;
@@ -24,25 +23,26 @@ use server::client::{Ask, Client};
 use server::keys::identity::{self, os_entropy};
 
 /// Nodes of the cluster.
-pub(super) const NODES: usize = 3;
+const NODES: u64 = 3;
 /// How long nodes may take to agree, after a restart too.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// Between two looks.
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// A running cluster.
 pub(super) struct Cluster {
-    place: Place,
     /// A client of all nodes.
     pub(super) client: Arc<Client>,
-    recipes: Vec<Recipe>,
-    running: Vec<Option<Running>>,
+    specs: Vec<NodeSpec>,
+    running: Vec<Option<NodeProcess>>,
+    /// Dropped last, after the nodes are killed.
+    temp: TempDir,
 }
 
-/// A directory that goes with the value.
-struct Place(PathBuf);
+/// A directory that is removed on drop.
+struct TempDir(PathBuf);
 
-impl Drop for Place {
+impl Drop for TempDir {
     fn drop(&mut self) {
         if let Err(error) = std::fs::remove_dir_all(&self.0) {
             eprintln!("gridseal: {}: {error}", self.0.display());
@@ -53,26 +53,30 @@ impl Drop for Place {
 impl Cluster {
     /// Starts one below `dir` and waits until every node is ready.
     pub(super) async fn start(dir: &Path) -> Result<Self, Failure> {
-        let place = Place(dir.join(format!("cluster-{}", super::super::call::random_key()?)));
-        let broken = |error: std::io::Error| Failure::Broken(format!("{}: {error}", place.0.display()));
-        std::fs::create_dir_all(&place.0).map_err(broken)?;
-        let file = place.0.join("cluster.toml");
-        std::fs::write(&file, cluster_file()?).map_err(broken)?;
+        let temp = TempDir(dir.join(format!("cluster-{}", super::super::call::random_key()?)));
+        let broken = |error: std::io::Error| Failure::Broken(format!("{}: {error}", temp.0.display()));
+        std::fs::create_dir_all(&temp.0).map_err(broken)?;
+        let file = temp.0.join("cluster.toml");
+        let nodes = (1..=NODES)
+            .map(NodeAddresses::free)
+            .collect::<Result<Vec<_>, _>>();
+        let nodes = nodes.map_err(|error| Failure::Broken(error.to_string()))?;
+        std::fs::write(&file, cluster_file(900_000, true, &nodes)).map_err(broken)?;
         let cluster = File::read(&file)?;
-        let data = place.0.join("data");
+        let data = temp.0.join("data");
         identity::init(&data, &cluster, SystemClock.now(), &mut os_entropy)?;
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
-        let recipes = recipes(&cluster, Some(&file), &data)?;
-        for recipe in &recipes {
-            keep_old(&recipe.log).map_err(broken)?;
+        let specs = recipes(&cluster, Some(&file), &data)?;
+        for spec in &specs {
+            rotate_log(&spec.log).map_err(broken)?;
         }
         let mut cluster = Self {
-            place,
-            client: Arc::new(Client::new(apis, PATIENCE)),
-            running: recipes.iter().map(|_| None).collect(),
-            recipes,
+            temp,
+            client: Arc::new(Client::new(apis, TIMEOUT)),
+            running: specs.iter().map(|_| None).collect(),
+            specs,
         };
-        for node in 0..cluster.recipes.len() {
+        for node in 0..cluster.specs.len() {
             cluster.spawn(node)?;
         }
         ready(&cluster.client).await?;
@@ -81,28 +85,21 @@ impl Cluster {
 
     /// Starts a node's process again.
     pub(super) fn spawn(&mut self, node: usize) -> Result<(), Failure> {
-        let recipe = &self.recipes[node];
-        let running = spawn(recipe)
-            .map_err(|error| Failure::Broken(format!("node {} can't be started: {error}", recipe.id)))?;
+        let spec = &self.specs[node];
+        let running = spec
+            .spawn(&[])
+            .map_err(|error| Failure::Broken(format!("node {} can't be started: {error}", spec.id)))?;
         self.running[node] = Some(running);
         Ok(())
     }
 
     /// Kills these nodes with -9, all before waiting for any.
-    pub(super) async fn kill(&mut self, nodes: impl IntoIterator<Item = usize>) -> Result<(), Failure> {
-        let mut dying = Vec::new();
-        for node in nodes {
-            if let Some(mut running) = self.running[node].take() {
-                running
-                    .child
-                    .start_kill()
-                    .map_err(|error| Failure::Broken(format!("a node can't be killed: {error}")))?;
-                dying.push(running);
-            }
-        }
-        // Killed is killed; what their exit codes are is of no interest.
-        join_all(dying.iter_mut().map(|running| running.child.wait())).await;
-        Ok(())
+    pub(super) async fn kill(&mut self, nodes: impl IntoIterator<Item = usize>) {
+        let mut dying: Vec<NodeProcess> = nodes
+            .into_iter()
+            .filter_map(|node| self.running[node].take())
+            .collect();
+        join_all(dying.iter_mut().map(NodeProcess::kill)).await;
     }
 
     /// Kills all with -9, starts them again, and waits until they are ready.
@@ -110,8 +107,8 @@ impl Cluster {
     /// # Errors
     /// If they don't come back.
     pub(super) async fn crash(&mut self) -> Result<Duration, Failure> {
-        let nodes = 0..self.recipes.len();
-        self.kill(nodes.clone()).await?;
+        let nodes = 0..self.specs.len();
+        self.kill(nodes.clone()).await;
         let begun = Instant::now();
         for node in nodes {
             self.spawn(node)?;
@@ -129,7 +126,7 @@ impl Cluster {
     pub(super) fn pid(&self, node: usize) -> Result<u32, Failure> {
         self.running[node]
             .as_ref()
-            .and_then(|running| running.child.id())
+            .map(|running| running.pid().as_raw_pid().cast_unsigned())
             .ok_or_else(|| Failure::Broken(format!("node {} has ended; see its log", node + 1)))
     }
 
@@ -156,11 +153,8 @@ impl Cluster {
 
     /// Bytes that the largest node's directory takes on the disk.
     pub(super) fn stored(&self) -> Result<u64, Failure> {
-        let data = self.place.0.join("data");
-        let nodes = self
-            .recipes
-            .iter()
-            .map(|recipe| identity::node_dir(&data, recipe.id));
+        let data = self.temp.0.join("data");
+        let nodes = self.specs.iter().map(|spec| identity::node_dir(&data, spec.id));
         nodes
             .map(|node| size(&node).map_err(|error| Failure::Broken(format!("{}: {error}", node.display()))))
             .try_fold(0, |most, one| Ok(most.max(one?)))
@@ -196,7 +190,7 @@ impl Cluster {
         loop {
             match self.client.leader().await {
                 Some(leader) => return Ok(leader),
-                None if begun.elapsed() > PATIENCE => {
+                None if begun.elapsed() > TIMEOUT => {
                     return Err(Failure::Unavailable("no node leads".to_owned()));
                 }
                 None => sleep(PAUSE).await,
@@ -229,21 +223,14 @@ impl Cluster {
                 }
                 return Ok(first["state"].as_str().unwrap_or_default().to_owned());
             }
-            if begun.elapsed() > PATIENCE {
+            if begun.elapsed() > TIMEOUT {
                 return Err(Failure::Broken(format!(
                     "the nodes haven't applied the same entries after {} s: {all:?}",
-                    PATIENCE.as_secs()
+                    TIMEOUT.as_secs()
                 )));
             }
             sleep(PAUSE).await;
         }
-    }
-
-    /// Ends it at once: it is of no use any more.
-    pub(super) async fn discard(mut self) -> Result<(), Failure> {
-        self.kill(0..self.running.len()).await?;
-        drop(self.place);
-        Ok(())
     }
 }
 
@@ -267,31 +254,4 @@ fn size(path: &Path) -> std::io::Result<u64> {
         }
     }
     Ok(all)
-}
-
-/// A cluster file of three nodes on ports that are free now.
-fn cluster_file() -> Result<String, Failure> {
-    // Below the range of which the system takes outgoing connections' ports: a node that is killed finds its own
-    // free again. All are held until all are chosen, so that no two are the same.
-    let begin = 10_000 + (std::process::id().wrapping_mul(211) % 20_000) as u16;
-    let held: Vec<(u16, TcpListener)> = (begin..30_000)
-        .chain(10_000..begin)
-        .filter_map(|port| Some((port, TcpListener::bind(("127.0.0.1", port)).ok()?)))
-        .take(2 * NODES)
-        .collect();
-    if held.len() < 2 * NODES {
-        return Err(Failure::Broken(
-            "no free ports between 10000 and 30000".to_owned(),
-        ));
-    }
-    let mut text = "epoch_ms = 900000\ndevelopment = true\n".to_owned();
-    for (id, pair) in (1..).zip(held.chunks(2)) {
-        let (api, peer) = (pair[0].0, pair[1].0);
-        // Writing to a string doesn't fail.
-        let _ = write!(
-            text,
-            "[[node]]\nid = {id}\napi = \"127.0.0.1:{api}\"\npeer = \"127.0.0.1:{peer}\"\n"
-        );
-    }
-    Ok(text)
 }

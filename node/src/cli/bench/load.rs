@@ -1,7 +1,7 @@
 //! The load: clients that settle slices of a population as fast as the cluster takes them.
 //!
 //! A client sends its next request when the last one is answered. What always holds: each pair of meter and epoch
-//! is sent once, or as often as the [`Pace`] says. What was pushed back (429, 503) certainly had no effect and is sent again, and its latency goes on
+//! is sent once, or as often as the [`Throttle`] says. What was pushed back (429, 503) certainly had no effect and is sent again, and its latency goes on
 //! counting; what was not answered, or 504, is *unknown* and never sent again.
 
 use std::collections::BTreeMap;
@@ -17,15 +17,13 @@ use tokio::time::{Instant, sleep};
 
 use super::super::Failure;
 use super::cluster::Cluster;
-use super::payload::{self, Encoder, Form};
-use super::population::{Population, Slice};
-use super::throttle::Pace;
+use super::payload::{self, Encoder, Encoding};
+use super::population::{FIRST_EPOCH, Population, Slice};
+use super::throttle::Throttle;
 use server::base::stream_protocol;
 use server::client::stream::StreamClient;
 use server::client::{Ask, Client, Reply};
 
-/// The first epoch that is settled.
-pub(super) const FIRST_EPOCH: u64 = 1_900_000;
 /// How long a client that was pushed back waits.
 const PUSHED_BACK: Duration = Duration::from_millis(5);
 /// How long a client tries to connect: a thousand do so at once.
@@ -91,7 +89,7 @@ pub(super) struct Acknowledged {
 
 /// What became of a load.
 #[derive(Debug, Default)]
-pub(super) struct Sent {
+pub(super) struct LoadResult {
     pub(super) acknowledged: Vec<Acknowledged>,
     /// Requests whose outcome nobody told.
     pub(super) unknown: Vec<Slice>,
@@ -99,7 +97,7 @@ pub(super) struct Sent {
     pub(super) pushed_back: u64,
 }
 
-impl Sent {
+impl LoadResult {
     /// Settlements that were acknowledged.
     pub(super) fn settlements(&self) -> u64 {
         self.acknowledged.iter().map(|one| one.slice.len as u64).sum()
@@ -109,7 +107,7 @@ impl Sent {
 /// A load under way.
 pub(super) struct Load {
     shared: Arc<Shared>,
-    clients: JoinSet<Result<Sent, Failure>>,
+    clients: JoinSet<Result<LoadResult, Failure>>,
 }
 
 struct Shared {
@@ -129,12 +127,12 @@ struct Shared {
     /// Settlements acknowledged so far, by epoch, until an epoch is complete; then it goes to whoever listens.
     open: Mutex<BTreeMap<u64, u64>>,
     complete: Option<mpsc::UnboundedSender<u64>>,
-    pace: Pace,
+    throttle: Throttle,
     streams: Vec<StreamClient>,
 }
 
 /// What a load is made of.
-pub(super) struct Plan {
+pub(super) struct LoadSpec {
     pub(super) client: Arc<Client>,
     pub(super) population: Arc<Population>,
     pub(super) encoder: Box<dyn Encoder>,
@@ -145,12 +143,12 @@ pub(super) struct Plan {
     pub(super) leader: usize,
     /// Hears of epochs in which every meter's settlement is acknowledged.
     pub(super) complete: Option<mpsc::UnboundedSender<u64>>,
-    pub(super) pace: Pace,
+    pub(super) throttle: Throttle,
     /// Binary streams to the leader that the clients share, instead of a connection of HTTP each.
     pub(super) streams: Vec<StreamClient>,
 }
 
-impl Plan {
+impl LoadSpec {
     /// Packed batches to the leader, as fast as they go.
     ///
     /// # Errors
@@ -161,16 +159,16 @@ impl Plan {
         batch: usize,
         clients: usize,
     ) -> Result<Self, Failure> {
-        Ok(Plan {
+        Ok(LoadSpec {
             client: Arc::clone(&cluster.client),
             population: Arc::clone(population),
-            encoder: payload::encoder(Form::Packed, &cluster.client, population, batch).await?,
+            encoder: payload::encoder(Encoding::Packed, &cluster.client, population, batch).await?,
             batch,
             clients,
             target: Target::Leader,
             leader: cluster.leader().await?,
             complete: None,
-            pace: Pace::default(),
+            throttle: Throttle::default(),
             streams: Vec::new(),
         })
     }
@@ -178,10 +176,10 @@ impl Plan {
 
 impl Load {
     /// Starts the clients.
-    pub(super) fn start(plan: Plan) -> Self {
+    pub(super) fn start(plan: LoadSpec) -> Self {
         let shared = Arc::new(Shared {
             client: plan.client,
-            schedule: Schedule::new(plan.population.len(), plan.batch, plan.pace.rounds),
+            schedule: Schedule::new(plan.population.len(), plan.batch, plan.throttle.rounds),
             population: plan.population,
             encoder: plan.encoder,
             target: plan.target,
@@ -192,7 +190,7 @@ impl Load {
             progress: Arc::default(),
             open: Mutex::default(),
             complete: plan.complete,
-            pace: plan.pace,
+            throttle: plan.throttle,
             streams: plan.streams,
         });
         let mut clients = JoinSet::new();
@@ -216,7 +214,7 @@ impl Load {
     ///
     /// # Errors
     /// A client failed meanwhile.
-    pub(super) async fn go_on(&mut self, time: Duration) -> Result<(), Failure> {
+    pub(super) async fn run_for(&mut self, time: Duration) -> Result<(), Failure> {
         tokio::select! {
             () = sleep(time) => Ok(()),
             failure = self.failed() => Err(failure),
@@ -234,14 +232,14 @@ impl Load {
     }
 
     /// From now on a node's silence is no failure.
-    pub(super) fn expect_silence(&self) {
+    pub(super) fn expect_crash(&self) {
         self.shared.dying.store(true, Ordering::Relaxed);
     }
 
     /// Lets every client end with the request it is at.
-    pub(super) async fn stop(mut self) -> Result<Sent, Failure> {
+    pub(super) async fn stop(mut self) -> Result<LoadResult, Failure> {
         self.shared.stop.store(true, Ordering::Relaxed);
-        let mut all = Sent::default();
+        let mut all = LoadResult::default();
         while let Some(client) = self.clients.join_next().await {
             let sent =
                 client.map_err(|error| Failure::Broken(format!("a client of the load: {error}")))??;
@@ -260,19 +258,19 @@ enum Outcome {
 }
 
 impl Shared {
-    async fn work(self: Arc<Self>, me: usize) -> Result<Sent, Failure> {
-        let mut sent = Sent::default();
+    async fn work(self: Arc<Self>, me: usize) -> Result<LoadResult, Failure> {
+        let mut sent = LoadResult::default();
         self.connect(me).await?;
         while !self.stop.load(Ordering::Relaxed) {
             let slice = self.schedule.next();
             let begun;
             let outcome = if self.streams.is_empty() {
                 let ask = self.encoder.encode(&self.population, &slice);
-                begun = self.pace.wait(&slice).await;
+                begun = self.throttle.wait(&slice).await;
                 self.persist(me, &ask, &slice, &mut sent.pushed_back).await?
             } else {
                 let settlements = payload::settlements(&self.population, &slice);
-                begun = self.pace.wait(&slice).await;
+                begun = self.throttle.wait(&slice).await;
                 self.stream(me, settlements, &mut sent.pushed_back).await?
             };
             match outcome {
@@ -397,7 +395,7 @@ impl Shared {
         let mut open = self.open.lock();
         let settled = open.entry(slice.epoch).or_default();
         *settled += slice.len as u64;
-        if *settled == self.population.len() as u64 * self.pace.rounds {
+        if *settled == self.population.len() as u64 * self.throttle.rounds {
             open.remove(&slice.epoch);
             // Nobody listens any more at the end.
             let _ = complete.send(slice.epoch);

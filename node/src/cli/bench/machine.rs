@@ -27,7 +27,7 @@ impl Machine {
     ///
     /// # Errors
     /// `Usage` if the directory is in memory: syncs would cost nothing there.
-    pub(super) fn look(dir: &Path) -> Result<Self, Failure> {
+    pub(super) fn inspect(dir: &Path) -> Result<Self, Failure> {
         let statfs =
             rustix::fs::statfs(dir).map_err(|error| Failure::Usage(format!("{}: {error}", dir.display())))?;
         if u64::try_from(statfs.f_type).is_ok_and(|kind| kind == TMPFS) {

@@ -30,7 +30,7 @@ use clap::Args;
 use serde_json::{Value, json};
 
 use super::{Failure, call};
-use baseline::Floor;
+use baseline::Baseline;
 use machine::Machine;
 
 /// Load a fresh cluster of three nodes on this machine, check what it did, and print how fast it was.
@@ -97,23 +97,24 @@ impl Bench {
     async fn measure(&self, plan: &[plan::Workload]) -> Result<(), Failure> {
         std::fs::create_dir_all(&self.dir)
             .map_err(|error| Failure::Usage(format!("{}: {error}", self.dir.display())))?;
-        let machine = Machine::look(&self.dir)?;
+        let machine = Machine::inspect(&self.dir)?;
         eprintln!("{}", machine.line());
-        let floor = measure_floor(self.dir.clone()).await?;
-        floor.lines().iter().for_each(|line| eprintln!("{line}"));
+        let baseline = measure_baseline(self.dir.clone()).await?;
+        baseline.lines().iter().for_each(|line| eprintln!("{line}"));
 
         let mut rows = Vec::new();
         for workload in plan {
             let row = workload::run(&self.dir, workload)
                 .await
-                .map_err(|failure| within(&workload.name, failure))?;
+                .map_err(|failure| report::in_workload(&workload.name, failure))?;
             eprintln!("{}", row.note());
             rows.push(row);
         }
         let found = self.experiments.run(&self.dir).await?;
         if self.json {
             let workloads: Vec<Value> = rows.iter().map(report::Row::json).collect();
-            let mut all = json!({"machine": machine.json(), "floor": floor.json(), "workloads": workloads});
+            let mut all =
+                json!({"machine": machine.json(), "floor": baseline.json(), "workloads": workloads});
             if !found.is_empty() {
                 all["experiments"] = Value::Object(found);
             }
@@ -126,31 +127,20 @@ impl Bench {
     }
 }
 
-/// The floor blocks; it gets a thread of its own.
-async fn measure_floor(dir: PathBuf) -> Result<Floor, Failure> {
+/// The baseline blocks; it gets a thread of its own.
+async fn measure_baseline(dir: PathBuf) -> Result<Baseline, Failure> {
     let measured = tokio::task::spawn_blocking(move || in_own_directory(&dir)).await;
     measured
-        .map_err(|error| Failure::Broken(format!("measuring the floor: {error}")))?
-        .map_err(|error| Failure::Usage(format!("measuring the floor: {error}")))
+        .map_err(|error| Failure::Broken(format!("measuring the baseline: {error}")))?
+        .map_err(|error| Failure::Usage(format!("measuring the baseline: {error}")))
 }
 
-fn in_own_directory(dir: &Path) -> std::io::Result<Floor> {
+fn in_own_directory(dir: &Path) -> std::io::Result<Baseline> {
     let own = dir.join(format!("floor-{}", std::process::id()));
     std::fs::create_dir_all(&own)?;
-    let floor = Floor::measure(&own);
+    let baseline = Baseline::measure(&own);
     std::fs::remove_dir_all(&own)?;
-    floor
-}
-
-/// Says which workload failed.
-fn within(name: &str, failure: Failure) -> Failure {
-    let text = format!("{name}: {failure}");
-    match failure {
-        Failure::Refused(_) => Failure::Refused(text),
-        Failure::Usage(_) => Failure::Usage(text),
-        Failure::Unavailable(_) => Failure::Unavailable(text),
-        Failure::Broken(_) => Failure::Broken(text),
-    }
+    baseline
 }
 
 fn seconds(text: &str) -> Result<Duration, String> {

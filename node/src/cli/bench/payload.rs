@@ -117,7 +117,7 @@ impl Encoder for Packed {
 
 /// In which form batches travel. Single settlements are always JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Form {
+pub(super) enum Encoding {
     Lines,
     Packed,
     /// As settlements on the binary stream.
@@ -149,7 +149,7 @@ pub(super) fn settlements(population: &Population, slice: &Slice) -> Vec<Settlem
 /// # Errors
 /// As [`Packed::prepare`].
 pub(super) async fn encoder(
-    form: Form,
+    form: Encoding,
     client: &Client,
     population: &Population,
     batch: usize,
@@ -157,8 +157,8 @@ pub(super) async fn encoder(
     Ok(match form {
         _ if batch == 1 => Box::new(Single),
         // What is encoded for HTTP isn't used on streams.
-        Form::Lines | Form::Stream => Box::new(Lines),
-        Form::Packed => Box::new(Packed::prepare(client, population, batch).await?),
+        Encoding::Lines | Encoding::Stream => Box::new(Lines),
+        Encoding::Packed => Box::new(Packed::prepare(client, population, batch).await?),
     })
 }
 

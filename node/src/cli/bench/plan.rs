@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use super::load::Target;
-use super::payload::Form;
+use super::payload::Encoding;
 
 /// Meters of the SimBench-like year at tier L.
 pub(super) const TIER_L: usize = 39_421;
 
 /// Who reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Who {
+pub(super) enum PopulationKind {
     /// So many meters without rules.
     Flat(usize),
     /// So many assets with rules, and so many contracts; complete epochs are sealed meanwhile.
@@ -23,10 +23,10 @@ pub(super) enum Who {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Workload {
     pub(super) name: String,
-    pub(super) who: Who,
+    pub(super) population: PopulationKind,
     pub(super) batch: usize,
     pub(super) clients: usize,
-    pub(super) form: Form,
+    pub(super) form: Encoding,
     pub(super) target: Target,
     pub(super) warm_up: Duration,
     pub(super) measured: Duration,
@@ -37,7 +37,10 @@ pub(super) struct Workload {
 impl Workload {
     /// Whether complete epochs are sealed while others are settled.
     pub(super) fn seals(&self) -> bool {
-        matches!(self.who, Who::Grid(..) | Who::Year(_))
+        matches!(
+            self.population,
+            PopulationKind::Grid(..) | PopulationKind::Year(_)
+        )
     }
 
     fn flat(batch: usize, clients: usize, meters: usize) -> Self {
@@ -48,10 +51,10 @@ impl Workload {
         };
         Self {
             name: format!("batch-{batch}-clients-{clients}-accounts-{size}"),
-            who: Who::Flat(meters),
+            population: PopulationKind::Flat(meters),
             batch,
             clients,
-            form: Form::Packed,
+            form: Encoding::Packed,
             target: Target::Leader,
             warm_up: Duration::ZERO,
             measured: Duration::ZERO,
@@ -62,7 +65,7 @@ impl Workload {
     fn sealing(assets: usize) -> Self {
         Self {
             name: format!("sealing-{}k-assets", assets / 1_000),
-            who: Who::Grid(assets, assets),
+            population: PopulationKind::Grid(assets, assets),
             ..Self::flat(1_000, 16, 1_000)
         }
     }
@@ -70,7 +73,7 @@ impl Workload {
     fn year(meters: usize) -> Self {
         Self {
             name: format!("year-{meters}-meters"),
-            who: Who::Year(meters),
+            population: PopulationKind::Year(meters),
             ..Self::flat(8_000, 4, 1_000)
         }
     }
@@ -86,7 +89,7 @@ impl Workload {
     fn in_lines(self) -> Self {
         Self {
             name: format!("{}-ndjson", self.name),
-            form: Form::Lines,
+            form: Encoding::Lines,
             ..self
         }
     }
@@ -94,7 +97,7 @@ impl Workload {
     fn streamed(self) -> Self {
         Self {
             name: format!("{}-stream", self.name),
-            form: Form::Stream,
+            form: Encoding::Stream,
             ..self
         }
     }
@@ -174,8 +177,14 @@ mod tests {
                 );
             }
         }
-        assert!(full.iter().any(|one| one.who == Who::Grid(100_000, 100_000)));
-        assert!(full.iter().any(|one| one.who == Who::Year(TIER_L)));
+        assert!(
+            full.iter()
+                .any(|one| one.population == PopulationKind::Grid(100_000, 100_000))
+        );
+        assert!(
+            full.iter()
+                .any(|one| one.population == PopulationKind::Year(TIER_L))
+        );
         let least = quick(None)
             .iter()
             .map(|one| one.warm_up + one.measured)

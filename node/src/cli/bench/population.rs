@@ -12,6 +12,8 @@ use server::client::Ask;
 
 use super::super::demo::Week;
 
+/// The first epoch that is settled.
+pub(super) const FIRST_EPOCH: u64 = 1_900_000;
 /// Meters whose statements are read at once when the ledger is checked; of larger populations without upstreams
 /// meters are read singly.
 const READABLE: usize = 50_000;

@@ -4,20 +4,30 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::super::Failure;
 use super::super::table::{self, thousands};
 use super::check::Checked;
-use super::workload::Seals;
+use super::latency::Latencies;
 
 /// CPUs kept busy, on average, by whom: 2.0 is both of two.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Shares {
+pub(super) struct CpuShares {
     /// Each node, in the order of ids.
     pub(super) nodes: Vec<f64>,
     /// This process: clients, encoding, statistics.
     pub(super) driver: f64,
 }
 
-/// What one workload came to.
+/// What was sealed during a workload.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Seals {
+    /// Seals made.
+    pub(super) seals: u64,
+    /// Whole epochs, and how long each took.
+    pub(super) epochs: Latencies,
+}
+
+/// The result of one workload.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Row {
     pub(super) name: String,
@@ -34,7 +44,7 @@ pub(super) struct Row {
     pub(super) peak_rss: u64,
     pub(super) fsyncs: u64,
     pub(super) pushed_back: u64,
-    pub(super) shares: Shares,
+    pub(super) shares: CpuShares,
     /// Changes of leadership while nobody was killed.
     pub(super) elections: u64,
     /// From the start of killed nodes until all were ready.
@@ -140,6 +150,17 @@ pub(super) fn render(rows: &[Row]) -> String {
     right[0] = false;
     let cells: Vec<Vec<String>> = rows.iter().map(Row::cells).collect();
     table::render(&head, &right, &cells)
+}
+
+/// Prefixes a failure with the name of its workload or experiment.
+pub(super) fn in_workload(name: &str, failure: Failure) -> Failure {
+    let text = format!("{name}: {failure}");
+    match failure {
+        Failure::Refused(_) => Failure::Refused(text),
+        Failure::Usage(_) => Failure::Usage(text),
+        Failure::Unavailable(_) => Failure::Unavailable(text),
+        Failure::Broken(_) => Failure::Broken(text),
+    }
 }
 
 /// Rounded to a unit's fraction; JSON has no infinities.

@@ -15,13 +15,13 @@ use super::super::Failure;
 use super::check;
 use super::cluster::Cluster;
 use super::latency::Latencies;
-use super::load::{Load, Plan, Sent};
-use super::payload::{self, Form};
-use super::plan::{Who, Workload};
+use super::load::{Load, LoadResult, LoadSpec};
+use super::payload::{self, Encoding};
+use super::plan::{PopulationKind, Workload};
 use super::population::Population;
 use super::procfs;
-use super::report::{Row, Shares};
-use super::throttle::Pace;
+use super::report::{CpuShares, Row, Seals};
+use super::throttle::Throttle;
 use server::client::stream::StreamClient;
 use server::client::{Ask, Client};
 
@@ -33,14 +33,14 @@ const AT_ONCE: usize = 64;
 const BEFORE_THE_CRASH: Duration = Duration::from_millis(100);
 
 /// What all processes have used, and when it was asked.
-struct Mark {
+struct Usage {
     at: Instant,
     nodes: Vec<f64>,
     driver: f64,
     disk: DiskWork,
 }
 
-impl Mark {
+impl Usage {
     async fn take(cluster: &Cluster) -> Result<Self, Failure> {
         Ok(Self {
             disk: cluster.disk_work().await?,
@@ -58,24 +58,24 @@ impl Mark {
 /// If the cluster refuses the load, loses an acknowledged settlement, or the nodes disagree.
 pub(super) async fn run(dir: &Path, workload: &Workload) -> Result<Row, Failure> {
     let mut cluster = Cluster::start(dir).await?;
-    let population = Arc::new(match workload.who {
-        Who::Flat(meters) => Population::flat(meters),
-        Who::Grid(assets, contracts) => Population::grid(assets, contracts),
-        Who::Year(meters) => Population::year(meters),
+    let population = Arc::new(match workload.population {
+        PopulationKind::Flat(meters) => Population::flat(meters),
+        PopulationKind::Grid(assets, contracts) => Population::grid(assets, contracts),
+        PopulationKind::Year(meters) => Population::year(meters),
     });
     prepare(&cluster.client, &population).await?;
     let encoder = payload::encoder(workload.form, &cluster.client, &population, workload.batch).await?;
     let term = term(&cluster).await?;
     let leader = cluster.leader().await?;
     let streams = match workload.form {
-        Form::Stream => streams(&cluster.client, leader).await?,
-        Form::Lines | Form::Packed => Vec::new(),
+        Encoding::Stream => streams(&cluster.client, leader).await?,
+        Encoding::Lines | Encoding::Packed => Vec::new(),
     };
 
     let sealer = workload
         .seals()
         .then(|| Sealer::start(Arc::clone(&cluster.client)));
-    let mut load = Load::start(Plan {
+    let mut load = Load::start(LoadSpec {
         client: Arc::clone(&cluster.client),
         population: Arc::clone(&population),
         encoder,
@@ -84,7 +84,7 @@ pub(super) async fn run(dir: &Path, workload: &Workload) -> Result<Row, Failure>
         target: workload.target,
         leader,
         complete: sealer.as_ref().map(|sealer| sealer.epochs.clone()),
-        pace: Pace::default(),
+        throttle: Throttle::default(),
         streams,
     });
     let begun = Instant::now();
@@ -92,10 +92,10 @@ pub(super) async fn run(dir: &Path, workload: &Workload) -> Result<Row, Failure>
     let marks = tokio::select! {
         marks = async {
             sleep_until(begun + workload.warm_up).await;
-            let from = Mark::take(&cluster).await?;
+            let from = Usage::take(&cluster).await?;
             // However slow the machine is, there is something to measure.
             tokio::join!(sleep_until(from.at + workload.measured), progress.notified());
-            let to = Mark::take(&cluster).await?;
+            let to = Usage::take(&cluster).await?;
             Ok::<_, Failure>((from, to))
         } => marks?,
         failure = load.failed() => return Err(failure),
@@ -109,7 +109,7 @@ pub(super) async fn run(dir: &Path, workload: &Workload) -> Result<Row, Failure>
 
     // Everything dies in the middle of the work.
     sleep(BEFORE_THE_CRASH).await;
-    load.expect_silence();
+    load.expect_crash();
     let restart = async {
         let restart = cluster.crash().await;
         (restart, load.stop().await)
@@ -118,7 +118,7 @@ pub(super) async fn run(dir: &Path, workload: &Workload) -> Result<Row, Failure>
     let (restart, sent) = (restart?, sent?);
     let checked = check::check(&cluster.client, &population, &sent, workload.check).await?;
     cluster.agreed().await?;
-    cluster.discard().await?;
+    drop(cluster);
     Ok(Row {
         elections,
         restart,
@@ -139,7 +139,7 @@ async fn streams(client: &Client, node: usize) -> Result<Vec<StreamClient>, Fail
 }
 
 /// The figures between two marks.
-fn measured(workload: &Workload, (from, to): (Mark, Mark), sent: &Sent, peak_rss: u64) -> Row {
+fn measured(workload: &Workload, (from, to): (Usage, Usage), sent: &LoadResult, peak_rss: u64) -> Row {
     let within = |at: Instant| at >= from.at && at < to.at;
     let mut latencies = Latencies::default();
     let mut settlements = 0u64;
@@ -176,7 +176,7 @@ fn measured(workload: &Workload, (from, to): (Mark, Mark), sent: &Sent, peak_rss
         peak_rss,
         fsyncs: to.disk.syncs.saturating_sub(from.disk.syncs),
         pushed_back: sent.pushed_back,
-        shares: Shares {
+        shares: CpuShares {
             nodes: nodes.iter().map(|used| used / seconds).collect(),
             driver: driver / seconds,
         },
@@ -203,15 +203,6 @@ pub(super) async fn prepare(client: &Client, population: &Population) -> Result<
 async fn term(cluster: &Cluster) -> Result<u64, Failure> {
     let leader = cluster.leader().await?;
     Ok(cluster.status(leader).await?["term"].as_u64().unwrap_or(0))
-}
-
-/// What was sealed meanwhile.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Seals {
-    /// Seals made.
-    pub(super) seals: u64,
-    /// Whole epochs, and how long each took.
-    pub(super) epochs: Latencies,
 }
 
 /// Seals epochs as they become complete, one after another.

@@ -14,9 +14,9 @@ use tokio::time::{Instant, sleep};
 use super::super::super::Failure;
 use super::super::super::table::thousands;
 use super::super::cluster::Cluster;
-use super::super::load::{Load, Plan};
+use super::super::load::{Load, LoadSpec};
 use super::super::population::Population;
-use super::super::throttle::{Pace, Tempo};
+use super::super::throttle::{RateLimit, Throttle};
 use super::{EUROPE, Finding};
 
 /// Meters, and settlements a request.
@@ -28,7 +28,7 @@ const AWAY: Duration = Duration::from_secs(10);
 /// Between two looks.
 const PAUSE: Duration = Duration::from_millis(10);
 /// How long it may take.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
     let at_full_speed = return_after(dir, None).await?;
@@ -44,7 +44,7 @@ pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
 }
 
 /// One follower's way back.
-struct Return {
+struct CatchUp {
     /// Settlements acknowledged while it was away, and how long that was.
     missed: u64,
     away: Duration,
@@ -53,7 +53,7 @@ struct Return {
     took: Duration,
 }
 
-impl Return {
+impl CatchUp {
     fn live(&self) -> f64 {
         self.missed as f64 / self.away.as_secs_f64()
     }
@@ -84,26 +84,26 @@ impl Return {
 }
 
 /// Kills a follower under load, and starts it again: with an even rate while the load goes on, without one when it is over.
-async fn return_after(dir: &Path, even_rate: Option<f64>) -> Result<Return, Failure> {
+async fn return_after(dir: &Path, even_rate: Option<f64>) -> Result<CatchUp, Failure> {
     let mut cluster = Cluster::start(dir).await?;
     let leader = cluster.leader().await?;
     let follower = (leader + 1) % cluster.client.len();
     let population = Arc::new(Population::flat(METERS));
-    let tempo = Tempo::default();
+    let rate_limit = RateLimit::default();
     if let Some(per_second) = even_rate {
-        tempo.set(per_second);
+        rate_limit.set(per_second);
     }
-    let plan = Plan {
-        pace: Pace {
-            tempo: Some(tempo),
-            ..Pace::default()
+    let plan = LoadSpec {
+        throttle: Throttle {
+            rate_limit: Some(rate_limit),
+            ..Throttle::default()
         },
-        ..Plan::packed(&cluster, &population, BATCH, CLIENTS).await?
+        ..LoadSpec::packed(&cluster, &population, BATCH, CLIENTS).await?
     };
     let mut load = Load::start(plan);
-    cluster.kill([follower]).await?;
+    cluster.kill([follower]).await;
     let (begun, before) = (Instant::now(), load.acknowledged());
-    load.go_on(AWAY).await?;
+    load.run_for(AWAY).await?;
     let (missed, away) = (load.acknowledged() - before, begun.elapsed());
     let mut running = Some(load);
     if even_rate.is_none()
@@ -121,8 +121,8 @@ async fn return_after(dir: &Path, even_rate: Option<f64>) -> Result<Return, Fail
         load.stop().await?;
     }
     cluster.agreed().await?;
-    cluster.discard().await?;
-    Ok(Return {
+    drop(cluster);
+    Ok(CatchUp {
         missed,
         away,
         applied,
@@ -141,10 +141,10 @@ async fn level(cluster: &Cluster, leader: usize, follower: usize) -> Result<(), 
         if goal.is_some() && applied >= goal {
             return Ok(());
         }
-        if begun.elapsed() > PATIENCE {
+        if begun.elapsed() > TIMEOUT {
             return Err(Failure::Broken(format!(
                 "a follower has applied {applied:?} of {goal:?} entries after {} s",
-                PATIENCE.as_secs()
+                TIMEOUT.as_secs()
             )));
         }
         sleep(PAUSE).await;

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::super::super::Failure;
 use super::super::check;
 use super::super::cluster::Cluster;
-use super::super::load::{Acknowledged, Schedule, Sent};
+use super::super::load::{Acknowledged, LoadResult, Schedule};
 use super::super::payload::{self, Encoder as _};
 use super::super::population::Population;
 use super::Finding;
@@ -31,7 +31,7 @@ const METERS: usize = 1_000;
 /// How long all is well between two kills.
 const CALM: Duration = Duration::from_secs(2);
 /// How long a failover may take at most.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the check may take.
 const CHECK: Duration = Duration::from_secs(20);
 
@@ -95,14 +95,14 @@ pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
         sleep(CALM).await;
         let leader = cluster.leader().await?;
         let killed = Instant::now();
-        cluster.kill([leader]).await?;
+        cluster.kill([leader]).await;
         let after = seen.wait_for(|newest| newest.is_some_and(|begun| begun > killed));
-        match timeout(PATIENCE, after).await {
+        match timeout(TIMEOUT, after).await {
             Ok(Ok(_)) => took.push(killed.elapsed()),
             _ => {
                 return Err(Failure::Unavailable(format!(
                     "no write was acknowledged within {} s after a leader's death",
-                    PATIENCE.as_secs()
+                    TIMEOUT.as_secs()
                 )));
             }
         }
@@ -114,13 +114,13 @@ pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
     while let Some(client) = clients.join_next().await {
         client.map_err(|error| Failure::Broken(format!("a client: {error}")))??;
     }
-    let sent = Sent {
+    let sent = LoadResult {
         acknowledged: std::mem::take(&mut *shared.acknowledged.lock()),
-        ..Sent::default()
+        ..LoadResult::default()
     };
     let checked = check::check(&cluster.client, &shared.population, &sent, CHECK).await?;
     cluster.agreed().await?;
-    cluster.discard().await?;
+    drop(cluster);
 
     let mut ms: Vec<u128> = took.iter().map(Duration::as_millis).collect();
     let text = format!("{ms:?} ms");

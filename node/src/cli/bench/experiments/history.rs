@@ -16,9 +16,9 @@ use super::super::super::table::thousands;
 use super::super::check;
 use super::super::cluster::Cluster;
 use super::super::latency::Latencies;
-use super::super::load::{FIRST_EPOCH, Load, Plan, Sent};
-use super::super::population::Population;
-use super::super::throttle::{Pace, Tempo};
+use super::super::load::{Load, LoadResult, LoadSpec};
+use super::super::population::{FIRST_EPOCH, Population};
+use super::super::throttle::{RateLimit, Throttle};
 use super::super::workload::{Sealer, prepare};
 use super::{EUROPE, Finding, memory};
 use server::client::Ask;
@@ -47,15 +47,15 @@ pub(super) async fn run(dir: &Path, settlements: u64) -> Result<Finding, Failure
     prepare(&cluster.client, &population).await?;
     let before = term(&cluster).await?;
     let sealer = Sealer::start(Arc::clone(&cluster.client));
-    let tempo = Tempo::default();
-    let mut load = Load::start(Plan {
+    let rate_limit = RateLimit::default();
+    let mut load = Load::start(LoadSpec {
         complete: Some(sealer.epochs.clone()),
-        pace: Pace {
+        throttle: Throttle {
             rounds: ROUNDS,
             ahead: Some((sealer.sealed.clone(), AHEAD)),
-            tempo: Some(tempo.clone()),
+            rate_limit: Some(rate_limit.clone()),
         },
-        ..Plan::packed(&cluster, &population, BATCH, CLIENTS).await?
+        ..LoadSpec::packed(&cluster, &population, BATCH, CLIENTS).await?
     });
     let begun = Instant::now();
     let mut looks = Vec::new();
@@ -77,11 +77,11 @@ pub(super) async fn run(dir: &Path, settlements: u64) -> Result<Finding, Failure
     let fast = load.acknowledged() as f64 / begun.elapsed().as_secs_f64();
     let even_rate = EUROPE.min(fast / 2.0);
     let evenly = Instant::now();
-    tempo.set(even_rate);
-    load.go_on(EVENLY).await?;
+    rate_limit.set(even_rate);
+    load.run_for(EVENLY).await?;
     let elections = term(&cluster).await? - before;
     let seals = sealer.stop().await?;
-    load.expect_silence();
+    load.expect_crash();
     let killed = Instant::now();
     let restart = cluster.crash().await?;
     let sent = load.stop().await?;
@@ -103,7 +103,7 @@ pub(super) async fn run(dir: &Path, settlements: u64) -> Result<Finding, Failure
     }
     let checked = check::check(&cluster.client, &population, &sent, CHECK).await?;
     cluster.agreed().await?;
-    cluster.discard().await?;
+    drop(cluster);
     let (p50, most) = (reads.at(0.5), reads.at(1.0));
     let [ack_p50, ack_p99, ack_p999, ack_most] = fast_acks;
     let [even_p50, even_p99, even_p999, even_most] = even_acks;
@@ -147,7 +147,7 @@ async fn term(cluster: &Cluster) -> Result<u64, Failure> {
 }
 
 /// How long acknowledgements between two moments took, in microseconds: p50, p99, p99.9 and most.
-fn acks(sent: &Sent, from: Instant, to: Instant) -> [u64; 4] {
+fn acks(sent: &LoadResult, from: Instant, to: Instant) -> [u64; 4] {
     let mut acks = Latencies::default();
     let within = sent
         .acknowledged

@@ -12,7 +12,7 @@ use serde_json::json;
 use super::super::super::Failure;
 use super::super::super::table::thousands;
 use super::super::cluster::Cluster;
-use super::super::load::{Load, Plan};
+use super::super::load::{Load, LoadSpec};
 use super::super::population::Population;
 use super::Finding;
 
@@ -29,14 +29,14 @@ const PAUSE: Duration = Duration::from_millis(20);
 pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
     let cluster = Cluster::start(dir).await?;
     let population = Arc::new(Population::flat(METERS));
-    let mut load = Load::start(Plan::packed(&cluster, &population, BATCH, CLIENTS).await?);
+    let mut load = Load::start(LoadSpec::packed(&cluster, &population, BATCH, CLIENTS).await?);
     reach(&mut load, BEFORE).await?;
     let (first, least) = (load.acknowledged(), cluster.rss()?);
     reach(&mut load, UNTIL).await?;
     let sent = load.stop().await?;
     cluster.agreed().await?;
     let (settled, most) = (sent.settlements() - first, cluster.rss()?);
-    cluster.discard().await?;
+    drop(cluster);
     let each = most.saturating_sub(least) as f64 / settled.max(1) as f64;
     Ok(Finding {
         json: json!({"settlements": settled, "rss_bytes": most, "bytes_each": each.round()}),
@@ -51,7 +51,7 @@ pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
 /// Waits until so many settlements are acknowledged.
 pub(super) async fn reach(load: &mut Load, goal: u64) -> Result<(), Failure> {
     while load.acknowledged() < goal {
-        load.go_on(PAUSE).await?;
+        load.run_for(PAUSE).await?;
     }
     Ok(())
 }

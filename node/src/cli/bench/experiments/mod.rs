@@ -12,7 +12,7 @@ use clap::Args;
 use serde_json::{Map, Value};
 
 use super::super::Failure;
-use super::within;
+use super::report::in_workload;
 
 /// Settlements a second of the European Union's 300 million metering points, every quarter of an hour.
 const EUROPE: f64 = 333_333.0;
@@ -57,7 +57,7 @@ impl Experiments {
     pub(super) async fn run(&self, dir: &Path) -> Result<Map<String, Value>, Failure> {
         let mut found = Map::new();
         let mut take = |name: &str, outcome: Result<Finding, Failure>| {
-            let finding = outcome.map_err(|failure| within(name, failure))?;
+            let finding = outcome.map_err(|failure| in_workload(name, failure))?;
             eprintln!("  {name}: {}", finding.text);
             found.insert(name.to_owned(), finding.json);
             Ok::<_, Failure>(())

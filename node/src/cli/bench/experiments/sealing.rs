@@ -14,9 +14,8 @@ use tokio::time::{Instant, sleep};
 use super::super::super::Failure;
 use super::super::super::table::thousands;
 use super::super::cluster::Cluster;
-use super::super::load::FIRST_EPOCH;
-use super::super::payload::{self, Form};
-use super::super::population::{Population, Slice};
+use super::super::payload::{self, Encoding};
+use super::super::population::{FIRST_EPOCH, Population, Slice};
 use super::Finding;
 use server::client::{Ask, Client};
 
@@ -27,7 +26,7 @@ const BATCH: usize = 8_000;
 /// Between two looks.
 const PAUSE: Duration = Duration::from_millis(2);
 /// How long an epoch may take.
-const PATIENCE: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(300);
 
 pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
     let mut sizes = Vec::new();
@@ -36,7 +35,7 @@ pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
         let cluster = Cluster::start(dir).await?;
         let took = seal(&cluster, size).await?;
         cluster.agreed().await?;
-        cluster.discard().await?;
+        drop(cluster);
         let each = took.as_secs_f64() * 1e6 / size as f64;
         sizes.push(
             json!({"assets": size, "seconds": took.as_secs_f64(), "us_each": (each * 100.0).round() / 100.0}),
@@ -57,7 +56,7 @@ pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
 async fn seal(cluster: &Cluster, size: usize) -> Result<Duration, Failure> {
     let (client, leader) = (&cluster.client, cluster.leader().await?);
     let population = Population::flat(size);
-    let encoder = payload::encoder(Form::Packed, client, &population, BATCH).await?;
+    let encoder = payload::encoder(Encoding::Packed, client, &population, BATCH).await?;
     for first in (0..size).step_by(BATCH) {
         let slice = Slice {
             epoch: FIRST_EPOCH,
@@ -75,10 +74,10 @@ async fn seal(cluster: &Cluster, size: usize) -> Result<Duration, Failure> {
     )
     .local();
     while client.call(leader, &last).await?.ok(&last.action)? != Value::Bool(true) {
-        if begun.elapsed() > PATIENCE {
+        if begun.elapsed() > TIMEOUT {
             return Err(Failure::Broken(format!(
                 "an epoch of {size} assets isn't sealed after {} s",
-                PATIENCE.as_secs()
+                TIMEOUT.as_secs()
             )));
         }
         sleep(PAUSE).await;
