@@ -1,4 +1,4 @@
-//! What holds for the sources themselves.
+//! Checks on the source tree itself.
 
 use std::fs;
 use std::path::Path;

@@ -1,8 +1,8 @@
-//! What a browser shows: the page of a node (`browser.py`), and the report of a study (`report.py`).
+//! Browser tests of a node's web page (`tests/browser.py`) and of a study's report (`tests/report.py`).
 
 use std::process::Command;
 
-use crate::cli::up::Place;
+use crate::cli::up::UpDirectory;
 use crate::common::gridseal;
 
 /// A Python that can drive a browser; says so if there is none.
@@ -38,7 +38,7 @@ fn walk(python: &str, script: &str, arguments: &[&str]) {
 #[test]
 fn a_newcomer_finds_the_lesson_and_breaks_the_cluster() {
     let Some(python) = python() else { return };
-    let place = Place::new();
+    let place = UpDirectory::new();
     let mut up = place.start(&["--demo-epochs", "4"]);
     up.until("Ctrl-C stops the nodes");
     let (url, genesis) = (

@@ -1,4 +1,4 @@
-//! Certificates convince a stranger: the offline verifier, a foreign JOSE library, and nothing that was altered.
+//! Certificates pass the offline verifier and a third-party JOSE library; altered ones are refused.
 
 use crate::common::{Cluster, Plan, gridseal};
 use jwt_compact::alg::Ed25519;

@@ -1,8 +1,7 @@
-//! Every way in which a request can be wrong: the status, the code, the field that is named; and that nothing
-//! happened.
+//! Invalid requests: each returns the right status, error code and field, and changes nothing.
 
 use crate::common::http::Request;
-use crate::common::{Answer, Cluster, Plan};
+use crate::common::{Cluster, Plan, Response};
 use serde_json::{Value, json};
 
 /// A wrong request and what must be said about it: status, code, and the field named ("" for none).
@@ -519,7 +518,7 @@ fn refused() -> Vec<Case> {
     ]
 }
 
-fn check(context: &str, answer: &Answer, status: u16, code: &str, field: &str) {
+fn check(context: &str, answer: &Response, status: u16, code: &str, field: &str) {
     assert_eq!(
         (answer.status, answer.code()),
         (status, code),

@@ -1,9 +1,9 @@
-//! A cluster that is not for development: it takes only what its clients have signed themselves.
+//! A production cluster accepts only requests that its clients have signed.
 
 use std::path::Path;
 
 use crate::common::http::Request;
-use crate::common::{Answer, Cluster, Plan};
+use crate::common::{Cluster, Plan, Response};
 use ed25519_dalek::{Signer as _, SigningKey};
 use gridseal::keys::identity;
 use ledger::base::canonical::Canonical as _;
@@ -12,7 +12,7 @@ use ledger::{Action, Envelope, Epoch, GramsCo2, Settlement, Signature, Timestamp
 use serde_json::{Value, json};
 
 /// Has a client sign an action with its own key, and submits it at a node.
-fn submit(cluster: &Cluster, id: u64, key: &SigningKey, nonce: u8, action: Action) -> Answer {
+fn submit(cluster: &Cluster, id: u64, key: &SigningKey, nonce: u8, action: Action) -> Response {
     let genesis = identity::load_genesis(Path::new(&cluster.data())).expect("the genesis");
     let status = cluster.call(id, "cluster.status", &json!({}));
     let now = status.header("gridseal-now").expect("the time");

@@ -1,4 +1,4 @@
-//! The binary stream through the real binary, asked by a client in another language.
+//! The binary stream protocol, tested with a Python client.
 
 use std::collections::BTreeMap;
 use std::process::Command;

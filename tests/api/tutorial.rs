@@ -1,10 +1,10 @@
-//! The reference lesson through HTTP as its script makes the calls, and what the original would show afterwards.
+//! The worked example of the EAF's balancing tutorial over HTTP: its calls, and the results that the EAF returns.
 
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan};
 use serde_json::{Value, json};
 
-/// The unmodified calls of the lesson, in its order, with the parameters it gives.
+/// The unmodified calls of the tutorial, in its order, with the parameters it gives.
 fn script() -> Vec<(&'static str, Value)> {
     vec![
         (
@@ -66,7 +66,7 @@ fn statements(journal: &Value) -> Vec<String> {
 }
 
 #[test]
-fn the_lesson_books_its_four_statements_on_every_node() {
+fn the_tutorial_books_its_four_statements_on_every_node() {
     let cluster = taught(3);
     let expected = [
         "production1 → seller1 500 (metered, virtual_1)",
@@ -91,12 +91,12 @@ fn the_lesson_books_its_four_statements_on_every_node() {
 }
 
 #[test]
-fn balances_have_the_figures_that_the_lesson_shows() {
+fn balances_have_the_figures_that_the_tutorial_shows() {
     let cluster = taught(1);
     let path = |action: &str, asset: &str| format!("/api/balancing/{action}?assetId={asset}&epoch=1337");
 
     let seller = get(&cluster, 1, &path("balance", "seller1"));
-    // SPEC §9: in 700, out 700, energy −300 after the contract, balancesum 500 before it.
+    // The EAF shows: in 700, out 700, energy −300 after the contract, balancesum 500 before it.
     assert_eq!(seller["balancesum"], 500, "{seller}");
     assert_eq!(seller["energy"], -300, "{seller}");
     assert_eq!(seller["upstream"], "bigbalancer", "{seller}");

@@ -1,9 +1,9 @@
-//! Every vector of SPEC through HTTP on real nodes: each step's answer, then every journal, seal and contract.
+//! Runs the vectors of docs/rules.md (`tests/vectors`) on real nodes: checks each response, then all journals, seals and contracts.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use crate::common::{Answer, Cluster, Plan};
+use crate::common::{Cluster, Plan, Response};
 use serde_json::{Map, Value, json};
 
 struct Vector {
@@ -63,7 +63,7 @@ fn play(vector: &Vector, nodes: u64) {
     }
 }
 
-fn compare(context: &str, answer: &Answer, expect: &Value) {
+fn compare(context: &str, answer: &Response, expect: &Value) {
     if let Some(code) = expect["error"].as_str() {
         assert_eq!(
             answer.code(),

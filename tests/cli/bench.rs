@@ -1,5 +1,4 @@
-//! `gridseal bench` as a program sees it: it runs, checks itself, and answers in the promised shape. How fast it
-//! was is of no interest here.
+//! `gridseal bench` runs, verifies its results, and prints the documented JSON. Speed isn't tested.
 
 use std::collections::BTreeSet;
 

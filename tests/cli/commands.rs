@@ -1,4 +1,4 @@
-//! The command line against real nodes: calls, status, keys, and how it says that something is wrong.
+//! The command line against real nodes: `call`, `status`, `keys`, and error messages.
 
 use std::time::Duration;
 

@@ -1,30 +1,30 @@
-//! `gridseal break` and `/api/break`: nodes fail on purpose, the others go on, and nobody else can have them fail.
+//! `gridseal break` and `/api/break`: the cluster survives injected faults, and unauthorized clients can't inject any.
 
 use serde_json::{Value, json};
 
-use super::up::{Place, Running};
+use super::up::{UpDirectory, UpProcess};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Answer, eventually, gridseal};
+use crate::common::{Response, eventually, gridseal};
 
-fn begin() -> (Place, Running) {
-    let place = Place::new();
+fn begin() -> (UpDirectory, UpProcess) {
+    let place = UpDirectory::new();
     let mut up = place.start(&["--no-demo"]);
     up.until("Ctrl-C stops the nodes");
     (place, up)
 }
 
-fn breaks(place: &Place, arguments: &[&str]) -> (i32, String, String) {
+fn breaks(place: &UpDirectory, arguments: &[&str]) -> (i32, String, String) {
     let file = place.path("cluster.toml").display().to_string();
     gridseal(&[&["break"], arguments, &["--cluster", &file]].concat())
 }
 
-fn ask(place: &Place, node: usize, action: &str, body: &Value) -> Option<Answer> {
+fn ask(place: &UpDirectory, node: usize, action: &str, body: &Value) -> Option<Response> {
     Request::post(&place.api(node), action, body).send()
 }
 
 /// Books something, and has it sealed.
-fn work(place: &Place, node: usize, epoch: u64) {
+fn work(place: &UpDirectory, node: usize, epoch: u64) {
     let reading = json!({"meterId": "roof", "epoch": epoch, "consumption": 500, "label": "sun"});
     for (action, body) in [
         ("balancing.addSettlement", reading),
@@ -34,7 +34,7 @@ fn work(place: &Place, node: usize, epoch: u64) {
     }
 }
 
-fn status(place: &Place, node: usize) -> Value {
+fn status(place: &UpDirectory, node: usize) -> Value {
     let answer = ask(place, node, "cluster.status", &json!({}));
     answer.map_or(Value::Null, |answer| answer.body)
 }
@@ -117,7 +117,7 @@ fn neither_foreign_pages_nor_foreign_names_break_anything() {
 
 #[test]
 fn no_cluster_but_one_for_development_can_be_broken() {
-    let place = Place::in_production();
+    let place = UpDirectory::in_production();
     let mut up = place.start(&["--no-demo"]);
     up.until("Ctrl-C stops the nodes");
     let (code, _, error) = breaks(&place, &["cut", "3"]);

@@ -1,4 +1,4 @@
-//! `gridseal study`, as someone uses it who has never seen it.
+//! `gridseal study`, as a first-time user runs it.
 
 use crate::common::{Plan, gridseal};
 use serde_json::json;

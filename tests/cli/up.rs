@@ -1,4 +1,4 @@
-//! `gridseal up` as a newcomer meets it: the demonstration, a second start, a death in the middle.
+//! `gridseal up`: the demonstration, a second start, and a crash in the middle.
 
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
@@ -12,12 +12,12 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
 /// A directory with a cluster file of three nodes on free ports.
-pub struct Place {
+pub struct UpDirectory {
     dir: tempfile::TempDir,
     apis: [String; 3],
 }
 
-impl Place {
+impl UpDirectory {
     pub fn new() -> Self {
         Self::with(true)
     }
@@ -60,11 +60,11 @@ impl Place {
     }
 
     /// Starts `up` and leaves it running.
-    pub fn start(&self, more: &[&str]) -> Running {
+    pub fn start(&self, more: &[&str]) -> UpProcess {
         self.start_with(more, Stdio::null())
     }
 
-    fn start_with(&self, more: &[&str], stderr: Stdio) -> Running {
+    fn start_with(&self, more: &[&str], stderr: Stdio) -> UpProcess {
         let child = Command::new(env!("CARGO_BIN_EXE_gridseal"))
             .args(self.arguments(more))
             .stdin(Stdio::null())
@@ -72,7 +72,7 @@ impl Place {
             .stderr(stderr)
             .spawn()
             .expect("the binary runs");
-        Running(child)
+        UpProcess(child)
     }
 
     fn nobody_answers(&self) -> bool {
@@ -83,9 +83,9 @@ impl Place {
 }
 
 /// `up`, killed when the test ends; its nodes then end by themselves.
-pub struct Running(Child);
+pub struct UpProcess(Child);
 
-impl Drop for Running {
+impl Drop for UpProcess {
     fn drop(&mut self) {
         // It may have ended already.
         let _ = self.0.kill();
@@ -93,7 +93,7 @@ impl Drop for Running {
     }
 }
 
-impl Running {
+impl UpProcess {
     /// Reads what it prints until a line contains `text`.
     pub fn until(&mut self, text: &str) {
         let stdout = self.0.stdout.take().expect("a pipe");
@@ -140,7 +140,7 @@ fn proof_holds(place: &Path) {
 
 #[test]
 fn the_demonstration_runs_once_and_is_found_again() {
-    let place = Place::new();
+    let place = UpDirectory::new();
     let (code, first, error) = place.up(&["--once", "--demo-epochs", "48"]);
     assert_eq!(code, 0, "{first}{error}");
     for expected in [
@@ -164,7 +164,7 @@ fn the_demonstration_runs_once_and_is_found_again() {
 
 /// Runs the demonstration into the first morning, and returns the contracts and each seller's last journals.
 fn demonstrated_books() -> Vec<serde_json::Value> {
-    let place = Place::new();
+    let place = UpDirectory::new();
     let mut running = place.start(&["--demo-epochs", "32"]);
     running.until("Ctrl-C stops the nodes");
     let ask = |action: &str, body| {
@@ -207,7 +207,7 @@ fn two_runs_of_the_demonstration_give_the_same_books() {
 
 #[test]
 fn killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booking_twice() {
-    let place = Place::new();
+    let place = UpDirectory::new();
     let mut running = place.start(&["--demo-epochs", "48"]);
     running.until("The community week");
     let api = format!("127.0.0.1:{}", place.apis[0]);
@@ -234,7 +234,7 @@ fn killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booki
 
 #[test]
 fn it_comes_up_again_without_a_node_that_was_removed() {
-    let place = Place::new();
+    let place = UpDirectory::new();
     let mut running = place.start(&["--no-demo"]);
     running.until("Ctrl-C stops the nodes");
     let path = |name: &str| place.path(name).display().to_string();
@@ -261,7 +261,7 @@ fn it_comes_up_again_without_a_node_that_was_removed() {
 
 #[test]
 fn a_node_that_refuses_its_disk_does_not_take_the_others_along() {
-    let place = Place::new();
+    let place = UpDirectory::new();
     let (code, out, error) = place.up(&["--no-demo", "--once"]);
     assert_eq!(code, 0, "{out}{error}");
     // Both others are needed for whatever is written from here on.
@@ -288,7 +288,7 @@ fn a_node_that_refuses_its_disk_does_not_take_the_others_along() {
     // What was damaged is mended, and the node comes back by itself.
     std::fs::remove_dir_all(log(2)).expect("the damaged log");
     std::fs::rename(aside(2), log(2)).expect("its log");
-    let second = Request::get(&format!("127.0.0.1:{}", place.apis[1]), "/readyz");
+    let second = Request::get(&place.apis[1], "/readyz");
     eventually("the second is ready again", Duration::from_secs(120), || {
         second.send().filter(|answer| answer.status == 200).map(drop)
     });
@@ -297,7 +297,7 @@ fn a_node_that_refuses_its_disk_does_not_take_the_others_along() {
 
 #[test]
 fn the_last_node_that_works_is_left_alone() {
-    let place = Place::new();
+    let place = UpDirectory::new();
     let (code, out, error) = place.up(&["--no-demo", "--once"]);
     assert_eq!(code, 0, "{out}{error}");
     for node in [2, 3] {
@@ -310,7 +310,7 @@ fn the_last_node_that_works_is_left_alone() {
         .map_while(Result::ok)
         .filter(|line| line.contains("keeps stopping"));
     assert_eq!(said.take(2).count(), 2);
-    let first = Request::get(&format!("127.0.0.1:{}", place.apis[0]), "/healthz");
+    let first = Request::get(&place.apis[0], "/healthz");
     eventually("the first answers", Duration::from_secs(60), || {
         first.send().filter(|answer| answer.status == 200).map(drop)
     });
@@ -319,7 +319,7 @@ fn the_last_node_that_works_is_left_alone() {
 
 #[test]
 fn nodes_none_of_which_can_start_are_an_error() {
-    let place = Place::new();
+    let place = UpDirectory::new();
     let (code, out, error) = place.up(&["--no-demo", "--once"]);
     assert_eq!(code, 0, "{out}{error}");
     for node in 1..=3 {
@@ -342,7 +342,7 @@ fn the_built_in_cluster_file_can_be_printed() {
 
 #[test]
 fn ctrl_c_stops_every_node_and_a_second_cluster_is_refused() {
-    let place = Place::new();
+    let place = UpDirectory::new();
     let mut running = place.start(&["--no-demo"]);
     running.until("Ctrl-C stops the nodes");
 

@@ -1,5 +1,4 @@
-//! Old epochs leave memory for files: they are read, proved and corrected as before, survive kill -9, and a node that
-//! joins gets them.
+//! Archived epochs can still be read, proved and corrected, survive kill -9, and are transferred to a node that joins.
 
 use std::path::PathBuf;
 use std::time::Duration;

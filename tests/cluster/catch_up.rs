@@ -1,4 +1,4 @@
-//! A node that was away for longer than the log reaches back comes by a snapshot, and has the same chain.
+//! A node that is behind the retained log catches up from a snapshot and ends with the same chain.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! A node whose ledger is falsified notices, says so, and falls out; the others go on certifying.
+//! A node with a corrupted ledger detects it, raises an alarm and drops out; the others keep certifying.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use crate::common::http::Request;
 use crate::common::{Cluster, Plan, eventually};
 use serde_json::json;
 
-const LIAR: u64 = 2;
+const CORRUPTED: u64 = 2;
 
 fn epoch(cluster: &Cluster, nodes: &[u64], epoch: u64) {
     let body = json!({"meterId": "meter", "epoch": epoch, "consumption": 100 + epoch, "label": "l"});
@@ -32,8 +32,8 @@ fn epoch(cluster: &Cluster, nodes: &[u64], epoch: u64) {
 fn exactly_the_falsified_node_falls_out_and_two_go_on_certifying() {
     // That it can't write its log either must not keep it from raising the alarm.
     let cluster = Plan::nodes(3)
-        .env(LIAR, "GRIDSEAL_TEST_CORRUPT", "20")
-        .mute(LIAR)
+        .env(CORRUPTED, "GRIDSEAL_TEST_CORRUPT", "20")
+        .mute(CORRUPTED)
         .start();
     let honest = [1, 3];
     for number in 1..=30 {
@@ -45,7 +45,7 @@ fn exactly_the_falsified_node_falls_out_and_two_go_on_certifying() {
         "the falsified node raises an alarm",
         Duration::from_secs(30),
         || {
-            let status = cluster.status(LIAR)?;
+            let status = cluster.status(CORRUPTED)?;
             status["alarms"]
                 .as_array()
                 .filter(|alarms| !alarms.is_empty())
@@ -62,12 +62,12 @@ fn exactly_the_falsified_node_falls_out_and_two_go_on_certifying() {
     }
     // It refuses sealed reads and says why; it doesn't lead; metrics and status say so too.
     let read = cluster.call(
-        LIAR,
+        CORRUPTED,
         "balancing.balance",
         &json!({"assetId": "meter", "epoch": 1}),
     );
     assert_eq!((read.status, read.code()), (503, "alarm"), "{}", read.body);
-    let metrics = Request::get(&cluster.api(LIAR), "/metrics")
+    let metrics = Request::get(&cluster.api(CORRUPTED), "/metrics")
         .send()
         .expect("metrics")
         .body
@@ -77,7 +77,7 @@ fn exactly_the_falsified_node_falls_out_and_two_go_on_certifying() {
     assert_eq!(code, 1, "{table}{error}");
     assert!(error.contains("alarm"), "{error}");
     let leader = cluster.leader(&honest);
-    assert_ne!(leader, LIAR);
+    assert_ne!(leader, CORRUPTED);
 
     // The last blocks bear the two honest signatures and never the third's.
     let newest = chain.last().expect("a block");

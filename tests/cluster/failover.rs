@@ -1,4 +1,4 @@
-//! Nodes die; what was acknowledged stays, and is there once.
+//! When nodes crash, every acknowledged write survives exactly once.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;

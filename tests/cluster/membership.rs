@@ -1,4 +1,4 @@
-//! Membership through the command line: a node joins, gets a vote, moves, leaves; mistakes are refused or shown by `status`.
+//! Membership commands: a node joins, is promoted, moves and leaves; mistakes are refused or shown by `status`.
 
 use std::time::Duration;
 

@@ -1,21 +1,21 @@
-//! A minority without contact: the majority goes on, the minority neither writes nor answers with old news.
+//! Network partitions: the majority continues; the minority accepts no writes and serves no stale reads.
 
 use std::time::Duration;
 
 use crate::common::http::Request;
-use crate::common::{Answer, Cluster, Plan, eventually};
+use crate::common::{Cluster, Plan, Response, eventually};
 use serde_json::{Value, json};
 
 fn settlement(epoch: u64, wh: u64) -> Value {
     json!({"meterId": "meter", "epoch": epoch, "consumption": wh, "label": "virtual_1"})
 }
 
-fn read(cluster: &Cluster, node: u64) -> Option<Answer> {
+fn read(cluster: &Cluster, node: u64) -> Option<Response> {
     let body = json!({"assetId": "meter", "epoch": 1});
     Request::post(&cluster.api(node), "balancing.journal", &body).send()
 }
 
-fn energies(answer: &Answer) -> Vec<u64> {
+fn energies(answer: &Response) -> Vec<u64> {
     let statements = answer.body["statements"].as_array().expect("statements");
     statements
         .iter()
@@ -74,7 +74,7 @@ fn a_leader_that_is_cut_off_answers_neither_writes_nor_reads_and_the_rest_goes_o
     let healed = eventually(
         "the node that was cut off is current again",
         crate::common::cluster::SOON,
-        || read(&cluster, alone).filter(Answer::is_ok),
+        || read(&cluster, alone).filter(Response::is_ok),
     );
     // 30 was answered 503 or 504: in the second case it may have been booked.
     let found = energies(&healed);

@@ -1,4 +1,4 @@
-//! A cluster adopts newer rules while it works, and its nodes are restarted one by one under load.
+//! A cluster adopts newer rules under load, and survives a rolling restart.
 
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;

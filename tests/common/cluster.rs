@@ -1,4 +1,4 @@
-//! A cluster of real node processes, each of which can be killed, paused, cut off and started again.
+//! A cluster of real node processes, each of which can be killed, paused, partitioned and restarted.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -12,7 +12,7 @@ use rustix::process::{Pid, Signal};
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
-use super::http::{Answer, Request};
+use super::http::{Request, Response};
 use super::{binary, eventually, gridseal};
 
 /// How long anything may take that should happen soon. Generous: the machine may be busy with other tests.
@@ -271,7 +271,7 @@ impl Cluster {
             if let Some(status) = self.running.get_mut(&id).expect("it was started").exit_status() {
                 panic!("node {id} exited with {status}:\n{}", self.tail(id));
             }
-            request.send().filter(Answer::is_ok)
+            request.send().filter(Response::is_ok)
         });
     }
 
@@ -333,15 +333,15 @@ impl Cluster {
     // Calls.
 
     /// One call to one node; `None` if it is silent.
-    pub fn try_call(&self, id: u64, action: &str, body: &Value) -> Option<Answer> {
+    pub fn try_call(&self, id: u64, action: &str, body: &Value) -> Option<Response> {
         Request::post(&self.api(id), action, body).send()
     }
 
     /// One call to one node, which answers, whatever it says.
     #[track_caller]
-    pub fn call(&self, id: u64, action: &str, body: &Value) -> Answer {
+    pub fn call(&self, id: u64, action: &str, body: &Value) -> Response {
         self.try_call(id, action, body)
-            .unwrap_or_else(|| panic!("node {id} is silent on {action} {body}"))
+            .unwrap_or_else(|| panic!("node {id} did not respond to {action} {body}"))
     }
 
     /// One call to one node, which answers 200.
@@ -359,7 +359,7 @@ impl Cluster {
 
     /// A write that is tried on these nodes until one answers other than 429, 503 or 504, always with one key.
     #[track_caller]
-    pub fn persist(&self, ids: &[u64], action: &str, body: &Value, key: &str) -> Answer {
+    pub fn persist(&self, ids: &[u64], action: &str, body: &Value, key: &str) -> Response {
         let mut turn = 0;
         eventually(&format!("{action} {body} is answered"), SOON, || {
             let id = ids[turn % ids.len()];
@@ -394,7 +394,7 @@ impl Cluster {
         let request = Request::post(&self.api(id), "cluster.status", &json!({}))
             .local()
             .within(Duration::from_secs(2));
-        request.send().filter(Answer::is_ok).map(|answer| answer.body)
+        request.send().filter(Response::is_ok).map(|answer| answer.body)
     }
 
     /// The leader that these nodes agree on.
@@ -421,7 +421,7 @@ impl Cluster {
             let request = Request::post(&self.api(id), "cluster.blocks", &body)
                 .local()
                 .within(Duration::from_secs(5));
-            let page = request.send().filter(Answer::is_ok)?.body;
+            let page = request.send().filter(Response::is_ok)?.body;
             let page = page.as_array().expect("a list of blocks").clone();
             if page.is_empty() {
                 return Some(chain);

@@ -1,18 +1,18 @@
-//! Asking one node, once. Blocking; a node that is silent is an answer too (`None`).
+//! A blocking HTTP client without retries. Returns `None` if the node doesn't respond.
 
 use std::time::Duration;
 
 use serde_json::Value;
 
-/// What a node said.
+/// A node's response.
 #[derive(Debug, Clone)]
-pub struct Answer {
+pub struct Response {
     pub status: u16,
     pub body: Value,
     pub headers: Vec<(String, String)>,
 }
 
-impl Answer {
+impl Response {
     pub fn is_ok(&self) -> bool {
         self.status == 200
     }
@@ -97,7 +97,7 @@ impl Request {
     }
 
     /// Sends it on a connection of its own; `None` if no answer came.
-    pub fn send(&self) -> Option<Answer> {
+    pub fn send(&self) -> Option<Response> {
         let agent: ureq::Agent = ureq::Agent::config_builder()
             .http_status_as_error(false)
             .timeout_global(Some(self.timeout))
@@ -138,7 +138,7 @@ impl Request {
         } else {
             serde_json::from_str(&text).unwrap_or(Value::String(text))
         };
-        Some(Answer {
+        Some(Response {
             status,
             body,
             headers,

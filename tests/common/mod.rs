@@ -1,15 +1,14 @@
-//! What the end-to-end tests share: real processes of the real binary on free ports, a client, a proxy between
-//! peers.
+//! Shared by the end-to-end tests: a cluster of real processes on free ports, an HTTP client, and polling.
 //!
-//! The tests see the product as its users do: the command line, the files it writes, and HTTP. They wait for
-//! conditions, never for time to pass; whatever they started is killed when they end, also when they fail.
+//! The tests use only the command line, the files it writes, and HTTP. They wait for conditions, never for a fixed time.
+//! Every process they start is killed when they end, also on failure.
 
 pub mod cluster;
 pub mod http;
 pub mod wait;
 
 pub use cluster::{Cluster, Plan};
-pub use http::Answer;
+pub use http::Response;
 pub use wait::{Stopwatch, eventually};
 
 /// The binary that is tested: the one built with the tests, or the one that GRIDSEAL_BINARY names, to see how another

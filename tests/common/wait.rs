@@ -1,4 +1,4 @@
-//! Waiting for conditions. The one place of the tests that looks at a clock.
+//! Polling for conditions. The only place in the tests that reads a clock.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ impl Stopwatch {
     }
 }
 
-/// Asks again and again until there is an answer, and returns it. Panics with `what` if there is none in time.
+/// Polls `ask` until it returns a value. Panics with `what` on timeout.
 #[expect(
     clippy::disallowed_methods,
     reason = "a pause between two questions; what counts is the answer"
@@ -28,7 +28,10 @@ pub fn eventually<T>(what: &str, within: Duration, mut ask: impl FnMut() -> Opti
         if let Some(answer) = ask() {
             return answer;
         }
-        assert!(watch.elapsed() < within, "after {within:?} still not: {what}");
+        assert!(
+            watch.elapsed() < within,
+            "timed out after {within:?} waiting until: {what}"
+        );
         std::thread::sleep(Duration::from_millis(20));
     }
 }

@@ -1,4 +1,4 @@
-//! What a kept cluster does once it has adopted rules 2, after a time under rules 1.
+//! The fixture's writes after it has switched from rules 1 to rules 2.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Where today's answers differ from recorded ones, and the list of those that may.
+//! Compares current responses with recorded ones, and reads the list of allowed differences.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

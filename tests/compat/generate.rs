@@ -1,15 +1,15 @@
-//! Has a cluster do a bit of everything, and keeps what it wrote and what it says of it.
+//! Generates a fixture: exercises every feature on a cluster, then stores its data and its API responses.
 //!
-//! Two founders; a third node joins, votes, signs and leaves; one key is replaced. Everything that the log can hold is
-//! done before the last snapshot and once more after it, so that a later build reads it from snapshots, from archived
-//! epochs and from the log. At last the cluster adopts newer rules ([`adopted`]), and takes an import and a study ([`imported`]).
+//! Two founders; a third node joins, votes, signs and leaves; one key is replaced. Every kind of log entry is written before
+//! the last snapshot and again after it, so that a later build reads it from snapshots, from archived epochs and from the
+//! log. Finally the cluster adopts newer rules ([`adopted`]), and books an import and a study ([`imported`]).
 
 use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::stored::{OPTIONS, said};
+use super::stored::{OPTIONS, responses};
 use super::{adopted, imported};
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan, eventually, gridseal};
@@ -158,7 +158,7 @@ fn archived(cluster: &Cluster, id: u64, least: u64) {
 }
 
 /// Makes the directory and packs it.
-pub(crate) fn keep(archive: &Path) {
+pub(crate) fn fixture(archive: &Path) {
     let mut cluster = Plan::nodes(2).options(OPTIONS).start();
     terms(&cluster, "first");
     for epoch in 96..=105 {
@@ -217,10 +217,10 @@ pub(crate) fn keep(archive: &Path) {
     imported::go_on(&cluster);
     cluster.certified(&[1, 2], 24);
 
-    let told = said(&cluster, 1);
-    assert_eq!(told, said(&cluster, 2), "the nodes differ");
+    let told = responses(&cluster, 1);
+    assert_eq!(told, responses(&cluster, 2), "the nodes differ");
     let lines: String = told.iter().map(|line| format!("{line}\n")).collect();
-    std::fs::write(cluster.path("said.jsonl"), lines).expect("what was said");
+    std::fs::write(cluster.path("said.jsonl"), lines).expect("the recorded responses");
     // One ends in order, the other doesn't.
     cluster.kill9(2);
     cluster.terminate(1);

@@ -1,4 +1,4 @@
-//! What `gridseal import` and `gridseal study --certify` book into a kept cluster.
+//! The fixture's writes by `gridseal import` and `gridseal study --certify`.
 
 use crate::common::{Cluster, gridseal};
 

@@ -1,21 +1,21 @@
-//! What earlier builds left keeps working: their data opens, and their clients get the answers they know.
+//! Backward compatibility: the data of earlier builds opens, and their clients get the same responses.
 //!
-//! Each directory beside this file is named after a build, or after what its format brought, and holds
+//! Each directory beside this file is a fixture, named after a build or after the feature that its format added:
 //!
-//! - `data.tar.gz`: the data directory of a cluster that did a bit of everything, and in `said.jsonl` what its nodes
-//!   said of every journal, seal and proof. Made by [`generate`].
+//! - `data.tar.gz`: the data directory of a cluster that used every feature, and in `said.jsonl` its nodes' responses for
+//!   every journal, seal and proof. Made by [`generate`].
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
-//! - `differences.txt`: where today's answers differ from the recorded ones on purpose, and why.
+//! - `differences.txt`: intended differences from the recorded responses, with reasons.
 //! - `paths.rs`: the public Rust paths of its libraries, which must still compile. Made by `paths.py`.
 //!
-//! Before the stored format changes, today's gets a directory too. [`generate`] does first what the format has and no directory yet.
+//! Before changing the stored format, extend [`generate`] to cover what no fixture has yet, and add a fixture of the current format:
 //!
 //! ```sh
 //! KEEP=NAME cargo test compat:: -- --ignored
 //! ```
 //!
-//! If there is a `client.txt`, its requests are asked anew: write down those that are new, without answers. GRIDSEAL_BINARY names the
-//! program of another build. `.ci/upgrade` tests what this can't: two builds in one cluster.
+//! If there is a `client.txt`, its requests are recorded again: add new ones without responses. GRIDSEAL_BINARY selects the
+//! binary of another build. `.ci/upgrade` tests what this can't: two builds in one cluster.
 
 mod adopted;
 mod differences;
@@ -33,7 +33,7 @@ use crate::common::{Cluster, Plan};
 use differences::Differences;
 use recording::Recording;
 
-/// The directories of the builds, or the one that KEEP names.
+/// The fixtures' directories.
 fn builds() -> Vec<PathBuf> {
     let here = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat");
     let mut builds: Vec<PathBuf> = std::fs::read_dir(here)
@@ -42,7 +42,7 @@ fn builds() -> Vec<PathBuf> {
         .filter(|path| path.is_dir())
         .collect();
     builds.sort();
-    assert!(!builds.is_empty(), "nothing is kept");
+    assert!(!builds.is_empty(), "there is no fixture");
     builds
 }
 
@@ -78,9 +78,9 @@ fn recorded_clients_get_the_answers_they_know() {
     }
 }
 
-/// The directory of the build that is to be kept.
-fn kept() -> PathBuf {
-    let name = std::env::var("KEEP").expect("KEEP=NAME names the directory beside main.rs");
+/// Creates and returns the directory of the fixture that KEEP names.
+fn new_fixture() -> PathBuf {
+    let name = std::env::var("KEEP").expect("KEEP=NAME names the directory in tests/compat");
     let directory = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("tests/compat")
         .join(name);
@@ -89,15 +89,15 @@ fn kept() -> PathBuf {
 }
 
 #[test]
-#[ignore = "writes what a build is remembered by; see the head of this file"]
+#[ignore = "writes a fixture; see this file's header"]
 fn keep_data() {
-    generate::keep(&kept().join("data.tar.gz"));
+    generate::fixture(&new_fixture().join("data.tar.gz"));
 }
 
 #[test]
-#[ignore = "writes what a build is remembered by; see the head of this file"]
+#[ignore = "writes a fixture; see this file's header"]
 fn keep_client() {
-    let path = kept().join("client.txt");
+    let path = new_fixture().join("client.txt");
     if !path.exists() {
         return;
     }

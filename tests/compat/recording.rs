@@ -1,12 +1,12 @@
-//! A recorded client: what it sent, and what it was answered.
+//! A recorded client: its requests and the responses.
 //!
 //! ```text
 //! # A comment.
 //! [name] POST /api/balancing/seal      a request over HTTP: method and target
 //!   content-type: application/json     a header; this one is the default where there is a body
 //!   > {"assetId":"roof","epoch":1}     a line of the body
-//!   = 200 application/json             status and type of the answer, or status and code of an error
-//!   < {"version":0}                    the answer's body
+//!   = 200 application/json             status and type of the response, or status and code of an error
+//!   < {"version":0}                    the response's body
 //! [other] $ status --json              a command line, and `= exit 0`; `>` is standard input
 //! [third] STREAM                       the binary stream: each `>` is a frame in hexadecimal digits
 //! [fourth] WRITE day.csv               makes a file of the `>` lines, in the directory in which commands run
@@ -15,7 +15,7 @@
 //! ```
 //!
 //! `{api}`, `{data}` and `{cluster}` in a command line stand for the node's address, the data directory and the
-//! cluster file, `{closed}` for an address where nobody listens. A body `hex …` is sent as those bytes. Bodies are kept as [`super::shape`] leaves them.
+//! cluster file, `{closed}` for an address that refuses connections. A body `hex …` is sent as those bytes. Bodies are normalized by [`super::shape`].
 
 use std::fmt::Write as _;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Does a recorded step again, byte for byte as the client did it.
+//! Replays a recorded step byte for byte.
 
 use std::io::{BufRead as _, BufReader, Read, Write as _};
 use std::net::TcpStream;

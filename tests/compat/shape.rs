@@ -1,8 +1,8 @@
-//! What is compared of an answer: everything but what differs from run to run, and words for people.
+//! Normalizes a response for comparison: masks human-readable text and values that differ between runs.
 //!
-//! Keys, digests, signatures, log indices and times are replaced by what they are, as `<digest>`. Messages of errors
-//! and text that isn't JSON become `<words>`: programs go by codes and fields. Of help texts the flags are left, of the
-//! OpenAPI document the names, of metrics names and types.
+//! Keys, digests, signatures, log indices and times become placeholders such as `<digest>`. Error messages and text that
+//! isn't JSON become `<words>`, since programs use codes and fields. Help texts are reduced to their flags, the OpenAPI
+//! document to its names, and metrics to names and types.
 
 use serde_json::{Map, Value, json};
 

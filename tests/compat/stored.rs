@@ -1,4 +1,4 @@
-//! Opens a data directory that an earlier build wrote, compares what it says with what that build said, and goes on.
+//! Opens an earlier build's data directory, compares the responses with that build's, and continues writing to it.
 
 use std::path::Path;
 use std::process::Command;
@@ -20,7 +20,7 @@ fn ask(cluster: &Cluster, id: u64, action: &str, body: &Value) -> Value {
 }
 
 /// What a node says of every journal, seal and proof, and of what led to them: `[action, parameters, answer]`.
-pub(crate) fn said(cluster: &Cluster, id: u64) -> Vec<Value> {
+pub(crate) fn responses(cluster: &Cluster, id: u64) -> Vec<Value> {
     let mut lines = Vec::new();
     // From here on it has all that was acknowledged.
     cluster.ok(id, "balancing.late", &json!({}));
@@ -83,7 +83,7 @@ pub(crate) fn opens(archive: &Path) {
     for id in [1, 2] {
         cluster.wait_ready(id);
     }
-    let recorded = std::fs::read_to_string(cluster.path("said.jsonl")).expect("what was said");
+    let recorded = std::fs::read_to_string(cluster.path("said.jsonl")).expect("the recorded responses");
     let recorded: Vec<Value> = recorded
         .lines()
         .map(|line| serde_json::from_str(line).expect("JSON"))
@@ -96,7 +96,7 @@ pub(crate) fn opens(archive: &Path) {
             compare("", &line[2], &ask(&cluster, id, action, body), &mut differ);
             assert!(
                 differ.is_empty(),
-                "node {id}, {action} {body}: place, what was said, what is said: {differ:?}"
+                "node {id}, {action} {body}: path, recorded, current: {differ:?}"
             );
         }
     }

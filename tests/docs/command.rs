@@ -1,4 +1,4 @@
-//! A command of this repository's programs, as a page writes it.
+//! Parses a command line of this repository's programs from a documentation page.
 
 use std::fmt;
 use std::path::{Path, PathBuf};

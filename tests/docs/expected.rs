@@ -1,4 +1,4 @@
-//! What a page shows of an output, held against the whole of it.
+//! Matches the abridged output on a page against the real output.
 
 use regex::Regex;
 

@@ -1,17 +1,17 @@
-//! The README and the pages under `docs/` say what is so: every example runs and prints what the page shows, every command
-//! exists with its options, every link leads somewhere, every action of the API has its line.
+//! The README and the pages under `docs/` are correct: every example runs and prints what the page shows, every command
+//! exists with its options, every link resolves, and every action of the API is listed.
 //!
-//! What a code block says after its language decides what becomes of it:
+//! A code block's info string decides how it is tested:
 //!
 //! | block | |
 //! |---|---|
-//! | `sh`, `python` | is run, in the order of the page, in a folder where a cluster is up as after `gridseal up` |
+//! | `sh`, `python` | is run, in the order of the page, in a folder with a running cluster, as after `gridseal up` |
 //! | `sh drill` | is run likewise, in a folder with a cluster file, where nothing runs yet |
 //! | `text` after one | is what it prints; `…` stands for anything, on a line of its own for any number of lines |
 //! | `toml NAME` | is first written to that file |
-//! | `sh not-run` | takes too long, or changes the machine: its commands are only asked for `--help`, with their options |
+//! | `sh not-run` | takes too long, or changes the machine: its commands are only run with their options and `--help` |
 //!
-//! Commands within a line, as `gridseal status`, are asked for `--help` as well. Words in capitals stand for a value.
+//! Inline commands such as `gridseal status` are run with `--help` too. Words in capitals are placeholders.
 
 mod command;
 mod expected;

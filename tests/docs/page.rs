@@ -1,4 +1,4 @@
-//! A page of the documentation: its code blocks, code within lines, links and headings.
+//! A documentation page: its code blocks, inline code, links and headings.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! Runs the examples of a page as someone would who types them in a folder with a cluster.
+//! Runs a page's examples in a shell, in a folder with a cluster.
 
 use std::process::{Command, Stdio};
 

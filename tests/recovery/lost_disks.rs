@@ -1,4 +1,4 @@
-//! A cluster is founded once, and a node doesn't go on without its files.
+//! A cluster is bootstrapped only once, and a node that has lost its files refuses to continue.
 
 use super::*;
 use crate::common::Plan;

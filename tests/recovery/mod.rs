@@ -1,4 +1,4 @@
-//! One history: lost disks, restored copies, backups and recovery, with real processes.
+//! Lost disks, restored copies, backups and recovery must never fork the history. Tested with real processes.
 
 mod copies;
 mod generations;

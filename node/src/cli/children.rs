@@ -1,14 +1,9 @@
-//! The node processes that `up` starts, watches and stops.
+//! Starts, supervises and stops the node processes of `gridseal up`.
 //!
-//! What always holds: no child outlives its parent, not even one killed with -9: each child's standard input is
-//! a socket from the parent, and a node that reads its end shuts down by itself. A child that dies is reported
-//! and started again, ever more slowly if it keeps dying, and the others are left alone. Each child is in a process group of its own, so that Ctrl-C reaches
-//! the parent only, which then lets them go in good order.
+//! No child outlives its parent (see [`NodeSpec::supervised`]). A child that exits is reported and restarted with
+//! exponential backoff; the others are left alone. Injected faults can stop, kill or restart a child.
 //!
-//! A child's standard error goes to `DATA/node-<id>/log`, begun anew at each `up`; the one before is kept as
-//! `log.old`, so logs never take more than two runs' room.
-//!
-//! What is to happen to nodes on purpose, [`Ward`] says.
+//! A child logs to `DATA/node-<id>/log`. Each `up` renames the previous log to `log.old`, so at most two runs' logs exist.
 
 use std::fs;
 use std::io;
@@ -31,11 +26,11 @@ pub(super) use local_cluster::NodeSpec as Recipe;
 
 /// How long a node may take to stop by itself before it is killed.
 const GRACE: Duration = Duration::from_secs(15);
-/// A node that lives shorter than this died of its start.
+/// An exit within this time counts as a failed start.
 const STARTUP: Duration = Duration::from_secs(10);
-/// So many exits at the start in a row, and it is said that this goes on.
+/// After this many failed starts in a row, a crash loop is reported.
 const CRASH_LOOP: u32 = 5;
-/// The pause before a node is started again: the first, which doubles with each death in a row, and the longest.
+/// The delay before a restart: the first, which doubles with each consecutive exit, and the longest.
 const MIN_BACKOFF: Duration = Duration::from_millis(200);
 const MAX_BACKOFF: Duration = Duration::from_secs(60);
 
@@ -44,7 +39,7 @@ const MAX_BACKOFF: Duration = Duration::from_secs(60);
 pub(super) struct Children {
     watchers: JoinSet<()>,
     stop: watch::Sender<bool>,
-    /// Nodes that keep stopping and never ran for long, with what they said.
+    /// One message for each node that is in a crash loop and has never started successfully.
     crash_loops: mpsc::UnboundedReceiver<String>,
 }
 
@@ -86,7 +81,7 @@ impl Children {
         Failure::Broken(last)
     }
 
-    /// Lets every node hand over, write down and end; kills those that don't within 15 s.
+    /// Stops every node gracefully; kills those that don't within 15 s.
     pub(super) async fn stop(mut self) {
         // No receiver means that every watcher has ended.
         let _ = self.stop.send(true);
@@ -98,7 +93,7 @@ fn broken(spec: &NodeSpec, error: &io::Error) -> Failure {
     Failure::Broken(format!("node {} can't be started: {error}", spec.id))
 }
 
-/// Puts the last run's log aside.
+/// Renames the previous run's log to `log.old`.
 pub(super) fn rotate_log(log: &Path) -> io::Result<()> {
     if let Some(directory) = log.parent() {
         fs::create_dir_all(directory)?;
@@ -109,7 +104,7 @@ pub(super) fn rotate_log(log: &Path) -> io::Result<()> {
     }
 }
 
-/// Keeps a node running until it is to stop: started again after each death, slower and slower.
+/// Restarts a node after each exit, with backoff, until a stop is requested.
 async fn keep_running(
     spec: NodeSpec,
     mut running: NodeProcess,
@@ -145,7 +140,7 @@ async fn keep_running(
                 ended = running.wait() => break Some(ended.map_or_else(|error| error.to_string(), describe_exit)),
                 () = sleep_until(started + STARTUP), if exits > 0 => {
                     if exits >= CRASH_LOOP {
-                        note!("node {} runs again", spec.id);
+                        note!("node {} is running again", spec.id);
                     }
                     exits = 0;
                 }
@@ -181,7 +176,7 @@ async fn keep_running(
     }
 }
 
-/// Says that a node died: once when it does, and once that it keeps doing so.
+/// Reports a node's first exit, and once more when it is in a crash loop.
 fn report_exit(
     spec: &NodeSpec,
     exits: u32,
@@ -192,14 +187,14 @@ fn report_exit(
     let NodeSpec { id, log, .. } = spec;
     let last = last_line(log);
     if exits == 1 {
-        note!("node {id} stopped ({ended}): {last}; starting it again");
+        note!("node {id} stopped ({ended}): {last}; restarting it");
     } else if exits == CRASH_LOOP {
         let why = format!(
             "node {id} keeps stopping ({ended}): {last}; see {}",
             log.display()
         );
         note!(
-            "{why}. The others go on without it; it is tried again and again, at last every {} s.",
+            "{why}. The others go on without it; it is restarted at growing intervals of up to {} s.",
             MAX_BACKOFF.as_secs()
         );
         if !ever_ran {
@@ -209,7 +204,7 @@ fn report_exit(
     }
 }
 
-/// How long to wait before a node is started again after so many exits in a row.
+/// The delay before a restart after this many consecutive exits.
 fn backoff(exits: u32) -> Duration {
     let doubled = 1u32.checked_shl(exits.saturating_sub(1)).unwrap_or(u32::MAX);
     MIN_BACKOFF.saturating_mul(doubled).min(MAX_BACKOFF)
@@ -226,7 +221,7 @@ async fn terminate(spec: &NodeSpec, mut child: NodeProcess) {
     match timeout(GRACE, child.wait()).await {
         Ok(Ok(ended)) if ended.success() => {}
         Ok(Ok(ended)) => note!(
-            "node {} ended badly ({}); see {}",
+            "node {} failed while stopping ({}); see {}",
             spec.id,
             describe_exit(ended),
             spec.log.display()
@@ -234,7 +229,7 @@ async fn terminate(spec: &NodeSpec, mut child: NodeProcess) {
         Ok(Err(error)) => note!("node {}: {error}", spec.id),
         Err(_) => {
             note!(
-                "node {} did not stop within {} s and is killed",
+                "node {} did not stop within {} s and was killed",
                 spec.id,
                 GRACE.as_secs()
             );
@@ -248,16 +243,16 @@ fn describe_exit(ended: ExitStatus) -> String {
     match (ended.code(), ended.signal()) {
         (Some(code), _) => format!("exit code {code}"),
         (None, Some(signal)) => format!("signal {signal}"),
-        (None, None) => "no code".to_owned(),
+        (None, None) => "no exit code".to_owned(),
     }
 }
 
-/// What the node said last, for the message about its end.
+/// The node's last log line, for the message about its exit.
 fn last_line(log: &Path) -> String {
     if log.parent().is_some_and(|directory| !directory.exists()) {
         return "its directory was deleted or moved".to_owned();
     }
-    last_log_line(log).unwrap_or_else(|| "its log is empty, as on a full disk".to_owned())
+    last_log_line(log).unwrap_or_else(|| "its log is empty; the disk may be full".to_owned())
 }
 
 #[cfg(test)]
@@ -283,7 +278,7 @@ mod tests {
         assert_eq!(last_line(&dir.path().join("log.old")), "second");
         assert_eq!(
             last_line(&dir.path().join("none")),
-            "its log is empty, as on a full disk"
+            "its log is empty; the disk may be full"
         );
         assert_eq!(
             last_line(&dir.path().join("gone/log")),

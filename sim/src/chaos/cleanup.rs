@@ -1,9 +1,9 @@
-//! What must be taken back: commands and directories, in the reverse of the order in which they were made.
+//! Runs cleanup commands and removes directories on drop, in reverse order of registration.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-/// Takes everything back when it is dropped.
+/// Runs its steps when it is dropped.
 #[derive(Debug, Default)]
 pub(super) struct Cleanup {
     steps: Vec<Step>,
@@ -52,7 +52,7 @@ impl Drop for Cleanup {
                 }
                 Step::Remove(directory) => {
                     if let Err(e) = std::fs::remove_dir_all(&directory) {
-                        eprintln!("sim: {} stays: {e}", directory.display());
+                        eprintln!("sim: can't remove {}: {e}", directory.display());
                     }
                 }
             }

@@ -1,4 +1,4 @@
-//! The clients' way to the nodes: they name a node as in the simulation, and arrive at a real address.
+//! The clients' network: maps a node's simulated address to its real one.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -38,6 +38,6 @@ impl Network for ClientNetwork {
     }
 
     fn listen<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Listener>>> {
-        Box::pin(async move { Err(io::Error::other(format!("clients don't listen on {addr}"))) })
+        Box::pin(async move { Err(io::Error::other(format!("clients can't listen on {addr}"))) })
     }
 }

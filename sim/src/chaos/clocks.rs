@@ -1,5 +1,5 @@
-//! Wrong clocks: libfaketime shows each node the machine's time with an offset, which a file says and may change at any moment.
-//! Time that only passes (`CLOCK_MONOTONIC`) stays as it is.
+//! Clock faults: libfaketime offsets each node's wall clock by the value in a file, which can change at any moment.
+//! `CLOCK_MONOTONIC` is unaffected.
 
 use std::ffi::OsString;
 use std::fs;

@@ -1,4 +1,4 @@
-//! The system's own tools.
+//! Runs system commands with a timeout.
 
 use std::ffi::OsStr;
 use std::io;
@@ -33,7 +33,7 @@ pub(super) async fn run<S: AsRef<OsStr>>(words: &[S]) -> io::Result<String> {
         .output();
     let output = timeout(TIMEOUT, child)
         .await
-        .map_err(|_| io::Error::other(format!("{}: no end after {} s", shown(), TIMEOUT.as_secs())))?
+        .map_err(|_| io::Error::other(format!("{}: timed out after {} s", shown(), TIMEOUT.as_secs())))?
         .map_err(|e| io::Error::new(e.kind(), format!("{}: {e}", shown())))?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
@@ -52,5 +52,8 @@ pub(super) fn need_root() -> io::Result<()> {
     if rustix::process::geteuid().is_root() {
         return Ok(());
     }
-    Err(io::Error::new(io::ErrorKind::PermissionDenied, "it needs root"))
+    Err(io::Error::new(
+        io::ErrorKind::PermissionDenied,
+        "root privileges are required",
+    ))
 }

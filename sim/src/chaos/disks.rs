@@ -1,8 +1,8 @@
-//! Disks of the nodes' own: each is a file system, which loses power or has no room.
+//! Disk faults: each node gets its own file system, which can lose power or fill up.
 //!
-//! A power cut shuts it down without writing back, and there the order matters. The process is stopped first, so that
-//! nothing is acknowledged after the file system is gone; then the file system forgets what was not synced; only then the
-//! process is killed. The other way round, syncs that fail in between would look like lost ones.
+//! A power cut shuts it down without write-back, and the order matters: stop the process, so that it acknowledges nothing
+//! more; shut the file system down, which drops unsynced data; then kill the process. In another order, syncs that fail in
+//! between would look like lost writes.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;

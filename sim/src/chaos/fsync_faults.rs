@@ -1,5 +1,4 @@
-//! Syncs that fail or take long, by strace: it stops each system call of a process that syncs, and lets it fail or
-//! sleep.
+//! Makes a node's syncs fail or take longer, using strace's fault injection.
 
 use std::fs;
 use std::io;
@@ -11,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use super::command;
 use super::layout::Layout;
 
-/// strace, attached to a node. Lets go when it is dropped.
+/// strace, attached to a node. Detaches when it is dropped.
 #[derive(Debug)]
 pub(super) struct Strace {
     strace: Child,

@@ -1,8 +1,7 @@
-//! Carries out the plan: strikes when it is time, takes each fault back when its time is over, and heals everything at
-//! the end.
+//! Executes the fault plan: injects each fault on time, reverts it when it expires, and reverts all at the end.
 //!
-//! A node that suffers one fault of process or disk is not struck by another until that is over: so it is always known
-//! why a node is down, and one that is down for no reason broke a promise.
+//! A node has at most one process or disk fault at a time. So the reason why it is down is always known, and any other exit
+//! is a violation.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -41,7 +40,7 @@ const NO_ROOM: &str = "No space left on device";
 /// How long a node may take to stop, once there was no room for what it wrote.
 const STOPS_FOR_ROOM_MS: u64 = 1_000;
 
-/// The end of a fault.
+/// A scheduled step that reverts a fault or checks its effect.
 #[derive(Clone, Debug)]
 enum Recovery {
     /// The node starts.
@@ -64,11 +63,11 @@ enum Recovery {
     MustHaveStopped(u64),
     /// These links carry again.
     Mend(Vec<(u64, u64)>),
-    /// The weather is good again, in these other ways.
+    /// A link fault other than a cut ends.
     Clear(LinkFault),
 }
 
-/// Carries out a plan.
+/// Executes a fault plan.
 pub(super) struct Injector {
     // Dropped in this order: what traces a node lets go before the node is killed.
     straces: BTreeMap<u64, Strace>,
@@ -76,7 +75,7 @@ pub(super) struct Injector {
     steps: VecDeque<(u64, PlannedFault, u64)>,
     quiet_from_ms: u64,
     recoveries: Vec<(u64, Recovery)>,
-    /// Who suffers something, and from what.
+    /// Each node's current process or disk fault.
     active_faults: BTreeMap<u64, NodeFault>,
     proxy: Option<Proxy>,
     namespaces: Option<Namespaces>,
@@ -172,7 +171,7 @@ impl Injector {
         }
     }
 
-    /// Whom a fault strikes: none of those who suffer already.
+    /// Returns the running nodes that `target` selects, except those with an active fault.
     fn targets(&self, target: Target) -> Vec<u64> {
         let all = match target {
             Target::Node(id) => vec![id],
@@ -200,7 +199,7 @@ impl Injector {
         }
         let names: Vec<String> = targets.iter().map(|id| format!("n{id}")).collect();
         self.log
-            .record(format!("{what}, for {ms} ms, of {target}: {}", names.join(" ")));
+            .record(format!("{what} for {ms} ms on {target}: {}", names.join(" ")));
         self.count(
             match what {
                 NodeFault::Kill => "kills",
@@ -293,7 +292,7 @@ impl Injector {
                 let Some(leader) = self.observations.lock().leader() else {
                     return Ok(());
                 };
-                self.log.record(format!("it is n{leader}"));
+                self.log.record(format!("the leader is n{leader}"));
                 let others: Vec<u64> = self.nodes.ids().into_iter().filter(|id| *id != leader).collect();
                 let links = others
                     .into_iter()
@@ -317,7 +316,7 @@ impl Injector {
         Ok(())
     }
 
-    /// Makes the weather on a link so, or good again.
+    /// Applies a link fault (`bad`) or reverts it.
     async fn set(&self, link_fault: &LinkFault, bad: bool) -> io::Result<()> {
         let if_bad = |much: u64| if bad { much } else { 0 };
         match (link_fault, &self.proxy, &self.namespaces) {
@@ -358,11 +357,11 @@ impl Injector {
             Recovery::Continue(id) => {
                 self.nodes.signal(id, Signal::CONT);
                 self.active_faults.remove(&id);
-                self.log.record(format!("n{id} goes on"));
+                self.log.record(format!("n{id} is resumed"));
             }
             Recovery::Room(id) => {
                 disks::free(&self.layout, id)?;
-                self.log.record(format!("the disk of n{id} has room again"));
+                self.log.record(format!("the disk of n{id} has free space again"));
                 self.plan(now + STOPS_FOR_ROOM_MS, Recovery::HadRoom(id));
             }
             Recovery::HadRoom(id) => match self.nodes.pid(id) {
@@ -371,12 +370,12 @@ impl Injector {
             },
             Recovery::RightTime(id) => {
                 self.nodes.set_clock(id, 0)?;
-                self.log.record(format!("the clock of n{id} is right again"));
+                self.log.record(format!("the clock of n{id} is correct again"));
             }
             Recovery::Release(id) => {
                 self.straces.remove(&id);
                 self.active_faults.remove(&id);
-                self.log.record(format!("the disk of n{id} is well again"));
+                self.log.record(format!("the disk of n{id} is fast again"));
             }
             Recovery::SyncFailed(id, down) => self.sync_failed(id, down, now),
             Recovery::MustHaveStopped(id) => {
@@ -385,7 +384,7 @@ impl Injector {
                     self.violate(
                         now,
                         "fail-stop",
-                        format!("n{id} goes on {STOPS_WITHIN_MS} ms after a failed sync"),
+                        format!("n{id} is still running {STOPS_WITHIN_MS} ms after a failed sync"),
                     );
                     self.active_faults.remove(&id);
                 }
@@ -397,7 +396,7 @@ impl Injector {
                 if let Some(namespaces) = &self.namespaces {
                     namespaces.mend(&links).await?;
                 }
-                self.log.record("a cut heals");
+                self.log.record("a cut ends");
             }
             Recovery::Clear(link_fault) => self.set(&link_fault, false).await?,
         }
@@ -424,20 +423,25 @@ impl Injector {
                 self.active_faults.remove(&id);
             }
             (false, false) => {
-                self.violate(now, "stays up", format!("n{id} ended, and no sync had failed"));
+                self.violate(
+                    now,
+                    "stays up",
+                    format!("n{id} exited although no sync had failed"),
+                );
                 self.plan(now + AGAIN_MS, Recovery::Start(id));
             }
         }
         self.count("failed syncs", usize::from(failed));
     }
 
-    /// Nodes that ended on their own: as they should, or for no reason.
+    /// Handles nodes that exited by themselves; an unexpected exit is a violation.
     fn handle_exits(&mut self, now: u64) {
         for id in self.nodes.ids() {
             let Some(how) = self.nodes.ended(id) else { continue };
             let words = self.nodes.last_log_line(id);
             if self.active_faults.get(&id) == Some(&NodeFault::FailSync) {
-                self.log.record(format!("n{id} stops, as it must: {words}"));
+                self.log
+                    .record(format!("n{id} stopped after a failed sync, as required: {words}"));
                 // What is planned already starts it, unless it took longer than that.
                 if !self.straces.contains_key(&id) {
                     self.plan(now + AGAIN_MS, Recovery::Start(id));
@@ -446,13 +450,14 @@ impl Injector {
             }
             if self.active_faults.get(&id) == Some(&NodeFault::FullDisk) && words.contains(NO_ROOM) {
                 self.count("nodes that stopped for want of room", 1);
-                self.log.record(format!("n{id} stops for want of room: {words}"));
+                self.log
+                    .record(format!("n{id} stopped because its disk is full: {words}"));
                 continue;
             }
             self.violate(
                 now,
                 "stays up",
-                format!("n{id} ended for no reason ({how}): {words}"),
+                format!("n{id} exited unexpectedly ({how}): {words}"),
             );
             self.active_faults.insert(id, NodeFault::Kill);
             if self.violations.len() < ENOUGH {
@@ -469,7 +474,7 @@ impl Injector {
     /// Everything ends now.
     async fn heal(&mut self, now: u64) -> io::Result<()> {
         self.healed = true;
-        self.log.record("everything heals");
+        self.log.record("all faults end");
         // The grace of a node whose sync failed is not shortened.
         let rest: Vec<Recovery> = self
             .recoveries
@@ -514,16 +519,13 @@ impl Injector {
                 if let Some(how) = self.nodes.ended(id) {
                     if !how.success() {
                         let what = format!(
-                            "n{id} was asked to stop and ended badly ({how}): {}",
+                            "n{id} failed after SIGTERM ({how}): {}",
                             self.nodes.last_log_line(id)
                         );
                         found.push(violation("stops in good order", what));
                     }
                 } else if tokio::time::Instant::now() > give_up {
-                    let what = format!(
-                        "n{id} was asked to stop and still runs after {} s",
-                        GRACE.as_secs()
-                    );
+                    let what = format!("n{id} is still running {} s after SIGTERM", GRACE.as_secs());
                     found.push(violation("stops in good order", what));
                     self.nodes.kill(id);
                 } else {

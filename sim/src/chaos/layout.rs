@@ -1,4 +1,4 @@
-//! Where everything of a run lies: the data directory, the cluster file, the addresses.
+//! The files and addresses of a run: data directory, cluster file, ports.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -58,7 +58,7 @@ impl Layout {
         };
         if !gridseal.is_file() {
             let what = format!(
-                "no gridseal at {}: build it (`cargo build`), or say --gridseal PATH",
+                "no gridseal at {}: build it (`cargo build`), or pass --gridseal PATH",
                 gridseal.display()
             );
             return Err(io::Error::new(io::ErrorKind::NotFound, what));
@@ -67,7 +67,10 @@ impl Layout {
             Some(data) => {
                 fs::create_dir_all(data)?;
                 if fs::read_dir(data)?.next().is_some() {
-                    return Err(io::Error::other(format!("{} is not empty", data.display())));
+                    return Err(io::Error::other(format!(
+                        "--data {}: the directory must be empty or new",
+                        data.display()
+                    )));
                 }
                 data.to_owned()
             }

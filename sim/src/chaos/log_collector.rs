@@ -1,5 +1,5 @@
-//! The nodes' logs as they were: a segment that a node gives up stays under a second name, so that the checkers can
-//! read the log from its beginning when all is over.
+//! Hard-links the nodes' log segments before they are deleted, so that the checkers can read each log from its first
+//! entry after the run.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -11,7 +11,6 @@ use checkers::wal::{Directory, Platter};
 
 use super::layout::Layout;
 
-/// Between two looks at the disks.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// So much of a node's log is kept: its disk must not fill up with what it has given up.
 const KEPT_BYTES: u64 = 400 << 20;
@@ -19,7 +18,7 @@ const KEPT_BYTES: u64 = 400 << 20;
 const KEPT: &str = "kept";
 const LOG: &str = "log";
 
-/// Keeps what nodes write.
+/// Preserves the nodes' log segments.
 #[derive(Debug)]
 pub(super) struct LogCollector {
     disks: Vec<(u64, PathBuf)>,
@@ -32,7 +31,7 @@ impl LogCollector {
         }
     }
 
-    /// Looks, for ever.
+    /// Links new segments until cancelled.
     pub(super) async fn keep(&self) {
         loop {
             for (_, disk) in &self.disks {
@@ -90,7 +89,7 @@ fn bytes(directory: &Path) -> u64 {
         .sum()
 }
 
-/// A node's disk, with what it has given up.
+/// A node's disk, including the segments that the node deleted.
 #[derive(Debug)]
 pub(super) struct CollectedDisk {
     disk: Directory,

@@ -1,24 +1,20 @@
-//! Chaos: the same clients and the same checkers as in the simulation, on real processes, real disks and a real
-//! network.
+//! `sim chaos`: the simulator's clients and checkers against real processes, real disks and a real network.
 //!
-//! `sim chaos` makes a cluster of its own (keys, cluster file, free ports), starts the built `gridseal` for each node,
-//! lets the simulator's clients work on it over TCP, and meanwhile does to it what a seed has drawn: processes are
-//! killed and stopped, links cut, slowed and reset, power cut, syncs failed, disks filled, clocks put wrong. Then
-//! everything heals, the clients ask their final questions, and the [`checkers`] judge what was seen, and the logs and
-//! snapshots that the processes leave on their disks.
+//! It creates a cluster (keys, cluster file, free ports), starts the built `gridseal` for each node, runs the clients over
+//! TCP, and injects the faults that a seed selects: killed and stopped processes; cut, slow and reset links; power cuts;
+//! failed syncs; full disks; wrong clocks. Then all faults end, the clients make their final requests, and the [`checkers`]
+//! examine the client history and the logs and snapshots on the nodes' disks.
 //!
-//! # What always holds
+//! # Guarantees
 //!
-//! - Nothing is left behind: [`cleanup::Cleanup`] takes back, in reverse order, whatever was made outside the data directory
-//!   (processes, namespaces, mounts), when the run ends, when it fails, on Ctrl-C, and when it panics.
-//! - A fault that can't be made on this machine is said, with the reason; it is never silently skipped.
-//! - All is healed and started again before the clients' final questions.
+//! - Processes, namespaces and mounts are removed ([`cleanup::Cleanup`]) when the run ends, fails or panics, and on Ctrl-C.
+//! - A fault that this machine doesn't support is reported with the reason, never silently skipped.
+//! - All faults end and all nodes are restarted before the clients' final requests.
 //!
-//! # Absent on purpose
+//! # Limits
 //!
-//! Reproduction: the seed decides what is done to which node and when, and what the clients ask, but the operating
-//! system decides the rest. What fails here is to be found again in the simulator, where a seed is one run.
-//! The given cluster file's addresses are not used either: it says how many nodes there are and how they are tuned.
+//! Runs aren't reproducible: the seed fixes the faults and the clients' requests, but the operating system decides the rest.
+//! Reproduce a failure in the simulator. A given cluster file sets the number of nodes and their tuning, not their addresses.
 
 mod cleanup;
 mod client_network;
@@ -73,30 +69,30 @@ const HEALED: Duration = Duration::from_secs(60);
 /// How long it may take to show all it has, of which there is much after a long run.
 const SHOWN: Duration = Duration::from_secs(900);
 
-/// Lets real processes suffer, with the simulator's clients and checkers.
+/// Injects faults into real node processes, with the simulator's clients and checkers.
 ///
-/// Exit codes: 0 every promise held, 1 one was broken, 2 it could not be run. Stopped by Ctrl-C it cleans up and says
-/// that nothing was judged (2).
+/// Exit codes: 0 all checks passed, 1 a check failed, 2 the run could not be set up. On Ctrl-C it cleans up and exits
+/// with 2, without checking anything.
 #[derive(Args, Clone, Debug)]
 pub struct Options {
     /// A cluster file: how many nodes, and their [timing], [log] and [limits]. Addresses are replaced by free ones.
-    /// By default --nodes of them, with small snapshots that the seed draws.
+    /// The default is --nodes nodes, with a snapshot interval chosen by the seed.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
     /// How many nodes, without a cluster file.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=9), conflicts_with = "cluster")]
     nodes: u64,
-    /// Minutes until the last fault ends; parts of one as 0.25.
+    /// Minutes until the last fault ends; fractions such as 0.25 are allowed.
     #[arg(long, value_name = "M", default_value_t = 1.0)]
     minutes: f64,
-    /// Decides what is done to whom and when, and what the clients ask.
+    /// Selects the faults, their targets and times, and the clients' requests.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// How many clients work at once.
+    /// The number of concurrent clients.
     #[arg(long, default_value_t = 4)]
     clients: u64,
-    /// A directory for keys, ledgers and logs, empty or new; it stays. By default a temporary one, which stays only if a
-    /// promise was broken.
+    /// A directory for keys, ledgers and logs, empty or new; it is kept. By default a temporary one, which is kept only
+    /// if a check failed.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// The `gridseal` to run; by default the one beside this executable, which `cargo run` builds first.
@@ -116,7 +112,7 @@ pub struct Options {
     json: bool,
 }
 
-/// Runs it and prints the verdict; whether every promise held.
+/// Runs chaos and prints the report. Returns whether all checks passed.
 ///
 /// # Errors
 /// The cluster can't be set up on this machine, or the run was interrupted.
@@ -129,7 +125,7 @@ pub fn main(options: &Options) -> io::Result<bool> {
         let mut stop = Stop::new()?;
         tokio::select! {
             report = run(options) => report,
-            () = stop.asked() => Err(io::Error::new(io::ErrorKind::Interrupted, "stopped; nothing was judged")),
+            () = stop.asked() => Err(io::Error::new(io::ErrorKind::Interrupted, "interrupted; nothing was checked")),
         }
     });
     // A file system call under way must not keep a finished run.
@@ -196,14 +192,14 @@ async fn run(options: &Options) -> io::Result<Report> {
         match possible {
             Ok(()) => faults.push(class),
             Err(why) => {
-                log.record(format!("no {class} here: {why}"));
+                log.record(format!("{class} faults are unavailable: {why}"));
                 missing.push((class, why.to_string()));
             }
         }
     }
     if !everything && faults.is_empty() {
         return Err(io::Error::other(
-            "none of the faults asked for can be made on this machine",
+            "none of the requested faults is available on this machine",
         ));
     }
 
@@ -297,10 +293,7 @@ async fn run(options: &Options) -> io::Result<Report> {
     {
         let history = history.lock();
         if let Err(why) = ended {
-            let what = format!(
-                "after the faults, while \"{}\" was to be shown: {why}",
-                history.phase
-            );
+            let what = format!("after the faults, in the phase \"{}\": {why}", history.phase);
             report.violations.push(Violation {
                 at_ms: time.now_ms(),
                 checker: "liveness",
@@ -320,7 +313,7 @@ async fn run(options: &Options) -> io::Result<Report> {
     Ok(report)
 }
 
-/// Judges the logs and snapshots that the processes leave behind, and what clients saw by them.
+/// Checks the logs and snapshots on the nodes' disks, and the client history against them.
 fn check_disks(report: &mut Report, collector: &LogCollector, history: &History, at_ms: u64) {
     let collect = collector.collect();
     let disks = collect
@@ -335,24 +328,24 @@ fn check_disks(report: &mut Report, collector: &LogCollector, history: &History,
         None => report.violations.push(Violation {
             at_ms,
             checker: "replay",
-            what: "the log is not known from its beginning, so that nothing could be replayed".to_owned(),
+            what: "the start of the log is missing, so it could not be replayed".to_owned(),
         }),
     }
 }
 
-/// Whether a healed cluster has been silent for too long in this phase of the clients' work.
+/// Returns an error message if this phase of the clients' work has taken too long since the last fault.
 fn timeout(phase: &str, healed_ms: u64) -> Option<String> {
     let bound = match phase {
         "every node shows the same" | "done" => SHOWN,
         _ => HEALED,
     };
     (u128::from(healed_ms) > bound.as_millis())
-        .then(|| format!("{} s after the faults it still isn't", bound.as_secs()))
+        .then(|| format!("not finished {} s after the last fault", bound.as_secs()))
 }
 
-/// The watch looks for ever.
+/// The monitoring tasks never return.
 fn monitor_ended() -> Result<(), String> {
-    Err("the watch on the nodes ended".to_owned())
+    Err("a task that monitors the nodes ended".to_owned())
 }
 
 /// SIGINT, SIGTERM and SIGHUP.

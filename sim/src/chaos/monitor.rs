@@ -1,7 +1,7 @@
-//! What the nodes say of themselves, again and again: who leads, how far they are, whether they agree.
+//! Polls every node's status: leader, applied index and state digest.
 //!
-//! The checks here are those that need no client: at one log index all nodes have one state, terms only grow, and
-//! nobody raises an alarm.
+//! Runs the checks that need no client: all nodes have the same state at the same log index, terms never decrease, and no
+//! node raises an alarm.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -16,14 +16,13 @@ use super::nodes::Nodes;
 use crate::env::clock::Time;
 use crate::workload::http::Http;
 
-/// Between two looks at a node.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A node that says nothing for so long is asked again.
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// States that are remembered; nodes are never further apart, snapshots aside.
 const REMEMBERED: usize = 100_000;
 
-/// What was seen.
+/// What the nodes' status responses have shown so far.
 #[derive(Debug, Default)]
 pub(super) struct Observations {
     /// The ledger's running digest at each log index at which a node was seen, and by whom.
@@ -46,7 +45,7 @@ impl Observations {
         self.leader.and_then(|(_, leader)| leader)
     }
 
-    /// Takes in what a node answers to `cluster.status`.
+    /// Records and checks a node's response to `cluster.status`.
     fn poll(&mut self, at_ms: u64, node: u64, status: &Value) {
         let mut violate = |checker, what| {
             // The first few say it all.
@@ -71,7 +70,7 @@ impl Observations {
             }
         }
         if let Some(alarms) = status["alarms"].as_array().filter(|alarms| !alarms.is_empty()) {
-            violate("alarm", format!("n{node} raises {alarms:?}"));
+            violate("alarm", format!("n{node} raised alarms: {alarms:?}"));
         }
         let Some(term) = status["term"].as_u64() else {
             return;
@@ -85,7 +84,7 @@ impl Observations {
                 if newest == term && leader.is_some() && leader != known {
                     violate(
                         "election safety",
-                        format!("term {term} has two leaders: {known:?}, and n{node} says {leader:?}"),
+                        format!("term {term} has two leaders: {known:?}, and n{node} reports {leader:?}"),
                     );
                 }
             }
@@ -97,7 +96,7 @@ impl Observations {
     }
 }
 
-/// Looks at all nodes.
+/// Polls all nodes.
 pub(super) struct Monitor {
     network: Arc<dyn raft::Network>,
     time: Time,
@@ -130,7 +129,7 @@ impl Monitor {
             loop {
                 if let Some(how) = nodes.ended(id) {
                     return Err(io::Error::other(format!(
-                        "n{id} ended ({how}): {}",
+                        "n{id} exited ({how}): {}",
                         nodes.last_log_line(id)
                     )));
                 }
@@ -151,7 +150,7 @@ impl Monitor {
         Ok(())
     }
 
-    /// Looks, for ever.
+    /// Polls until cancelled.
     pub(super) async fn poll(&self) {
         futures::future::join_all((1..=self.nodes).map(|node| self.poll_node(node))).await;
     }

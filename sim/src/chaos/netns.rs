@@ -1,7 +1,7 @@
-//! Each node in a network namespace of its own, all on one bridge, with cuts and loss by nftables.
+//! Puts each node in its own network namespace on one bridge, and injects cuts and packet loss with nftables.
 //!
-//! A cut drops frames that pass the bridge from one node's port to another's, so it is one-way and takes effect between
-//! two packets. The clients, who are outside, always reach everyone.
+//! A cut drops frames from one node's bridge port to another's, so it is one-way and takes effect between two packets. The
+//! clients are outside the namespaces and aren't affected by cuts.
 
 use std::collections::BTreeMap;
 use std::io;

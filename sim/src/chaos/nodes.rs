@@ -1,7 +1,6 @@
-//! The nodes' processes.
+//! The nodes' processes, with their namespaces and clocks.
 //!
-//! None outlives the run: dropping [`Nodes`] kills and awaits them, and should this process be killed itself, each
-//! node's standard input ends, on which it stops.
+//! None outlives the run: dropping [`Nodes`] kills them, and they stop by themselves if this process is killed.
 
 use std::collections::BTreeMap;
 use std::fs;

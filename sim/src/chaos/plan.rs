@@ -1,7 +1,7 @@
-//! What is done to whom and when: drawn from the seed before the run begins.
+//! The fault plan: which fault hits which node and when, derived from the seed before the run.
 //!
-//! Each fault ends by itself after its time, and all before [`FaultPlan::quiet_from_ms`]. Who leads is not known beforehand,
-//! so a plan may say "the leader".
+//! Each fault has a duration, and all end by [`FaultPlan::quiet_from_ms`]. The leader isn't known in advance, so a fault can
+//! target "the leader".
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -74,7 +74,7 @@ impl fmt::Display for FaultClass {
     }
 }
 
-/// Whom it strikes.
+/// The nodes that a fault hits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Target {
     /// This node.
@@ -95,7 +95,7 @@ impl fmt::Display for Target {
     }
 }
 
-/// What is done to the links of the nodes.
+/// A fault of the links between nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum LinkFault {
     /// These links, from the first to the second, carry nothing.
@@ -126,7 +126,7 @@ impl fmt::Display for LinkFault {
             LinkFault::IsolateLeader => f.write_str("the leader is cut off"),
             LinkFault::Delay(from, to, ms) => write!(f, "n{from}>n{to} delays by {ms} ms"),
             LinkFault::Slow(from, to, rate) => write!(f, "n{from}>n{to} carries {rate} bytes/s"),
-            LinkFault::Refuse(from, to) => write!(f, "n{to} refuses connections of n{from}"),
+            LinkFault::Refuse(from, to) => write!(f, "n{to} refuses connections from n{from}"),
             LinkFault::Reset(a, b, bytes) => {
                 write!(f, "connections between n{a} and n{b} reset within {bytes} bytes")
             }
@@ -135,7 +135,7 @@ impl fmt::Display for LinkFault {
     }
 }
 
-/// What is done to a node, for some time.
+/// A temporary fault of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NodeFault {
     /// kill -9, and a start behind it.
@@ -168,7 +168,7 @@ impl fmt::Display for NodeFault {
     }
 }
 
-/// One thing that is done.
+/// One fault of a plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum PlannedFault {
     /// To nodes.

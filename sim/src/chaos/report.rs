@@ -1,4 +1,4 @@
-//! What a run found, told as it happens and at the end.
+//! The event log of a run, and its final report.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -14,7 +14,7 @@ use super::plan::FaultClass;
 use crate::env::clock::Time;
 use server::say;
 
-/// What happens, line by line.
+/// Timestamped events of a run.
 #[derive(Clone, Debug)]
 pub(super) struct EventLog {
     time: Time,
@@ -116,13 +116,13 @@ impl Report {
         })
     }
 
-    /// For a person; the story was told as it happened.
+    /// The report as text, without the events, which were printed during the run.
     pub(super) fn text(&self) -> String {
         let mut out = String::new();
         let report = if self.violations.is_empty() {
-            "every promise held"
+            "all checks passed"
         } else {
-            "A PROMISE WAS BROKEN"
+            "CHECK FAILED"
         };
         // Writing to a string can't fail.
         let _ = writeln!(
@@ -142,7 +142,7 @@ impl Report {
             }
         );
         for (class, why) in &self.missing {
-            let _ = writeln!(out, "not possible here: {class}: {why}");
+            let _ = writeln!(out, "unavailable: {class}: {why}");
         }
         let counts: Vec<String> = self
             .counts
@@ -154,7 +154,11 @@ impl Report {
             let _ = writeln!(out, "{:>8.3} s  {checker}: {what}", seconds(*at_ms));
         }
         if let Some(kept) = &self.kept {
-            let _ = writeln!(out, "logs, ledgers and history.txt stay in {}", kept.display());
+            let _ = writeln!(
+                out,
+                "logs, ledgers and history.txt are kept in {}",
+                kept.display()
+            );
         }
         out
     }

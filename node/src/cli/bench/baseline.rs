@@ -1,7 +1,7 @@
-//! What the machine allows at best: a preallocated write with its sync, and a loopback round trip.
+//! The hardware's lower bound on latency: a write with its sync to a preallocated file, and a loopback round trip.
 //!
-//! Nothing that is durable on three disks (here: three files of one disk) and goes through two processes can be
-//! faster; the single-record workload is to be read beside it.
+//! No write that is durable on three disks (here: three files of one disk) and passes through two processes can be faster.
+//! Compare it with the single-record workload. The JSON calls it `floor`.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _, Write as _};
@@ -23,7 +23,7 @@ const AT_ONCE: usize = 3;
 /// Round trips, and bytes each way.
 const TRIPS: usize = 4_000;
 const MESSAGE: usize = 128;
-/// Single-record latency is to stay within so many floors.
+/// Single-record latency is to stay within this multiple of the baseline.
 const BOUND: f64 = 1.5;
 
 /// Median and 99th percentile, microseconds.
@@ -123,7 +123,7 @@ fn write_and_sync(dir: &Path, bytes: usize, count: usize, files: usize) -> io::R
         let threads: Vec<_> = (0..files)
             .map(|file| {
                 let begin = &begin;
-                let path = dir.join(format!("floor-{file}"));
+                let path = dir.join(format!("baseline-{file}"));
                 scope.spawn(move || {
                     let prepared = prepared(&path, bytes, count);
                     // Everyone arrives, or those who did would wait for ever.

@@ -1,7 +1,7 @@
-//! Whether the ledger has exactly what was sent: statement by statement, through the API.
+//! Verifies through the API, statement by statement, that the ledger contains exactly what was sent.
 //!
-//! Acknowledged settlements must be there with meter, amount, CO2 and label; of requests whose outcome is unknown all
-//! or none; nothing else. Journals are compared in an order drawn by chance until all are, or until time is up.
+//! Acknowledged settlements must be present with meter, amount, CO2 and label; a request with unknown outcome must be booked
+//! entirely or not at all; nothing else may be. Journals are compared in pseudo-random order until done or out of time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -122,8 +122,9 @@ async fn journal(
         // An asset that nothing was ever booked to.
         404 => Vec::new(),
         200 => {
-            let journal: Journal = serde_json::from_slice(&reply.body)
-                .map_err(|error| Failure::Broken(format!("balancing.journal answers no journal: {error}")))?;
+            let journal: Journal = serde_json::from_slice(&reply.body).map_err(|error| {
+                Failure::Broken(format!("balancing.journal returned an invalid journal: {error}"))
+            })?;
             journal.statements
         }
         status => {
@@ -150,7 +151,7 @@ async fn journal(
             Some(meter) if right => found[meter - side.meters.start] += 1,
             _ => {
                 return Err(Failure::Broken(format!(
-                    "epoch {epoch}: {statement:?} was never sent"
+                    "epoch {epoch}: {statement:?} is in the ledger but was never sent"
                 )));
             }
         }

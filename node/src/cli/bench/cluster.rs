@@ -1,7 +1,7 @@
-//! A fresh cluster of three nodes in a directory of its own, to be loaded, killed and thrown away.
+//! A fresh three-node cluster in a temporary directory, for one workload or experiment.
 //!
-//! The nodes are processes as `gridseal up` starts them, with the shipped cluster file's options; only ports and
-//! directory differ. What always holds: none of them outlives this process, and the directory goes with the value.
+//! The nodes run as under `gridseal up`, with default options. None outlives this process; dropping the cluster kills them
+//! and removes the directory.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -127,7 +127,7 @@ impl Cluster {
         self.running[node]
             .as_ref()
             .map(|running| running.pid().as_raw_pid().cast_unsigned())
-            .ok_or_else(|| Failure::Broken(format!("node {} has ended; see its log", node + 1)))
+            .ok_or_else(|| Failure::Broken(format!("node {} is not running; see its log", node + 1)))
     }
 
     /// Seconds that each node's process has been on a CPU.
@@ -191,7 +191,7 @@ impl Cluster {
             match self.client.leader().await {
                 Some(leader) => return Ok(leader),
                 None if begun.elapsed() > TIMEOUT => {
-                    return Err(Failure::Unavailable("no node leads".to_owned()));
+                    return Err(Failure::Unavailable("no leader was elected".to_owned()));
                 }
                 None => sleep(PAUSE).await,
             }
@@ -214,7 +214,7 @@ impl Cluster {
                     .as_array()
                     .is_none_or(|alarms| !alarms.is_empty())
             }) {
-                return Err(Failure::Broken(format!("an alarm: {alarmed}")));
+                return Err(Failure::Broken(format!("a node raised an alarm: {alarmed}")));
             }
             let first = &all[0];
             if all.iter().all(|status| status["applied"] == first["applied"]) {
@@ -235,7 +235,7 @@ impl Cluster {
 }
 
 fn unreadable(error: std::io::Error) -> Failure {
-    Failure::Broken(format!("a node's process can't be looked at: {error}"))
+    Failure::Broken(format!("can't read a node's statistics in /proc: {error}"))
 }
 
 /// Bytes that a directory and all below it take on the disk.

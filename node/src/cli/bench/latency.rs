@@ -1,4 +1,4 @@
-//! Exact percentiles of durations: every sample is kept, in microseconds.
+//! Exact latency percentiles: every sample is stored, in microseconds.
 
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
-//! The load: clients that settle slices of a population as fast as the cluster takes them.
+//! The load generator: closed-loop clients that settle slices of a population.
 //!
-//! A client sends its next request when the last one is answered. What always holds: each pair of meter and epoch
-//! is sent once, or as often as the [`Throttle`] says. What was pushed back (429, 503) certainly had no effect and is sent again, and its latency goes on
-//! counting; what was not answered, or 504, is *unknown* and never sent again.
+//! Each pair of meter and epoch is sent once, or as often as the [`Throttle`] says. A request refused with 429 or 503 had no
+//! effect and is retried, with its latency still counting. After 504 or no response, its outcome is *unknown* and it is
+//! never retried.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -87,7 +87,7 @@ pub(super) struct Acknowledged {
     pub(super) took: Duration,
 }
 
-/// What became of a load.
+/// The outcomes of a load's requests.
 #[derive(Debug, Default)]
 pub(super) struct LoadResult {
     pub(super) acknowledged: Vec<Acknowledged>,
@@ -131,7 +131,7 @@ struct Shared {
     streams: Vec<StreamClient>,
 }
 
-/// What a load is made of.
+/// The configuration of a load.
 pub(super) struct LoadSpec {
     pub(super) client: Arc<Client>,
     pub(super) population: Arc<Population>,
@@ -204,13 +204,13 @@ impl Load {
     pub(super) async fn failed(&mut self) -> Failure {
         match self.clients.join_next().await {
             Some(Ok(Err(failure))) => failure,
-            Some(Ok(Ok(_))) => Failure::Broken("a client stopped for no reason".to_owned()),
-            Some(Err(error)) => Failure::Broken(format!("a client of the load: {error}")),
+            Some(Ok(Ok(_))) => Failure::Broken("a load client stopped unexpectedly".to_owned()),
+            Some(Err(error)) => Failure::Broken(format!("a load client failed: {error}")),
             None => std::future::pending().await,
         }
     }
 
-    /// Lets it go on for so long.
+    /// Lets the load run for `time`.
     ///
     /// # Errors
     /// A client failed meanwhile.
@@ -231,7 +231,7 @@ impl Load {
         Arc::clone(&self.shared.progress)
     }
 
-    /// From now on a node's silence is no failure.
+    /// From now on, a missing response is not an error.
     pub(super) fn expect_crash(&self) {
         self.shared.dying.store(true, Ordering::Relaxed);
     }
@@ -242,7 +242,7 @@ impl Load {
         let mut all = LoadResult::default();
         while let Some(client) = self.clients.join_next().await {
             let sent =
-                client.map_err(|error| Failure::Broken(format!("a client of the load: {error}")))??;
+                client.map_err(|error| Failure::Broken(format!("a load client failed: {error}")))??;
             all.acknowledged.extend(sent.acknowledged);
             all.unknown.extend(sent.unknown);
             all.pushed_back += sent.pushed_back;
@@ -416,7 +416,7 @@ fn accepted(reply: &Reply, slice: &Slice) -> Result<Outcome, Failure> {
         return Ok(Outcome::Acknowledged);
     }
     Err(Failure::Broken(format!(
-        "{} settlements were sent, but the answer is {}",
+        "{} settlements were sent, but the response is {}",
         slice.len,
         String::from_utf8_lossy(&reply.body)
     )))

@@ -1,4 +1,4 @@
-//! On what it was measured.
+//! Describes the machine that the benchmark runs on.
 
 use std::fs;
 use std::path::Path;
@@ -23,7 +23,7 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    /// Looks around; `dir` is where the nodes will write.
+    /// Reads the hardware and load; `dir` is where the nodes will write.
     ///
     /// # Errors
     /// `Usage` if the directory is in memory: syncs would cost nothing there.
@@ -32,7 +32,7 @@ impl Machine {
             rustix::fs::statfs(dir).map_err(|error| Failure::Usage(format!("{}: {error}", dir.display())))?;
         if u64::try_from(statfs.f_type).is_ok_and(|kind| kind == TMPFS) {
             return Err(Failure::Usage(format!(
-                "{} is in memory, where nothing is durable: choose a directory on a disk with --dir",
+                "{} is on tmpfs, where nothing is durable: choose a directory on a disk with --dir",
                 dir.display()
             )));
         }

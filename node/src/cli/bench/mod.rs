@@ -1,11 +1,10 @@
-//! `gridseal bench`: how fast this machine's disk and cores let a cluster be.
+//! `gridseal bench`: measures a cluster's throughput and latency on this machine.
 //!
-//! Each workload gets a fresh cluster of three node processes in a directory of its own, with real syncs, and loads it
-//! through HTTP as any user would. It ends with kill -9 of all nodes under load; then they are started again, and the
-//! ledger is compared with what was sent ([`check`]): a figure without a check is no figure. CPU and memory are those
-//! that Linux accounts to the processes ([`procfs`]), the load generator's CPU included.
+//! Each workload gets a fresh cluster of three node processes in its own directory, with real syncs, and loads it through
+//! HTTP. It ends with kill -9 of all nodes under load; after a restart the ledger is compared with what was sent
+//! ([`check`]). CPU time and memory come from Linux's accounting ([`procfs`]); CPU time includes the load generator.
 //!
-//! Absent on purpose: nodes on other machines, averages of latencies, and any way in but the public API.
+//! Not supported: nodes on other machines, mean latencies, and any access but the public API.
 
 mod baseline;
 mod check;
@@ -33,30 +32,30 @@ use super::{Failure, call};
 use baseline::Baseline;
 use machine::Machine;
 
-/// Load a fresh cluster of three nodes on this machine, check what it did, and print how fast it was.
+/// Load a fresh cluster of three nodes on this machine, verify the ledger, and print throughput and latency.
 ///
 /// Every workload starts three nodes in a directory of its own, settles through HTTP with real syncs, kills all nodes
 /// with -9 under load, starts them again, and compares the ledger with what was acknowledged. CPU seconds are those of
 /// all processes, this one included; bytes are those that the nodes sent to the disk; RSS is the largest node's peak.
-/// Use a release build, and a machine that has nothing else to do.
+/// Use a release build, and an idle machine.
 #[derive(Debug, Args)]
 pub(super) struct Bench {
-    /// About a minute: a selection of the workloads, shortly.
+    /// Run a short selection of the workloads, in about a minute.
     #[arg(long)]
     quick: bool,
     /// Only workloads whose name contains this; may be given several times.
     #[arg(long, value_name = "NAME")]
     only: Vec<String>,
-    /// How long each workload is measured, in seconds, after a fraction of it to warm up.
+    /// How long each workload is measured, in seconds, after a shorter warm-up.
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     seconds: Option<Duration>,
-    /// The directory below which the nodes write; it must be on a disk.
+    /// The directory for the nodes' data; it must be on a disk, not on tmpfs.
     #[arg(long, value_name = "DIR", default_value_os_t = std::env::temp_dir())]
     dir: PathBuf,
     /// Print JSON: {machine, floor, workloads: [...]}, and {experiments: {...}} if there were any.
     #[arg(long)]
     json: bool,
-    /// Print the names of the workloads and do nothing.
+    /// Print the names of the workloads and exit.
     #[arg(long)]
     list: bool,
     #[command(flatten)]
@@ -84,7 +83,7 @@ impl Bench {
         }
         if plan.is_empty() && !instead {
             return Err(Failure::Usage(
-                "no workload has such a name; --list prints them".to_owned(),
+                "no workload matches --only; --list prints the names".to_owned(),
             ));
         }
         tokio::select! {
@@ -127,7 +126,7 @@ impl Bench {
     }
 }
 
-/// The baseline blocks; it gets a thread of its own.
+/// Measuring blocks, so it runs on its own thread.
 async fn measure_baseline(dir: PathBuf) -> Result<Baseline, Failure> {
     let measured = tokio::task::spawn_blocking(move || in_own_directory(&dir)).await;
     measured
@@ -136,7 +135,7 @@ async fn measure_baseline(dir: PathBuf) -> Result<Baseline, Failure> {
 }
 
 fn in_own_directory(dir: &Path) -> std::io::Result<Baseline> {
-    let own = dir.join(format!("floor-{}", std::process::id()));
+    let own = dir.join(format!("baseline-{}", std::process::id()));
     std::fs::create_dir_all(&own)?;
     let baseline = Baseline::measure(&own);
     std::fs::remove_dir_all(&own)?;

@@ -1,4 +1,4 @@
-//! How settlements travel: one trait, a form each.
+//! Encodes settlements as requests: one trait, with an implementation per encoding.
 
 use hyper::body::Bytes;
 use ledger::base::canonical::Canonical as _;

@@ -1,4 +1,4 @@
-//! Which workloads there are.
+//! The lists of workloads.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use super::payload::Encoding;
 /// Meters of the SimBench-like year at tier L.
 pub(super) const TIER_L: usize = 39_421;
 
-/// Who reports.
+/// The kind and size of a population.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum PopulationKind {
     /// So many meters without rules.

@@ -1,7 +1,7 @@
-//! Who reports, and what: meters, their upstreams and contracts, and readings that anyone can compute again.
+//! The synthetic meters, their upstreams and contracts, and their readings.
 //!
-//! What always holds: a meter reads the same in an epoch whoever asks, and each pair of meter and epoch is sent at
-//! most once, so that the ledger can be compared with what was sent, statement by statement.
+//! A reading depends only on meter and epoch, and each pair is sent at most once, so that the ledger can be compared with
+//! what was sent, statement by statement.
 
 use std::ops::Range;
 

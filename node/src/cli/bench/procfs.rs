@@ -1,4 +1,4 @@
-//! What a process has used, as Linux accounts for it in `/proc`.
+//! A process's CPU time and memory, read from `/proc`.
 
 use std::io;
 
@@ -8,7 +8,7 @@ const TICKS: f64 = 100.0;
 /// Seconds that a process has been on a CPU since it began, in the program and in the kernel on its behalf.
 pub(super) fn cpu_s(pid: u32) -> io::Result<f64> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;
-    parse(&stat).ok_or_else(|| io::Error::other(format!("/proc/{pid}/stat reads unlike Linux's")))
+    parse(&stat).ok_or_else(|| io::Error::other(format!("/proc/{pid}/stat has an unexpected format")))
 }
 
 /// The most memory that a process ever had resident, in bytes.

@@ -1,4 +1,4 @@
-//! What was measured, for people and for programs.
+//! Benchmark results as a table and as JSON.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::super::table::{self, thousands};
 use super::check::Checked;
 use super::latency::Latencies;
 
-/// CPUs kept busy, on average, by whom: 2.0 is both of two.
+/// Average CPU use per process; 2.0 is two full cores.
 #[derive(Debug, Clone, Default)]
 pub(super) struct CpuShares {
     /// Each node, in the order of ids.
@@ -116,7 +116,7 @@ impl Row {
         }
         if self.pushed_back > 0 {
             note.push_str(&format!(
-                "; pushed back {} times",
+                "; {} responses of 429 or 503",
                 thousands(self.pushed_back.into())
             ));
         }
@@ -125,7 +125,7 @@ impl Row {
         }
         if self.samples < 1_000 {
             note.push_str(&format!(
-                "; only {} acknowledgements, so p99.9 says little",
+                "; only {} acknowledgements, so p99.9 is unreliable",
                 self.samples
             ));
         }

@@ -1,4 +1,4 @@
-//! How fast a load goes: how far ahead of sealing, and at what rate.
+//! Limits a load's rate, and how far it may run ahead of sealing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::population::{FIRST_EPOCH, Slice};
 
-/// How fast history grows.
+/// The limits on a load.
 #[derive(Debug, Clone)]
 pub(super) struct Throttle {
     /// How often each meter reports in an epoch.
@@ -21,7 +21,7 @@ pub(super) struct Throttle {
     pub(super) rate_limit: Option<RateLimit>,
 }
 
-/// An even rate, common to all clients.
+/// A fixed rate, shared by all clients.
 #[derive(Debug, Clone, Default)]
 pub(super) struct RateLimit {
     /// How many settlements a second, and when the next request is due; `None`: as fast as they go.

@@ -1,4 +1,4 @@
-//! One workload: a fresh cluster, a load, a crash of all nodes under it, and the check of what is left.
+//! Runs one workload: starts a cluster, loads it, kills all nodes under load, and checks the ledger.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ const AT_ONCE: usize = 64;
 /// How long the nodes run on under load after the measurement, before they are killed.
 const BEFORE_THE_CRASH: Duration = Duration::from_millis(100);
 
-/// What all processes have used, and when it was asked.
+/// A timestamped sample of all processes' resource usage.
 struct Usage {
     at: Instant,
     nodes: Vec<f64>,
@@ -239,7 +239,7 @@ impl Sealer {
                 seals.epochs.add(begun.elapsed());
                 if answer["held"].as_array().is_none_or(|held| !held.is_empty()) {
                     return Err(Failure::Broken(format!(
-                        "epoch {epoch} could not be sealed whole"
+                        "epoch {epoch} could not be sealed completely"
                     )));
                 }
                 seals.seals += answer["seals"].as_array().map_or(0, |seals| seals.len() as u64);
@@ -260,6 +260,6 @@ impl Sealer {
         let _ = self.stop.send(true);
         self.work
             .await
-            .map_err(|error| Failure::Broken(format!("the sealing client: {error}")))?
+            .map_err(|error| Failure::Broken(format!("the sealing client failed: {error}")))?
     }
 }

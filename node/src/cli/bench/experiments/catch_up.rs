@@ -1,8 +1,8 @@
-//! How fast a follower that was away catches up, against the rate at which the others go on without it.
+//! Measures how fast a restarted follower catches up, relative to the cluster's write rate.
 //!
-//! Twice: at full speed, where the load stops before the follower is started, since it would leave no core to catch up
-//! with; and at an even rate, that of the European Union's meters, where it goes on. What the follower takes is counted from its
-//! start, which is counted in, until it is level with the leader.
+//! Two runs: at full speed, where the load stops before the restart because it would leave no core for catching up; and at
+//! the fixed rate of the European Union's meters, where it continues. The time runs from the follower's start until it has
+//! caught up with the leader.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -36,14 +36,14 @@ pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
     Ok(Finding {
         text: format!(
             "{}; {}",
-            at_full_speed.text("then nothing more"),
-            evenly.text("and on")
+            at_full_speed.text("load stopped"),
+            evenly.text("load continuing")
         ),
         json: json!({"at_full_speed": at_full_speed.json(), "evenly": evenly.json()}),
     })
 }
 
-/// One follower's way back.
+/// The measurements of one catch-up.
 struct CatchUp {
     /// Settlements acknowledged while it was away, and how long that was.
     missed: u64,
@@ -73,7 +73,7 @@ impl CatchUp {
 
     fn text(&self, then: &str) -> String {
         format!(
-            "{} settlements missed at {:.0} /s live, {then}: level after {:.1} s, start included, at {:.0} /s, {:.1} × live",
+            "{} settlements missed at {:.0} /s live, {then}: caught up after {:.1} s, start included, at {:.0} /s, {:.1} × live",
             thousands(self.missed.into()),
             self.live(),
             self.took.as_secs_f64(),

@@ -1,7 +1,7 @@
-//! How long nobody can write after the leader was killed with -9 under load.
+//! Measures how long writes are unavailable after kill -9 of the leader under load.
 //!
-//! What is measured is what a client with retries sees: from the kill to the first acknowledgement of a write that
-//! was first sent after it. The dead node is started again before the next round.
+//! The time is what a retrying client sees: from the kill to the first acknowledgement of a write that was first sent after
+//! it. The killed node is restarted before the next round.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -101,7 +101,7 @@ pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
             Ok(Ok(_)) => took.push(killed.elapsed()),
             _ => {
                 return Err(Failure::Unavailable(format!(
-                    "no write was acknowledged within {} s after a leader's death",
+                    "no write was acknowledged within {} s after the leader was killed",
                     TIMEOUT.as_secs()
                 )));
             }
@@ -112,7 +112,7 @@ pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
     // An error means that the clients have ended, and why comes with them.
     let _ = stop.send(true);
     while let Some(client) = clients.join_next().await {
-        client.map_err(|error| Failure::Broken(format!("a client: {error}")))??;
+        client.map_err(|error| Failure::Broken(format!("a client task failed: {error}")))??;
     }
     let sent = LoadResult {
         acknowledged: std::mem::take(&mut *shared.acknowledged.lock()),
@@ -129,7 +129,7 @@ pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
     Ok(Finding {
         json: json!({"rounds": ROUNDS, "median_ms": median, "most_ms": most, "compared": checked.compared}),
         text: format!(
-            "first write after kill -9 of the leader: median {median} ms, most {most} ms of {text}; {} of {} settlements compared",
+            "first write after kill -9 of the leader: median {median} ms, max {most} ms of {text}; {} of {} settlements compared",
             checked.compared, checked.of
         ),
     })

@@ -1,8 +1,8 @@
-//! Whether memory and restart follow what is open or what ever was: epoch after epoch settled, sealed and archived.
+//! Measures whether memory and restart time grow with history, while epochs are settled, sealed and archived.
 //!
-//! Each meter reports a hundred times an epoch, so that history grows; the next epoch begins while one is sealed. First as
-//! fast as it goes, when an acknowledgement waits for those before it, then at an even rate that the cluster can stand: how long
-//! acknowledgements wait for sealing, archiving and snapshots. Nobody is killed meanwhile, so an election would be a false one.
+//! Each meter reports a hundred times per epoch; the next epoch starts while one is sealed. The first phase runs at full speed,
+//! where latency is queueing. The second runs at a sustainable fixed rate, and shows the delay from sealing, archiving and
+//! snapshots. No node is killed meanwhile, so any election is spurious.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -98,7 +98,9 @@ pub(super) async fn run(dir: &Path, settlements: u64) -> Result<Finding, Failure
         let balance = cluster.client.call(0, &ask).await?.ok(&ask.action)?;
         reads.add(asked.elapsed());
         if balance["epoch"] != epoch {
-            return Err(Failure::Broken(format!("epoch {epoch} reads {balance}")));
+            return Err(Failure::Broken(format!(
+                "unexpected balance for epoch {epoch}: {balance}"
+            )));
         }
     }
     let checked = check::check(&cluster.client, &population, &sent, CHECK).await?;
@@ -119,9 +121,9 @@ pub(super) async fn run(dir: &Path, settlements: u64) -> Result<Finding, Failure
             "even_ack_p999_us": even_p999, "even_ack_most_us": even_most,
             "old_read_p50_us": p50, "old_read_most_us": most, "compared": checked.compared}),
         text: format!(
-            "{} settlements, {} epochs sealed; at {} a second acknowledged in {} (p50 / p99 / p99.9 / most), evenly at {} in {}; \
+            "{} settlements, {} epochs sealed; at {} a second acknowledged in {} (p50 / p99 / p99.9 / max), at a fixed rate of {} in {}; \
              {elections} elections; ready {:.1} s after kill -9 of all, then {} MiB resident; a balance of \
-             an old epoch is read in {:.1} / {:.1} ms (p50 / most); {} statements compared",
+             an old epoch is read in {:.1} / {:.1} ms (p50 / max); {} statements compared",
             thousands(sent.settlements().into()),
             seals.epochs.len(),
             thousands(fast.round() as i128),

@@ -1,7 +1,7 @@
-//! How much memory a node takes for a settlement whose epoch is open.
+//! Measures a node's memory per settlement of an open epoch.
 //!
-//! The difference of resident memory divided by the settlements booked between: journals, and the actors' own, and
-//! whatever the allocator keeps. Meters exist before the first look.
+//! Divides the growth of resident memory by the settlements booked meanwhile. That includes the ledger's journals, the actors'
+//! copies, and allocator overhead. The meters exist before the first sample.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Questions that a table of rates doesn't answer: one file each.
+//! Measurements that don't fit the throughput table, one per file.
 
 mod catch_up;
 mod failover;
@@ -17,22 +17,22 @@ use super::report::in_workload;
 /// Settlements a second of the European Union's 300 million metering points, every quarter of an hour.
 const EUROPE: f64 = 333_333.0;
 
-/// Which of them to ask. Without --quick or --only they are asked instead of the workloads.
+/// The experiments to run. Without --quick or --only they run instead of the workloads.
 #[derive(Debug, Clone, Args)]
 pub(super) struct Experiments {
-    /// Kill the leader with -9 under load, ten times: how long until the next write is acknowledged?
+    /// Kill the leader with -9 under load, ten times, and measure the time until the next write is acknowledged.
     #[arg(long)]
     failover: bool,
-    /// A follower was away under load: how fast does it catch up, against the live rate?
+    /// Measure how fast a follower that was down under load catches up, relative to the write rate.
     #[arg(long)]
     catch_up: bool,
-    /// Seal whole epochs of 1 000 to 1 000 000 assets: does the cost grow linearly?
+    /// Seal whole epochs of 1 000 to 1 000 000 assets, and measure the time per asset.
     #[arg(long)]
     seal_cost: bool,
-    /// How much memory does a node take for an open settlement?
+    /// Measure a node's memory per settlement of an open epoch.
     #[arg(long)]
     memory: bool,
-    /// Settle, seal and archive so many settlements: memory, disk, restart, acknowledgement, and reads of old epochs.
+    /// Settle, seal and archive this many settlements; measure memory, disk use, restart time, latency, and reads of old epochs.
     #[arg(long, value_name = "SETTLEMENTS")]
     history: Option<u64>,
 }

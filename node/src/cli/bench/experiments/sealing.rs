@@ -1,8 +1,7 @@
-//! What sealing a whole epoch costs, from a thousand assets to a million.
+//! Measures the time to seal a whole epoch, from a thousand assets to a million.
 //!
-//! Meters without rules and contracts, one settlement each; so all that grows is the number of statements. The
-//! time is that from the call until a node says that the epoch is sealed, for an answer with a million seals is no
-//! measure of sealing.
+//! The meters have no rules or contracts and one settlement each, so only the number of statements grows. The time runs from
+//! the request until a node reports the epoch as sealed, to exclude building a response with a million seals.
 
 use std::path::Path;
 use std::sync::Arc;
