@@ -27,7 +27,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::disk::{Disk, DiskFile};
-use crate::fault::Faults;
+use crate::fatal::Faults;
 
 pub(crate) const DIR: &str = "archive";
 const DRAFT: &str = ".draft";

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use tokio::sync::Mutex;
 
 use crate::disk::Disk;
-use crate::fault::Faults;
+use crate::fatal::Faults;
 
 const DIR: &str = "peers";
 

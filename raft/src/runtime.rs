@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::fault::Faults;
+use crate::fatal::Faults;
 
 /// A source of seeds and the tasks that live on them. All clones share one sequence: the order in which tasks
 /// ask decides who gets which, and on one thread that order repeats.

@@ -16,7 +16,7 @@ use self::read_only::ReadOnly;
 use crate::attachments::{self, Attachment, Attachments};
 use crate::codec::Reader;
 use crate::disk::Disk;
-use crate::machine::{Capture, Payload};
+use crate::state_machine::{Capture, Payload};
 use crate::snapshot::{self, Shelf, SnapshotFile};
 use crate::threads::{Pace, Pieces};
 use crate::types::{LeaderId, LogId, PeerAddr, SnapshotMeta, StoredMembership};

@@ -9,7 +9,7 @@ use openraft::raft::ReadPolicy;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-use super::silence::Silence;
+use super::check_quorum::Silence;
 use crate::applier::Applier;
 use crate::error::ReadError;
 use crate::runtime::Seeds;

@@ -16,8 +16,8 @@
 
 mod admission;
 mod barrier;
-mod door;
-mod silence;
+mod lease_gate;
+mod check_quorum;
 mod supervisor;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,8 +36,8 @@ use tokio::sync::{MutexGuard, mpsc, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use self::barrier::Barrier;
-use self::door::Door;
-use self::silence::Silence;
+use self::lease_gate::Door;
+use self::check_quorum::Silence;
 use crate::applier::Applier;
 use crate::attachments::Attachments;
 use crate::config::Config;
@@ -45,11 +45,11 @@ use crate::disk::Disk;
 use crate::error::{
     CallError, ChangeError, Fault, FaultKind, ProposeError, ReadError, StartError, WaitError,
 };
-use crate::fault::Faults;
+use crate::fatal::Faults;
 use crate::log_store::LogStore;
-use crate::machine::StateMachine;
+use crate::state_machine::StateMachine;
 use crate::network::Network;
-use crate::pins::Pins;
+use crate::disk_pins::Pins;
 use crate::runtime::Seeds;
 use crate::service::Service;
 use crate::snapshot::Shelf;

@@ -15,7 +15,7 @@ use crate::applier::Applier;
 use crate::config::SnapshotPolicy;
 use crate::disk::DiskLock;
 use crate::error::{Fault, FaultKind};
-use crate::fault::Faults;
+use crate::fatal::Faults;
 use crate::log_store::LogStore;
 use crate::runtime::Seeds;
 use crate::status::{Role, Status};

@@ -10,7 +10,7 @@ use crate::applier::Applier;
 use crate::attachments::Attachments;
 use crate::config::{LogPolicy, SnapshotPolicy};
 use crate::disk::{Disk, FileDisk};
-use crate::fault::Faults;
+use crate::fatal::Faults;
 use crate::log_store::LogStore;
 use crate::runtime::Seeds;
 use crate::snapshot::Shelf;
@@ -56,7 +56,7 @@ impl StoreBuilder<TypeConfig, LogStore, Applier, Option<tempfile::TempDir>> for 
 }
 
 async fn conform(builder: Builder) {
-    Seeds::new(1, crate::fault::Faults::new())
+    Seeds::new(1, crate::fatal::Faults::new())
         .scope(Suite::test_all(builder))
         .await
         .expect("the suite passes");

@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 
 use super::replica_faults::{PATIENCE, config, founded, join, leads, members, start, start_with, write};
 use super::{Journal, Keep, MemoryDisk, MemoryNetwork, Ways};
-use crate::machine::{Capture, Committed, RestoreError, StateMachine};
+use crate::state_machine::{Capture, Committed, RestoreError, StateMachine};
 use crate::network::Network;
 use crate::{Config, PeerAddr, Replica, Service};
 

@@ -7,9 +7,9 @@ mod log_faults;
 mod network;
 mod replica_faults;
 mod snapshots;
-mod strangers;
-mod told;
-mod waits;
+mod peer_port;
+mod log_lines;
+mod delays;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use crate::machine::{Capture, Committed, Payload, RestoreError, StateMachine};
+use crate::state_machine::{Capture, Committed, Payload, RestoreError, StateMachine};
 
 pub(crate) use disk::{Failure, Keep, MemoryDisk};
 pub(crate) use network::{MemoryNetwork, Ways};

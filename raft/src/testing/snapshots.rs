@@ -15,7 +15,7 @@ use crate::attachments::{Attachment, Attachments};
 use crate::codec;
 use crate::config::{LogPolicy, SnapshotPolicy};
 use crate::disk::Disk as _;
-use crate::fault::Faults;
+use crate::fatal::Faults;
 use crate::log_store::LogStore;
 use crate::snapshot::{Shelf, SnapshotFile};
 use crate::threads::{Pace, Pieces};

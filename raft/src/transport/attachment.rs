@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::frame::Frames;
-use super::hello::{self, Lane};
+use super::handshake::{self, Lane};
 use super::snapshot::{CHUNK, END, FILE, answer, ask, refuse};
 use super::{Context, wire};
 use crate::attachments::{Attachment, Attachments, By, Hold, Sending};
@@ -26,10 +26,10 @@ pub(super) async fn fetch(
     attachment: &Attachment,
 ) -> io::Result<Hold> {
     let deadline = context.config.timing.snapshot_chunk;
-    let mut frames = hello::dial(context, peer, addr, Lane::Attachment).await?;
+    let mut frames = handshake::dial(context, peer, addr, Lane::Attachment).await?;
     frames.queue([codec::encode_postcard(attachment)])?;
     frames.flush().await?;
-    let has = hello::within(deadline, "whether a peer has an attachment", frames.next()).await?;
+    let has = handshake::within(deadline, "whether a peer has an attachment", frames.next()).await?;
     wire::open(has).map_err(io::Error::other)?;
     let wanted = std::slice::from_ref(attachment);
     let hold = receive(&mut frames, &context.attachments, wanted, 0, deadline).await?;
@@ -44,7 +44,7 @@ pub(super) async fn fetch(
 /// What broke; that the file is not here was told to the peer.
 pub(super) async fn serve(context: &Context, mut frames: Frames) -> io::Result<()> {
     let deadline = context.config.timing.snapshot_chunk;
-    let question = hello::within(deadline, "the name of an attachment", frames.next()).await?;
+    let question = handshake::within(deadline, "the name of an attachment", frames.next()).await?;
     let wanted: Attachment = postcard::from_bytes(&question).map_err(io::Error::other)?;
     match context.attachments.send(&wanted, By::Peer).await {
         Ok(sending) => {
@@ -86,7 +86,7 @@ pub(super) async fn receive(
     place: u32,
     deadline: Duration,
 ) -> io::Result<Hold> {
-    let frame = hello::within(deadline, "an attachment", frames.next()).await?;
+    let frame = handshake::within(deadline, "an attachment", frames.next()).await?;
     let begun = (frame.first() == Some(&FILE))
         .then(|| postcard::from_bytes::<u32>(&frame[1..]).ok())
         .flatten();
@@ -98,7 +98,7 @@ pub(super) async fn receive(
     loop {
         let received = async {
             answer(frames, Bytes::new()).await?;
-            let frame = hello::within(deadline, "a chunk of an attachment", frames.next()).await?;
+            let frame = handshake::within(deadline, "a chunk of an attachment", frames.next()).await?;
             match frame.first() {
                 Some(&CHUNK) => draft.write(frame.slice(1..)).await.map(|()| true),
                 Some(&END) => Ok(false),

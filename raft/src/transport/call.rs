@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::Context;
 use super::frame::Frames;
-use super::hello::{self, Lane};
+use super::handshake::{self, Lane};
 use crate::codec::Reader;
 use crate::error::CallError;
 use crate::service::Service;
@@ -123,7 +123,7 @@ impl Caller {
 /// Runs one connection, until it breaks: then everyone who waits is told, and the next caller dials.
 async fn run_line(context: &Context, peer: u64, addr: &str, mut questions: mpsc::Receiver<Question>) {
     let mut open = BTreeMap::new();
-    let ended = match hello::dial(context, peer, addr, Lane::Call).await {
+    let ended = match handshake::dial(context, peer, addr, Lane::Call).await {
         Ok(frames) => ask_all(frames, &mut questions, &mut open).await,
         Err(error) => Err(error),
     };

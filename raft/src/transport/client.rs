@@ -21,7 +21,7 @@ use tokio::time::Instant;
 
 use super::append::Session;
 use super::frame::Frames;
-use super::hello::{self, Lane};
+use super::handshake::{self, Lane};
 use super::{Context, Stage, snapshot, wire};
 use crate::applier::SnapshotData;
 use crate::codec;
@@ -84,13 +84,13 @@ impl PeerClient {
     /// Connects the append lane, or goes on with it where whoever began was dropped.
     ///
     /// # Errors
-    /// As [`hello::dial`].
+    /// As [`handshake::dial`].
     pub(super) async fn dial_appends(&mut self) -> io::Result<Frames> {
         let begun = &mut self.appends.get_mut().begun;
         begun.take_if(|(since, _)| since.elapsed() >= self.context.config.timing.connect);
         let (_, dialing) = begun.get_or_insert_with(|| {
             let (context, target, addr) = (Arc::clone(&self.context), self.target, self.addr.clone());
-            let dialing = async move { hello::dial(&context, target, &addr.0, Lane::Append).await };
+            let dialing = async move { handshake::dial(&context, target, &addr.0, Lane::Append).await };
             (Instant::now(), Box::pin(dialing))
         });
         let dialed = dialing.await;
@@ -115,17 +115,17 @@ impl PeerClient {
         let mut body = BytesMut::new();
         body.put_u8(kind);
         body.put_slice(&codec::encode_postcard(question));
-        let dialing = super::addresses::dial_with(
+        let dialing = super::dial::dial_with(
             &self.context,
             self.target,
             &self.addr.0,
             Lane::Control,
             body.freeze(),
         );
-        let mut frames = hello::within(deadline, "dialing", dialing)
+        let mut frames = handshake::within(deadline, "dialing", dialing)
             .await
             .map_err(|e| RPCError::Unreachable(Unreachable::new(&e)))?;
-        let answer = hello::within(deadline, "the answer", frames.next())
+        let answer = handshake::within(deadline, "the answer", frames.next())
             .await
             .map_err(|e| {
                 if e.kind() == io::ErrorKind::TimedOut {

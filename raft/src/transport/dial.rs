@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 
 use super::Context;
 use super::frame::Frames;
-use super::hello::{self, Lane};
+use super::handshake::{self, Lane};
 
 /// The addresses that the application has registered.
 #[derive(Default)]
@@ -25,11 +25,11 @@ impl Registered {
     }
 }
 
-/// [`hello::dial`], with a first (small) question right behind the hello: that saves a round trip. A peer that refuses the
+/// [`handshake::dial`], with a first (small) question right behind the hello: that saves a round trip. A peer that refuses the
 /// hello doesn't look at it, and its answer is read only behind a good welcome.
 ///
 /// # Errors
-/// As [`hello::dial`].
+/// As [`handshake::dial`].
 pub(super) async fn dial_with(
     context: &Context,
     target: u64,
@@ -40,7 +40,7 @@ pub(super) async fn dial_with(
     let configured = context.config.addresses.get(&target).map(String::as_str);
     let registered = context.registered.0.lock().get(&target).cloned();
     let first = configured.or(registered.as_deref()).unwrap_or(added_at);
-    let dial = |addr| hello::dial_at(context, target, addr, lane, question.clone());
+    let dial = |addr| handshake::dial_at(context, target, addr, lane, question.clone());
     match registered.as_deref().filter(|second| *second != first) {
         None => {
             let connected = dial(first).await;

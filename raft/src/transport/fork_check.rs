@@ -8,7 +8,7 @@ use std::io;
 
 use openraft::raft::AppendEntriesRequest;
 
-use crate::fault::Faults;
+use crate::fatal::Faults;
 use crate::log_store::LogStore;
 use crate::types::{LogId, TypeConfig};
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use super::Context;
-use super::hello::{self, Lane};
+use super::handshake::{self, Lane};
 use crate::status::Status;
 
 /// Until those who could not be reached are tried again.
@@ -19,7 +19,7 @@ const AGAIN: Duration = Duration::from_secs(1);
 
 /// Exchanges a hello with a peer.
 pub(crate) async fn greet(context: &Context, peer: u64, addr: &str) -> std::io::Result<()> {
-    hello::dial(context, peer, addr, Lane::Control).await.map(drop)
+    handshake::dial(context, peer, addr, Lane::Control).await.map(drop)
 }
 
 /// Runs until the status has no more changes.

@@ -60,10 +60,10 @@ impl Lane {
 /// # Errors
 /// `TimedOut`, `PermissionDenied` with the peer's reason if it does not want us, or what the network says.
 pub(super) async fn dial(context: &Context, target: u64, addr: &str, lane: Lane) -> io::Result<Frames> {
-    super::addresses::dial_with(context, target, addr, lane, Bytes::new()).await
+    super::dial::dial_with(context, target, addr, lane, Bytes::new()).await
 }
 
-/// [`super::addresses::dial_with`] at exactly this address.
+/// [`super::dial::dial_with`] at exactly this address.
 ///
 /// # Errors
 /// As [`dial`].

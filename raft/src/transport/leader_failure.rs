@@ -17,7 +17,7 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::raft::TransferLeaderRequest;
 
 use super::Context;
-use super::hello::{self, Lane};
+use super::handshake::{self, Lane};
 use crate::applier::Applier;
 use crate::types::{LeaderId, TypeConfig, Vote};
 
@@ -85,7 +85,7 @@ fn leads(raft: &Raft<TypeConfig, Applier>, peer: u64) -> Option<(Vote, String)> 
 /// may close its connections before its port: what is accepted then, and breaks before a word, is dialed again.
 async fn is_gone(context: &Context, peer: u64, addr: &str) -> bool {
     for _ in 0..LOOKS {
-        match hello::dial(context, peer, addr, Lane::Control).await {
+        match handshake::dial(context, peer, addr, Lane::Control).await {
             Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => return true,
             Err(error) if BROKEN.contains(&error.kind()) => tokio::time::sleep(BETWEEN_LOOKS).await,
             _ => return false,

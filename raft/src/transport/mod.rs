@@ -41,23 +41,23 @@
 //!
 //! Encryption: whoever can read the traffic can use a hello again (see [`crate::Network`]).
 
-mod addresses;
+mod dial;
 mod append;
 mod attachment;
-mod caller;
+mod call;
 mod client;
-mod fork;
+mod fork_check;
 mod frame;
 mod heartbeat;
-mod hello;
-mod meet;
+mod handshake;
+mod greeting;
 mod mend;
 mod quarantine;
-mod reach;
+mod reachability;
 mod rejection;
 mod server;
 mod snapshot;
-mod suspect;
+mod leader_failure;
 mod wire;
 
 use std::sync::Arc;
@@ -65,21 +65,21 @@ use std::sync::atomic::AtomicU64;
 
 use crate::attachments::Attachments;
 use crate::config::Config;
-use crate::fault::Faults;
+use crate::fatal::Faults;
 use crate::network::Network;
-use crate::pins::Pins;
+use crate::disk_pins::Pins;
 use crate::runtime::Seeds;
 use crate::wal::Identity;
 
-pub(crate) use addresses::Registered;
-pub(crate) use caller::Caller;
+pub(crate) use dial::Registered;
+pub(crate) use call::Caller;
 pub(crate) use client::Peers;
 pub(crate) use heartbeat::Told;
-pub(crate) use meet::{greet, run as meet};
+pub(crate) use greeting::{greet, run as meet};
 pub(crate) use mend::run as mend;
 pub use quarantine::Quarantine;
 pub(crate) use quarantine::run as quarantine;
-pub(crate) use reach::Troubles;
+pub(crate) use reachability::Troubles;
 pub use rejection::Rejection;
 pub(crate) use rejection::Rejections;
 pub(crate) use server::{Served, serve};

@@ -19,8 +19,8 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::hello::{self, Lane};
-use super::{Context, Stage, addresses, wire};
+use super::handshake::{self, Lane};
+use super::{Context, Stage, dial, wire};
 use crate::applier::Applier;
 use crate::status::Status;
 use crate::types::TypeConfig;
@@ -76,9 +76,9 @@ async fn leadership(context: &Context, raft: &Raft<TypeConfig, Applier>) -> Opti
 
 async fn probe(context: &Context, peer: u64, addr: &str) -> io::Result<Answer> {
     let question = Bytes::from_static(&[PROBE]);
-    let mut frames = addresses::dial_with(context, peer, addr, Lane::Control, question).await?;
+    let mut frames = dial::dial_with(context, peer, addr, Lane::Control, question).await?;
     let deadline = context.config.timing.connect + context.config.timing.election_max;
-    let answer = hello::within(deadline, "the answer", frames.next()).await?;
+    let answer = handshake::within(deadline, "the answer", frames.next()).await?;
     postcard::from_bytes(&wire::open(answer).map_err(io::Error::other)?).map_err(io::Error::other)
 }
 

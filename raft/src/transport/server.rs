@@ -12,9 +12,9 @@ use serde::Serialize;
 use super::client::{PRE_VOTE, TRANSFER, VOTE, split_control};
 use super::frame::Frames;
 use super::heartbeat::{self, Told};
-use super::hello::{self, Lane};
+use super::handshake::{self, Lane};
 use super::quarantine::{self, PROBE};
-use super::{Context, Stage, append, attachment, caller, fork, snapshot, suspect, wire};
+use super::{Context, Stage, append, attachment, call, fork_check, snapshot, leader_failure, wire};
 use crate::applier::{Applier, SnapshotData};
 use crate::codec;
 use crate::log_store::LogStore;
@@ -57,7 +57,7 @@ pub(crate) async fn serve(mut listener: Box<dyn Listener>, served: Arc<Served>) 
 
 impl Served {
     async fn run(&self, stream: BoxStream, addr: String) {
-        let (frames, lane, from) = match hello::accept(&self.context, stream).await {
+        let (frames, lane, from) = match handshake::accept(&self.context, stream).await {
             Ok(accepted) => accepted,
             Err(error) => {
                 tracing::warn!(%addr, %error, "refused a connection");
@@ -68,12 +68,12 @@ impl Served {
             Lane::Append | Lane::Snapshot if self.context.stage() < Stage::CatchingUp => Ok(()),
             Lane::Append => {
                 let ended = self.appends(frames).await;
-                suspect::lost(&self.context, &self.raft, from).await;
+                leader_failure::lost(&self.context, &self.raft, from).await;
                 ended
             }
             Lane::Control => self.control(frames, from).await,
             Lane::Snapshot => self.snapshot(frames, from).await,
-            Lane::Call => caller::serve(self.context.max_frame(), frames, from, &self.service).await,
+            Lane::Call => call::serve(self.context.max_frame(), frames, from, &self.service).await,
             Lane::Attachment => attachment::serve(&self.context, frames).await,
         };
         if let Err(error) = ended {
@@ -87,7 +87,7 @@ impl Served {
             let Some(request) = append::next(&mut frames).await? else {
                 return Ok(());
             };
-            if !fork::check(&self.log, &self.context.faults, &request) {
+            if !fork_check::check(&self.log, &self.context.faults, &request) {
                 return Ok(());
             }
             if !request.entries.is_empty() {
@@ -104,7 +104,7 @@ impl Served {
         append::serve(frames, first, |requests| {
             let (log, faults) = (self.log.clone(), self.context.faults.clone());
             let requests =
-                requests.take_while(move |request| std::future::ready(fork::check(&log, &faults, request)));
+                requests.take_while(move |request| std::future::ready(fork_check::check(&log, &faults, request)));
             self.raft.stream_append(requests).map(|answer| {
                 let answer = answer.map_err(io::Error::other)?;
                 if let Ok(matching) = &answer {
@@ -118,7 +118,7 @@ impl Served {
 
     async fn control(&self, mut frames: Frames, from: u64) -> io::Result<()> {
         let deadline = self.context.config.timing.connect;
-        let question = hello::within(deadline, "a question", frames.next()).await?;
+        let question = handshake::within(deadline, "a question", frames.next()).await?;
         let Some((kind, content)) = split_control(&question) else {
             return Ok(());
         };
@@ -146,9 +146,9 @@ impl Served {
             _ => return Err(io::Error::new(io::ErrorKind::InvalidData, "an unknown question")),
         };
         frames.queue(answer)?;
-        hello::within(deadline, "the answer's way", frames.flush()).await?;
+        handshake::within(deadline, "the answer's way", frames.flush()).await?;
         // The asker closes; waiting for it keeps the answer from being cut off by a reset.
-        let _ = hello::within(deadline, "the close", frames.next()).await;
+        let _ = handshake::within(deadline, "the close", frames.next()).await;
         Ok(())
     }
 

@@ -13,7 +13,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use crc32c::crc32c_append;
 
 use super::frame::Frames;
-use super::hello::{self, Lane};
+use super::handshake::{self, Lane};
 use super::{Context, attachment, wire};
 use crate::attachments::{Attachment, Attachments, By, Hold};
 use crate::codec::{self, Reader};
@@ -45,7 +45,7 @@ pub(super) async fn send(
     file: SnapshotFile,
 ) -> io::Result<Vote> {
     let deadline = context.config.timing.snapshot_chunk;
-    let mut frames = hello::dial(context, target, addr, Lane::Snapshot).await?;
+    let mut frames = handshake::dial(context, target, addr, Lane::Snapshot).await?;
 
     let mut begin = BytesMut::new();
     begin.put_u8(BEGIN);
@@ -105,7 +105,7 @@ pub(super) async fn send(
 }
 
 pub(super) async fn ask(frames: &mut Frames, deadline: Duration, parts: [Bytes; 2]) -> io::Result<Bytes> {
-    let answer = hello::within(deadline, "a chunk of a snapshot", frames.ask(parts)).await?;
+    let answer = handshake::within(deadline, "a chunk of a snapshot", frames.ask(parts)).await?;
     wire::open(answer).map_err(io::Error::other)
 }
 
@@ -125,7 +125,7 @@ where
 {
     // The sender reads a chunk between two frames; both sides know how long that may take.
     let deadline = 2 * context.config.timing.snapshot_chunk;
-    let frame = hello::within(deadline, "the begin of a snapshot", frames.next()).await?;
+    let frame = handshake::within(deadline, "the begin of a snapshot", frames.next()).await?;
     let (vote, meta, bytes, crc) = read_begin(frame).map_err(io::Error::other)?;
     let (attachments, held, first) =
         match receive_attachments(&mut frames, &shelf.attachments, deadline).await {
@@ -172,7 +172,7 @@ async fn receive_attachments(
     let mut content = Bytes::new();
     loop {
         answer(frames, content).await?;
-        let frame = hello::within(deadline, "a list of attachments", frames.next()).await?;
+        let frame = handshake::within(deadline, "a list of attachments", frames.next()).await?;
         if frame.first() != Some(&LIST) {
             return Ok((all, held, frame));
         }
@@ -213,7 +213,7 @@ async fn receive_chunks(
             _ => return Err(io::Error::other("neither a chunk nor the end of a snapshot")),
         }
         answer(frames, Bytes::new()).await?;
-        frame = hello::within(deadline, "a chunk of a snapshot", frames.next()).await?;
+        frame = handshake::within(deadline, "a chunk of a snapshot", frames.next()).await?;
     }
 }
 

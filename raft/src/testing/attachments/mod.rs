@@ -1,6 +1,6 @@
 //! Snapshots that refer to files: a machine that moves what it has applied into attachments, eight payloads each.
 
-mod mending;
+mod repair;
 
 use std::collections::BTreeSet;
 use std::io;
@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use super::{Failure, Keep, MemoryDisk, MemoryNetwork};
 use crate::attachments::{Attachment, Attachments, By, Reader};
-use crate::machine::{Capture, Committed, Payload, RestoreError, StateMachine};
+use crate::state_machine::{Capture, Committed, Payload, RestoreError, StateMachine};
 use crate::{Config, Fault, FaultKind, NoService, PeerAddr, Replica, Role, StartError};
 
 const PATIENCE: Duration = Duration::from_secs(60);
