@@ -18,15 +18,15 @@ use openraft::{EntryPayload as Kind, OptionalSend};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::attachments::{Hold, MISSING};
+use crate::attachments::{AttachmentGuard, MISSING};
 use crate::codec;
 use crate::config::SnapshotPolicy;
-use crate::error::{Fault, FaultKind};
-use crate::fatal::{Faults, Fragile};
+use crate::error::{FatalError, FatalErrorKind};
+use crate::fatal::{FatalOnPanic, FatalReporter};
 use crate::log_store::LogStore;
+use crate::snapshot::{Draft, SnapshotFile, SnapshotStore};
 use crate::state_machine::{Capture, Committed, Payload, StateMachine};
-use crate::snapshot::{Draft, Shelf, SnapshotFile};
-use crate::threads::{Pace, Pieces, aside, aside_if};
+use crate::threads::{ChunkStream, Priority, block_in_place, block_in_place_if};
 use crate::types::{Entry, LogId, PeerAddr, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 
 /// A batch of this many payload bytes is applied aside: it takes longer than going there.
@@ -41,7 +41,7 @@ pub(crate) enum SnapshotData {
     /// In its place on disk.
     Stored(SnapshotFile),
     /// Received, to be made durable when it is installed; its attachments are here.
-    Received(Box<Draft>, Vec<Hold>),
+    Received(Box<Draft>, Vec<AttachmentGuard>),
 }
 
 /// The machine with what it has applied.
@@ -58,16 +58,16 @@ struct Applied {
 /// Feeds the machine. All clones feed the same one.
 #[derive(Clone)]
 pub(crate) struct Applier {
-    applied: Arc<Fragile<Applied>>,
+    applied: Arc<FatalOnPanic<Applied>>,
     newest: Arc<Mutex<Option<(SnapshotMeta, SnapshotFile)>>>,
-    shelf: Shelf,
+    store: SnapshotStore,
     log: LogStore,
     progress: Arc<watch::Sender<Option<u64>>>,
     /// Told when enough bytes were applied that a snapshot is due.
     due: Arc<tokio::sync::Notify>,
     due_bytes: u64,
     batch_bytes: usize,
-    faults: Faults,
+    faults: FatalReporter,
 }
 
 impl Applier {
@@ -78,12 +78,12 @@ impl Applier {
     pub(crate) async fn open(
         machine: Box<dyn StateMachine>,
         log: LogStore,
-        shelf: Shelf,
+        store: SnapshotStore,
         newest: Option<(SnapshotMeta, SnapshotFile)>,
         policy: &SnapshotPolicy,
         batch_bytes: usize,
-        faults: Faults,
-    ) -> Result<Applier, Fault> {
+        faults: FatalReporter,
+    ) -> Result<Applier, FatalError> {
         let empty = Applied {
             machine,
             last: None,
@@ -92,9 +92,9 @@ impl Applier {
             awaited: false,
         };
         let applier = Applier {
-            applied: Arc::new(Fragile::new(empty, "the state machine", faults.clone())),
+            applied: Arc::new(FatalOnPanic::new(empty, "the state machine", faults.clone())),
             newest: Arc::new(Mutex::new(None)),
-            shelf,
+            store,
             log,
             progress: Arc::new(watch::Sender::new(None)),
             due: Arc::new(tokio::sync::Notify::new()),
@@ -106,8 +106,8 @@ impl Applier {
             batch_bytes,
             faults,
         };
-        let disk_fault = |e: io::Error| Fault::disk(&e);
-        let attachments = &applier.shelf.attachments;
+        let disk_fault = |e: io::Error| FatalError::disk(&e);
+        let attachments = &applier.store.attachments;
         let present = attachments
             .open(applier.faults.clone())
             .await
@@ -138,16 +138,21 @@ impl Applier {
         self.due.notified().await;
     }
 
-    async fn restore(&self, meta: SnapshotMeta, file: SnapshotFile, starting: bool) -> Result<(), Fault> {
-        let body = file.load().await.map_err(|e| Fault::disk(&e))?;
+    async fn restore(
+        &self,
+        meta: SnapshotMeta,
+        file: SnapshotFile,
+        starting: bool,
+    ) -> Result<(), FatalError> {
+        let body = file.load().await.map_err(|e| FatalError::disk(&e))?;
         // One that covers no entry is the state that every machine begins with.
         if let Some(last) = meta.last_log_id {
             let mut applied = self.applied.lock();
             let restore = || applied.machine.restore(body, last.index());
             // Before the start nothing goes on beside.
-            let restored = aside_if(!starting, restore);
-            restored.map_err(|e| Fault {
-                kind: FaultKind::Machine,
+            let restored = block_in_place_if(!starting, restore);
+            restored.map_err(|e| FatalError {
+                kind: FatalErrorKind::Machine,
                 message: format!("{}: {e}", file.path),
             })?;
             applied.last = Some(last);
@@ -170,7 +175,7 @@ impl Applier {
             }
             kept
         };
-        self.shelf.attachments.sweep(keep).await
+        self.store.attachments.sweep(keep).await
     }
 
     async fn apply_batch(&self, batch: Vec<Entry>) -> io::Result<()> {
@@ -209,13 +214,13 @@ impl Applier {
         let large = bytes >= LARGE_BATCH;
         let preparing = {
             let mut applied = self.applied.lock();
-            aside_if(large, || applied.machine.prepare(&committed))
+            block_in_place_if(large, || applied.machine.prepare(&committed))
         };
         if let Some(preparing) = preparing {
             preparing.await.map_err(|e| self.fail(e))?;
         }
         let mut applied = self.applied.lock();
-        aside_if(large, || applied.machine.apply(committed));
+        block_in_place_if(large, || applied.machine.apply(committed));
         applied.last = Some(last);
         applied.bytes += bytes as u64;
         if let Some(membership) = newest_membership {
@@ -328,16 +333,16 @@ impl RaftStateMachine<TypeConfig> for Applier {
             last_membership: applied.membership.clone(),
         };
         // The one before took so long that this one is overdue.
-        let pace = match since >= due.saturating_mul(2) {
-            true => Pace::Beside,
-            false => Pace::Behind,
+        let priority = match since >= due.saturating_mul(2) {
+            true => Priority::Beside,
+            false => Priority::Behind,
         };
-        let capture = aside(|| applied.machine.snapshot());
+        let capture = block_in_place(|| applied.machine.snapshot());
         let names = capture.attachments.iter().map(|a| a.name.clone());
-        let held = self.shelf.attachments.hold(names);
+        let held = self.store.attachments.hold(names);
         Builder {
             capture: Mutex::new(Some((capture, held))),
-            pace,
+            priority,
             meta,
             applier: self.clone(),
         }
@@ -348,20 +353,20 @@ impl RaftStateMachine<TypeConfig> for Applier {
             SnapshotData::Stored(file) => (meta.clone(), file, None),
             SnapshotData::Received(draft, held) => {
                 self.log.flush().await?;
-                let (meta, file) = self.shelf.finish(*draft).await.map_err(|e| self.fail(e))?;
+                let (meta, file) = self.store.finish(*draft).await.map_err(|e| self.fail(e))?;
                 (meta, file, Some(held))
             }
         };
         if let Err(fault) = self.restore(meta.clone(), file.clone(), false).await {
             // What this node had before is still here, and is what it starts with again.
-            if received.is_some() && fault.kind == FaultKind::Machine {
-                self.shelf.take_back(&file).await.map_err(|e| self.fail(e))?;
+            if received.is_some() && fault.kind == FatalErrorKind::Machine {
+                self.store.take_back(&file).await.map_err(|e| self.fail(e))?;
             }
             let error = io::Error::other(fault.message.clone());
             self.faults.report(fault);
             return Err(error);
         }
-        self.shelf.replace(&meta).await.map_err(|e| self.fail(e))?;
+        self.store.replace(&meta).await.map_err(|e| self.fail(e))?;
         drop(received);
         self.sweep().await.map_err(|e| self.fail(e))
     }
@@ -376,8 +381,8 @@ impl RaftStateMachine<TypeConfig> for Applier {
 
 /// A captured state on its way to disk, beside the machine, which goes on.
 pub(crate) struct Builder {
-    capture: Mutex<Option<(Capture, Hold)>>,
-    pace: Pace,
+    capture: Mutex<Option<(Capture, AttachmentGuard)>>,
+    priority: Priority,
     meta: SnapshotMeta,
     applier: Applier,
 }
@@ -391,9 +396,9 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
             return Err(io::Error::other("a snapshot is built once"));
         };
         self.applier.log.flush().await?;
-        let body = Pieces::of(self.pace, capture.encode).map_err(|e| self.applier.fail(e))?;
-        let shelf = &self.applier.shelf;
-        let saved = shelf.save(self.meta.clone(), capture.attachments, body).await;
+        let body = ChunkStream::of(self.priority, capture.encode).map_err(|e| self.applier.fail(e))?;
+        let store = &self.applier.store;
+        let saved = store.save(self.meta.clone(), capture.attachments, body).await;
         let (meta, file) = saved.map_err(|e| self.applier.fail(e))?;
         {
             let mut newest = self.applier.newest.lock();

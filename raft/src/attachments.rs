@@ -27,7 +27,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::disk::{Disk, DiskFile};
-use crate::fatal::Faults;
+use crate::fatal::FatalReporter;
 
 pub(crate) const DIR: &str = "archive";
 const DRAFT: &str = ".draft";
@@ -84,12 +84,12 @@ struct Inner {
     damaged: Mutex<BTreeMap<String, Damage>>,
     /// Told of each change of `damaged`.
     changed: watch::Sender<()>,
-    mended: AtomicU64,
+    repaired: AtomicU64,
     /// Names under way, and how often: nobody refers to them durably yet.
     held: Mutex<BTreeMap<String, usize>>,
     /// Whoever sweeps holds it, and whoever comes to rely on a file that may be there already.
     sweeping: tokio::sync::Mutex<()>,
-    faults: OnceLock<Faults>,
+    faults: OnceLock<FatalReporter>,
 }
 
 /// A file that is not what was written.
@@ -115,7 +115,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Who reads an attachment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reader {
+pub enum AttachmentReader {
     /// Somebody who can come again, and waits for a damaged file for some seconds only.
     Guest,
     /// The machine, which can't apply an entry without. A damaged file is asked for before all others then, and waited for until it is
@@ -125,7 +125,7 @@ pub enum Reader {
 
 /// Why an attachment can't be read.
 #[derive(Debug, thiserror::Error)]
-pub enum Unreadable {
+pub enum AttachmentError {
     /// It is damaged or gone, and no member has given it yet. The replica goes on asking: come again.
     #[error("{DIR}/{name} is {what}")]
     Damaged {
@@ -141,12 +141,12 @@ pub enum Unreadable {
 
 /// Keeps files from being swept while nothing refers to them yet.
 #[must_use]
-pub struct Hold {
+pub struct AttachmentGuard {
     attachments: Attachments,
     names: Vec<String>,
 }
 
-impl Drop for Hold {
+impl Drop for AttachmentGuard {
     fn drop(&mut self) {
         let mut held = self.attachments.0.held.lock();
         for name in &self.names {
@@ -168,7 +168,7 @@ impl Attachments {
             drafts: AtomicU64::new(0),
             damaged: Mutex::default(),
             changed: watch::Sender::new(()),
-            mended: AtomicU64::new(0),
+            repaired: AtomicU64::new(0),
             held: Mutex::default(),
             sweeping: tokio::sync::Mutex::default(),
             faults: OnceLock::new(),
@@ -179,7 +179,7 @@ impl Attachments {
     ///
     /// # Errors
     /// What the disk says.
-    pub(crate) async fn open(&self, faults: Faults) -> io::Result<BTreeSet<String>> {
+    pub(crate) async fn open(&self, faults: FatalReporter) -> io::Result<BTreeSet<String>> {
         let _ = self.0.faults.set(faults);
         let disk = &self.0.disk;
         disk.create_dir(DIR).await?;
@@ -205,21 +205,21 @@ impl Attachments {
     }
 
     /// Keeps these names from being swept. For names that the machine or the newest snapshot refers to at this moment.
-    pub fn hold(&self, names: impl IntoIterator<Item = String>) -> Hold {
+    pub fn hold(&self, names: impl IntoIterator<Item = String>) -> AttachmentGuard {
         let names: Vec<String> = names.into_iter().collect();
         let mut held = self.0.held.lock();
         for name in &names {
             *held.entry(name.clone()).or_default() += 1;
         }
         drop(held);
-        Hold {
+        AttachmentGuard {
             attachments: self.clone(),
             names,
         }
     }
 
     /// Keeps a name from being swept, from before or after any sweep on.
-    async fn hold_between_sweeps(&self, name: &str) -> Hold {
+    async fn hold_between_sweeps(&self, name: &str) -> AttachmentGuard {
         let _between = self.0.sweeping.lock().await;
         self.hold([name.to_owned()])
     }
@@ -228,7 +228,7 @@ impl Attachments {
     ///
     /// # Errors
     /// What the disk says; the replica stops for it.
-    pub async fn write(&self, attachment: &Attachment, content: Bytes) -> io::Result<Hold> {
+    pub async fn write(&self, attachment: &Attachment, content: Bytes) -> io::Result<AttachmentGuard> {
         let writing = async {
             let mut draft = self.begin(attachment.clone()).await?;
             let mut rest = content;
@@ -241,11 +241,15 @@ impl Attachments {
     }
 
     /// All of a file, checked. If it turns out to be damaged or gone, waits until the other members were asked for it; how long
-    /// depends on the [`Reader`].
+    /// depends on the [`AttachmentReader`].
     ///
     /// # Errors
-    /// See [`Unreadable`].
-    pub async fn read(&self, attachment: &Attachment, reader: Reader) -> Result<Bytes, Unreadable> {
+    /// See [`AttachmentError`].
+    pub async fn read(
+        &self,
+        attachment: &Attachment,
+        reader: AttachmentReader,
+    ) -> Result<Bytes, AttachmentError> {
         let what = match self.read_here(attachment).await? {
             Ok(content) => return Ok(content),
             Err(what) => what,
@@ -253,10 +257,10 @@ impl Attachments {
         self.report(attachment, what);
         let patience = match reader {
             // Nobody mends for a replica that hasn't started; and of one that has stopped nobody awaits what it applies.
-            Reader::Machine if self.0.faults.get().is_some() => Duration::MAX,
+            AttachmentReader::Machine if self.0.faults.get().is_some() => Duration::MAX,
             _ => PATIENCE,
         };
-        if reader == Reader::Machine {
+        if reader == AttachmentReader::Machine {
             // Whoever could not give it before may be able to by now.
             if let Some(damage) = self.0.damaged.lock().get_mut(&attachment.name) {
                 damage.what = what.to_owned();
@@ -354,9 +358,9 @@ impl Attachments {
     }
 
     /// A peer gave a file, which is durable now.
-    pub(crate) fn mended(&self, attachment: &Attachment, peer: u64) {
+    pub(crate) fn repaired(&self, attachment: &Attachment, peer: u64) {
         tracing::warn!("{DIR}/{} is whole again, as node {peer} has it", attachment.name);
-        self.0.mended.fetch_add(1, Ordering::Relaxed);
+        self.0.repaired.fetch_add(1, Ordering::Relaxed);
         self.0.damaged.lock().remove(&attachment.name);
     }
 
@@ -378,7 +382,7 @@ impl Attachments {
     /// How many files are known to be damaged or gone, and how many were fetched again since the start.
     pub fn health(&self) -> (u64, u64) {
         let damaged = self.0.damaged.lock().len() as u64;
-        (damaged, self.0.mended.load(Ordering::Relaxed))
+        (damaged, self.0.repaired.load(Ordering::Relaxed))
     }
 
     /// Begins a file whose bytes are to come.
@@ -408,7 +412,7 @@ impl Attachments {
     ///
     /// # Errors
     /// What the disk says, or that the name is none.
-    pub(crate) async fn keep(&self, attachment: &Attachment) -> io::Result<Option<Hold>> {
+    pub(crate) async fn keep(&self, attachment: &Attachment) -> io::Result<Option<AttachmentGuard>> {
         let path = attachment.path()?;
         let hold = self.hold_between_sweeps(&attachment.name).await;
         let file = match self.0.disk.open(&path, false).await {
@@ -423,8 +427,8 @@ impl Attachments {
     ///
     /// # Errors
     /// What the disk says.
-    pub(crate) async fn send(&self, attachment: &Attachment, asked: By) -> io::Result<Sending> {
-        Ok(Sending {
+    pub(crate) async fn send(&self, attachment: &Attachment, asked: Requester) -> io::Result<OutgoingFile> {
+        Ok(OutgoingFile {
             asked,
             file: self.0.disk.open(&attachment.path()?, false).await?,
             attachment: attachment.clone(),
@@ -480,7 +484,7 @@ pub(crate) struct Draft {
     written: u64,
     unsynced: usize,
     hash: Sha256,
-    hold: Hold,
+    hold: AttachmentGuard,
 }
 
 impl Draft {
@@ -509,7 +513,7 @@ impl Draft {
     ///
     /// # Errors
     /// What the disk says; `InvalidData` if the bytes are not those announced.
-    pub(crate) async fn finish(self) -> io::Result<Hold> {
+    pub(crate) async fn finish(self) -> io::Result<AttachmentGuard> {
         let digest = self.hash.finalize();
         if self.written != self.attachment.bytes || digest[..] != self.attachment.digest {
             return Err(bad(&self.path, "the bytes are not those announced"));
@@ -534,7 +538,7 @@ impl Draft {
 
 /// Who says what a file that is sent should be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum By {
+pub(crate) enum Requester {
     /// This node's own snapshot: a file that is not so is damaged.
     Snapshot,
     /// The peer that asks. It may mean another file of that name, or lie; whoever refers to a file finds out by reading it.
@@ -542,8 +546,8 @@ pub(crate) enum By {
 }
 
 /// A file on its way to a peer.
-pub(crate) struct Sending {
-    asked: By,
+pub(crate) struct OutgoingFile {
+    asked: Requester,
     attachment: Attachment,
     file: Arc<dyn DiskFile>,
     sent: u64,
@@ -551,7 +555,7 @@ pub(crate) struct Sending {
     attachments: Attachments,
 }
 
-impl Sending {
+impl OutgoingFile {
     /// The next piece; `None` behind the last.
     ///
     /// # Errors
@@ -577,15 +581,15 @@ impl Sending {
     }
 
     fn damaged(&self, what: &str) -> io::Error {
-        if self.asked == By::Snapshot {
+        if self.asked == Requester::Snapshot {
             self.attachments.report(&self.attachment, what);
         }
         bad(&format!("{DIR}/{}", self.attachment.name), what)
     }
 }
 
-fn unreadable(attachment: &Attachment, what: String) -> Unreadable {
-    Unreadable::Damaged {
+fn unreadable(attachment: &Attachment, what: String) -> AttachmentError {
+    AttachmentError::Damaged {
         name: attachment.name.clone(),
         what,
     }

@@ -16,23 +16,23 @@ use std::sync::Arc;
 use tokio::sync::Mutex;
 
 use crate::disk::Disk;
-use crate::fatal::Faults;
+use crate::fatal::FatalReporter;
 
 const DIR: &str = "peers";
 
 /// The disks of all peers met so far.
-pub(crate) struct Pins {
+pub(crate) struct DiskPins {
     disk: Arc<dyn Disk>,
-    faults: Faults,
+    faults: FatalReporter,
     known: Mutex<BTreeMap<u64, u128>>,
 }
 
-impl Pins {
+impl DiskPins {
     /// Reads the pins.
     ///
     /// # Errors
     /// What the disk says; `InvalidData` if a peer has two.
-    pub(crate) async fn open(disk: Arc<dyn Disk>, faults: Faults) -> io::Result<Pins> {
+    pub(crate) async fn open(disk: Arc<dyn Disk>, faults: FatalReporter) -> io::Result<DiskPins> {
         disk.create_dir(DIR).await?;
         // A pin that a process made just before it ended must outlast a power cut as well.
         disk.sync_dir(DIR).await?;
@@ -48,7 +48,7 @@ impl Pins {
                 ));
             }
         }
-        Ok(Pins {
+        Ok(DiskPins {
             disk,
             faults,
             known: Mutex::new(known),
@@ -145,8 +145,8 @@ mod tests {
     use super::*;
     use crate::testing::{Keep, MemoryDisk};
 
-    async fn open(disk: &MemoryDisk) -> io::Result<Pins> {
-        Pins::open(Arc::new(disk.clone()), Faults::new()).await
+    async fn open(disk: &MemoryDisk) -> io::Result<DiskPins> {
+        DiskPins::open(Arc::new(disk.clone()), FatalReporter::new()).await
     }
 
     /// Whoever says hello has a deadline, and our disk may be slow.

@@ -1,4 +1,4 @@
-//! One small error a call. Refusals are values; a [`Fault`] stops the replica.
+//! One small error a call. Refusals are values; a [`FatalError`] stops the replica.
 
 use std::fmt;
 use std::io;
@@ -6,22 +6,22 @@ use std::io;
 /// Why a replica stopped for good. It stays stopped: what is on disk decides when the process starts anew.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{kind} fault: {message}")]
-pub struct Fault {
+pub struct FatalError {
     /// Which part failed.
-    pub kind: FaultKind,
+    pub kind: FatalErrorKind,
     /// What happened, with the file and offset where there is one.
     pub message: String,
 }
 
-impl Fault {
+impl FatalError {
     /// Of a disk that failed; if it is full, that can be helped.
-    pub(crate) fn disk(error: &io::Error) -> Fault {
+    pub(crate) fn disk(error: &io::Error) -> FatalError {
         let remedy = match error.kind() {
             io::ErrorKind::StorageFull => ": make room on the disk, and start the node again",
             _ => "",
         };
-        Fault {
-            kind: FaultKind::Disk,
+        FatalError {
+            kind: FatalErrorKind::Disk,
             message: format!("{error}{remedy}"),
         }
     }
@@ -29,7 +29,7 @@ impl Fault {
 
 /// The part that failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FaultKind {
+pub enum FatalErrorKind {
     /// A write, sync or read failed, the disk is full, or what it holds is damaged or foreign.
     Disk,
     /// The state machine could not be restored from a snapshot.
@@ -38,12 +38,12 @@ pub enum FaultKind {
     Core,
 }
 
-impl fmt::Display for FaultKind {
+impl fmt::Display for FatalErrorKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            FaultKind::Disk => "disk",
-            FaultKind::Machine => "machine",
-            FaultKind::Core => "core",
+            FatalErrorKind::Disk => "disk",
+            FatalErrorKind::Machine => "machine",
+            FatalErrorKind::Core => "core",
         })
     }
 }
@@ -67,11 +67,11 @@ pub enum StartError {
     },
     /// The disk failed, is damaged, or belongs to another node or cluster.
     #[error("{0}")]
-    Fault(Fault),
+    Fault(FatalError),
 }
 
-impl From<Fault> for StartError {
-    fn from(fault: Fault) -> Self {
+impl From<FatalError> for StartError {
+    fn from(fault: FatalError) -> Self {
         StartError::Fault(fault)
     }
 }

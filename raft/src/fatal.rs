@@ -7,19 +7,19 @@ use std::sync::Arc;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 
-use crate::error::{Fault, FaultKind};
+use crate::error::{FatalError, FatalErrorKind};
 
 /// Reports faults; all clones report to the same place.
 #[derive(Clone)]
-pub(crate) struct Faults(Arc<watch::Sender<Option<Fault>>>);
+pub(crate) struct FatalReporter(Arc<watch::Sender<Option<FatalError>>>);
 
-impl Faults {
+impl FatalReporter {
     pub(crate) fn new() -> Self {
-        Faults(Arc::new(watch::Sender::new(None)))
+        FatalReporter(Arc::new(watch::Sender::new(None)))
     }
 
     /// Reports a fault, unless there is one already.
-    pub(crate) fn report(&self, fault: Fault) {
+    pub(crate) fn report(&self, fault: FatalError) {
         self.0.send_if_modified(|known| {
             let first = known.is_none();
             if first {
@@ -32,13 +32,13 @@ impl Faults {
 
     /// Reports a disk that failed.
     pub(crate) fn disk(&self, error: &io::Error) {
-        self.report(Fault::disk(error));
+        self.report(FatalError::disk(error));
     }
 
     /// Reports a part that panicked.
     pub(crate) fn panic(&self, what: &str) {
-        self.report(Fault {
-            kind: FaultKind::Core,
+        self.report(FatalError {
+            kind: FatalErrorKind::Core,
             message: format!("{what} panicked"),
         });
     }
@@ -49,37 +49,37 @@ impl Faults {
         let _ = self.0.subscribe().wait_for(Option::is_some).await;
     }
 
-    pub(crate) fn watch(&self) -> watch::Receiver<Option<Fault>> {
+    pub(crate) fn watch(&self) -> watch::Receiver<Option<FatalError>> {
         self.0.subscribe()
     }
 }
 
 /// A value that nobody must use any more if someone panicked who held it: it may be half changed. The replica stops then.
-pub(crate) struct Fragile<T> {
+pub(crate) struct FatalOnPanic<T> {
     value: Mutex<T>,
     what: &'static str,
-    faults: Faults,
+    faults: FatalReporter,
 }
 
-impl<T> Fragile<T> {
-    pub(crate) fn new(value: T, what: &'static str, faults: Faults) -> Self {
+impl<T> FatalOnPanic<T> {
+    pub(crate) fn new(value: T, what: &'static str, faults: FatalReporter) -> Self {
         let value = Mutex::new(value);
-        Fragile { value, what, faults }
+        FatalOnPanic { value, what, faults }
     }
 
-    pub(crate) fn lock(&self) -> Held<'_, T> {
+    pub(crate) fn lock(&self) -> FatalOnPanicGuard<'_, T> {
         let value = self.value.lock();
-        Held { value, of: self }
+        FatalOnPanicGuard { value, of: self }
     }
 }
 
 /// The value, as long as it is held.
-pub(crate) struct Held<'a, T> {
+pub(crate) struct FatalOnPanicGuard<'a, T> {
     value: MutexGuard<'a, T>,
-    of: &'a Fragile<T>,
+    of: &'a FatalOnPanic<T>,
 }
 
-impl<T> Deref for Held<'_, T> {
+impl<T> Deref for FatalOnPanicGuard<'_, T> {
     type Target = T;
 
     fn deref(&self) -> &T {
@@ -87,13 +87,13 @@ impl<T> Deref for Held<'_, T> {
     }
 }
 
-impl<T> DerefMut for Held<'_, T> {
+impl<T> DerefMut for FatalOnPanicGuard<'_, T> {
     fn deref_mut(&mut self) -> &mut T {
         &mut self.value
     }
 }
 
-impl<T> Drop for Held<'_, T> {
+impl<T> Drop for FatalOnPanicGuard<'_, T> {
     fn drop(&mut self) {
         if std::thread::panicking() {
             self.of.faults.panic(self.of.what);

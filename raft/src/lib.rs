@@ -31,20 +31,21 @@
 mod applier;
 mod attachments;
 mod codec;
+mod compat;
 mod config;
 mod disk;
+mod disk_pins;
 mod error;
 mod fatal;
 mod group;
 mod log_store;
-mod state_machine;
 mod network;
 pub mod offline;
-mod disk_pins;
 mod replica;
 mod runtime;
 mod service;
 mod snapshot;
+mod state_machine;
 mod status;
 #[cfg(test)]
 mod testing;
@@ -53,17 +54,21 @@ mod transport;
 mod types;
 mod wal;
 
-pub use attachments::{Attachment, Attachments, Hold, Reader, Unreadable};
+pub use attachments::{Attachment, AttachmentError, AttachmentGuard, AttachmentReader, Attachments};
+#[doc(hidden)]
+pub use compat::*;
 pub use config::{Config, LogPolicy, Secret, SnapshotPolicy, Timing};
 pub use disk::{Disk, DiskFile, DiskLock, DiskWork, FileDisk};
-pub use error::{CallError, ChangeError, Fault, FaultKind, ProposeError, ReadError, StartError, WaitError};
+pub use error::{
+    CallError, ChangeError, FatalError, FatalErrorKind, ProposeError, ReadError, StartError, WaitError,
+};
 pub use futures::future::BoxFuture;
 pub use group::{generation_of, group_id};
-pub use state_machine::{Capture, Committed, Encode, Payload, RestoreError, StateMachine};
 pub use network::{BoxStream, Listener, Network, Stream, TcpNetwork};
 pub use replica::Replica;
 pub use service::{NoService, Service};
+pub use state_machine::{Capture, Committed, Encode, Payload, RestoreError, StateMachine};
 pub use status::{Role, Status};
-pub use threads::{Pace, aside, aside_if, elsewhere};
+pub use threads::{Priority, block_in_place, block_in_place_if, spawn_background};
 pub use transport::{Quarantine, Rejection};
 pub use types::PeerAddr;

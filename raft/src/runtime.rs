@@ -1,7 +1,7 @@
 //! Seeded randomness for every task that calls openraft.
 //!
 //! openraft draws its randomness, and the seeds of the tasks it spawns, from a task-local; a task without one
-//! would panic there. So every task of ours is spawned through [`Seeds`], which hands each a seed of its own, and sees to it that
+//! would panic there. So every task of ours is spawned through [`SeededSpawner`], which hands each a seed of its own, and sees to it that
 //! none panics unnoticed.
 
 use std::panic::AssertUnwindSafe;
@@ -16,21 +16,21 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::fatal::Faults;
+use crate::fatal::FatalReporter;
 
 /// A source of seeds and the tasks that live on them. All clones share one sequence: the order in which tasks
 /// ask decides who gets which, and on one thread that order repeats.
 #[derive(Clone)]
-pub(crate) struct Seeds {
+pub(crate) struct SeededSpawner {
     next: Arc<AtomicU64>,
     tasks: TaskTracker,
     stop: CancellationToken,
-    faults: Faults,
+    faults: FatalReporter,
 }
 
-impl Seeds {
-    pub(crate) fn new(seed: u64, faults: Faults) -> Self {
-        Seeds {
+impl SeededSpawner {
+    pub(crate) fn new(seed: u64, faults: FatalReporter) -> Self {
+        SeededSpawner {
             next: Arc::new(AtomicU64::new(seed)),
             tasks: TaskTracker::new(),
             stop: CancellationToken::new(),
@@ -51,7 +51,7 @@ impl Seeds {
         DeterministicRng::<TokioRuntime>::scope(self.draw(), future).await
     }
 
-    /// Spawns a task without which the replica can't go on: it stops if this one panics. It ends, at the latest, with [`Seeds::stop`].
+    /// Spawns a task without which the replica can't go on: it stops if this one panics. It ends, at the latest, with [`SeededSpawner::stop`].
     pub(crate) fn spawn<F>(&self, future: F) -> JoinHandle<()>
     where
         F: Future<Output = ()> + Send + 'static,
@@ -90,12 +90,12 @@ impl Seeds {
         self.tasks.wait().await;
     }
 
-    /// Waits until [`Seeds::stop`] is called.
+    /// Waits until [`SeededSpawner::stop`] is called.
     pub(crate) async fn stopped(&self) {
         self.stop.cancelled().await;
     }
 
-    /// Whether [`Seeds::stop`] was called.
+    /// Whether [`SeededSpawner::stop`] was called.
     pub(crate) fn is_stopped(&self) -> bool {
         self.stop.is_cancelled()
     }

@@ -31,7 +31,7 @@ use crc32c::{crc32c, crc32c_append};
 use crate::attachments::{Attachment, Attachments};
 use crate::codec::{self, Reader};
 use crate::disk::{Disk, DiskFile};
-use crate::threads::Pieces;
+use crate::threads::ChunkStream;
 use crate::types::SnapshotMeta;
 
 pub(crate) const DIR: &str = "snapshot";
@@ -144,7 +144,7 @@ impl Draft {
 
 /// The directory of snapshots.
 #[derive(Clone)]
-pub(crate) struct Shelf {
+pub(crate) struct SnapshotStore {
     disk: Arc<dyn Disk>,
     pub(crate) attachments: Attachments,
     cluster: [u8; 32],
@@ -153,7 +153,7 @@ pub(crate) struct Shelf {
     drafts: Arc<AtomicU64>,
 }
 
-impl Shelf {
+impl SnapshotStore {
     /// Opens the directory, and finds the newest snapshot.
     ///
     /// # Errors
@@ -163,32 +163,32 @@ impl Shelf {
         attachments: Attachments,
         cluster: [u8; 32],
         node: u64,
-    ) -> io::Result<(Shelf, Option<(SnapshotMeta, SnapshotFile)>)> {
-        let shelf = Shelf {
+    ) -> io::Result<(SnapshotStore, Option<(SnapshotMeta, SnapshotFile)>)> {
+        let store = SnapshotStore {
             disk,
             attachments,
             cluster,
             node,
             drafts: Arc::default(),
         };
-        shelf.disk.create_dir(DIR).await?;
+        store.disk.create_dir(DIR).await?;
         let mut newest: Option<Option<u64>> = None;
-        for name in shelf.disk.list(DIR).await? {
+        for name in store.disk.list(DIR).await? {
             match covered(&name) {
                 Some(index) => newest = newest.max(Some(index)),
-                None => shelf.disk.remove(&format!("{DIR}/{name}")).await?,
+                None => store.disk.remove(&format!("{DIR}/{name}")).await?,
             }
         }
         // A process that ended between a rename and the sync of its directory leaves a name that a power cut can
         // still take back. The log is purged on the word of this snapshot, so the name must last first.
-        shelf.disk.sync_dir(DIR).await?;
+        store.disk.sync_dir(DIR).await?;
         let Some(newest) = newest else {
-            return Ok((shelf, None));
+            return Ok((store, None));
         };
-        let found = shelf.read_head(&path(newest)).await?;
+        let found = store.read_head(&path(newest)).await?;
         // A power cut brings back what had gone. The next snapshot's sync makes it final.
-        shelf.remove_before(newest).await?;
-        Ok((shelf, Some(found)))
+        store.remove_before(newest).await?;
+        Ok((store, Some(found)))
     }
 
     /// Removes the snapshots that the one up to this index stands for. One that is received may be done at the same time as one that is
@@ -326,7 +326,7 @@ impl Shelf {
             .await
     }
 
-    /// Makes a draft durable under its final name. What it replaces stays, until it is known to hold ([`Shelf::replace`]).
+    /// Makes a draft durable under its final name. What it replaces stays, until it is known to hold ([`SnapshotStore::replace`]).
     ///
     /// # Errors
     /// What the disk says; `InvalidData` if the bytes are not those announced.
@@ -358,7 +358,7 @@ impl Shelf {
         &self,
         meta: SnapshotMeta,
         attachments: Vec<Attachment>,
-        mut body: Pieces,
+        mut body: ChunkStream,
     ) -> io::Result<(SnapshotMeta, SnapshotFile)> {
         let mut draft = self.begin(meta, attachments.into(), None).await?;
         while let Some(mut rest) = body.next().await? {

@@ -14,7 +14,7 @@ use tokio::sync::{mpsc, oneshot};
 /// the encoding of a snapshot.
 ///
 /// For tasks, and for what [`crate::StateMachine::apply`] does in one; not for a future that is blocked on.
-pub fn aside<T>(compute: impl FnOnce() -> T) -> T {
+pub fn block_in_place<T>(compute: impl FnOnce() -> T) -> T {
     if has_threads() {
         tokio::task::block_in_place(compute)
     } else {
@@ -22,9 +22,9 @@ pub fn aside<T>(compute: impl FnOnce() -> T) -> T {
     }
 }
 
-/// [`aside`], where that is worth the way there.
-pub fn aside_if<T>(worth: bool, compute: impl FnOnce() -> T) -> T {
-    if worth { aside(compute) } else { compute() }
+/// [`block_in_place`], where that is worth the way there.
+pub fn block_in_place_if<T>(worth: bool, compute: impl FnOnce() -> T) -> T {
+    if worth { block_in_place(compute) } else { compute() }
 }
 
 /// Whether the present runtime has several threads; a simulated node has none but its own.
@@ -35,30 +35,30 @@ fn has_threads() -> bool {
 
 /// How a computation that nobody waits for shares the machine with what somebody does wait for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pace {
+pub enum Priority {
     /// It gives way: with both at hand on one core it gets about a tenth. On a busy machine it may fall behind.
     Behind,
     /// It has its share like all others: for what must not fall further behind.
     Beside,
 }
 
-/// [`Pace::Behind`] as Linux counts it.
-const GIVES_WAY: i32 = 10;
+/// [`Priority::Behind`] as Linux counts it.
+const LOW_NICENESS: i32 = 10;
 
 /// Computes what nobody waits for, on a thread of its own. Where there are no threads, it computes at once. It must hold no
 /// lock: others would wait for it as long as the machine is busy.
 ///
 /// # Errors
 /// No thread can be started, or `compute` panicked: whoever asked goes on without it, and must not go on as if with it.
-pub async fn elsewhere<T: Send + 'static>(
-    pace: Pace,
+pub async fn spawn_background<T: Send + 'static>(
+    priority: Priority,
     compute: impl FnOnce() -> T + Send + 'static,
 ) -> io::Result<T> {
     if !has_threads() {
         return Ok(compute());
     }
     let (tell, told) = oneshot::channel();
-    start(pace, move || drop(tell.send(compute())))?;
+    start(priority, move || drop(tell.send(compute())))?;
     told.await.map_err(|_| panicked())
 }
 
@@ -67,17 +67,17 @@ fn panicked() -> io::Error {
 }
 
 /// Starts a thread.
-fn start(pace: Pace, compute: impl FnOnce() + Send + 'static) -> io::Result<()> {
+fn start(priority: Priority, compute: impl FnOnce() + Send + 'static) -> io::Result<()> {
     let run = move || {
-        if pace == Pace::Behind {
+        if priority == Priority::Behind {
             // On Linux it is the thread's own. Without it, it computes all the same.
-            let _ = rustix::process::setpriority_process(None, GIVES_WAY);
+            let _ = rustix::process::setpriority_process(None, LOW_NICENESS);
         }
         compute();
     };
-    let name = match pace {
-        Pace::Behind => "behind",
-        Pace::Beside => "beside",
+    let name = match priority {
+        Priority::Behind => "behind",
+        Priority::Beside => "beside",
     };
     let started = std::thread::Builder::new().name(name.into()).spawn(run);
     let started = started.map(drop);
@@ -88,34 +88,34 @@ fn start(pace: Pace, compute: impl FnOnce() + Send + 'static) -> io::Result<()> 
 const AHEAD: usize = 4;
 
 /// What a computation gives, piece by piece, while it goes on elsewhere: all of it need never be in memory at once.
-pub(crate) struct Pieces {
+pub(crate) struct ChunkStream {
     /// Made already.
     made: VecDeque<Bytes>,
     /// To come, until the end is said.
     coming: Option<mpsc::Receiver<Option<Bytes>>>,
 }
 
-impl Pieces {
-    /// Computes as [`elsewhere`], and waits where pieces are not taken.
+impl ChunkStream {
+    /// Computes as [`spawn_background`], and waits where pieces are not taken.
     ///
     /// # Errors
     /// No thread can be started.
     pub(crate) fn of(
-        pace: Pace,
+        priority: Priority,
         compute: impl FnOnce(&mut dyn FnMut(Bytes)) + Send + 'static,
-    ) -> io::Result<Pieces> {
+    ) -> io::Result<ChunkStream> {
         let mut made = VecDeque::new();
         if !has_threads() {
             compute(&mut |piece| made.push_back(piece));
-            return Ok(Pieces { made, coming: None });
+            return Ok(ChunkStream { made, coming: None });
         }
         let (give, coming) = mpsc::channel(AHEAD);
-        start(pace, move || {
+        start(priority, move || {
             // If nobody takes them any more, nobody wants them.
             compute(&mut |piece| drop(give.blocking_send(Some(piece))));
             drop(give.blocking_send(None));
         })?;
-        Ok(Pieces {
+        Ok(ChunkStream {
             made,
             coming: Some(coming),
         })
@@ -155,7 +155,7 @@ mod tests {
         }
     }
 
-    async fn all(mut pieces: Pieces) -> Vec<u8> {
+    async fn all(mut pieces: ChunkStream) -> Vec<u8> {
         let mut bytes = Vec::new();
         while let Some(piece) = pieces.next().await.expect("it goes well") {
             bytes.extend(piece);
@@ -167,7 +167,7 @@ mod tests {
     #[tokio::test(flavor = "multi_thread")]
     async fn pieces_come_in_order_and_few_are_made_ahead() {
         let given = Arc::new(AtomicUsize::new(0));
-        let mut pieces = Pieces::of(Pace::Behind, counting(100, &given)).expect("a thread");
+        let mut pieces = ChunkStream::of(Priority::Behind, counting(100, &given)).expect("a thread");
         let mut taken = Vec::new();
         while let Some(piece) = pieces.next().await.expect("it goes well") {
             taken.extend(piece);
@@ -185,14 +185,14 @@ mod tests {
     #[tokio::test]
     async fn without_threads_all_is_made_at_once() {
         let given = Arc::new(AtomicUsize::new(0));
-        let pieces = Pieces::of(Pace::Beside, counting(9, &given)).expect("no thread is needed");
+        let pieces = ChunkStream::of(Priority::Beside, counting(9, &given)).expect("no thread is needed");
         assert_eq!(given.load(Ordering::SeqCst), 9);
         assert_eq!(all(pieces).await, (0..9).collect::<Vec<u8>>());
     }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_computation_that_panics_is_not_taken_for_one_that_ended() {
-        let mut pieces = Pieces::of(Pace::Beside, |give| {
+        let mut pieces = ChunkStream::of(Priority::Beside, |give| {
             give(Bytes::from_static(b"half"));
             panic!("on purpose");
         })
@@ -203,7 +203,7 @@ mod tests {
         );
         let error = pieces.next().await.expect_err("it panicked");
         assert_eq!(error.to_string(), "what was computed elsewhere panicked");
-        let computed: io::Result<()> = elsewhere(Pace::Beside, || panic!("on purpose")).await;
+        let computed: io::Result<()> = spawn_background(Priority::Beside, || panic!("on purpose")).await;
         assert!(computed.is_err());
     }
 }

@@ -14,9 +14,10 @@ use raft::offline::{self, Image};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::program::{as_called, quoted};
-use super::survey::{self, at};
-use super::{Failure, Place, call, cluster_file};
+use super::support::local_nodes::{self, at};
+use super::support::program_name::{as_called, quoted};
+use super::support::{client, cluster_file};
+use super::{ClusterPaths, Failure};
 use server::base::seams::{Clock as _, SystemClock};
 use server::keys::identity;
 use server::note;
@@ -38,7 +39,7 @@ pub(super) struct Backup {
     #[arg(value_name = "DIR")]
     to: PathBuf,
     #[command(flatten)]
-    place: Place,
+    place: ClusterPaths,
     /// Which node's data to copy; by default the most up-to-date one in the data directory.
     #[arg(long, value_name = "ID")]
     id: Option<NodeId>,
@@ -53,11 +54,11 @@ impl Backup {
         let genesis = identity::load_genesis(&self.place.data)?;
         let lineage = identity::load_lineage(&self.place.data, &genesis)?;
         let partial = self.partial()?;
-        let running = survey::running(&cluster, &genesis).await?;
+        let running = local_nodes::running(&cluster, &genesis).await?;
         let (node, disk) = self
             .choose(&running, recovery::group_id(&genesis, &lineage))
             .await?;
-        let working = running.values().filter(|status| survey::is_working(status));
+        let working = running.values().filter(|status| local_nodes::is_working(status));
         let committed = working.filter_map(|status| status["committed"].as_u64()).max();
 
         fs::create_dir_all(partial.parent().unwrap_or(Path::new("."))).map_err(at(&partial))?;
@@ -78,7 +79,7 @@ impl Backup {
             );
         }
         if self.json {
-            return call::print(&manifest, false);
+            return client::print(&manifest, false);
         }
         let to = self.to.display().to_string();
         let restore = as_called(&format!("gridseal recover --from {}", quoted(&to)));
@@ -117,7 +118,7 @@ impl Backup {
     ) -> Result<(NodeId, PathBuf), Failure> {
         let mut best = None;
         let mut unfit = Vec::new();
-        let mut disks = survey::disks(&self.place.data);
+        let mut disks = local_nodes::disks(&self.place.data);
         disks.retain(|node, _| self.id.is_none_or(|id| id == *node));
         for (node, disk) in disks {
             let files = Arc::new(FileDisk::read_only(&disk));
@@ -129,7 +130,7 @@ impl Backup {
                 Some(status) if status["alarms"] != json!([]) => {
                     Err(format!("has raised an alarm: {}", status["alarms"]))
                 }
-                Some(status) => Ok((survey::is_working(status), status["committed"].as_u64())),
+                Some(status) => Ok((local_nodes::is_working(status), status["committed"].as_u64())),
                 None => match Image::open(files).await {
                     Ok(image) => Ok((false, image.committed())),
                     Err(error) => Err(format!("can't be read: {error}")),

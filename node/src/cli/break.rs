@@ -6,7 +6,8 @@ use std::time::Duration;
 use clap::Args;
 use serde_json::json;
 
-use super::{Failure, call};
+use super::Failure;
+use super::support::client;
 use server::client::{Ask, Client};
 use server::fault_injection::{Broken, Harm, Order};
 use server::say;
@@ -37,8 +38,8 @@ pub(super) struct Break {
 
 impl Break {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let nodes = call::addresses(&[], self.cluster.as_deref())?;
-        call::somebody_listens(&nodes).await?;
+        let nodes = client::addresses(&[], self.cluster.as_deref())?;
+        client::check_listening(&nodes).await?;
         let client = Client::new(nodes, PATIENCE);
         let ask = match (self.what, self.node) {
             (Some(harm), Some(node)) => {
@@ -52,7 +53,7 @@ impl Break {
         let broken: Broken = serde_json::from_value(answer)
             .map_err(|error| Failure::Broken(format!("break: an answer of another build: {error}")))?;
         if self.json {
-            return call::print(&json!(broken), false);
+            return client::print(&json!(broken), false);
         }
         for line in lines(&broken) {
             say!("{line}");

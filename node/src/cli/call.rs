@@ -1,6 +1,6 @@
 //! `gridseal call`: any action of the API from a shell.
 
-use std::io::{ErrorKind, Read as _};
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -8,19 +8,15 @@ use clap::Args;
 use hyper::body::Bytes;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
 
-use super::{Failure, cluster_file};
+use super::Failure;
+use super::support::client::check_listening;
+pub(super) use super::support::client::{addresses, print, random_key};
 use server::api;
-use server::base::output;
 use server::client::{Ask, Client};
-use server::keys::identity::os_entropy;
 
 /// Seconds to go on trying.
 const PATIENCE: u64 = 20;
-/// How long a node may take to accept or refuse a connection.
-const CONNECT: Duration = Duration::from_secs(1);
 
 /// Call an action of the API and print the JSON answer.
 ///
@@ -67,7 +63,7 @@ impl Call {
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
         let (body, content_type) = body(&self.action, &self.parameters)?;
         if self.patience.is_none() {
-            somebody_listens(&nodes).await?;
+            check_listening(&nodes).await?;
         }
         let key = match self.key {
             _ if api::reads(&self.action) => None,
@@ -87,59 +83,6 @@ impl Call {
         print(&answer.body, self.json)?;
         Ok(answer.ok(&ask.action).map(drop)?)
     }
-}
-
-/// Fails if every one of these nodes refuses connections: then there is no cluster to wait for.
-pub(super) async fn somebody_listens(nodes: &[String]) -> Result<(), Failure> {
-    for node in nodes {
-        match timeout(CONNECT, TcpStream::connect(node)).await {
-            Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {}
-            // Whatever else is wrong, the call itself will say.
-            _ => return Ok(()),
-        }
-    }
-    Err(Failure::Unavailable(format!(
-        "nobody listens at {}: is the cluster up? `gridseal up` starts it (with --cluster, if you gave one); --node says where another is",
-        nodes.join(", ")
-    )))
-}
-
-/// The nodes of the command line, else of the cluster file, as `host:port`.
-pub(super) fn addresses(named: &[String], cluster: Option<&std::path::Path>) -> Result<Vec<String>, Failure> {
-    if named.is_empty() {
-        let (cluster, _) = cluster_file::find(cluster)?;
-        return Ok(cluster.nodes.into_iter().map(|node| node.api).collect());
-    }
-    let address = |url: &String| {
-        if url.starts_with("https://") {
-            return Err(Failure::Usage(format!("{url}: nodes speak plain http")));
-        }
-        let address = url.strip_prefix("http://").unwrap_or(url).trim_end_matches('/');
-        if address.contains('/') || !address.contains(':') {
-            return Err(Failure::Usage(format!(
-                "{url}: expected host:port or http://host:port"
-            )));
-        }
-        Ok(address.to_owned())
-    };
-    named.iter().map(address).collect()
-}
-
-/// A key that no other call has.
-pub(super) fn random_key() -> Result<String, Failure> {
-    let mut bits = [0; 16];
-    os_entropy(&mut bits).map_err(|error| Failure::Broken(error.to_string()))?;
-    Ok(hex::encode(bits))
-}
-
-/// Prints JSON on standard output.
-pub(super) fn print(value: &Value, compact: bool) -> Result<(), Failure> {
-    let text = if compact {
-        value.to_string()
-    } else {
-        format!("{value:#}")
-    };
-    output::text(text).map_err(|error| Failure::Broken(format!("standard output: {error}")))
 }
 
 fn body(action: &str, parameters: &[String]) -> Result<(Bytes, &'static str), Failure> {
@@ -309,17 +252,5 @@ mod tests {
                 .all(|known| message.contains(known)),
             "{message}"
         );
-    }
-
-    #[test]
-    fn nodes_are_given_with_or_without_scheme() {
-        let named = ["http://127.0.0.1:3001/".to_owned(), "h:1".to_owned()];
-        assert_eq!(
-            addresses(&named, None),
-            Ok(vec!["127.0.0.1:3001".to_owned(), "h:1".to_owned()])
-        );
-        for bad in ["https://h:1", "h", "http://h:1/api"] {
-            assert!(addresses(&[bad.to_owned()], None).is_err(), "{bad}");
-        }
     }
 }

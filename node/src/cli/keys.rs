@@ -11,7 +11,8 @@ use ledger::query::certificate::Proof;
 use serde_json::json;
 
 use super::rules::FirstRules;
-use super::{Failure, Place, call, cluster_file, table, verify};
+use super::support::{client, cluster_file};
+use super::{ClusterPaths, Failure, table, verify};
 use server::client::{Ask, Client};
 use server::keys::identity::{self, key_x, os_entropy};
 use server::keys::jwks::{self, jwk};
@@ -49,7 +50,7 @@ enum Action {
 #[derive(Debug, Args)]
 struct Init {
     #[command(flatten)]
-    place: Place,
+    place: ClusterPaths,
     #[command(flatten)]
     rules: FirstRules,
 }
@@ -127,11 +128,11 @@ impl Voters {
             let signed = proof.chain.last().unwrap_or(&proof.header);
             body["block"] = json!(signed.index);
         }
-        let nodes = call::addresses(&self.node, self.cluster.as_deref())?;
-        call::somebody_listens(&nodes).await?;
+        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+        client::check_listening(&nodes).await?;
         let ask = Ask::new("cluster.voters", &body);
         let answer = Client::new(nodes, PATIENCE).call(0, &ask).await?;
-        call::print(&answer.ok(&ask.action)?, false)?;
+        client::print(&answer.ok(&ask.action)?, false)?;
         note!("Whoever verifies must get this list from someone he trusts, not from whom he has the proof.");
         Ok(())
     }
@@ -141,7 +142,7 @@ impl New {
     fn print(&self, key: &SigningKey) -> Result<(), Failure> {
         let public = identity::public(key);
         if self.json {
-            return call::print(&jwk(Some(self.id), &public), true);
+            return client::print(&jwk(Some(self.id), &public), true);
         }
         say!(
             "node {}  x {}  kid {}",
@@ -158,13 +159,13 @@ impl Show {
         let genesis = identity::load_genesis(&self.data)?;
         let nodes = jwks::set(genesis.nodes.iter().copied());
         if self.jwks {
-            return call::print(&nodes, false);
+            return client::print(&nodes, false);
         }
         let others = |keys: &[PublicKey]| keys.iter().map(|key| jwk(None, key)).collect::<Vec<_>>();
         if self.json {
             let all = json!({"cluster": genesis.cluster().to_string(), "nodes": nodes["keys"],
                 "admins": others(&genesis.admins), "gateways": others(&genesis.gateways)});
-            return call::print(&all, false);
+            return client::print(&all, false);
         }
         let row = |who: String, key: &PublicKey| vec![who, key_x(key), thumbprint(key)];
         let mut rows: Vec<_> = genesis

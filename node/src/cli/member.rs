@@ -13,8 +13,9 @@ use ledger::crypto::jws::base64url;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::waiting::Waiting;
-use super::{Failure, admin, call, table};
+use super::support::wait_notice::WaitNotice;
+use super::support::{admin, client};
+use super::{Failure, table};
 use server::backend::ChangeRefusal;
 use server::base::config::check_address;
 use server::client::{Ask, Client};
@@ -47,7 +48,7 @@ pub(super) struct Member {
     #[command(subcommand)]
     action: Action,
     #[command(flatten)]
-    by: admin::By,
+    options: admin::AdminOptions,
 }
 
 #[derive(Debug, Subcommand)]
@@ -116,14 +117,14 @@ fn address(text: &str) -> Result<String, String> {
 
 impl Member {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let client = self.by.client(PATIENCE).await?;
+        let client = self.options.client(PATIENCE).await?;
         let (id, action, done) = match self.action {
-            Action::List => return list(&client, self.by.json).await,
-            Action::Lead { id } => return lead(&client, &self.by.data, id, self.by.json).await,
+            Action::List => return list(&client, self.options.json).await,
+            Action::Lead { id } => return lead(&client, &self.options.data, id, self.options.json).await,
             Action::Snapshot { id } => {
-                let answer = order(&client, &self.by.data, id, Task::Snapshot {}).await?;
-                if self.by.json {
-                    return call::print(&answer, false);
+                let answer = order(&client, &self.options.data, id, Task::Snapshot {}).await?;
+                if self.options.json {
+                    return client::print(&answer, false);
                 }
                 say!("node {id} has a snapshot up to entry {}", answer["snapshot"]);
                 return Ok(());
@@ -136,7 +137,7 @@ impl Member {
             }
             Action::Add { id, peer, key } => {
                 let key = parse_key_x(&key).map_err(|error| Failure::Usage(format!("--key: {error}")))?;
-                let done = match Place::Voter.reached(&newest(&client).await?, id) {
+                let done = match Membership::Voter.reached(&newest(&client).await?, id) {
                     true => MOVED,
                     false => "listens; start it, then promote it",
                 };
@@ -155,14 +156,14 @@ impl Member {
             ),
         };
         let reached = match action {
-            ledger::Action::RegisterNode { .. } => Place::Member,
-            ledger::Action::PromoteNode { .. } => Place::Voter,
-            _ => Place::Gone,
+            ledger::Action::RegisterNode { .. } => Membership::Member,
+            ledger::Action::PromoteNode { .. } => Membership::Voter,
+            _ => Membership::Gone,
         };
-        let answer = admin::submit(&client, &self.by.data, action).await?;
+        let answer = admin::submit(&client, &self.options.data, action).await?;
         wait(&client, id, reached).await?;
-        if self.by.json {
-            return call::print(&answer, false);
+        if self.options.json {
+            return client::print(&answer, false);
         }
         say!("node {id} {done}");
         Ok(())
@@ -171,13 +172,13 @@ impl Member {
 
 /// Where a node shall stand in Raft's membership.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum Membership {
     Member,
     Voter,
     Gone,
 }
 
-impl Place {
+impl Membership {
     fn reached(self, status: &Value, id: u64) -> bool {
         let among = |list: &str| {
             status[list]
@@ -217,7 +218,7 @@ async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), F
         false => order(client, data, leader, Task::Transfer { to: id }).await?,
     };
     if json {
-        return call::print(&answer, false);
+        return client::print(&answer, false);
     }
     say!("node {} leads", answer["leader"]);
     Ok(())
@@ -256,9 +257,9 @@ async fn order(client: &Client, data: &Path, id: u64, task: Task) -> Result<Valu
 }
 
 /// Waits until the leader has taken Raft where the ledger wants it.
-async fn wait(client: &Client, id: u64, place: Place) -> Result<(), Failure> {
+async fn wait(client: &Client, id: u64, place: Membership) -> Result<(), Failure> {
     let started = Instant::now();
-    let waiting = Waiting::new();
+    let waiting = WaitNotice::new();
     loop {
         let status = newest(client).await?;
         // Until the change is committed, stopping a node may still stop the cluster.
@@ -307,7 +308,7 @@ async fn list(client: &Client, json: bool) -> Result<(), Failure> {
             "leader": status["leader"], "majority": status["majority"],
             "voters": status["voters"], "learners": status["learners"],
         });
-        return call::print(&members, false);
+        return client::print(&members, false);
     }
     let mut rows = Vec::new();
     for (role, list) in [("voter", &status["voters"]), ("learner", &status["learners"])] {
@@ -334,7 +335,7 @@ mod tests {
     #[test]
     fn a_place_is_read_from_the_status() {
         let status = json!({"voters": [1, 2], "learners": [3]});
-        let places = [Place::Member, Place::Voter, Place::Gone];
+        let places = [Membership::Member, Membership::Voter, Membership::Gone];
         let reached = |id| places.map(|place| place.reached(&status, id));
         assert_eq!(reached(1), [true, true, false]);
         assert_eq!(reached(3), [true, false, false]);

@@ -4,33 +4,27 @@
 //! line; the exit code says what kind it was (`--help` lists them). Subcommands other than `node` speak to the cluster
 //! over HTTP like any other client and have no way in of their own.
 
-mod admin;
 mod backup;
 mod bench;
-mod breaking;
+mod r#break;
 mod call;
 mod children;
-mod cluster_file;
 mod demo;
-mod descriptors;
 mod import;
 mod keys;
-mod location;
 mod member;
 mod node;
-mod program;
 mod progress;
 mod recover;
 mod rules;
 mod status;
 mod study;
-mod survey;
+mod support;
 mod table;
 mod text;
 mod totals;
 mod up;
 mod verify;
-mod waiting;
 mod ward;
 
 use std::fmt;
@@ -76,7 +70,7 @@ enum Command {
     Rules(rules::Rules),
     Backup(backup::Backup),
     Recover(recover::Recover),
-    Break(breaking::Break),
+    Break(r#break::Break),
     Bench(bench::Bench),
     Study(study::Command),
     Import(Box<import::Import>),
@@ -84,7 +78,7 @@ enum Command {
 
 /// Where the cluster and its files are.
 #[derive(Debug, Clone, Args)]
-struct Place {
+struct ClusterPaths {
     /// The cluster file; by default ./cluster.toml, else the built-in one (three nodes, ports 3000-3002 and
     /// 4000-4002).
     #[arg(long, value_name = "FILE")]
@@ -172,7 +166,10 @@ pub fn main() -> ExitCode {
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            server::note!("gridseal: {}", program::as_called(&failure.to_string()));
+            server::note!(
+                "gridseal: {}",
+                support::program_name::as_called(&failure.to_string())
+            );
             ExitCode::from(failure.code())
         }
     }
@@ -181,7 +178,7 @@ pub fn main() -> ExitCode {
 /// Prints a help text, or what is wrong with the command line.
 fn print(help: &clap::Error) -> ExitCode {
     let plain = help.render().to_string();
-    let text = program::as_called(&plain);
+    let text = support::program_name::as_called(&plain);
     if text == plain {
         // In colours, where there are some.
         help.exit()

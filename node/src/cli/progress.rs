@@ -10,7 +10,7 @@ use server::note;
 
 /// Progress towards a known total. Shared by the tasks that make it.
 #[derive(Debug)]
-pub(super) struct Progress {
+pub(in crate::cli) struct Progress {
     what: &'static str,
     total: u64,
     done: AtomicU64,
@@ -19,7 +19,7 @@ pub(super) struct Progress {
 
 impl Progress {
     /// Begins; `what` is a noun in the plural ("settlements").
-    pub(super) fn new(what: &'static str, total: u64) -> Self {
+    pub(in crate::cli) fn new(what: &'static str, total: u64) -> Self {
         let bar = std::io::stderr().is_terminal().then(|| {
             let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr_with_hz(10));
             let template =
@@ -39,7 +39,7 @@ impl Progress {
     }
 
     /// Counts `more` as done.
-    pub(super) fn add(&self, more: u64) {
+    pub(in crate::cli) fn add(&self, more: u64) {
         let before = self.done.fetch_add(more, Ordering::Relaxed);
         match &self.bar {
             Some(bar) => bar.inc(more),
@@ -58,7 +58,7 @@ impl Progress {
     }
 
     /// Removes the bar.
-    pub(super) fn finish(&self) {
+    pub(in crate::cli) fn finish(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
         }

@@ -9,7 +9,8 @@ use ledger::state::rules_version::NEWEST;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::{Failure, admin, call};
+use super::Failure;
+use super::support::{admin, client};
 use server::base::config::Cluster;
 use server::base::seams::{Clock as _, SystemClock};
 use server::client::{Ask, Client};
@@ -33,7 +34,7 @@ pub(super) struct Rules {
     #[command(subcommand)]
     action: Action,
     #[command(flatten)]
-    by: admin::By,
+    options: admin::AdminOptions,
 }
 
 #[derive(Debug, Subcommand)]
@@ -105,12 +106,12 @@ impl FirstRules {
 
 impl Rules {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let client = self.by.client(PATIENCE).await?;
+        let client = self.options.client(PATIENCE).await?;
         match self.action {
             Action::Show => {
                 let rules = known(&client).await?;
-                if self.by.json {
-                    return call::print(&rules, false);
+                if self.options.json {
+                    return client::print(&rules, false);
                 }
                 say!("Rules {} are in force.{}", rules["in_force"], hint(&rules));
             }
@@ -123,9 +124,9 @@ impl Rules {
                         known["in_force"]
                     )));
                 }
-                let answer = adopt(&client, &self.by.data, rules).await?;
-                if self.by.json {
-                    return call::print(&answer, false);
+                let answer = adopt(&client, &self.options.data, rules).await?;
+                if self.options.json {
+                    return client::print(&answer, false);
                 }
                 say!("Rules {} are in force.", answer["rules"]);
             }

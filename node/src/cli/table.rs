@@ -1,7 +1,7 @@
 //! Tables on a terminal: columns as wide as their widest cell, numbers to the right.
 
 /// Lines of a table; `right` says which columns hold numbers.
-pub(super) fn render(head: &[&str], right: &[bool], rows: &[Vec<String>]) -> String {
+pub(in crate::cli) fn render(head: &[&str], right: &[bool], rows: &[Vec<String>]) -> String {
     let width = |column: usize| {
         let cells = rows
             .iter()
@@ -35,7 +35,7 @@ pub(super) fn render(head: &[&str], right: &[bool], rows: &[Vec<String>]) -> Str
 }
 
 /// A whole number with a thin separator every three digits: 1 234 567.
-pub(super) fn thousands(number: i128) -> String {
+pub(in crate::cli) fn thousands(number: i128) -> String {
     let digits = number.unsigned_abs().to_string();
     let mut text = String::new();
     for (position, digit) in digits.chars().enumerate() {

@@ -11,7 +11,7 @@ fn is_command(c: char) -> bool {
 }
 
 /// One line that a terminal only displays. Escapes look like `\u001b`, which JSON and TOML read as the original character.
-pub(super) fn printable(text: &str) -> Cow<'_, str> {
+pub(in crate::cli) fn printable(text: &str) -> Cow<'_, str> {
     if !text.contains(is_command) {
         return text.into();
     }
@@ -27,12 +27,12 @@ pub(super) fn printable(text: &str) -> Cow<'_, str> {
 }
 
 /// Prints a line to standard error.
-pub(super) fn note(line: &str) {
+pub(in crate::cli) fn note(line: &str) {
     server::note!("{}", printable(line));
 }
 
 /// The same failure with a printable message, which keeps its line breaks.
-pub(super) fn printable_failure(mut failure: Failure) -> Failure {
+pub(in crate::cli) fn printable_failure(mut failure: Failure) -> Failure {
     let (Failure::Refused(message)
     | Failure::Usage(message)
     | Failure::Unavailable(message)

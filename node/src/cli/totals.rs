@@ -5,17 +5,18 @@ use std::time::Duration;
 use meters::EPOCH_SECONDS;
 use serde_json::{Value, json};
 
-use super::{Failure, call};
+use super::Failure;
+use super::support::client;
 use server::client::{Ask, Client};
 
 /// How long to wait for an answer.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Totals in one request.
-pub(super) const BATCH: usize = 4_000;
+pub(in crate::cli) const BATCH: usize = 4_000;
 
 /// A client of a cluster whose epochs are quarter-hours.
-pub(super) async fn connect(nodes: Vec<String>) -> Result<Client, Failure> {
-    call::somebody_listens(&nodes).await?;
+pub(in crate::cli) async fn connect(nodes: Vec<String>) -> Result<Client, Failure> {
+    client::check_listening(&nodes).await?;
     let client = Client::new(nodes, PATIENCE);
     let ask = Ask::new("cluster.genesis", &json!({}));
     let genesis = client.call(0, &ask).await?.ok(&ask.action)?;
@@ -29,19 +30,19 @@ pub(super) async fn connect(nodes: Vec<String>) -> Result<Client, Failure> {
 }
 
 /// Says what meters drew: all of these or none.
-pub(super) async fn set(client: &Client, totals: Vec<Value>) -> Result<Value, Failure> {
-    let ask = Ask::once("balancing.setSettlements", &totals.into(), call::random_key()?);
+pub(in crate::cli) async fn set(client: &Client, totals: Vec<Value>) -> Result<Value, Failure> {
+    let ask = Ask::once("balancing.setSettlements", &totals.into(), client::random_key()?);
     // Under rules 1 the refusal names the command that adopts rules 2.
     Ok(client.call(0, &ask).await?.ok(&ask.action)?)
 }
 
 /// Seals what an epoch has open, or has open below an asset; whether there was anything.
-pub(super) async fn seal(client: &Client, epoch: u64, under: Option<&str>) -> Result<bool, Failure> {
+pub(in crate::cli) async fn seal(client: &Client, epoch: u64, under: Option<&str>) -> Result<bool, Failure> {
     let mut body = json!({"epoch": epoch, "brief": true});
     if let Some(asset) = under {
         body["under"] = asset.into();
     }
-    let ask = Ask::once("balancing.sealEpoch", &body, call::random_key()?);
+    let ask = Ask::once("balancing.sealEpoch", &body, client::random_key()?);
     let answer = client.call(0, &ask).await?.ok(&ask.action)?;
     match answer["held"].as_array() {
         Some(held) if !held.is_empty() => Err(Failure::Refused(format!(

@@ -12,10 +12,11 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep};
 
 use super::children::{Children, Recipe};
-use super::program::{as_called, quoted};
-use super::waiting::Waiting;
+use super::support::program_name::{as_called, quoted};
+use super::support::wait_notice::WaitNotice;
+use super::support::{cluster_file, local_nodes};
 use super::ward::Ward;
-use super::{Failure, Place, cluster_file, demo, rules, survey};
+use super::{ClusterPaths, Failure, demo, rules};
 use server::base::config::{Cluster, SHIPPED};
 use server::base::output;
 use server::client::{Ask, Client};
@@ -43,7 +44,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 #[derive(Debug, Args)]
 pub(super) struct Up {
     #[command(flatten)]
-    pub(super) place: Place,
+    pub(super) place: ClusterPaths,
     /// Start the nodes and nothing else.
     #[arg(long)]
     no_demo: bool,
@@ -81,7 +82,7 @@ impl Up {
         let mut stop = Stop::new()?;
         let mut recipes = recipes(&cluster, file.as_deref(), data)?;
         // A node that was ever started has left a log; a recovered one has only its disk.
-        let is_new = recipes.iter().all(|recipe| !recipe.log.exists()) && survey::disks(data).is_empty();
+        let is_new = recipes.iter().all(|recipe| !recipe.log.exists()) && local_nodes::disks(data).is_empty();
         if is_new && let Some(first) = genesis.rules() {
             self.rules.check(data, first)?;
         }
@@ -127,7 +128,7 @@ impl Up {
         }
         let mut shown = false;
         if !self.no_demo {
-            let waiting = Waiting::new();
+            let waiting = WaitNotice::new();
             let client = Client::new(ready.clone(), PATIENCE).telling(move |what| waiting.on(what));
             match demo::run(&client, &self.place.data, self.demo_epochs).await {
                 Ok(()) => shown = true,
@@ -151,7 +152,7 @@ impl Up {
 
     /// Waits until a majority is ready, and says whom it goes on without. With `--once` not for ever.
     async fn majority(&self, client: &Client, ids: &[u64]) -> Result<Vec<usize>, Failure> {
-        let waiting = Waiting::new();
+        let waiting = WaitNotice::new();
         loop {
             let (ready, late) = readiness(client, ids, &waiting).await?;
             match late {
@@ -299,7 +300,7 @@ pub(super) fn recipes(cluster: &Cluster, file: Option<&Path>, data: &Path) -> Re
 
 /// Waits until every node says that it is ready.
 pub(super) async fn ready(client: &Client) -> Result<(), Failure> {
-    match readiness(client, &[], &Waiting::new()).await? {
+    match readiness(client, &[], &WaitNotice::new()).await? {
         (_, Some(late)) => Err(late),
         (_, None) => Ok(()),
     }
@@ -310,7 +311,7 @@ pub(super) async fn ready(client: &Client) -> Result<(), Failure> {
 async fn readiness(
     client: &Client,
     ids: &[u64],
-    waiting: &Waiting,
+    waiting: &WaitNotice,
 ) -> Result<(Vec<usize>, Option<Failure>), Failure> {
     let started = Instant::now();
     let mut members = Vec::new();

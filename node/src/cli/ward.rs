@@ -13,7 +13,7 @@ use server::note;
 
 /// How a node's process is to be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Process {
+pub(in crate::cli) enum Process {
     Runs,
     RunsWrongly,
     Stopped,
@@ -38,13 +38,13 @@ impl Process {
 
 /// All of it. Clones are the same.
 #[derive(Clone, Debug)]
-pub(super) struct Ward {
+pub(in crate::cli) struct Ward {
     nodes: Arc<[NodeId]>,
     broken: watch::Sender<Broken>,
 }
 
 impl Ward {
-    pub(super) fn new(nodes: impl Iterator<Item = NodeId>) -> Ward {
+    pub(in crate::cli) fn new(nodes: impl Iterator<Item = NodeId>) -> Ward {
         Ward {
             nodes: nodes.collect(),
             broken: watch::Sender::default(),
@@ -52,12 +52,12 @@ impl Ward {
     }
 
     /// Waits until a node's process is to be another than this.
-    pub(super) async fn other_than(&self, node: NodeId, process: Process) -> Process {
+    pub(in crate::cli) async fn other_than(&self, node: NodeId, process: Process) -> Process {
         self.until(node, |wanted| wanted != process).await
     }
 
     /// Waits until a node is to run, and says how.
-    pub(super) async fn to_run(&self, node: NodeId) -> Process {
+    pub(in crate::cli) async fn to_run(&self, node: NodeId) -> Process {
         self.until(node, |wanted| !wanted.is_down()).await
     }
 
@@ -106,7 +106,7 @@ impl Ward {
     }
 
     /// Tells a node what is broken, and answers it, until it ends or this is dropped.
-    pub(super) fn attend(&self, line: Option<UnixStream>) -> JoinSet<()> {
+    pub(in crate::cli) fn attend(&self, line: Option<UnixStream>) -> JoinSet<()> {
         let mut attending = JoinSet::new();
         if let Some(line) = line {
             attending.spawn(self.clone().converse(line));

@@ -5,13 +5,13 @@ use std::io;
 
 use crate::codec;
 use crate::types::{Entry, LogId, Vote};
-use crate::wal::{Place, Recovered};
+use crate::wal::{FrameLocation, Recovered};
 
 /// One entry of the log.
 struct Slot {
     log_id: LogId,
     /// On disk, once written.
-    place: Option<Place>,
+    place: Option<FrameLocation>,
     /// In memory, until evicted.
     entry: Option<Entry>,
     bytes: usize,
@@ -20,7 +20,7 @@ struct Slot {
 /// An entry that was asked for.
 pub(super) enum Found {
     Here(Entry),
-    OnDisk(LogId, Place),
+    OnDisk(LogId, FrameLocation),
 }
 
 /// The entries behind `purged`, without a gap, and the votes and marks beside them.
@@ -136,7 +136,7 @@ impl Index {
     }
 
     /// Entries are on disk: they may leave memory when it runs short.
-    pub(super) fn written(&mut self, places: Vec<(LogId, Place)>) {
+    pub(super) fn written(&mut self, places: Vec<(LogId, FrameLocation)>) {
         for (log_id, place) in places {
             // It may have been truncated or purged meanwhile, and replaced.
             let position = self.position(log_id.index());

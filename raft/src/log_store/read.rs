@@ -4,7 +4,7 @@ use std::io;
 
 use super::index::Found;
 use crate::types::{Entry, LogId};
-use crate::wal::{self, Place};
+use crate::wal::{self, FrameLocation};
 
 /// Bytes read at once, if one entry isn't longer.
 const READ_BYTES: u64 = 1 << 20;
@@ -15,7 +15,7 @@ const READ_BYTES: u64 = 1 << 20;
 /// What the disk says; `InvalidData` with file and offset if an entry has rotted since it was written.
 pub(super) async fn load(found: Vec<Found>) -> io::Result<Vec<Entry>> {
     let mut entries = Vec::with_capacity(found.len());
-    let mut run: Vec<(LogId, Place)> = Vec::new();
+    let mut run: Vec<(LogId, FrameLocation)> = Vec::new();
     for item in found {
         match item {
             Found::OnDisk(log_id, place) => {
@@ -38,13 +38,13 @@ pub(super) async fn load(found: Vec<Found>) -> io::Result<Vec<Entry>> {
 }
 
 /// Whether a frame can be read together with a run of frames.
-fn follows(first: &Place, last: &Place, next: &Place) -> bool {
+fn follows(first: &FrameLocation, last: &FrameLocation, next: &FrameLocation) -> bool {
     first.segment.id == next.segment.id
         && next.offset > last.offset
         && next.offset + u64::from(next.len) - first.offset <= READ_BYTES
 }
 
-async fn read_run(run: &mut Vec<(LogId, Place)>, entries: &mut Vec<Entry>) -> io::Result<()> {
+async fn read_run(run: &mut Vec<(LogId, FrameLocation)>, entries: &mut Vec<Entry>) -> io::Result<()> {
     let (Some((_, first)), Some((_, last))) = (run.first(), run.last()) else {
         return Ok(());
     };

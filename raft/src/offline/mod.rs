@@ -16,11 +16,11 @@ use self::read_only::ReadOnly;
 use crate::attachments::{self, Attachment, Attachments};
 use crate::codec::Reader;
 use crate::disk::Disk;
+use crate::snapshot::{self, SnapshotFile, SnapshotStore};
 use crate::state_machine::{Capture, Payload};
-use crate::snapshot::{self, Shelf, SnapshotFile};
-use crate::threads::{Pace, Pieces};
+use crate::threads::{ChunkStream, Priority};
 use crate::types::{LeaderId, LogId, PeerAddr, SnapshotMeta, StoredMembership};
-use crate::wal::{self, Place};
+use crate::wal::{self, FrameLocation};
 
 /// Whose disk it is, according to the header of its first file. [`Image::open`] verifies the checksums.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,7 +62,7 @@ pub struct Image {
     owner: Owner,
     snapshot: Option<(LogId, SnapshotFile)>,
     /// The entries after the snapshot, without a gap.
-    entries: Vec<(LogId, Place)>,
+    entries: Vec<(LogId, FrameLocation)>,
     committed: Option<u64>,
 }
 
@@ -77,7 +77,8 @@ impl Image {
         let disk: Arc<dyn Disk> = Arc::new(ReadOnly(disk));
         let log = wal::recover(&disk, &owner.group, owner.node).await?;
         let attachments = Attachments::new(Arc::clone(&disk));
-        let (_, newest) = Shelf::open(Arc::clone(&disk), attachments, owner.group, owner.node).await?;
+        let (_, newest) =
+            SnapshotStore::open(Arc::clone(&disk), attachments, owner.group, owner.node).await?;
         let snapshot = newest.and_then(|(meta, file)| Some((meta.last_log_id?, file)));
         let covered = snapshot.as_ref().map(|(last, _)| *last);
         if let Some(purged) = log
@@ -199,9 +200,9 @@ impl Image {
             last_log_id: Some(last),
             last_membership: StoredMembership::new(Some(last), membership),
         };
-        let (shelf, _) = Shelf::open(Arc::clone(&to), Attachments::new(to), group, node).await?;
-        let body = Pieces::of(Pace::Beside, state.encode)?;
-        shelf.save(meta, state.attachments, body).await.map(drop)
+        let (store, _) = SnapshotStore::open(Arc::clone(&to), Attachments::new(to), group, node).await?;
+        let body = ChunkStream::of(Priority::Beside, state.encode)?;
+        store.save(meta, state.attachments, body).await.map(drop)
     }
 }
 

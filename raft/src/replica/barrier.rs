@@ -9,10 +9,10 @@ use openraft::raft::ReadPolicy;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-use super::check_quorum::Silence;
+use super::check_quorum::CheckQuorum;
 use crate::applier::Applier;
 use crate::error::ReadError;
-use crate::runtime::Seeds;
+use crate::runtime::SeededSpawner;
 use crate::types::TypeConfig;
 
 /// Waiters that fit the queue before askers have to wait.
@@ -25,9 +25,9 @@ pub(super) struct Barrier(mpsc::Sender<Waiter>);
 
 impl Barrier {
     pub(super) fn start(
-        seeds: &Seeds,
+        seeds: &SeededSpawner,
         raft: Raft<TypeConfig, Applier>,
-        silence: Silence,
+        check_quorum: CheckQuorum,
         deadline: Duration,
     ) -> Self {
         let (tx, mut queue) = mpsc::channel::<Waiter>(QUEUE);
@@ -38,7 +38,7 @@ impl Barrier {
                     waiters.push(waiter);
                 }
                 // A round is a heartbeat, too.
-                let result = match silence.is_kept() {
+                let result = match check_quorum.is_silent() {
                     true => Err(ReadError::NoQuorum),
                     false => round(&raft, deadline).await,
                 };

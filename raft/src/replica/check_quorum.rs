@@ -12,25 +12,29 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::{Raft, ServerState};
 
 use crate::applier::Applier;
-use crate::runtime::Seeds;
+use crate::runtime::SeededSpawner;
 use crate::types::TypeConfig;
 
 /// So many looks in a row without a word from a majority make a leader fall silent, and as many more make it try again.
-const LOOKS: u32 = 3;
+const CHECKS: u32 = 3;
 
 /// Whether this node leads, or thinks so, and keeps silent.
 #[derive(Clone, Default)]
-pub(super) struct Silence(Arc<AtomicBool>);
+pub(super) struct CheckQuorum(Arc<AtomicBool>);
 
-impl Silence {
+impl CheckQuorum {
     /// Looks every `election_max`. What counts is how often, not how long ago: a process that was stopped for a while finds
     /// nothing new either.
-    pub(super) fn watch(seeds: &Seeds, raft: Raft<TypeConfig, Applier>, election_max: Duration) -> Silence {
-        let silence = Silence::default();
-        let kept = silence.clone();
+    pub(super) fn watch(
+        seeds: &SeededSpawner,
+        raft: Raft<TypeConfig, Applier>,
+        election_max: Duration,
+    ) -> CheckQuorum {
+        let check_quorum = CheckQuorum::default();
+        let shared = check_quorum.clone();
         let metrics = raft.metrics();
         seeds.spawn(async move {
-            let (mut heard, mut looks, mut told) = (None, 0, false);
+            let (mut heard, mut checks, mut logged) = (None, 0, false);
             loop {
                 tokio::time::sleep(election_max).await;
                 let now = {
@@ -46,28 +50,28 @@ impl Silence {
                 };
                 let news = now.is_none() || now != heard;
                 heard = now;
-                looks = if news { 0 } else { looks + 1 };
-                let silent = looks / LOOKS % 2 == 1;
-                if kept.0.swap(silent, Ordering::Relaxed) != silent {
+                checks = if news { 0 } else { checks + 1 };
+                let silent = checks / CHECKS % 2 == 1;
+                if shared.0.swap(silent, Ordering::Relaxed) != silent {
                     raft.runtime_config().heartbeat(!silent);
                 }
                 // It falls silent and tries again for as long as that lasts, which is said once.
-                if silent && !told {
+                if silent && !logged {
                     tracing::warn!(
                         "no majority answers: nothing can be written, and others may elect a leader"
                     );
-                    told = true;
+                    logged = true;
                 }
-                if told && news {
+                if logged && news {
                     tracing::info!(leads = now.is_some(), "heard from others again");
-                    told = false;
+                    logged = false;
                 }
             }
         });
-        silence
+        check_quorum
     }
 
-    pub(super) fn is_kept(&self) -> bool {
+    pub(super) fn is_silent(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 }

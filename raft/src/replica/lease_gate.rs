@@ -15,7 +15,7 @@ use crate::applier::Applier;
 use crate::types::TypeConfig;
 
 /// The door. tokio's lock lets those who wait in one by one, first come, first served.
-pub(super) struct Door {
+pub(super) struct LeaseGate {
     raft: Raft<TypeConfig, Applier>,
     turn: Mutex<()>,
     lease: Duration,
@@ -32,9 +32,9 @@ enum Lease {
     Closed(Instant),
 }
 
-impl Door {
-    pub(super) fn new(raft: Raft<TypeConfig, Applier>, lease: Duration, patience: Duration) -> Door {
-        Door {
+impl LeaseGate {
+    pub(super) fn new(raft: Raft<TypeConfig, Applier>, lease: Duration, patience: Duration) -> LeaseGate {
+        LeaseGate {
             raft,
             turn: Mutex::default(),
             lease,

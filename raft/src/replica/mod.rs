@@ -16,8 +16,8 @@
 
 mod admission;
 mod barrier;
-mod lease_gate;
 mod check_quorum;
+mod lease_gate;
 mod supervisor;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,26 +36,27 @@ use tokio::sync::{MutexGuard, mpsc, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use self::barrier::Barrier;
-use self::lease_gate::Door;
-use self::check_quorum::Silence;
+use self::check_quorum::CheckQuorum;
+use self::lease_gate::LeaseGate;
 use crate::applier::Applier;
 use crate::attachments::Attachments;
 use crate::config::Config;
 use crate::disk::Disk;
+use crate::disk_pins::DiskPins;
 use crate::error::{
-    CallError, ChangeError, Fault, FaultKind, ProposeError, ReadError, StartError, WaitError,
+    CallError, ChangeError, FatalError, FatalErrorKind, ProposeError, ReadError, StartError, WaitError,
 };
-use crate::fatal::Faults;
+use crate::fatal::FatalReporter;
 use crate::log_store::LogStore;
-use crate::state_machine::StateMachine;
 use crate::network::Network;
-use crate::disk_pins::Pins;
-use crate::runtime::Seeds;
+use crate::runtime::SeededSpawner;
 use crate::service::Service;
-use crate::snapshot::Shelf;
+use crate::snapshot::SnapshotStore;
+use crate::state_machine::StateMachine;
 use crate::status::{Role, Status};
 use crate::transport::{
-    self, Caller, Context, Peers, Quarantine, Registered, Rejections, Served, Stage, Told, Troubles,
+    self, Acknowledged, CallClient, ClientFactory, Context, Quarantine, Reachability, RegisteredAddresses,
+    Rejections, Server, Stage,
 };
 use crate::types::{AppData, PeerAddr, TypeConfig};
 
@@ -70,13 +71,13 @@ struct Inner {
     config: Config,
     raft: Raft<TypeConfig, Applier>,
     purge: supervisor::Purge,
-    seeds: Seeds,
+    seeds: SeededSpawner,
     barrier: Barrier,
-    door: Door,
-    caller: Caller,
+    lease_gate: LeaseGate,
+    caller: CallClient,
     context: Arc<Context>,
     status: watch::Receiver<Status>,
-    faults: Faults,
+    faults: FatalReporter,
     applied: watch::Receiver<Option<u64>>,
     /// A wish to stop; the supervisor hears it.
     stop: mpsc::Sender<()>,
@@ -119,33 +120,33 @@ impl Replica {
             let openraft_config = Arc::new(config.to_openraft().map_err(StartError::Config)?);
             let lock = disk.lock().await.map_err(|error| match error.kind() {
                 io::ErrorKind::WouldBlock => StartError::Locked(error),
-                _ => Fault::disk(&error).into(),
+                _ => FatalError::disk(&error).into(),
             })?;
 
-            let faults = Faults::new();
-            let seeds = Seeds::new(config.seed, faults.clone());
+            let faults = FatalReporter::new();
+            let seeds = SeededSpawner::new(config.seed, faults.clone());
             let (cluster, node) = (config.cluster_id, config.node_id);
             let new_disk = (u128::from(seeds.draw()) << 64) | u128::from(seeds.draw());
             let poisoned = faults.clone();
             let on_poison = Box::new(move |error: &io::Error| poisoned.disk(error));
             let log = LogStore::open(Arc::clone(&disk), cluster, node, new_disk, &config.log, on_poison)
                 .await
-                .map_err(|e| Fault::disk(&e))?;
-            let pins = Pins::open(Arc::clone(&disk), faults.clone())
+                .map_err(|e| FatalError::disk(&e))?;
+            let pins = DiskPins::open(Arc::clone(&disk), faults.clone())
                 .await
-                .map_err(|e| Fault::disk(&e))?;
+                .map_err(|e| FatalError::disk(&e))?;
             let attachments = machine
                 .attachments()
                 .unwrap_or_else(|| Attachments::new(Arc::clone(&disk)));
-            let (shelf, newest) = Shelf::open(disk, attachments.clone(), cluster, node)
+            let (store, newest) = SnapshotStore::open(disk, attachments.clone(), cluster, node)
                 .await
-                .map_err(|e| Fault::disk(&e))?;
+                .map_err(|e| FatalError::disk(&e))?;
             let started_empty = newest.is_none() && log.is_empty();
             let batch_bytes = config.log.max_batch_bytes;
             let applier = Applier::open(
                 machine,
                 log.clone(),
-                shelf.clone(),
+                store.clone(),
                 newest,
                 &config.snapshots,
                 batch_bytes,
@@ -169,8 +170,8 @@ impl Replica {
                 network,
                 seeds: seeds.clone(),
                 pins,
-                troubles: Troubles::default(),
-                registered: Registered::default(),
+                reachability: Reachability::default(),
+                registered: RegisteredAddresses::default(),
                 rejections: Rejections::default(),
                 stage: quarantine
                     .as_ref()
@@ -184,11 +185,13 @@ impl Replica {
             });
             // Before the log is applied again, which may need what is to be mended.
             let members = applier.clone();
-            seeds.spawn(transport::mend(Arc::clone(&context), move || members.members()));
+            seeds.spawn(transport::repair_attachments(Arc::clone(&context), move || {
+                members.members()
+            }));
             let starting = Raft::new(
                 node,
                 openraft_config,
-                Peers(Arc::clone(&context)),
+                ClientFactory(Arc::clone(&context)),
                 log.clone(),
                 applier.clone(),
             );
@@ -200,22 +203,22 @@ impl Replica {
                 Ok(started) => started.map_err(|fatal| fault_of(&fatal))?,
                 Err(ended) => match ended.try_into_panic() {
                     Ok(panic) => std::panic::resume_unwind(panic),
-                    Err(cancelled) => return Err(Fault::disk(&io::Error::other(cancelled)).into()),
+                    Err(cancelled) => return Err(FatalError::disk(&io::Error::other(cancelled)).into()),
                 },
             };
 
-            let served = Served {
+            let server = Server {
                 context: Arc::clone(&context),
                 raft: raft.clone(),
                 log: log.clone(),
-                shelf,
+                store,
                 service,
-                told: Told::default(),
+                acknowledged: Acknowledged::default(),
             };
-            seeds.spawn(transport::serve(listener, Arc::new(served)));
-            let silence = Silence::watch(&seeds, raft.clone(), config.timing.election_max);
-            let barrier = Barrier::start(&seeds, raft.clone(), silence, config.timing.read);
-            let door = Door::new(raft.clone(), config.timing.election_max, config.timing.append);
+            seeds.spawn(transport::serve(listener, Arc::new(server)));
+            let check_quorum = CheckQuorum::watch(&seeds, raft.clone(), config.timing.election_max);
+            let barrier = Barrier::start(&seeds, raft.clone(), check_quorum, config.timing.read);
+            let lease_gate = LeaseGate::new(raft.clone(), config.timing.election_max, config.timing.append);
             supervisor::snapshot_by_size(&seeds, raft.clone(), applier);
             let (status, status_rx) = watch::channel(Status {
                 id: node,
@@ -238,7 +241,7 @@ impl Replica {
                 Arc::clone(&context),
                 &config.snapshots,
             );
-            seeds.spawn(transport::meet(Arc::clone(&context), status_rx.clone()));
+            seeds.spawn(transport::greet_members(Arc::clone(&context), status_rx.clone()));
             if let Some(quarantine) = quarantine {
                 seeds.spawn(transport::quarantine(
                     Arc::clone(&context),
@@ -253,14 +256,14 @@ impl Replica {
                 supervisor::start(raft.clone(), seeds.clone(), log, status, supervised, lock);
 
             Ok(Replica(Arc::new(Inner {
-                caller: Caller::new(Arc::clone(&context)),
+                caller: CallClient::new(Arc::clone(&context)),
                 context,
                 config,
                 raft,
                 purge,
                 seeds,
                 barrier,
-                door,
+                lease_gate,
                 status: status_rx,
                 faults,
                 applied,
@@ -304,7 +307,7 @@ impl Replica {
             }
             let deadline = Instant::now() + self.0.config.timing.propose;
             loop {
-                let Some(turn) = self.0.door.pass(deadline).await else {
+                let Some(turn) = self.0.lease_gate.pass(deadline).await else {
                     return Err(ProposeError::NotLeader { leader: None });
                 };
                 let writing = self.0.seeds.scope(self.write(&payloads, turn));
@@ -600,7 +603,7 @@ impl Replica {
     }
 
     /// `Some` once the replica has stopped for a reason.
-    pub fn fault(&self) -> watch::Receiver<Option<Fault>> {
+    pub fn fault(&self) -> watch::Receiver<Option<FatalError>> {
         self.0.faults.watch()
     }
 
@@ -638,7 +641,7 @@ impl Replica {
     ///
     /// # Errors
     /// The fault, if it had stopped for one.
-    pub fn shutdown(&self) -> BoxFuture<'_, Result<(), Fault>> {
+    pub fn shutdown(&self) -> BoxFuture<'_, Result<(), FatalError>> {
         Box::pin(async move {
             if self.0.faults.watch().borrow().is_none() && !self.0.seeds.is_stopped() {
                 // Nobody may be there to take over; then the others elect someone later.
@@ -663,13 +666,13 @@ type MembershipResult = Result<
 >;
 
 /// What openraft stopped for, in our words.
-fn fault_of(fatal: &Fatal<TypeConfig>) -> Fault {
+fn fault_of(fatal: &Fatal<TypeConfig>) -> FatalError {
     let kind = if matches!(fatal, Fatal::StorageError(_)) {
-        FaultKind::Disk
+        FatalErrorKind::Disk
     } else {
-        FaultKind::Core
+        FatalErrorKind::Core
     };
-    Fault {
+    FatalError {
         kind,
         message: fatal.to_string(),
     }

@@ -14,16 +14,16 @@ use super::fault_of;
 use crate::applier::Applier;
 use crate::config::SnapshotPolicy;
 use crate::disk::DiskLock;
-use crate::error::{Fault, FaultKind};
-use crate::fatal::Faults;
+use crate::error::{FatalError, FatalErrorKind};
+use crate::fatal::FatalReporter;
 use crate::log_store::LogStore;
-use crate::runtime::Seeds;
+use crate::runtime::SeededSpawner;
 use crate::status::{Role, Status};
 use crate::transport::Context;
 use crate::types::TypeConfig;
 
 /// Triggers a snapshot whenever enough bytes were applied.
-pub(super) fn snapshot_by_size(seeds: &Seeds, raft: Raft<TypeConfig, Applier>, applier: Applier) {
+pub(super) fn snapshot_by_size(seeds: &SeededSpawner, raft: Raft<TypeConfig, Applier>, applier: Applier) {
     seeds.spawn(async move {
         loop {
             applier.snapshot_due().await;
@@ -80,7 +80,7 @@ const HELD_TIMES: usize = 4;
 /// A leader's openraft drops all that it was asked to, or nothing as long as a follower lacks some of it. So it is asked for more only when
 /// that is gone, or a follower that is always some way behind would keep all of the log.
 pub(super) fn purge_behind_snapshots(
-    seeds: &Seeds,
+    seeds: &SeededSpawner,
     purge: Purge,
     log: LogStore,
     mut status: watch::Receiver<Status>,
@@ -143,11 +143,11 @@ const PROGRESS: Duration = Duration::from_millis(20);
 /// Keeps the status up to date, and reports it when openraft stops by itself. Who leads and who is a member is told
 /// at once. Progress, which changes several times an entry, is told now and then: each time wakes all who watch.
 pub(super) fn mirror_status(
-    seeds: &Seeds,
+    seeds: &SeededSpawner,
     raft: &Raft<TypeConfig, Applier>,
     mut applied: watch::Receiver<Option<u64>>,
     status: Arc<watch::Sender<Status>>,
-    faults: Faults,
+    faults: FatalReporter,
 ) {
     let mut metrics = raft.metrics();
     let mut server = raft.server_metrics();
@@ -174,8 +174,8 @@ pub(super) fn mirror_status(
             }
             if gone {
                 // It ends with a word, be it only that it was told to.
-                faults.report(Fault {
-                    kind: FaultKind::Core,
+                faults.report(FatalError {
+                    kind: FatalErrorKind::Core,
                     message: "openraft ended without saying why: it panicked".to_owned(),
                 });
                 return;
@@ -202,10 +202,10 @@ pub(super) fn mirror_status(
 
 /// Forgets the disks of members that were removed: their ids are free for others.
 pub(super) fn forget_removed(
-    seeds: &Seeds,
+    seeds: &SeededSpawner,
     context: Arc<Context>,
     mut status: watch::Receiver<Status>,
-    faults: Faults,
+    faults: FatalReporter,
 ) {
     seeds.spawn(async move {
         let mut members = BTreeSet::new();
@@ -261,10 +261,10 @@ pub(super) fn to_status(metrics: &RaftMetrics<TypeConfig>, applied: Option<u64>)
 /// Starts the task that holds the directory and ends everything: when told to, or for a fault.
 pub(super) fn start(
     raft: Raft<TypeConfig, Applier>,
-    seeds: Seeds,
+    seeds: SeededSpawner,
     log: LogStore,
     status: Arc<watch::Sender<Status>>,
-    faults: Faults,
+    faults: FatalReporter,
     lock: DiskLock,
 ) -> (mpsc::Sender<()>, watch::Receiver<bool>) {
     let (stop_tx, mut stop) = mpsc::channel(1);

@@ -10,10 +10,10 @@ use crate::applier::Applier;
 use crate::attachments::Attachments;
 use crate::config::{LogPolicy, SnapshotPolicy};
 use crate::disk::{Disk, FileDisk};
-use crate::fatal::Faults;
+use crate::fatal::FatalReporter;
 use crate::log_store::LogStore;
-use crate::runtime::Seeds;
-use crate::snapshot::Shelf;
+use crate::runtime::SeededSpawner;
+use crate::snapshot::SnapshotStore;
 use crate::types::TypeConfig;
 
 struct Builder {
@@ -36,18 +36,18 @@ impl StoreBuilder<TypeConfig, LogStore, Applier, Option<tempfile::TempDir>> for 
         let log = LogStore::open(Arc::clone(&disk), [1; 32], 1, 7, &self.policy, Box::new(|_| {}))
             .await
             .expect("an empty disk");
-        let (shelf, newest) = Shelf::open(Arc::clone(&disk), Attachments::new(disk), [1; 32], 1)
+        let (store, newest) = SnapshotStore::open(Arc::clone(&disk), Attachments::new(disk), [1; 32], 1)
             .await
             .expect("an empty disk");
         let machine = Box::new(Journal::default());
         let applier = Applier::open(
             machine,
             log.clone(),
-            shelf,
+            store,
             newest,
             &SnapshotPolicy::default(),
             1 << 20,
-            Faults::new(),
+            FatalReporter::new(),
         )
         .await
         .expect("an empty disk");
@@ -56,7 +56,7 @@ impl StoreBuilder<TypeConfig, LogStore, Applier, Option<tempfile::TempDir>> for 
 }
 
 async fn conform(builder: Builder) {
-    Seeds::new(1, crate::fatal::Faults::new())
+    SeededSpawner::new(1, crate::fatal::FatalReporter::new())
         .scope(Suite::test_all(builder))
         .await
         .expect("the suite passes");

@@ -9,9 +9,9 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::replica_faults::{PATIENCE, config, founded, join, leads, members, start, start_with, write};
-use super::{Journal, Keep, MemoryDisk, MemoryNetwork, Ways};
-use crate::state_machine::{Capture, Committed, RestoreError, StateMachine};
+use super::{Journal, Keep, Links, MemoryDisk, MemoryNetwork};
 use crate::network::Network;
+use crate::state_machine::{Capture, Committed, RestoreError, StateMachine};
 use crate::{Config, PeerAddr, Replica, Service};
 
 /// The one member of a group.
@@ -34,10 +34,10 @@ async fn alone_on(
 }
 
 /// The one voter of a group, node1, and a learner, node2, whose ways are these.
-async fn with_learner(ways: &Ways, config: Config) -> (Replica, Replica) {
-    let (network, disk) = (Arc::new(ways.of("node1")), MemoryDisk::default());
+async fn with_learner(links: &Links, config: Config) -> (Replica, Replica) {
+    let (network, disk) = (Arc::new(links.of("node1")), MemoryDisk::default());
     let leader = alone_on(network, config, &disk, &Journal::default()).await;
-    let learner = join(&leader, Arc::new(ways.of("node2"))).await;
+    let learner = join(&leader, Arc::new(links.of("node2"))).await;
     (leader, learner)
 }
 
@@ -65,7 +65,12 @@ fn newest(disk: &MemoryDisk) -> Option<u64> {
 #[tokio::test(start_paused = true)]
 async fn a_leader_that_is_far_away_and_has_nothing_to_say_goes_on_leading() {
     for way_ms in [24, 10] {
-        let replicas = founded(&Ways::slow(Duration::from_millis(way_ms)), 3, &Journal::default()).await;
+        let replicas = founded(
+            &Links::slow(Duration::from_millis(way_ms)),
+            3,
+            &Journal::default(),
+        )
+        .await;
         let (id, _) = write(&replicas.iter().collect::<Vec<_>>(), "the last").await;
         let leader = replicas.iter().find(|replica| replica.status().id == id);
         let leader = leader.expect("one of them");
@@ -84,7 +89,7 @@ async fn a_leader_that_is_far_away_and_has_nothing_to_say_goes_on_leading() {
 /// hears no others takes nothing more: it must give way, though everybody hears it.
 #[tokio::test(start_paused = true)]
 async fn nodes_too_far_away_for_their_heartbeats_still_take_what_is_written() {
-    let replicas = founded(&Ways::slow(Duration::from_millis(26)), 3, &Journal::default()).await;
+    let replicas = founded(&Links::slow(Duration::from_millis(26)), 3, &Journal::default()).await;
     let replicas: Vec<&Replica> = replicas.iter().collect();
     for _ in 0..3 {
         write(&replicas, "now and then").await;
@@ -95,15 +100,15 @@ async fn nodes_too_far_away_for_their_heartbeats_still_take_what_is_written() {
 /// Three of five are well, but one of them hears the leader, who has no majority, and would vote for nobody else.
 #[tokio::test(start_paused = true)]
 async fn a_leader_that_no_majority_answers_lets_go_of_those_who_hear_it() {
-    let ways = Ways::default();
-    let replicas = founded(&ways, 5, &Journal::default()).await;
+    let links = Links::default();
+    let replicas = founded(&links, 5, &Journal::default()).await;
     let (leader, _) = write(&replicas.iter().collect::<Vec<_>>(), "all are well").await;
     let others: Vec<u64> = (1..=5).filter(|id| *id != leader).collect();
     let cuts = others[..3].iter().map(|other| (leader, *other));
     let cuts = cuts.chain(others[1..].iter().map(|other| (others[0], *other)));
     for (a, b) in cuts {
-        ways.close(&format!("node{a}"), &format!("node{b}"));
-        ways.close(&format!("node{b}"), &format!("node{a}"));
+        links.close(&format!("node{a}"), &format!("node{b}"));
+        links.close(&format!("node{b}"), &format!("node{a}"));
     }
     let well: Vec<&Replica> = replicas
         .iter()
@@ -321,12 +326,12 @@ async fn a_member_whose_machine_has_no_room_takes_part_all_the_same() {
 /// A large one takes hours on a slow way. Only each of its chunks has a deadline.
 #[tokio::test(start_paused = true)]
 async fn a_snapshot_may_take_many_times_as_long_as_a_chunk() {
-    let ways = Ways::slow(Duration::from_millis(1));
+    let links = Links::slow(Duration::from_millis(1));
     let mut config = config(1);
     config.timing.snapshot_chunk = Duration::from_millis(50);
     config.snapshots.chunk_bytes = 8;
     config.snapshots.keep_entries = 0;
-    let (network, disk) = (Arc::new(ways.of("node1")), MemoryDisk::default());
+    let (network, disk) = (Arc::new(links.of("node1")), MemoryDisk::default());
     let leader = alone_on(network, config, &disk, &Journal::default()).await;
     for _ in 0..100 {
         write(&[&leader], "entry").await;
@@ -335,17 +340,17 @@ async fn a_snapshot_may_take_many_times_as_long_as_a_chunk() {
     let mut status = leader.watch_status();
     let purged = timeout(PATIENCE, status.wait_for(|status| status.purged >= covered)).await;
     purged.expect("only the snapshot has it").expect("alive");
-    join(&leader, Arc::new(ways.of("node2"))).await;
+    join(&leader, Arc::new(links.of("node2"))).await;
 }
 
 /// By the time that it has one snapshot there is the next. It needs no other if the log behind the first has stayed.
 #[tokio::test(start_paused = true)]
 async fn a_member_that_needs_a_snapshot_catches_up_though_entries_keep_coming() {
-    let ways = Ways::slow(Duration::from_millis(10));
+    let links = Links::slow(Duration::from_millis(10));
     // A snapshot every ten entries, and fifty chunks or more, each of which is answered.
     let (mut config, others) = (config(1), config(2));
     config.snapshots.chunk_bytes = 16;
-    let (network, disk) = (Arc::new(ways.of("node1")), MemoryDisk::default());
+    let (network, disk) = (Arc::new(links.of("node1")), MemoryDisk::default());
     let leader = alone_on(network, config, &disk, &Journal::default()).await;
     for _ in 0..100 {
         write(&[&leader], "entry").await;
@@ -353,7 +358,7 @@ async fn a_member_that_needs_a_snapshot_catches_up_though_entries_keep_coming() 
     let mut status = leader.watch_status();
     let purged = timeout(PATIENCE, status.wait_for(|status| status.purged.is_some())).await;
     purged.expect("the first entries are gone").expect("alive");
-    let (network, disk) = (Arc::new(ways.of("node2")), MemoryDisk::default());
+    let (network, disk) = (Arc::new(links.of("node2")), MemoryDisk::default());
     let learner = start_with(others, &disk, network, &Journal::default()).await;
     let learner = learner.expect("an empty disk");
     let added = leader.add_learner(2, PeerAddr("node2".into())).await;
@@ -385,9 +390,9 @@ async fn a_member_that_needs_a_snapshot_catches_up_though_entries_keep_coming() 
 /// It never has all that the newest snapshot covers.
 #[tokio::test(start_paused = true)]
 async fn log_that_every_member_has_goes_though_one_is_always_some_way_behind() {
-    let ways = Ways::slow(Duration::from_millis(50));
+    let links = Links::slow(Duration::from_millis(50));
     // A snapshot every ten entries; answers come fifty entries later, or more.
-    let (leader, _learner) = with_learner(&ways, config(1)).await;
+    let (leader, _learner) = with_learner(&links, config(1)).await;
     let mut last = 0;
     for _ in 0..1_000 {
         last = write(&[&leader], "x").await.1;
@@ -401,10 +406,10 @@ async fn log_that_every_member_has_goes_though_one_is_always_some_way_behind() {
 #[tokio::test(start_paused = true)]
 async fn log_does_not_stay_for_a_member_that_falls_ever_further_behind() {
     // 16 KiB travel at once: entries come three times as fast.
-    let ways = Ways::slow(Duration::from_millis(50));
+    let links = Links::slow(Duration::from_millis(50));
     let mut config = config(1);
     config.snapshots.keep_bytes = 32 << 10;
-    let (leader, _learner) = with_learner(&ways, config).await;
+    let (leader, _learner) = with_learner(&links, config).await;
     let mut last = 0;
     for _ in 0..300 {
         let entry = vec![Bytes::from(vec![7; 10 << 10])];
@@ -418,8 +423,8 @@ async fn log_does_not_stay_for_a_member_that_falls_ever_further_behind() {
 /// Whoever gave up in the middle would begin anew, and never come to the end.
 #[tokio::test(start_paused = true)]
 async fn an_append_may_take_many_times_as_long_as_its_answer() {
-    let ways = Ways::slow(Duration::from_millis(5));
-    let (leader, learner) = with_learner(&ways, impatient()).await;
+    let links = Links::slow(Duration::from_millis(5));
+    let (leader, learner) = with_learner(&links, impatient()).await;
     // 16 KiB travel at once: it takes more than 300 ms.
     let large = vec![Bytes::from(vec![7; 1 << 20])];
     let index = leader.propose(large).await.expect("alone it is a majority")[0];
@@ -446,10 +451,10 @@ async fn a_member_that_took_a_connection_and_said_nothing_is_dialled_again() {
 /// Under a steady load there is always a request that waits for its answer, and never one that waits for long.
 #[tokio::test(start_paused = true)]
 async fn a_connection_on_which_answers_come_is_kept() {
-    let ways = Ways::slow(Duration::from_millis(5));
-    let (leader, learner) = with_learner(&ways, impatient()).await;
+    let links = Links::slow(Duration::from_millis(5));
+    let (leader, learner) = with_learner(&links, impatient()).await;
     // Whoever dials it from now on hears nothing.
-    let _silent = ways.of("node1").listen("node2").await.expect("a name");
+    let _silent = links.of("node1").listen("node2").await.expect("a name");
     let mut last = 0;
     for _ in 0..500 {
         last = write(&[&leader], "x").await.1;

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 use tracing::Level;
 
 use super::replica_faults::{founded, write};
-use super::{Journal, Ways};
+use super::{Journal, Links};
 use crate::Replica;
 
 /// What was written.
@@ -46,8 +46,8 @@ async fn a_leader_that_nobody_answers_says_so_once() {
         .with_writer(move || writer.clone())
         .finish();
     let _guard = tracing::subscriber::set_default(subscriber);
-    let ways = Ways::default();
-    let replicas = founded(&ways, 3, &Journal::default()).await;
+    let links = Links::default();
+    let replicas = founded(&links, 3, &Journal::default()).await;
     let (leader, _) = write(&replicas.iter().collect::<Vec<_>>(), "all are well").await;
     lines.take();
     let others: Vec<&Replica> = replicas

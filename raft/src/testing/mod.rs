@@ -2,14 +2,14 @@
 
 mod attachments;
 mod conformance;
+mod delays;
 mod disk;
 mod log_faults;
+mod log_lines;
 mod network;
+mod peer_port;
 mod replica_faults;
 mod snapshots;
-mod peer_port;
-mod log_lines;
-mod delays;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use crate::state_machine::{Capture, Committed, Payload, RestoreError, StateMachine};
 
 pub(crate) use disk::{Failure, Keep, MemoryDisk};
-pub(crate) use network::{MemoryNetwork, Ways};
+pub(crate) use network::{Links, MemoryNetwork};
 
 /// Remembers every payload with its index; a snapshot of it is postcard. It is not settled behind a payload `open`.
 #[derive(Clone, Default)]

@@ -65,26 +65,26 @@ impl Listener for Pipe {
 /// Ways between members of a [`MemoryNetwork`], by name, each direction for itself. What is sent on a closed one waits, as behind a
 /// router that is away for a moment, and arrives once it is open again.
 #[derive(Clone, Default)]
-pub(crate) struct Ways {
+pub(crate) struct Links {
     network: MemoryNetwork,
     closed: Arc<watch::Sender<BTreeSet<(String, String)>>>,
     /// What each piece takes.
     delay: Duration,
 }
 
-impl Ways {
+impl Links {
     /// Ways on which each piece takes this long.
-    pub(crate) fn slow(delay: Duration) -> Ways {
-        Ways {
+    pub(crate) fn slow(delay: Duration) -> Links {
+        Links {
             delay,
-            ..Ways::default()
+            ..Links::default()
         }
     }
 
     /// The network as the member at this address sees it.
-    pub(crate) fn of(&self, name: &str) -> Way {
-        Way {
-            ways: self.clone(),
+    pub(crate) fn of(&self, name: &str) -> Link {
+        Link {
+            links: self.clone(),
             name: name.to_owned(),
         }
     }
@@ -134,18 +134,18 @@ impl Ways {
     }
 }
 
-/// See [`Ways::of`].
-pub(crate) struct Way {
-    ways: Ways,
+/// See [`Links::of`].
+pub(crate) struct Link {
+    links: Links,
     name: String,
 }
 
-impl Network for Way {
+impl Network for Link {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
             // As with TCP: there and back, before anything can be sent.
-            sleep(2 * self.ways.delay).await;
-            let far = self.ways.network.dial(addr).await?;
+            sleep(2 * self.links.delay).await;
+            let far = self.links.network.dial(addr).await?;
             let (near, middle) = duplex(64 << 10);
             let (from_near, to_near) = split(Box::new(middle) as BoxStream);
             let (from_far, to_far) = split(far);
@@ -154,13 +154,13 @@ impl Network for Way {
                 (addr.to_owned(), self.name.clone()),
             );
             // They end with the connection, or with the test.
-            tokio::spawn(self.ways.clone().carry(there, from_near, to_far));
-            tokio::spawn(self.ways.clone().carry(back, from_far, to_near));
+            tokio::spawn(self.links.clone().carry(there, from_near, to_far));
+            tokio::spawn(self.links.clone().carry(back, from_far, to_near));
             Ok(Box::new(near) as BoxStream)
         })
     }
 
     fn listen<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Listener>>> {
-        self.ways.network.listen(addr)
+        self.links.network.listen(addr)
     }
 }

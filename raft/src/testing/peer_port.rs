@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout};
 
 use super::replica_faults::{PATIENCE, config, join, leads, members, start, start_with, write};
 use super::{Journal, MemoryDisk, MemoryNetwork};
-use crate::FaultKind;
+use crate::FatalErrorKind;
 use crate::network::{BoxStream, Listener, Network};
 
 #[tokio::test(start_paused = true)]
@@ -26,12 +26,12 @@ async fn a_stranger_who_says_nothing_is_not_listened_to_for_long() {
 }
 
 /// A network on which no connection can be accepted at first, as when there are no file descriptors left.
-struct Stumbles(MemoryNetwork);
+struct FlakyNetwork(MemoryNetwork);
 
 /// Fails this many times more.
-struct Stumbling(Box<dyn Listener>, u32);
+struct FlakyListener(Box<dyn Listener>, u32);
 
-impl Network for Stumbles {
+impl Network for FlakyNetwork {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         self.0.dial(addr)
     }
@@ -39,12 +39,12 @@ impl Network for Stumbles {
     fn listen<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Listener>>> {
         Box::pin(async move {
             let listener = self.0.listen(addr).await?;
-            Ok(Box::new(Stumbling(listener, 20)) as Box<dyn Listener>)
+            Ok(Box::new(FlakyListener(listener, 20)) as Box<dyn Listener>)
         })
     }
 }
 
-impl Listener for Stumbling {
+impl Listener for FlakyListener {
     fn accept(&mut self) -> BoxFuture<'_, io::Result<(BoxStream, String)>> {
         if self.1 == 0 {
             return self.0.accept();
@@ -65,7 +65,7 @@ async fn a_listener_that_can_not_accept_rests_and_tries_again() {
     let leader = leader.expect("an empty disk");
     leader.initialize(members([1])).await.expect("a member");
     let began = Instant::now();
-    join(&leader, Arc::new(Stumbles(network))).await;
+    join(&leader, Arc::new(FlakyNetwork(network))).await;
     let took = began.elapsed();
     // Without a rest it would keep a core busy until there are descriptors again.
     assert!(took > Duration::from_millis(500), "{took:?}");
@@ -107,7 +107,7 @@ async fn a_core_that_panics_is_a_fault() {
     let mut fault = replica.fault();
     let seen = timeout(Duration::from_secs(5), fault.wait_for(Option::is_some)).await;
     let seen = seen.expect("it says so").expect("alive").clone();
-    assert_eq!(seen.map(|fault| fault.kind), Some(FaultKind::Core));
+    assert_eq!(seen.map(|fault| fault.kind), Some(FatalErrorKind::Core));
 }
 
 #[tokio::test(start_paused = true)]
@@ -128,7 +128,11 @@ async fn a_machine_or_a_task_that_panics_is_a_fault() {
         let mut fault = replica.fault();
         let seen = timeout(Duration::from_secs(5), fault.wait_for(Option::is_some)).await;
         let seen = seen.expect("it says so").expect("alive").clone();
-        assert_eq!(seen.map(|fault| fault.kind), Some(FaultKind::Core), "{machine}");
+        assert_eq!(
+            seen.map(|fault| fault.kind),
+            Some(FatalErrorKind::Core),
+            "{machine}"
+        );
         timeout(Duration::from_secs(5), replica.shutdown())
             .await
             .expect("it ends")

@@ -9,11 +9,11 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout};
 
-use super::{Failure, Journal, Keep, MemoryDisk, MemoryNetwork, Ways};
+use super::{Failure, Journal, Keep, Links, MemoryDisk, MemoryNetwork};
 use crate::network::{BoxStream, Listener, Network};
 use crate::{
-    ChangeError, Config, Fault, FaultKind, NoService, PeerAddr, ProposeError, Replica, Role, StartError,
-    StateMachine, WaitError,
+    ChangeError, Config, FatalError, FatalErrorKind, NoService, PeerAddr, ProposeError, Replica, Role,
+    StartError, StateMachine, WaitError,
 };
 
 pub(super) const PATIENCE: Duration = Duration::from_secs(60);
@@ -93,11 +93,11 @@ async fn a_failing_disk_stops_the_replica_which_says_so_and_keeps_what_it_acknow
             }
         }
         let ended = timeout(PATIENCE, replica.shutdown()).await.expect("it stops");
-        if let Err(Fault { kind, message }) = &ended {
+        if let Err(FatalError { kind, message }) = &ended {
             stopped += 1;
             assert_eq!(
                 (*kind, message.contains("injected")),
-                (FaultKind::Disk, true),
+                (FatalErrorKind::Disk, true),
                 "{ended:?}"
             );
             assert_eq!(*replica.fault().borrow(), ended.clone().err());
@@ -303,9 +303,9 @@ async fn a_log_that_rots_while_it_is_in_use_stops_the_replica() {
     let mut fault = replica.fault();
     let seen = timeout(PATIENCE, fault.wait_for(Option::is_some)).await;
     let seen = seen.expect("it stops").expect("alive").clone();
-    let Fault { kind, message } = seen.expect("a fault");
+    let FatalError { kind, message } = seen.expect("a fault");
     assert!(
-        kind == FaultKind::Disk && message.contains(path),
+        kind == FatalErrorKind::Disk && message.contains(path),
         "{kind:?}: {message}"
     );
 }
@@ -412,10 +412,10 @@ pub(super) async fn write(replicas: &[&Replica], text: &'static str) -> (u64, u6
 }
 
 /// So many members on these ways, which all write to one journal.
-pub(super) async fn founded(ways: &Ways, count: u64, journal: &Journal) -> Vec<Replica> {
+pub(super) async fn founded(links: &Links, count: u64, journal: &Journal) -> Vec<Replica> {
     let mut replicas = Vec::new();
     for id in 1..=count {
-        let network = Arc::new(ways.of(&format!("node{id}")));
+        let network = Arc::new(links.of(&format!("node{id}")));
         let replica = start_on(id, &MemoryDisk::default(), network, journal).await;
         replicas.push(replica.expect("an empty disk"));
     }
@@ -428,18 +428,18 @@ pub(super) async fn founded(ways: &Ways, count: u64, journal: &Journal) -> Vec<R
 /// What a leader has taken into its log may be done long after whoever asked has given up, so nobody may be told that it was not.
 #[tokio::test(start_paused = true)]
 async fn what_finds_no_majority_in_time_may_still_be_done() {
-    let (ways, journal) = (Ways::default(), Journal::default());
-    let replicas = founded(&ways, 2, &journal).await;
+    let (links, journal) = (Links::default(), Journal::default());
+    let replicas = founded(&links, 2, &journal).await;
     let (old, _) = write(&replicas.iter().collect::<Vec<_>>(), "before").await;
     let [from, to] = [format!("node{old}"), format!("node{}", 3 - old)];
-    ways.close(&from, &to);
+    links.close(&from, &to);
     let leader = replicas.iter().find(|replica| replica.status().id == old);
     let alone = leader
         .expect("one of them")
         .propose(vec![Bytes::from_static(b"alone")]);
     let told = timeout(PATIENCE, alone).await.expect("it gives up");
     assert!(matches!(told, Err(ProposeError::Unknown(_))), "{told:?}");
-    ways.open(&from, &to);
+    links.open(&from, &to);
     write(&replicas.iter().collect::<Vec<_>>(), "after").await;
     assert!(journal.0.lock().values().any(|payload| payload == "alone"));
 }
@@ -448,9 +448,9 @@ async fn what_finds_no_majority_in_time_may_still_be_done() {
 /// don't say that it led when it was asked to vouch for a read.
 #[tokio::test(start_paused = true)]
 async fn answers_that_were_on_their_way_vouch_for_no_read() {
-    let ways = Ways::default();
+    let links = Links::default();
     let name = |id: u64| format!("node{id}");
-    let replicas = founded(&ways, 3, &Journal::default()).await;
+    let replicas = founded(&links, 3, &Journal::default()).await;
     let (old, _) = write(&replicas.iter().collect::<Vec<_>>(), "before").await;
     let (cut_off, others): (Vec<&Replica>, Vec<&Replica>) =
         replicas.iter().partition(|replica| replica.status().id == old);
@@ -459,13 +459,13 @@ async fn answers_that_were_on_their_way_vouch_for_no_read() {
 
     // The others write down what they are sent; their answers wait.
     for other in &ids {
-        ways.close(&name(*other), &name(old));
+        links.close(&name(*other), &name(old));
     }
     let proposer = cut_off.clone();
     tokio::spawn(async move { proposer.propose(vec![Bytes::from_static(b"sent")]).await });
     tokio::time::sleep(Duration::from_millis(20)).await;
     for other in &ids {
-        ways.close(&name(old), &name(*other));
+        links.close(&name(old), &name(*other));
     }
     let (_, written) = write(&others, "after").await;
 
@@ -473,7 +473,7 @@ async fn answers_that_were_on_their_way_vouch_for_no_read() {
     let read = tokio::spawn(async move { reader.read_barrier().await });
     tokio::time::sleep(Duration::from_millis(5)).await;
     for other in &ids {
-        ways.open(&name(*other), &name(old));
+        links.open(&name(*other), &name(old));
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
     let read = timeout(PATIENCE, read)

@@ -15,17 +15,17 @@ use crate::attachments::{Attachment, Attachments};
 use crate::codec;
 use crate::config::{LogPolicy, SnapshotPolicy};
 use crate::disk::Disk as _;
-use crate::fatal::Faults;
+use crate::fatal::FatalReporter;
 use crate::log_store::LogStore;
-use crate::snapshot::{Shelf, SnapshotFile};
-use crate::threads::{Pace, Pieces};
+use crate::snapshot::{SnapshotFile, SnapshotStore};
+use crate::threads::{ChunkStream, Priority};
 use crate::types::{LeaderId, LogId, SnapshotMeta};
 
 /// The shelf on a disk, and the newest snapshot on it.
-async fn open(disk: &MemoryDisk) -> (Shelf, Option<(SnapshotMeta, SnapshotFile)>) {
+async fn open(disk: &MemoryDisk) -> (SnapshotStore, Option<(SnapshotMeta, SnapshotFile)>) {
     let shared: Arc<dyn crate::Disk> = Arc::new(disk.clone());
     let attachments = Attachments::new(Arc::clone(&shared));
-    let opened = Shelf::open(shared, attachments, [1; 32], 1).await;
+    let opened = SnapshotStore::open(shared, attachments, [1; 32], 1).await;
     opened.expect("a shelf")
 }
 
@@ -38,7 +38,7 @@ fn meta(index: u64) -> SnapshotMeta {
 }
 
 /// A log, and what feeds a machine from it.
-async fn applier(disk: &MemoryDisk, shelf: &Shelf) -> (LogStore, Applier) {
+async fn applier(disk: &MemoryDisk, store: &SnapshotStore) -> (LogStore, Applier) {
     let policy = LogPolicy {
         segment_bytes: 8 << 10,
         ..LogPolicy::default()
@@ -46,8 +46,8 @@ async fn applier(disk: &MemoryDisk, shelf: &Shelf) -> (LogStore, Applier) {
     let log = LogStore::open(Arc::new(disk.clone()), [1; 32], 1, 9, &policy, Box::new(|_| {})).await;
     let log = log.expect("a log");
     let machine = Box::new(Journal::default());
-    let (snapshots, faults) = (SnapshotPolicy::default(), Faults::new());
-    let applier = Applier::open(machine, log.clone(), shelf.clone(), None, &snapshots, 1, faults).await;
+    let (snapshots, faults) = (SnapshotPolicy::default(), FatalReporter::new());
+    let applier = Applier::open(machine, log.clone(), store.clone(), None, &snapshots, 1, faults).await;
     (log, applier.expect("an empty machine"))
 }
 
@@ -65,7 +65,7 @@ async fn names(disk: &MemoryDisk) -> Vec<String> {
 async fn power_cuts_do_not_pile_up_what_was_replaced() {
     let mut disk = MemoryDisk::default();
     for index in 1..=5 {
-        let (shelf, newest) = open(&disk).await;
+        let (store, newest) = open(&disk).await;
         let before = newest
             .and_then(|(meta, _)| meta.last_log_id)
             .map(|last| last.index());
@@ -73,8 +73,9 @@ async fn power_cuts_do_not_pile_up_what_was_replaced() {
         if index > 1 {
             assert_eq!(names(&disk).await, [format!("{:020}.snap", index - 1)]);
         }
-        let body = Pieces::of(Pace::Behind, |give| give(Bytes::from_static(b"state"))).expect("a thread");
-        shelf
+        let body =
+            ChunkStream::of(Priority::Behind, |give| give(Bytes::from_static(b"state"))).expect("a thread");
+        store
             .save(meta(index), Vec::new(), body)
             .await
             .expect("a snapshot");
@@ -89,10 +90,10 @@ async fn power_cuts_do_not_pile_up_what_was_replaced() {
 #[tokio::test]
 async fn snapshots_that_are_written_at_once_do_not_mix() {
     let disk = MemoryDisk::default();
-    let (shelf, _) = open(&disk).await;
+    let (store, _) = open(&disk).await;
     let mut drafts = Vec::new();
     for index in 1..=2 {
-        let draft = shelf.begin(meta(index), Arc::default(), None).await;
+        let draft = store.begin(meta(index), Arc::default(), None).await;
         drafts.push(draft.expect("a good disk"));
     }
     for (draft, text) in drafts.iter_mut().zip(["the first", "the other"]) {
@@ -100,7 +101,7 @@ async fn snapshots_that_are_written_at_once_do_not_mix() {
         written.expect("a good disk");
     }
     for (draft, text) in drafts.into_iter().zip(["the first", "the other"]) {
-        let (_, file) = shelf.finish(draft).await.expect("a good disk");
+        let (_, file) = store.finish(draft).await.expect("a good disk");
         assert_eq!(file.load().await.expect("a good disk"), text);
     }
 }
@@ -109,15 +110,15 @@ async fn snapshots_that_are_written_at_once_do_not_mix() {
 #[tokio::test]
 async fn one_that_is_finished_late_does_not_replace_a_newer_one() {
     let disk = MemoryDisk::default();
-    let (shelf, _) = open(&disk).await;
+    let (store, _) = open(&disk).await;
     let mut drafts = Vec::new();
     for index in [2, 1] {
-        let draft = shelf.begin(meta(index), Arc::default(), None).await;
+        let draft = store.begin(meta(index), Arc::default(), None).await;
         drafts.push(draft.expect("a good disk"));
     }
     for draft in drafts {
-        let (meta, _) = shelf.finish(draft).await.expect("a good disk");
-        shelf.replace(&meta).await.expect("a good disk");
+        let (meta, _) = store.finish(draft).await.expect("a good disk");
+        store.replace(&meta).await.expect("a good disk");
     }
     let (_, newest) = open(&disk).await;
     assert_eq!(newest.expect("a snapshot").0, meta(2));
@@ -127,7 +128,7 @@ async fn one_that_is_finished_late_does_not_replace_a_newer_one() {
 #[tokio::test]
 async fn a_snapshot_that_refers_to_many_files_is_found_again() {
     let disk = MemoryDisk::default();
-    let (shelf, _) = open(&disk).await;
+    let (store, _) = open(&disk).await;
     let attachments: Vec<Attachment> = (0..2_000)
         .map(|n| Attachment {
             name: format!("{n:060}"),
@@ -135,8 +136,9 @@ async fn a_snapshot_that_refers_to_many_files_is_found_again() {
             digest: [7; 32],
         })
         .collect();
-    let body = Pieces::of(Pace::Behind, |give| give(Bytes::from_static(b"state"))).expect("a thread");
-    let saved = shelf.save(meta(1), attachments.clone(), body).await;
+    let body =
+        ChunkStream::of(Priority::Behind, |give| give(Bytes::from_static(b"state"))).expect("a thread");
+    let saved = store.save(meta(1), attachments.clone(), body).await;
     saved.expect("a snapshot");
     let (_, newest) = open(&disk).await;
     assert_eq!(newest.expect("a snapshot").1.attachments[..], attachments[..]);
@@ -146,12 +148,12 @@ async fn a_snapshot_that_refers_to_many_files_is_found_again() {
 #[tokio::test]
 async fn a_snapshot_that_was_overtaken_is_not_shown() {
     let disk = MemoryDisk::default();
-    let (shelf, _) = open(&disk).await;
-    let (_log, mut applier) = applier(&disk, &shelf).await;
+    let (store, _) = open(&disk).await;
+    let (_log, mut applier) = applier(&disk, &store).await;
     let mut begun = applier.get_snapshot_builder().await;
 
-    let body = Pieces::of(Pace::Behind, |give| give(empty())).expect("a thread");
-    let (newer, file) = shelf.save(meta(5), Vec::new(), body).await.expect("a snapshot");
+    let body = ChunkStream::of(Priority::Behind, |give| give(empty())).expect("a thread");
+    let (newer, file) = store.save(meta(5), Vec::new(), body).await.expect("a snapshot");
     let installed = applier.install_snapshot(&newer, SnapshotData::Stored(file)).await;
     installed.expect("a good disk");
     begun.build_snapshot().await.expect("a good disk");
@@ -163,10 +165,10 @@ async fn a_snapshot_that_was_overtaken_is_not_shown() {
 #[tokio::test(start_paused = true)]
 async fn a_snapshot_that_was_received_is_not_there_before_the_log_gave_way() {
     let disk = MemoryDisk::default();
-    let (shelf, _) = open(&disk).await;
-    let (mut log, mut applier) = applier(&disk, &shelf).await;
+    let (store, _) = open(&disk).await;
+    let (mut log, mut applier) = applier(&disk, &store).await;
     let newer = meta(5);
-    let draft = shelf.begin(newer.clone(), Arc::default(), None).await;
+    let draft = store.begin(newer.clone(), Arc::default(), None).await;
     let mut draft = draft.expect("a good disk");
     draft.write(empty()).await.expect("a good disk");
 

@@ -4,9 +4,11 @@ use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context as Task, Poll};
 
+use futures::future::BoxFuture;
 use futures::{Stream, StreamExt};
 use openraft::errors::{NetworkError, RPCError, Timeout, Unreachable};
 use openraft::network::RPCTypes;
@@ -15,37 +17,82 @@ use tokio::io::ReadHalf;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, Sleep, sleep};
 
-use super::client::{Idle, PeerClient};
+use super::dial::dial;
 use super::frame::Frames;
-use super::wire;
+use super::handshake::Lane;
+use super::{Context, wire};
 use crate::codec;
 use crate::network::BoxStream;
-use crate::types::{LogId, TypeConfig};
+use crate::types::{LogId, PeerAddr, TypeConfig};
 
 /// Requests under way to one peer. Two full batches keep the pipe filled; small ones need some more.
 const WINDOW: usize = 32;
 /// Payload bytes under way to one peer, unless a single request is larger.
 const WINDOW_BYTES: usize = 8 << 20;
 
-pub(super) type Answer = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
+pub(super) type AppendResult = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
+
+/// The append connection to one peer, which outlives the sessions that use it.
+pub(super) struct AppendLane {
+    context: Arc<Context>,
+    target: u64,
+    addr: PeerAddr,
+    idle: Option<IdleConnection>,
+    /// A connection attempt that an earlier session started. openraft abandons a heartbeat after one interval, and connecting between
+    /// cities takes longer: if each heartbeat started over, none would arrive.
+    dialing: Option<(Instant, BoxFuture<'static, io::Result<Frames>>)>,
+}
+
+/// A connection that the next session reuses.
+struct IdleConnection {
+    frames: Frames,
+    /// Whether the response to an abandoned heartbeat is still due.
+    owes_answer: bool,
+}
+
+impl AppendLane {
+    pub(super) fn new(context: Arc<Context>, target: u64, addr: PeerAddr) -> Self {
+        Self {
+            context,
+            target,
+            addr,
+            idle: None,
+            dialing: None,
+        }
+    }
+
+    /// Connects, or resumes the attempt of a session that was dropped.
+    async fn connect(&mut self) -> io::Result<Frames> {
+        let attempt = &mut self.dialing;
+        attempt.take_if(|(since, _)| since.elapsed() >= self.context.config.timing.connect);
+        let (_, dialing) = attempt.get_or_insert_with(|| {
+            let (context, target, addr) = (Arc::clone(&self.context), self.target, self.addr.clone());
+            let dialing = async move { dial(&context, target, &addr.0, Lane::Append).await };
+            (Instant::now(), Box::pin(dialing))
+        });
+        let dialed = dialing.await;
+        *attempt = None;
+        dialed
+    }
+}
 
 /// One stream of appends to a peer. Dropped with questions open, it takes its connection with it, unless the only one was a heartbeat.
 pub(super) struct Session<'s, S> {
-    client: &'s mut PeerClient,
+    lane: &'s mut AppendLane,
     requests: S,
     requests_ended: bool,
     frames: Option<Frames>,
     /// Whether the first answer is to a heartbeat of the session before, and tells this one nothing.
     owes_answer: bool,
     /// The requests under way.
-    open: VecDeque<Open>,
+    open: VecDeque<InFlight>,
     /// Until the oldest of them must be answered, or more be taken of what had to wait.
     deadline: Pin<Box<Sleep>>,
     ended: bool,
 }
 
 /// A request under way.
-struct Open {
+struct InFlight {
     /// Its payload bytes.
     bytes: usize,
     /// The entry at which the peer's log is the leader's once it has taken the request.
@@ -54,21 +101,21 @@ struct Open {
 
 /// What a session came to.
 enum Event {
-    Answer(StreamAppendResult<TypeConfig>),
+    Response(StreamAppendResult<TypeConfig>),
     /// All requests were answered and no more will come.
     Done,
 }
 
-enum Failure {
+enum SessionError {
     TimedOut,
     /// The peer is further behind than the log may stay for it. Without a request under way openraft drops that, and sends a snapshot.
     Behind,
-    Broken(io::Error),
+    Io(io::Error),
 }
 
-impl From<io::Error> for Failure {
+impl From<io::Error> for SessionError {
     fn from(error: io::Error) -> Self {
-        Failure::Broken(error)
+        SessionError::Io(error)
     }
 }
 
@@ -76,11 +123,11 @@ impl<'s, S> Session<'s, S>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
 {
-    pub(super) fn new(client: &'s mut PeerClient, requests: S) -> Self {
-        let idle = client.appends.get_mut().idle.take();
-        let deadline = Box::pin(sleep(client.context.config.timing.append));
+    pub(super) fn new(lane: &'s mut AppendLane, requests: S) -> Self {
+        let idle = lane.idle.take();
+        let deadline = Box::pin(sleep(lane.context.config.timing.append));
         Session {
-            client,
+            lane,
             requests,
             requests_ended: false,
             owes_answer: idle.as_ref().is_some_and(|idle| idle.owes_answer),
@@ -92,14 +139,14 @@ where
     }
 
     /// The next answer, and the session for the one after it.
-    pub(super) async fn next(mut self) -> Option<(Answer, Self)> {
+    pub(super) async fn next(mut self) -> Option<(AppendResult, Self)> {
         if self.ended {
             return None;
         }
         if self.frames.is_none() {
             // openraft waits inside this stream before it tries an unreachable peer again.
             let first = self.requests.next().await?;
-            match self.client.dial_appends().await {
+            match self.lane.connect().await {
                 Ok(frames) => self.frames = Some(frames),
                 Err(error) => {
                     self.ended = true;
@@ -116,27 +163,27 @@ where
                 self.leave_connection(self.owes_answer);
                 None
             }
-            Ok(Event::Answer(answer)) => {
+            Ok(Event::Response(answer)) => {
                 // After a refusal the follower closes its end.
                 self.ended = answer.is_err();
                 Some((Ok(answer), self))
             }
-            Err(Failure::TimedOut) => {
+            Err(SessionError::TimedOut) => {
                 self.ended = true;
                 let timeout = Timeout {
                     action: RPCTypes::AppendEntries,
-                    id: self.client.context.identity.node,
-                    target: self.client.target,
-                    timeout: self.client.context.config.timing.append,
+                    id: self.lane.context.identity.node,
+                    target: self.lane.target,
+                    timeout: self.lane.context.config.timing.append,
                 };
                 Some((Err(RPCError::Timeout(timeout)), self))
             }
-            Err(Failure::Behind) => {
+            Err(SessionError::Behind) => {
                 self.ended = true;
                 let behind = io::Error::other("it is too far behind to catch up by the log");
                 Some((Err(RPCError::Network(NetworkError::new(&behind))), self))
             }
-            Err(Failure::Broken(error)) => {
+            Err(SessionError::Io(error)) => {
                 self.ended = true;
                 Some((Err(RPCError::Network(NetworkError::new(&error))), self))
             }
@@ -157,14 +204,14 @@ where
             .last()
             .map(|entry| entry.log_id)
             .or(request.prev_log_id);
-        self.open.push_back(Open { bytes, end });
+        self.open.push_back(InFlight { bytes, end });
         Ok(())
     }
 
     fn restart_deadline(&mut self) {
         self.deadline
             .as_mut()
-            .reset(Instant::now() + self.client.context.config.timing.append);
+            .reset(Instant::now() + self.lane.context.config.timing.append);
     }
 
     /// Whether a request behind the one that was answered ends at the same entry: it says what is committed, and its answer, which
@@ -178,7 +225,7 @@ where
 
     /// Whether the peer is being sent entries that should be gone. (A heartbeat has none.)
     fn is_left_behind(&self) -> bool {
-        let floor = self.client.context.floor.load(Ordering::Relaxed);
+        let floor = self.lane.context.floor.load(Ordering::Relaxed);
         let oldest = self.open.front().filter(|open| open.bytes > 0);
         oldest.is_some_and(|open| open.end.is_some_and(|end| end.index() < floor))
     }
@@ -188,7 +235,7 @@ where
         self.open.len() < WINDOW && bytes < WINDOW_BYTES
     }
 
-    fn poll(&mut self, cx: &mut Task<'_>) -> Poll<Result<Event, Failure>> {
+    fn poll(&mut self, cx: &mut Task<'_>) -> Poll<Result<Event, SessionError>> {
         let stuck = self.frames.as_ref().filter(|frames| !frames.is_flushed());
         let stuck_at = stuck.map(Frames::written);
         while !self.requests_ended && self.has_room() {
@@ -224,14 +271,14 @@ where
             self.restart_deadline();
             let answer = wire::decode_append_answer(frame).map_err(io::Error::other)?;
             if !self.is_answered_again(&answer) {
-                return Poll::Ready(Ok(Event::Answer(answer)));
+                return Poll::Ready(Ok(Event::Response(answer)));
             }
         }
         if self.is_left_behind() {
-            return Poll::Ready(Err(Failure::Behind));
+            return Poll::Ready(Err(SessionError::Behind));
         }
         if !self.open.is_empty() && self.deadline.as_mut().poll(cx).is_ready() {
-            return Poll::Ready(Err(Failure::TimedOut));
+            return Poll::Ready(Err(SessionError::TimedOut));
         }
         Poll::Pending
     }
@@ -241,7 +288,7 @@ impl<S> Session<'_, S> {
     /// The next session goes on with this connection.
     fn leave_connection(&mut self, owes_answer: bool) {
         let frames = self.frames.take();
-        self.client.appends.get_mut().idle = frames.map(|frames| Idle { frames, owes_answer });
+        self.lane.idle = frames.map(|frames| IdleConnection { frames, owes_answer });
     }
 }
 

@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::dial::dial;
 use super::frame::Frames;
-use super::handshake::{self, Lane};
-use super::snapshot::{CHUNK, END, FILE, answer, ask, refuse};
-use super::{Context, wire};
-use crate::attachments::{Attachment, Attachments, By, Hold, Sending};
+use super::handshake::Lane;
+use super::transfer::{CHUNK, END, FILE, answer, ask, refuse};
+use super::{Context, wire, within};
+use crate::attachments::{Attachment, AttachmentGuard, Attachments, OutgoingFile, Requester};
 use crate::codec;
 
 /// Fetches a file from a peer, and makes it durable in place of what is here under its name.
@@ -24,12 +25,12 @@ pub(super) async fn fetch(
     peer: u64,
     addr: &str,
     attachment: &Attachment,
-) -> io::Result<Hold> {
+) -> io::Result<AttachmentGuard> {
     let deadline = context.config.timing.snapshot_chunk;
-    let mut frames = handshake::dial(context, peer, addr, Lane::Attachment).await?;
+    let mut frames = dial(context, peer, addr, Lane::Attachment).await?;
     frames.queue([codec::encode_postcard(attachment)])?;
     frames.flush().await?;
-    let has = handshake::within(deadline, "whether a peer has an attachment", frames.next()).await?;
+    let has = within(deadline, "whether a peer has an attachment", frames.next()).await?;
     wire::open(has).map_err(io::Error::other)?;
     let wanted = std::slice::from_ref(attachment);
     let hold = receive(&mut frames, &context.attachments, wanted, 0, deadline).await?;
@@ -44,9 +45,9 @@ pub(super) async fn fetch(
 /// What broke; that the file is not here was told to the peer.
 pub(super) async fn serve(context: &Context, mut frames: Frames) -> io::Result<()> {
     let deadline = context.config.timing.snapshot_chunk;
-    let question = handshake::within(deadline, "the name of an attachment", frames.next()).await?;
-    let wanted: Attachment = postcard::from_bytes(&question).map_err(io::Error::other)?;
-    match context.attachments.send(&wanted, By::Peer).await {
+    let request = within(deadline, "the name of an attachment", frames.next()).await?;
+    let wanted: Attachment = postcard::from_bytes(&request).map_err(io::Error::other)?;
+    match context.attachments.send(&wanted, Requester::Peer).await {
         Ok(sending) => {
             answer(&mut frames, Bytes::new()).await?;
             send(context, &mut frames, 0, sending).await
@@ -63,7 +64,7 @@ pub(super) async fn send(
     context: &Context,
     frames: &mut Frames,
     place: u32,
-    mut sending: Sending,
+    mut sending: OutgoingFile,
 ) -> io::Result<()> {
     let deadline = context.config.timing.snapshot_chunk;
     let begin = codec::encode_postcard(&place);
@@ -85,8 +86,8 @@ pub(super) async fn receive(
     listed: &[Attachment],
     place: u32,
     deadline: Duration,
-) -> io::Result<Hold> {
-    let frame = handshake::within(deadline, "an attachment", frames.next()).await?;
+) -> io::Result<AttachmentGuard> {
+    let frame = within(deadline, "an attachment", frames.next()).await?;
     let begun = (frame.first() == Some(&FILE))
         .then(|| postcard::from_bytes::<u32>(&frame[1..]).ok())
         .flatten();
@@ -98,7 +99,7 @@ pub(super) async fn receive(
     loop {
         let received = async {
             answer(frames, Bytes::new()).await?;
-            let frame = handshake::within(deadline, "a chunk of an attachment", frames.next()).await?;
+            let frame = within(deadline, "a chunk of an attachment", frames.next()).await?;
             match frame.first() {
                 Some(&CHUNK) => draft.write(frame.slice(1..)).await.map(|()| true),
                 Some(&END) => Ok(false),

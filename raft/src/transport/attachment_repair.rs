@@ -8,13 +8,13 @@ use super::{Context, attachment};
 use crate::types::PeerAddr;
 
 /// How long nobody is asked again for what no member gave.
-const AGAIN: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Runs until it is dropped. `members` says who may be asked, this node itself excepted.
 pub(crate) async fn run(context: Arc<Context>, members: impl Fn() -> BTreeMap<u64, PeerAddr>) {
     let attachments = &context.attachments;
     loop {
-        let damaged = attachments.next_damaged(AGAIN).await;
+        let damaged = attachments.next_damaged(RETRY_INTERVAL).await;
         let mut refusals = Vec::new();
         for (peer, addr) in members() {
             if peer == context.identity.node {
@@ -22,7 +22,7 @@ pub(crate) async fn run(context: Arc<Context>, members: impl Fn() -> BTreeMap<u6
             }
             match attachment::fetch(&context, peer, &addr.0, &damaged).await {
                 Ok(hold) => {
-                    attachments.mended(&damaged, peer);
+                    attachments.repaired(&damaged, peer);
                     drop(hold);
                     break;
                 }

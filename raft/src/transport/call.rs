@@ -20,8 +20,9 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Context;
+use super::dial::dial;
 use super::frame::Frames;
-use super::handshake::{self, Lane};
+use super::handshake::Lane;
 use crate::codec::Reader;
 use crate::error::CallError;
 use crate::service::Service;
@@ -38,23 +39,23 @@ const SILENCE: Duration = Duration::from_secs(2);
 
 /// Asks peers. All clones share their connections.
 #[derive(Clone)]
-pub(crate) struct Caller {
+pub(crate) struct CallClient {
     context: Arc<Context>,
-    lines: Arc<Mutex<Lines>>,
+    lines: Arc<Mutex<Connections>>,
 }
 
 /// The connections, by peer and address.
-type Lines = BTreeMap<(u64, String), mpsc::Sender<Question>>;
+type Connections = BTreeMap<(u64, String), mpsc::Sender<Request>>;
 
-struct Question {
+struct Request {
     request: Bytes,
     deadline: Instant,
     answer: oneshot::Sender<io::Result<Bytes>>,
 }
 
-impl Caller {
+impl CallClient {
     pub(crate) fn new(context: Arc<Context>) -> Self {
-        Caller {
+        CallClient {
             context,
             lines: Arc::default(),
         }
@@ -75,14 +76,14 @@ impl Caller {
             return Err(CallError::TooLarge(request.len()));
         }
         let (answer, answered) = oneshot::channel();
-        let question = Question {
+        let request = Request {
             request,
             deadline: Instant::now() + within,
             answer,
         };
         let line = self.line(peer, addr);
         let asking = async {
-            if line.send(question).await.is_err() {
+            if line.send(request).await.is_err() {
                 return Err(io::Error::from(io::ErrorKind::ConnectionReset));
             }
             answered
@@ -101,7 +102,7 @@ impl Caller {
     }
 
     /// The connection to a peer, or a new one in place of one that ended.
-    fn line(&self, peer: u64, addr: &str) -> mpsc::Sender<Question> {
+    fn line(&self, peer: u64, addr: &str) -> mpsc::Sender<Request> {
         let mut lines = self.lines.lock();
         let key = (peer, addr.to_owned());
         if let Some(line) = lines.get(&key)
@@ -121,29 +122,29 @@ impl Caller {
 }
 
 /// Runs one connection, until it breaks: then everyone who waits is told, and the next caller dials.
-async fn run_line(context: &Context, peer: u64, addr: &str, mut questions: mpsc::Receiver<Question>) {
+async fn run_line(context: &Context, peer: u64, addr: &str, mut questions: mpsc::Receiver<Request>) {
     let mut open = BTreeMap::new();
-    let ended = match handshake::dial(context, peer, addr, Lane::Call).await {
+    let ended = match dial(context, peer, addr, Lane::Call).await {
         Ok(frames) => ask_all(frames, &mut questions, &mut open).await,
         Err(error) => Err(error),
     };
     let Err(error) = ended else { return };
     questions.close();
     let queued = std::iter::from_fn(|| questions.try_recv().ok());
-    for question in open.into_values().map(|(question, _)| question).chain(queued) {
+    for request in open.into_values().map(|(request, _)| request).chain(queued) {
         // A caller whose deadline has passed is gone.
-        let _ = question
+        let _ = request
             .answer
             .send(Err(io::Error::new(error.kind(), error.to_string())));
     }
 }
 
-type Open = BTreeMap<u64, (Question, Instant)>;
+type InFlight = BTreeMap<u64, (Request, Instant)>;
 
 async fn ask_all(
     mut frames: Frames,
-    questions: &mut mpsc::Receiver<Question>,
-    open: &mut Open,
+    questions: &mut mpsc::Receiver<Request>,
+    open: &mut InFlight,
 ) -> io::Result<()> {
     let mut number = 0u64;
     let (mut heard, mut partial) = (Instant::now(), 0);
@@ -152,14 +153,14 @@ async fn ask_all(
         loop {
             while open.len() < WINDOW {
                 match questions.poll_recv(cx) {
-                    Poll::Ready(Some(mut question)) => {
+                    Poll::Ready(Some(mut request)) => {
                         number += 1;
-                        let request = std::mem::take(&mut question.request);
+                        let request = std::mem::take(&mut request.request);
                         frames.queue(numbered(number, request))?;
                         if open.is_empty() {
                             review.as_mut().reset(Instant::now() + REVIEW);
                         }
-                        open.insert(number, (question, Instant::now()));
+                        open.insert(number, (request, Instant::now()));
                     }
                     Poll::Ready(None) => return Poll::Ready(Ok(())),
                     Poll::Pending => break,
@@ -176,8 +177,8 @@ async fn ask_all(
                 heard = Instant::now();
                 let mut reader = Reader::new(frame);
                 let number = reader.u64("number").map_err(io::Error::other)?;
-                if let Some((question, _)) = open.remove(&number) {
-                    let _ = question.answer.send(Ok(reader.rest()));
+                if let Some((request, _)) = open.remove(&number) {
+                    let _ = request.answer.send(Ok(reader.rest()));
                 }
             }
             if frames.partial() != partial {
@@ -186,13 +187,13 @@ async fn ask_all(
             while !open.is_empty() && review.as_mut().poll(cx).is_ready() {
                 let now = Instant::now();
                 // The peer is gone, or the way to it is. Questions may be overdue before that shows by itself.
-                let is_silent = |(question, asked): &(Question, Instant)| {
-                    (question.deadline <= now && *asked >= heard) || heard.max(*asked) + SILENCE <= now
+                let is_silent = |(request, asked): &(Request, Instant)| {
+                    (request.deadline <= now && *asked >= heard) || heard.max(*asked) + SILENCE <= now
                 };
                 if open.values().any(is_silent) {
                     return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "the peer is silent")));
                 }
-                open.retain(|_, (question, _)| question.deadline > now);
+                open.retain(|_, (request, _)| request.deadline > now);
                 review.as_mut().reset(now + REVIEW);
             }
             // Who waited for a place was not asked yet, so nobody would wake this.
@@ -279,12 +280,12 @@ mod tests {
         let mut answers = Vec::new();
         for _ in 0..WINDOW + 1 {
             let (answer, answered) = oneshot::channel();
-            let question = Question {
+            let request = Request {
                 request: Bytes::from_static(b"?"),
                 deadline: Instant::now() + Duration::from_secs(9),
                 answer,
             };
-            asking.try_send(question).expect("room");
+            asking.try_send(request).expect("room");
             answers.push(answered);
         }
         // The peer answers all at once.
@@ -292,8 +293,8 @@ mod tests {
             let mut frames = Frames::new(Box::new(far), 64);
             for asked in [WINDOW, 1] {
                 for _ in 0..asked {
-                    let question = frames.next().await.expect("a question");
-                    frames.queue([question]).expect("small enough");
+                    let request = frames.next().await.expect("a question");
+                    frames.queue([request]).expect("small enough");
                 }
                 frames.flush().await.expect("it listens");
             }
@@ -302,7 +303,7 @@ mod tests {
         // Tasks of their own: nobody is polled for another's sake.
         tokio::spawn(peer);
         let frames = Frames::new(Box::new(near), 64);
-        tokio::spawn(async move { ask_all(frames, &mut questions, &mut Open::new()).await });
+        tokio::spawn(async move { ask_all(frames, &mut questions, &mut InFlight::new()).await });
         let answered = futures::future::join_all(answers).await;
         assert!(answered.iter().all(Result::is_ok));
         assert!(since.elapsed() < REVIEW / 2, "{:?}", since.elapsed());
@@ -319,16 +320,16 @@ mod tests {
             let many = async {
                 loop {
                     let (answer, _) = oneshot::channel();
-                    let question = Question {
+                    let request = Request {
                         request: Bytes::from_static(b"still there?"),
                         deadline: Instant::now() + within,
                         answer,
                     };
-                    asking.send(question).await.expect("the connection is held");
+                    asking.send(request).await.expect("the connection is held");
                     sleep(REVIEW / 3).await;
                 }
             };
-            let mut open = Open::new();
+            let mut open = InFlight::new();
             let ended = async {
                 tokio::select! {
                     ended = ask_all(frames, &mut questions, &mut open) => ended,
@@ -370,14 +371,14 @@ mod tests {
         tokio::spawn(async move { serve(2 * LARGE, serving, 1, &service).await });
         let (asking, mut questions) = mpsc::channel(1);
         let frames = Frames::new(Box::new(near), 2 * LARGE);
-        tokio::spawn(async move { ask_all(frames, &mut questions, &mut Open::new()).await });
+        tokio::spawn(async move { ask_all(frames, &mut questions, &mut InFlight::new()).await });
         let (answer, answered) = oneshot::channel();
-        let question = Question {
+        let request = Request {
             request: Bytes::from(vec![7; LARGE]),
             deadline: Instant::now() + Duration::from_secs(60),
             answer,
         };
-        asking.send(question).await.expect("room");
+        asking.send(request).await.expect("room");
         let answer = answered
             .await
             .expect("the connection is kept")

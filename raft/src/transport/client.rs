@@ -17,12 +17,11 @@ use openraft::raft::{
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::time::Instant;
 
-use super::append::Session;
-use super::frame::Frames;
-use super::handshake::{self, Lane};
-use super::{Context, Stage, snapshot, wire};
+use super::append::{AppendLane, Session};
+use super::dial::dial_with;
+use super::handshake::Lane;
+use super::{Context, Stage, snapshot, wire, within};
 use crate::applier::SnapshotData;
 use crate::codec;
 use crate::types::{PeerAddr, Snapshot, TypeConfig, Vote};
@@ -33,14 +32,14 @@ pub(super) const PRE_VOTE: u8 = 2;
 pub(super) const TRANSFER: u8 = 3;
 
 /// How long the log behind a snapshot is kept once that is sent. By then openraft sends what is in it, and keeps it itself.
-const GOES_ON: Duration = Duration::from_secs(1);
+const LOG_RETENTION: Duration = Duration::from_secs(1);
 
 type RpcError = RPCError<TypeConfig>;
 
 /// Makes clients.
-pub(crate) struct Peers(pub(crate) Arc<Context>);
+pub(crate) struct ClientFactory(pub(crate) Arc<Context>);
 
-impl RaftNetworkFactory<TypeConfig> for Peers {
+impl RaftNetworkFactory<TypeConfig> for ClientFactory {
     type Network = PeerClient;
 
     async fn new_client(&mut self, target: u64, addr: &PeerAddr) -> PeerClient {
@@ -48,7 +47,7 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
             context: Arc::clone(&self.0),
             target,
             addr: addr.clone(),
-            appends: Mutex::default(),
+            appends: Mutex::new(AppendLane::new(Arc::clone(&self.0), target, addr.clone())),
         }
     }
 }
@@ -56,53 +55,19 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
 /// Speaks to one peer, for one of openraft's tasks. Appends keep their connection; votes, transfers and
 /// snapshots are rare, and dial anew.
 pub(crate) struct PeerClient {
-    pub(super) context: Arc<Context>,
-    pub(super) target: u64,
-    pub(super) addr: PeerAddr,
+    context: Arc<Context>,
+    target: u64,
+    addr: PeerAddr,
     /// The connection of the append lane. (The lock is never waited for: it lets openraft share what only one task uses.)
-    pub(super) appends: Mutex<Appends>,
-}
-
-/// What one stream of appends leaves to the next.
-#[derive(Default)]
-pub(super) struct Appends {
-    /// A connection on which nobody waits for an answer.
-    pub(super) idle: Option<Idle>,
-    /// A connection that was begun then. openraft gives a heartbeat up after one interval, and between cities it takes longer to
-    /// connect: if each began anew, none would ever be heard.
-    begun: Option<(Instant, BoxFuture<'static, io::Result<Frames>>)>,
-}
-
-/// A connection for the next stream.
-pub(super) struct Idle {
-    pub(super) frames: Frames,
-    /// Whether the peer still owes an answer that nobody waits for.
-    pub(super) owes_answer: bool,
+    appends: Mutex<AppendLane>,
 }
 
 impl PeerClient {
-    /// Connects the append lane, or goes on with it where whoever began was dropped.
-    ///
-    /// # Errors
-    /// As [`handshake::dial`].
-    pub(super) async fn dial_appends(&mut self) -> io::Result<Frames> {
-        let begun = &mut self.appends.get_mut().begun;
-        begun.take_if(|(since, _)| since.elapsed() >= self.context.config.timing.connect);
-        let (_, dialing) = begun.get_or_insert_with(|| {
-            let (context, target, addr) = (Arc::clone(&self.context), self.target, self.addr.clone());
-            let dialing = async move { handshake::dial(&context, target, &addr.0, Lane::Append).await };
-            (Instant::now(), Box::pin(dialing))
-        });
-        let dialed = dialing.await;
-        *begun = None;
-        dialed
-    }
-
     /// Dials, asks one question of the control lane, and closes.
     async fn control<Q: Serialize, A: DeserializeOwned>(
         &self,
         kind: u8,
-        question: &Q,
+        request: &Q,
         option: &RPCOption,
     ) -> Result<A, RpcError> {
         if self.context.stage() < Stage::Campaigning {
@@ -114,31 +79,29 @@ impl PeerClient {
         let deadline = option.hard_ttl();
         let mut body = BytesMut::new();
         body.put_u8(kind);
-        body.put_slice(&codec::encode_postcard(question));
-        let dialing = super::dial::dial_with(
+        body.put_slice(&codec::encode_postcard(request));
+        let dialing = dial_with(
             &self.context,
             self.target,
             &self.addr.0,
             Lane::Control,
             body.freeze(),
         );
-        let mut frames = handshake::within(deadline, "dialing", dialing)
+        let mut frames = within(deadline, "dialing", dialing)
             .await
             .map_err(|e| RPCError::Unreachable(Unreachable::new(&e)))?;
-        let answer = handshake::within(deadline, "the answer", frames.next())
-            .await
-            .map_err(|e| {
-                if e.kind() == io::ErrorKind::TimedOut {
-                    RPCError::Timeout(Timeout {
-                        action: RPCTypes::Vote,
-                        id: self.context.identity.node,
-                        target: self.target,
-                        timeout: deadline,
-                    })
-                } else {
-                    RPCError::Network(NetworkError::new(&e))
-                }
-            })?;
+        let answer = within(deadline, "the answer", frames.next()).await.map_err(|e| {
+            if e.kind() == io::ErrorKind::TimedOut {
+                RPCError::Timeout(Timeout {
+                    action: RPCTypes::Vote,
+                    id: self.context.identity.node,
+                    target: self.target,
+                    timeout: deadline,
+                })
+            } else {
+                RPCError::Network(NetworkError::new(&e))
+            }
+        })?;
         let content =
             wire::open(answer).map_err(|why| RPCError::Unreachable(Unreachable::from_string(why)))?;
         postcard::from_bytes(&content).map_err(|e| RPCError::Network(NetworkError::new(&e)))
@@ -170,9 +133,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     {
-        let answers: BoxStream<'s, _> = Box::pin(stream::unfold(Session::new(self, requests), |session| {
-            session.next()
-        }));
+        let session = Session::new(self.appends.get_mut(), requests);
+        let answers: BoxStream<'s, _> = Box::pin(stream::unfold(session, Session::next));
         Box::pin(std::future::ready(Ok(answers)))
     }
 
@@ -229,7 +191,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         };
         let context = Arc::clone(&self.context);
         self.context.seeds.spawn(async move {
-            tokio::time::sleep(GOES_ON).await;
+            tokio::time::sleep(LOG_RETENTION).await;
             context.sending.send_modify(|sending| {
                 if let Some(at) = sending.iter().position(|index| *index == covered) {
                     sending.swap_remove(at);

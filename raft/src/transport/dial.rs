@@ -17,41 +17,49 @@ use super::handshake::{self, Lane};
 
 /// The addresses that the application has registered.
 #[derive(Default)]
-pub(crate) struct Registered(Mutex<BTreeMap<u64, String>>);
+pub(crate) struct RegisteredAddresses(Mutex<BTreeMap<u64, String>>);
 
-impl Registered {
+impl RegisteredAddresses {
     pub(crate) fn set(&self, addresses: BTreeMap<u64, String>) {
         *self.0.lock() = addresses;
     }
 }
 
-/// [`handshake::dial`], with a first (small) question right behind the hello: that saves a round trip. A peer that refuses the
-/// hello doesn't look at it, and its answer is read only behind a good welcome.
+/// Connects to a peer and completes the handshake.
 ///
 /// # Errors
-/// As [`handshake::dial`].
+/// As [`handshake::initiate`].
+pub(super) async fn dial(context: &Context, target: u64, addr: &str, lane: Lane) -> io::Result<Frames> {
+    dial_with(context, target, addr, lane, Bytes::new()).await
+}
+
+/// Like [`dial`], but sends a small first request right after the hello, which saves a round trip. A peer that refuses the hello
+/// ignores the request, and the response is read only after a valid welcome.
+///
+/// # Errors
+/// As [`handshake::initiate`].
 pub(super) async fn dial_with(
     context: &Context,
     target: u64,
     added_at: &str,
     lane: Lane,
-    question: Bytes,
+    request: Bytes,
 ) -> io::Result<Frames> {
     let configured = context.config.addresses.get(&target).map(String::as_str);
     let registered = context.registered.0.lock().get(&target).cloned();
     let first = configured.or(registered.as_deref()).unwrap_or(added_at);
-    let dial = |addr| handshake::dial_at(context, target, addr, lane, question.clone());
+    let dial = |addr| handshake::initiate(context, target, addr, lane, request.clone());
     match registered.as_deref().filter(|second| *second != first) {
         None => {
             let connected = dial(first).await;
-            context.troubles.note(target, first, &connected);
+            context.reachability.note(target, first, &connected);
             connected
         }
         Some(second) => {
             let either = select_ok([Box::pin(dial(first)), Box::pin(dial(second))]).await;
             let connected = either.map(|(frames, _)| frames);
             context
-                .troubles
+                .reachability
                 .note(target, &format!("{first} or {second}"), &connected);
             connected
         }

@@ -8,12 +8,16 @@ use std::io;
 
 use openraft::raft::AppendEntriesRequest;
 
-use crate::fatal::Faults;
+use crate::fatal::FatalReporter;
 use crate::log_store::LogStore;
 use crate::types::{LogId, TypeConfig};
 
 /// Returns whether the request may be passed to openraft. If not, a fault has been reported.
-pub(super) fn check(log: &LogStore, faults: &Faults, request: &AppendEntriesRequest<TypeConfig>) -> bool {
+pub(super) fn check(
+    log: &LogStore,
+    faults: &FatalReporter,
+    request: &AppendEntriesRequest<TypeConfig>,
+) -> bool {
     let (vote, Some(committed)) = log.vote_and_committed() else {
         return true;
     };

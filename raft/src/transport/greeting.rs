@@ -11,15 +11,16 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use super::Context;
-use super::handshake::{self, Lane};
+use super::dial::dial;
+use super::handshake::Lane;
 use crate::status::Status;
 
 /// Until those who could not be reached are tried again.
-const AGAIN: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Exchanges a hello with a peer.
 pub(crate) async fn greet(context: &Context, peer: u64, addr: &str) -> std::io::Result<()> {
-    handshake::dial(context, peer, addr, Lane::Control).await.map(drop)
+    dial(context, peer, addr, Lane::Control).await.map(drop)
 }
 
 /// Runs until the status has no more changes.
@@ -41,7 +42,7 @@ pub(crate) async fn run(context: Arc<Context>, mut status: watch::Receiver<Statu
             }
         }
         if !members.keys().all(|peer| met.contains(peer)) {
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
 }

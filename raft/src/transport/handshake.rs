@@ -6,16 +6,14 @@
 
 use std::io;
 use std::ops::RangeInclusive;
-use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use hmac::digest::common::Key;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
-use tokio::time::timeout;
 
 use super::frame::{Frames, invalid};
-use super::{Context, rejection};
+use super::{Context, rejection, within};
 use crate::codec::{Malformed, Reader};
 use crate::config::Secret;
 use crate::group::generation_of;
@@ -24,11 +22,11 @@ use crate::wal::{Identity, hex};
 
 const MAGIC: &[u8; 6] = b"GSPEER";
 /// The versions that this build speaks, one after the other. Each connection takes the newest that both ends know.
-const SPOKEN: RangeInclusive<u16> = 4..=4;
+const SUPPORTED: RangeInclusive<u16> = 4..=4;
 /// From this one on a hello says two versions, the oldest and the newest.
 const FIRST_RANGE: u16 = 4;
 /// What a peer without the secret is told.
-const FOREIGN: &str = "the peers' secret is another one here";
+const WRONG_SECRET: &str = "the peers' secret is another one here";
 /// Largest frame before a peer is known.
 const HELLO_BYTES: usize = 512;
 
@@ -55,32 +53,25 @@ impl Lane {
     }
 }
 
-/// Connects to a peer, all within the deadline for connecting.
+/// Connects to exactly this address and completes the handshake, within the connect timeout. A non-empty `request` is sent right
+/// after the hello.
 ///
 /// # Errors
-/// `TimedOut`, `PermissionDenied` with the peer's reason if it does not want us, or what the network says.
-pub(super) async fn dial(context: &Context, target: u64, addr: &str, lane: Lane) -> io::Result<Frames> {
-    super::dial::dial_with(context, target, addr, lane, Bytes::new()).await
-}
-
-/// [`super::dial::dial_with`] at exactly this address.
-///
-/// # Errors
-/// As [`dial`].
-pub(super) async fn dial_at(
+/// `TimedOut`, `PermissionDenied` with the reason if either side refuses the other, or the network's error.
+pub(super) async fn initiate(
     context: &Context,
     target: u64,
     addr: &str,
     lane: Lane,
-    question: Bytes,
+    request: Bytes,
 ) -> io::Result<Frames> {
     let deadline = context.config.timing.connect;
     let connecting = async {
         let stream = context.network.dial(addr).await?;
         let mut frames = Frames::new(stream, HELLO_BYTES);
         frames.queue([hello(&context.identity, &context.config.secret, target, lane)])?;
-        if !question.is_empty() {
-            frames.queue([question])?;
+        if !request.is_empty() {
+            frames.queue([request])?;
         }
         frames.flush().await?;
         let answer = frames.next().await?;
@@ -95,7 +86,7 @@ pub(super) async fn dial_at(
                     ))
                 };
                 let (version, disk, shown) = fields().map_err(|e: Malformed| invalid(e.to_string()))?;
-                if !SPOKEN.contains(&version) {
+                if !SUPPORTED.contains(&version) {
                     return Err(invalid(format!("the peer chose protocol {version}")));
                 }
                 let expected = mac(
@@ -152,8 +143,8 @@ fn refusal_mac(secret: &Secret, cluster: &[u8; 32], by: u64, of: u64, disk: u128
 fn hello(us: &Identity, secret: &Secret, target: u64, lane: Lane) -> Bytes {
     let mut out = BytesMut::with_capacity(128);
     out.put_slice(MAGIC);
-    out.put_u16(*SPOKEN.start());
-    out.put_u16(*SPOKEN.end());
+    out.put_u16(*SUPPORTED.start());
+    out.put_u16(*SUPPORTED.end());
     out.put_u8(lane as u8);
     out.put_slice(&us.cluster);
     out.put_u64(us.node);
@@ -238,7 +229,7 @@ fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16, Lane, u64
     };
     let theirs = versions().map_err(|e: Malformed| e.to_string())?;
     // What follows may be laid out in another way by those who don't speak this version.
-    let version = common(&theirs, &SPOKEN)?;
+    let version = common(&theirs, &SUPPORTED)?;
     let mut fields = || {
         Ok((
             reader.u8("lane")?,
@@ -274,27 +265,9 @@ fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16, Lane, u64
     let lane = Lane::from(lane).ok_or_else(|| format!("unknown lane {lane}"))?;
     let expected = mac(secret, &us.cluster, from, to, lane, disk);
     if expected.verify_slice(&shown).is_err() {
-        return Err(FOREIGN.into());
+        return Err(WRONG_SECRET.into());
     }
     Ok((version, lane, from, disk))
-}
-
-/// Puts a deadline on a wait.
-///
-/// # Errors
-/// `TimedOut`, naming what was waited for, or the wait's own error.
-pub(super) async fn within<T>(
-    deadline: Duration,
-    what: &str,
-    wait: impl Future<Output = io::Result<T>>,
-) -> io::Result<T> {
-    match timeout(deadline, wait).await {
-        Ok(result) => result,
-        Err(_) => Err(io::Error::new(
-            io::ErrorKind::TimedOut,
-            format!("{what} took over {deadline:?}"),
-        )),
-    }
 }
 
 #[cfg(test)]
@@ -333,11 +306,11 @@ mod tests {
         assert_eq!(refused(with(10, 9)), "unknown lane 9");
         // It is for this lane between these two, from that disk.
         for at in [10, 50, 74, good.len() - 1] {
-            assert_eq!(refused(with(at, 4)), FOREIGN, "byte {at}");
+            assert_eq!(refused(with(at, 4)), WRONG_SECRET, "byte {at}");
         }
         assert_eq!(
             refused(super::hello(&node(1, 7), &Secret([6; 32]), 2, Lane::Control)),
-            FOREIGN
+            WRONG_SECRET
         );
         for len in 0..good.len() {
             refused(good.slice(..len));

@@ -19,22 +19,22 @@ use crate::types::{LogId, TypeConfig, Vote};
 
 /// The newest leader that this process has answered, and the last entry that it has told him to have.
 #[derive(Default)]
-pub(crate) struct Told(Mutex<Option<(Vote, Option<LogId>)>>);
+pub(crate) struct Acknowledged(Mutex<Option<(Vote, Option<LogId>)>>);
 
-impl Told {
+impl Acknowledged {
     /// This node has answered a leader that it has his log up to there.
     pub(super) fn note(&self, vote: Vote, matching: Option<LogId>) {
-        let mut told = self.0.lock();
-        match &mut *told {
+        let mut acknowledged = self.0.lock();
+        match &mut *acknowledged {
             Some((leader, last)) if *leader == vote => *last = matching.max(*last),
             Some((leader, _)) if leader.leader_id > vote.leader_id => {}
-            told => *told = Some((vote, matching)),
+            acknowledged => *acknowledged = Some((vote, matching)),
         }
     }
 
     fn covers(&self, vote: Vote, entry: Option<LogId>) -> bool {
-        let told = self.0.lock();
-        told.is_some_and(|(leader, last)| leader == vote && entry <= last)
+        let acknowledged = self.0.lock();
+        acknowledged.is_some_and(|(leader, last)| leader == vote && entry <= last)
     }
 }
 
@@ -44,13 +44,13 @@ impl Told {
 /// openraft has stopped.
 pub(super) async fn answer(
     raft: &Raft<TypeConfig, Applier>,
-    told: &Told,
+    acknowledged: &Acknowledged,
     request: AppendEntriesRequest<TypeConfig>,
 ) -> io::Result<StreamAppendResult<TypeConfig>> {
     let (vote, entry) = (request.vote, request.prev_log_id);
     // That the leader was heard counts from here on, whoever waits for the answer.
     let mut answers = pin!(raft.stream_append(stream::iter([request])));
-    if told.covers(vote, entry) {
+    if acknowledged.covers(vote, entry) {
         let follows = raft.with_raft_state(move |state| *state.vote_ref() == vote);
         if follows.await.map_err(io::Error::other)? {
             return Ok(Ok(entry));
@@ -59,7 +59,7 @@ pub(super) async fn answer(
     let answer = answers.next().await.ok_or(io::ErrorKind::BrokenPipe)?;
     let answer = answer.map_err(io::Error::other)?;
     if let Ok(matching) = &answer {
-        told.note(vote, *matching);
+        acknowledged.note(vote, *matching);
     }
     Ok(answer)
 }
@@ -77,16 +77,16 @@ mod tests {
             committed: true,
         };
         let entry = |term, index| Some(LogId::new(leader(term, 1), index));
-        let told = Told::default();
-        assert!(!told.covers(vote(2, 1), None), "it was told nothing");
-        told.note(vote(2, 1), entry(2, 7));
-        told.note(vote(2, 1), entry(2, 5));
-        assert!(told.covers(vote(2, 1), entry(2, 7)) && told.covers(vote(2, 1), None));
-        assert!(!told.covers(vote(2, 1), entry(2, 8)));
-        assert!(!told.covers(vote(3, 1), entry(2, 7)), "another term");
-        told.note(vote(3, 2), None);
-        told.note(vote(2, 1), entry(2, 9));
-        assert!(!told.covers(vote(2, 1), entry(2, 7)), "an old leader");
-        assert!(!told.covers(vote(3, 2), entry(2, 7)) && told.covers(vote(3, 2), None));
+        let acknowledged = Acknowledged::default();
+        assert!(!acknowledged.covers(vote(2, 1), None), "it was told nothing");
+        acknowledged.note(vote(2, 1), entry(2, 7));
+        acknowledged.note(vote(2, 1), entry(2, 5));
+        assert!(acknowledged.covers(vote(2, 1), entry(2, 7)) && acknowledged.covers(vote(2, 1), None));
+        assert!(!acknowledged.covers(vote(2, 1), entry(2, 8)));
+        assert!(!acknowledged.covers(vote(3, 1), entry(2, 7)), "another term");
+        acknowledged.note(vote(3, 2), None);
+        acknowledged.note(vote(2, 1), entry(2, 9));
+        assert!(!acknowledged.covers(vote(2, 1), entry(2, 7)), "an old leader");
+        assert!(!acknowledged.covers(vote(3, 2), entry(2, 7)) && acknowledged.covers(vote(3, 2), None));
     }
 }

@@ -17,14 +17,15 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::raft::TransferLeaderRequest;
 
 use super::Context;
-use super::handshake::{self, Lane};
+use super::dial::dial;
+use super::handshake::Lane;
 use crate::applier::Applier;
 use crate::types::{LeaderId, TypeConfig, Vote};
 
 /// The longest wait before one pre-vote. Long beside a vote's sync, so that two followers seldom ask at once.
 const DELAY: Duration = Duration::from_millis(30);
 /// How often to look whether somebody listens, while connections break.
-const LOOKS: usize = 20;
+const CHECKS: usize = 20;
 /// Between two looks.
 const BETWEEN_LOOKS: Duration = Duration::from_millis(5);
 /// How a connection breaks that was accepted by an ending process.
@@ -84,8 +85,8 @@ fn leads(raft: &Raft<TypeConfig, Applier>, peer: u64) -> Option<(Vote, String)> 
 /// Whether the other end says that nobody listens; what never answers says nothing. A process that is just ending
 /// may close its connections before its port: what is accepted then, and breaks before a word, is dialed again.
 async fn is_gone(context: &Context, peer: u64, addr: &str) -> bool {
-    for _ in 0..LOOKS {
-        match handshake::dial(context, peer, addr, Lane::Control).await {
+    for _ in 0..CHECKS {
+        match dial(context, peer, addr, Lane::Control).await {
             Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => return true,
             Err(error) if BROKEN.contains(&error.kind()) => tokio::time::sleep(BETWEEN_LOOKS).await,
             _ => return false,

@@ -41,48 +41,53 @@
 //!
 //! Encryption: whoever can read the traffic can use a hello again (see [`crate::Network`]).
 
-mod dial;
 mod append;
 mod attachment;
+mod attachment_repair;
 mod call;
 mod client;
+mod dial;
 mod fork_check;
 mod frame;
-mod heartbeat;
-mod handshake;
 mod greeting;
-mod mend;
+mod handshake;
+mod heartbeat;
+mod leader_failure;
 mod quarantine;
 mod reachability;
 mod rejection;
 mod server;
 mod snapshot;
-mod leader_failure;
+mod transfer;
 mod wire;
 
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+use tokio::time::timeout;
 
 use crate::attachments::Attachments;
 use crate::config::Config;
-use crate::fatal::Faults;
+use crate::disk_pins::DiskPins;
+use crate::fatal::FatalReporter;
 use crate::network::Network;
-use crate::disk_pins::Pins;
-use crate::runtime::Seeds;
+use crate::runtime::SeededSpawner;
 use crate::wal::Identity;
 
-pub(crate) use dial::Registered;
-pub(crate) use call::Caller;
-pub(crate) use client::Peers;
-pub(crate) use heartbeat::Told;
-pub(crate) use greeting::{greet, run as meet};
-pub(crate) use mend::run as mend;
+pub(crate) use attachment_repair::run as repair_attachments;
+pub(crate) use call::CallClient;
+pub(crate) use client::ClientFactory;
+pub(crate) use dial::RegisteredAddresses;
+pub(crate) use greeting::{greet, run as greet_members};
+pub(crate) use heartbeat::Acknowledged;
 pub use quarantine::Quarantine;
 pub(crate) use quarantine::run as quarantine;
-pub(crate) use reachability::Troubles;
+pub(crate) use reachability::Reachability;
 pub use rejection::Rejection;
 pub(crate) use rejection::Rejections;
-pub(crate) use server::{Served, serve};
+pub(crate) use server::{Server, serve};
 
 /// How far a node takes part in Raft. Only a node in `quarantine` passes through the stages before the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -104,10 +109,10 @@ pub(crate) struct Context {
     pub(crate) config: Config,
     pub(crate) identity: Identity,
     pub(crate) network: Arc<dyn Network>,
-    pub(crate) seeds: Seeds,
-    pub(crate) pins: Pins,
-    pub(crate) troubles: Troubles,
-    pub(crate) registered: Registered,
+    pub(crate) seeds: SeededSpawner,
+    pub(crate) pins: DiskPins,
+    pub(crate) reachability: Reachability,
+    pub(crate) registered: RegisteredAddresses,
     pub(crate) rejections: Rejections,
     pub(crate) stage: parking_lot::Mutex<Stage>,
     /// Whether no peer gets a snapshot of this node any more.
@@ -117,7 +122,7 @@ pub(crate) struct Context {
     /// Up to here log stays for nobody, however slow he is.
     pub(crate) floor: AtomicU64,
     pub(crate) attachments: Attachments,
-    pub(crate) faults: Faults,
+    pub(crate) faults: FatalReporter,
 }
 
 impl Context {
@@ -137,5 +142,23 @@ impl Context {
             + self.config.log.max_payload_bytes
             + self.config.snapshots.chunk_bytes
             + (64 << 10)
+    }
+}
+
+/// Runs an I/O operation with a timeout.
+///
+/// # Errors
+/// `TimedOut`, naming the operation, or the operation's own error.
+async fn within<T>(
+    deadline: Duration,
+    what: &str,
+    wait: impl Future<Output = io::Result<T>>,
+) -> io::Result<T> {
+    match timeout(deadline, wait).await {
+        Ok(result) => result,
+        Err(_) => Err(io::Error::new(
+            io::ErrorKind::TimedOut,
+            format!("{what} took over {deadline:?}"),
+        )),
     }
 }

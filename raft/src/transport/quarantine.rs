@@ -19,8 +19,9 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::handshake::{self, Lane};
-use super::{Context, Stage, dial, wire};
+use super::dial::dial_with;
+use super::handshake::Lane;
+use super::{Context, Stage, wire, within};
 use crate::applier::Applier;
 use crate::status::Status;
 use crate::types::TypeConfig;
@@ -43,7 +44,7 @@ pub enum Quarantine {
 
 /// The answer to a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Answer {
+pub(super) enum ProbeResponse {
     /// This node is in quarantine too.
     Copy,
     /// This node leads, as a majority has just confirmed, and has committed up to this index.
@@ -53,17 +54,17 @@ pub(super) enum Answer {
 }
 
 /// Answers a probe of the node `from`.
-pub(super) async fn answer(context: &Context, raft: &Raft<TypeConfig, Applier>, from: u64) -> Answer {
+pub(super) async fn answer(context: &Context, raft: &Raft<TypeConfig, Applier>, from: u64) -> ProbeResponse {
     if context.stage() != Stage::Trusted {
-        return Answer::Copy;
+        return ProbeResponse::Copy;
     }
     // The copy's log may be shorter than this leader remembers. Fails if this node doesn't lead.
     if !matches!(raft.trigger().allow_next_revert(&from, true).await, Ok(Ok(()))) {
-        return Answer::Other;
+        return ProbeResponse::Other;
     }
     match leadership(context, raft).await {
-        Some(index) => Answer::Leader(index),
-        None => Answer::Other,
+        Some(index) => ProbeResponse::Leader(index),
+        None => ProbeResponse::Other,
     }
 }
 
@@ -74,11 +75,11 @@ async fn leadership(context: &Context, raft: &Raft<TypeConfig, Applier>) -> Opti
     Some(confirmed.ok()?.ok()?.read_log_id().index())
 }
 
-async fn probe(context: &Context, peer: u64, addr: &str) -> io::Result<Answer> {
-    let question = Bytes::from_static(&[PROBE]);
-    let mut frames = dial::dial_with(context, peer, addr, Lane::Control, question).await?;
+async fn probe(context: &Context, peer: u64, addr: &str) -> io::Result<ProbeResponse> {
+    let request = Bytes::from_static(&[PROBE]);
+    let mut frames = dial_with(context, peer, addr, Lane::Control, request).await?;
     let deadline = context.config.timing.connect + context.config.timing.election_max;
-    let answer = handshake::within(deadline, "the answer", frames.next()).await?;
+    let answer = within(deadline, "the answer", frames.next()).await?;
     postcard::from_bytes(&wire::open(answer).map_err(io::Error::other)?).map_err(io::Error::other)
 }
 
@@ -112,7 +113,7 @@ pub(crate) async fn run(
         };
         let answers = join_all(others.map(ask)).await;
         let leader = answers.iter().find_map(|(_, answer)| match answer {
-            Some(Answer::Leader(index)) => Some(*index),
+            Some(ProbeResponse::Leader(index)) => Some(*index),
             _ => None,
         });
         let leader = match leader {
@@ -123,7 +124,7 @@ pub(crate) async fn run(
             target.get_or_insert(index);
             context.advance(Stage::CatchingUp);
         }
-        let is_copy = |node: &&u64| **node == me || answers.contains(&(**node, Some(Answer::Copy)));
+        let is_copy = |node: &&u64| **node == me || answers.contains(&(**node, Some(ProbeResponse::Copy)));
         let copies = || {
             voters
                 .iter()

@@ -12,49 +12,49 @@ const LONG: Duration = Duration::from_secs(5);
 
 /// The peers that can't be reached, or won't have this node.
 #[derive(Default)]
-pub(crate) struct Troubles(Mutex<BTreeMap<u64, Trouble>>);
+pub(crate) struct Reachability(Mutex<BTreeMap<u64, Outage>>);
 
-struct Trouble {
+struct Outage {
     since: Instant,
-    told: Option<String>,
+    logged: Option<String>,
 }
 
 /// What is worth saying of an attempt.
 #[derive(Debug, PartialEq, Eq)]
-enum News {
-    Trouble(String),
+enum Change {
+    Outage(String),
     Over,
 }
 
-impl Troubles {
+impl Reachability {
     /// An attempt to connect to a peer has ended.
     pub(super) fn note<T>(&self, peer: u64, addr: &str, attempt: &io::Result<T>) {
         match self.news(peer, attempt.as_ref().err()) {
-            Some(News::Trouble(why)) => tracing::warn!(peer, addr, why, "no connection to a peer"),
-            Some(News::Over) => tracing::info!(peer, addr, "connected to that peer"),
+            Some(Change::Outage(why)) => tracing::warn!(peer, addr, why, "no connection to a peer"),
+            Some(Change::Over) => tracing::info!(peer, addr, "connected to that peer"),
             None => {}
         }
     }
 
-    fn news(&self, peer: u64, error: Option<&io::Error>) -> Option<News> {
-        let mut troubles = self.0.lock();
+    fn news(&self, peer: u64, error: Option<&io::Error>) -> Option<Change> {
+        let mut reachability = self.0.lock();
         let Some(error) = error else {
-            return troubles.remove(&peer)?.told.map(|_| News::Over);
+            return reachability.remove(&peer)?.logged.map(|_| Change::Over);
         };
-        let trouble = troubles.entry(peer).or_insert_with(|| Trouble {
+        let outage = reachability.entry(peer).or_insert_with(|| Outage {
             since: Instant::now(),
-            told: None,
+            logged: None,
         });
         // A refusal stays one until somebody does something about it.
         let refused = error.kind() == io::ErrorKind::PermissionDenied;
         let why = error.to_string();
-        let is_news = match &trouble.told {
-            None => refused || trouble.since.elapsed() >= LONG,
-            Some(told) => refused && *told != why,
+        let is_news = match &outage.logged {
+            None => refused || outage.since.elapsed() >= LONG,
+            Some(logged) => refused && *logged != why,
         };
         is_news.then(|| {
-            trouble.told = Some(why.clone());
-            News::Trouble(why)
+            outage.logged = Some(why.clone());
+            Change::Outage(why)
         })
     }
 }
@@ -65,24 +65,24 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_peer_that_stays_away_is_told_of_once_and_its_return_too() {
-        let troubles = Troubles::default();
+        let reachability = Reachability::default();
         let unknown = io::Error::other("failed to lookup address information: Name or service not known");
         let refusal = |why: &str| io::Error::new(io::ErrorKind::PermissionDenied, why.to_owned());
-        let told = |error: &io::Error| Some(News::Trouble(error.to_string()));
+        let logged = |error: &io::Error| Some(Change::Outage(error.to_string()));
         let mut heard = Vec::new();
         for _ in 0..100 {
-            heard.extend(troubles.news(3, Some(&unknown)));
+            heard.extend(reachability.news(3, Some(&unknown)));
             tokio::time::advance(Duration::from_millis(100)).await;
         }
-        assert_eq!(heard, Vec::from_iter(told(&unknown)));
-        assert_eq!(troubles.news(3, None), Some(News::Over));
-        assert_eq!(troubles.news(3, None), None);
+        assert_eq!(heard, Vec::from_iter(logged(&unknown)));
+        assert_eq!(reachability.news(3, None), Some(Change::Over));
+        assert_eq!(reachability.news(3, None), None);
         // Back before anybody was told.
-        assert_eq!(troubles.news(3, Some(&unknown)), None);
-        assert_eq!(troubles.news(3, None), None);
+        assert_eq!(reachability.news(3, Some(&unknown)), None);
+        assert_eq!(reachability.news(3, None), None);
         for why in ["this is node 2, not 3", "peer protocol 3; this node speaks 4"] {
-            assert_eq!(troubles.news(3, Some(&refusal(why))), told(&refusal(why)));
-            assert_eq!(troubles.news(3, Some(&refusal(why))), None);
+            assert_eq!(reachability.news(3, Some(&refusal(why))), logged(&refusal(why)));
+            assert_eq!(reachability.news(3, Some(&refusal(why))), None);
         }
     }
 }

@@ -71,7 +71,7 @@ impl Rejections {
     }
 }
 
-/// The earlier disk in the reason that `Pins::check` gives.
+/// The earlier disk in the reason that `DiskPins::check` gives.
 fn pinned_disk(reason: &str) -> Option<u128> {
     let (_, rest) = reason.split_once(", but had ")?;
     u128::from_str_radix(rest.get(..32)?, 16).ok()

@@ -11,51 +11,51 @@ use serde::Serialize;
 
 use super::client::{PRE_VOTE, TRANSFER, VOTE, split_control};
 use super::frame::Frames;
-use super::heartbeat::{self, Told};
 use super::handshake::{self, Lane};
+use super::heartbeat::{self, Acknowledged};
 use super::quarantine::{self, PROBE};
-use super::{Context, Stage, append, attachment, call, fork_check, snapshot, leader_failure, wire};
+use super::{Context, Stage, append, attachment, call, fork_check, leader_failure, snapshot, wire, within};
 use crate::applier::{Applier, SnapshotData};
 use crate::codec;
 use crate::log_store::LogStore;
 use crate::network::{BoxStream, Listener};
 use crate::service::Service;
-use crate::snapshot::Shelf;
+use crate::snapshot::SnapshotStore;
 use crate::types::{Snapshot, TypeConfig};
 
 /// After a failed accept (no more file descriptors, say) the listener rests this long.
-const REST: Duration = Duration::from_millis(50);
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 
 /// What answers peers.
-pub(crate) struct Served {
+pub(crate) struct Server {
     pub(crate) context: Arc<Context>,
     pub(crate) raft: Raft<TypeConfig, Applier>,
     pub(crate) log: LogStore,
-    pub(crate) shelf: Shelf,
+    pub(crate) store: SnapshotStore,
     pub(crate) service: Arc<dyn Service>,
-    pub(crate) told: Told,
+    pub(crate) acknowledged: Acknowledged,
 }
 
 /// Accepts connections for as long as it is polled, each in a task of its own.
-pub(crate) async fn serve(mut listener: Box<dyn Listener>, served: Arc<Served>) {
+pub(crate) async fn serve(mut listener: Box<dyn Listener>, server: Arc<Server>) {
     loop {
         match listener.accept().await {
             Ok((stream, addr)) => {
-                let connection = Arc::clone(&served);
-                served
+                let connection = Arc::clone(&server);
+                server
                     .context
                     .seeds
                     .spawn_for_peer(Box::pin(async move { connection.run(stream, addr).await }));
             }
             Err(error) => {
                 tracing::warn!(%error, "can't accept a connection");
-                tokio::time::sleep(REST).await;
+                tokio::time::sleep(ACCEPT_BACKOFF).await;
             }
         }
     }
 }
 
-impl Served {
+impl Server {
     async fn run(&self, stream: BoxStream, addr: String) {
         let (frames, lane, from) = match handshake::accept(&self.context, stream).await {
             Ok(accepted) => accepted,
@@ -93,7 +93,7 @@ impl Served {
             if !request.entries.is_empty() {
                 break request;
             }
-            let answer = heartbeat::answer(&self.raft, &self.told, request).await?;
+            let answer = heartbeat::answer(&self.raft, &self.acknowledged, request).await?;
             frames.queue([wire::encode_append_answer(&answer)])?;
             frames.flush().await?;
             if answer.is_err() {
@@ -103,12 +103,12 @@ impl Served {
         let vote = first.vote;
         append::serve(frames, first, |requests| {
             let (log, faults) = (self.log.clone(), self.context.faults.clone());
-            let requests =
-                requests.take_while(move |request| std::future::ready(fork_check::check(&log, &faults, request)));
+            let requests = requests
+                .take_while(move |request| std::future::ready(fork_check::check(&log, &faults, request)));
             self.raft.stream_append(requests).map(|answer| {
                 let answer = answer.map_err(io::Error::other)?;
                 if let Ok(matching) = &answer {
-                    self.told.note(vote, *matching);
+                    self.acknowledged.note(vote, *matching);
                 }
                 Ok(answer)
             })
@@ -118,8 +118,8 @@ impl Served {
 
     async fn control(&self, mut frames: Frames, from: u64) -> io::Result<()> {
         let deadline = self.context.config.timing.connect;
-        let question = handshake::within(deadline, "a question", frames.next()).await?;
-        let Some((kind, content)) = split_control(&question) else {
+        let request = within(deadline, "a question", frames.next()).await?;
+        let Some((kind, content)) = split_control(&request) else {
             return Ok(());
         };
         let malformed = |e: postcard::Error| io::Error::new(io::ErrorKind::InvalidData, e);
@@ -146,14 +146,14 @@ impl Served {
             _ => return Err(io::Error::new(io::ErrorKind::InvalidData, "an unknown question")),
         };
         frames.queue(answer)?;
-        handshake::within(deadline, "the answer's way", frames.flush()).await?;
+        within(deadline, "the answer's way", frames.flush()).await?;
         // The asker closes; waiting for it keeps the answer from being cut off by a reset.
-        let _ = handshake::within(deadline, "the close", frames.next()).await;
+        let _ = within(deadline, "the close", frames.next()).await;
         Ok(())
     }
 
     async fn snapshot(&self, frames: Frames, from: u64) -> io::Result<()> {
-        snapshot::receive(&self.context, frames, &self.shelf, |vote, meta, draft, held| async move {
+        snapshot::receive(&self.context, frames, &self.store, |vote, meta, draft, held| async move {
             tracing::info!(from, last = ?meta.last_log_id.map(|last| last.index()), "received a snapshot");
             let snapshot: Snapshot<SnapshotData> =
                 Snapshot { meta, snapshot: SnapshotData::Received(Box::new(draft), held) };

@@ -12,19 +12,15 @@ use std::time::Duration;
 use bytes::{BufMut, Bytes, BytesMut};
 use crc32c::crc32c_append;
 
+use super::dial::dial;
 use super::frame::Frames;
-use super::handshake::{self, Lane};
-use super::{Context, attachment, wire};
-use crate::attachments::{Attachment, Attachments, By, Hold};
+use super::handshake::Lane;
+use super::transfer::{BEGIN, CHUNK, END, LIST, answer, ask, refuse};
+use super::{Context, attachment, wire, within};
+use crate::attachments::{Attachment, AttachmentGuard, Attachments, Requester};
 use crate::codec::{self, Reader};
-use crate::snapshot::{Draft, Shelf, SnapshotFile};
+use crate::snapshot::{Draft, SnapshotFile, SnapshotStore};
 use crate::types::{SnapshotMeta, Vote};
-
-const BEGIN: u8 = 1;
-pub(super) const CHUNK: u8 = 2;
-pub(super) const END: u8 = 3;
-const LIST: u8 = 4;
-pub(super) const FILE: u8 = 5;
 
 /// Bytes of a snapshot that are installed in a millisecond at the least.
 const INSTALLED_A_MS: u64 = 4 << 10;
@@ -45,7 +41,7 @@ pub(super) async fn send(
     file: SnapshotFile,
 ) -> io::Result<Vote> {
     let deadline = context.config.timing.snapshot_chunk;
-    let mut frames = handshake::dial(context, target, addr, Lane::Snapshot).await?;
+    let mut frames = dial(context, target, addr, Lane::Snapshot).await?;
 
     let mut begin = BytesMut::new();
     begin.put_u8(BEGIN);
@@ -62,7 +58,7 @@ pub(super) async fn send(
         for place in lacking {
             let wanted = usize::try_from(place).ok().and_then(|place| listed.get(place));
             let wanted = wanted.ok_or_else(|| io::Error::other("asks for what was not listed"))?;
-            let sending = match context.attachments.send(wanted, By::Snapshot).await {
+            let sending = match context.attachments.send(wanted, Requester::Snapshot).await {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {
                     context.attachments.not_found(wanted, &file.path).await?;
                     return Err(error);
@@ -104,11 +100,6 @@ pub(super) async fn send(
     Reader::new(answer).vote().map_err(io::Error::other)
 }
 
-pub(super) async fn ask(frames: &mut Frames, deadline: Duration, parts: [Bytes; 2]) -> io::Result<Bytes> {
-    let answer = handshake::within(deadline, "a chunk of a snapshot", frames.ask(parts)).await?;
-    wire::open(answer).map_err(io::Error::other)
-}
-
 /// Receives one snapshot, hands it to `install`, and answers with the vote that it returns.
 ///
 /// # Errors
@@ -116,23 +107,23 @@ pub(super) async fn ask(frames: &mut Frames, deadline: Duration, parts: [Bytes; 
 pub(super) async fn receive<I, F>(
     context: &Context,
     mut frames: Frames,
-    shelf: &Shelf,
+    store: &SnapshotStore,
     install: I,
 ) -> io::Result<()>
 where
-    I: FnOnce(Vote, SnapshotMeta, Draft, Vec<Hold>) -> F,
+    I: FnOnce(Vote, SnapshotMeta, Draft, Vec<AttachmentGuard>) -> F,
     F: Future<Output = io::Result<Vote>>,
 {
     // The sender reads a chunk between two frames; both sides know how long that may take.
     let deadline = 2 * context.config.timing.snapshot_chunk;
-    let frame = handshake::within(deadline, "the begin of a snapshot", frames.next()).await?;
+    let frame = within(deadline, "the begin of a snapshot", frames.next()).await?;
     let (vote, meta, bytes, crc) = read_begin(frame).map_err(io::Error::other)?;
     let (attachments, held, first) =
-        match receive_attachments(&mut frames, &shelf.attachments, deadline).await {
+        match receive_attachments(&mut frames, &store.attachments, deadline).await {
             Ok(received) => received,
             Err(error) => return refuse(frames, error).await,
         };
-    let mut draft = match shelf
+    let mut draft = match store
         .begin(meta.clone(), attachments.into(), Some((bytes, crc)))
         .await
     {
@@ -143,7 +134,7 @@ where
         }
     };
     if let Err(error) = receive_chunks(context, &mut frames, &mut draft, first, deadline).await {
-        shelf.discard(&draft.path).await;
+        store.discard(&draft.path).await;
         return refuse(frames, error).await;
     }
     let (draft_path, finished) = (draft.path.clone(), Arc::clone(&draft.finished));
@@ -151,7 +142,7 @@ where
         Ok(vote) => {
             // Whoever has a newer state by now, or another leader, has left it where it was.
             if !finished.load(Ordering::Relaxed) {
-                shelf.discard(&draft_path).await;
+                store.discard(&draft_path).await;
             }
             let mut out = BytesMut::new();
             codec::put_vote(&mut out, &vote);
@@ -167,12 +158,12 @@ async fn receive_attachments(
     frames: &mut Frames,
     attachments: &Attachments,
     deadline: Duration,
-) -> io::Result<(Vec<Attachment>, Vec<Hold>, Bytes)> {
+) -> io::Result<(Vec<Attachment>, Vec<AttachmentGuard>, Bytes)> {
     let (mut all, mut held) = (Vec::new(), Vec::new());
     let mut content = Bytes::new();
     loop {
         answer(frames, content).await?;
-        let frame = handshake::within(deadline, "a list of attachments", frames.next()).await?;
+        let frame = within(deadline, "a list of attachments", frames.next()).await?;
         if frame.first() != Some(&LIST) {
             return Ok((all, held, frame));
         }
@@ -213,7 +204,7 @@ async fn receive_chunks(
             _ => return Err(io::Error::other("neither a chunk nor the end of a snapshot")),
         }
         answer(frames, Bytes::new()).await?;
-        frame = handshake::within(deadline, "a chunk of a snapshot", frames.next()).await?;
+        frame = within(deadline, "a chunk of a snapshot", frames.next()).await?;
     }
 }
 
@@ -226,34 +217,4 @@ fn read_begin(frame: Bytes) -> Result<(Vote, SnapshotMeta, u64, u32), codec::Mal
     let (bytes, crc) = (reader.u64("body length")?, reader.u32("body crc")?);
     let meta = postcard::from_bytes(&reader.rest()).map_err(|_| codec::Malformed("snapshot meta"))?;
     Ok((vote, meta, bytes, crc))
-}
-
-pub(super) async fn answer(frames: &mut Frames, content: Bytes) -> io::Result<()> {
-    frames.queue(wire::good(content))?;
-    frames.flush().await
-}
-
-pub(super) async fn refuse(mut frames: Frames, error: io::Error) -> io::Result<()> {
-    frames.queue(wire::failed(&error.to_string()))?;
-    frames.flush().await?;
-    Err(error)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn a_receiver_that_falls_silent_is_given_up() {
-        let (near, _far) = tokio::io::duplex(1 << 10);
-        let mut frames = Frames::new(Box::new(near), 1 << 10);
-        let asking = ask(
-            &mut frames,
-            Duration::from_secs(1),
-            [CHUNK, END].map(|kind| Bytes::from(vec![kind])),
-        );
-        let ended = tokio::time::timeout(Duration::from_secs(5), asking).await;
-        let error = ended.expect("in time").expect_err("nobody answers");
-        assert_eq!(error.kind(), io::ErrorKind::TimedOut);
-    }
 }

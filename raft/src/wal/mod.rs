@@ -62,7 +62,7 @@ mod writer;
 
 pub(crate) use frame::read_entry;
 pub(crate) use recovery::{Recovered, recover};
-pub(crate) use segment::{Identity, Place, hex};
+pub(crate) use segment::{FrameLocation, Identity, hex};
 pub(crate) use writer::{Op, Writer, WriterHandle};
 
 /// The directory of the segments.

@@ -9,12 +9,12 @@ use bytes::Bytes;
 use super::DIR;
 use super::frame;
 use super::record::{Checkpoint, Record};
-use super::segment::{self, Identity, Place, Segment};
+use super::segment::{self, FrameLocation, Identity, Segment};
 use crate::disk::Disk;
 use crate::types::LogId;
 
 /// A segment with what must be purged before it can go.
-pub(crate) struct Kept {
+pub(crate) struct LiveSegment {
     pub(crate) segment: Arc<Segment>,
     /// The highest index of an entry in it.
     pub(crate) last_index: Option<u64>,
@@ -27,8 +27,8 @@ pub(crate) struct Recovered {
     pub(crate) identity: Option<Identity>,
     pub(crate) state: Checkpoint,
     /// The entries behind `state.purged`, without a gap.
-    pub(crate) entries: VecDeque<(LogId, Place)>,
-    pub(crate) segments: VecDeque<Kept>,
+    pub(crate) entries: VecDeque<(LogId, FrameLocation)>,
+    pub(crate) segments: VecDeque<LiveSegment>,
     pub(crate) next_segment: u64,
     pub(crate) next_seq: u64,
 }
@@ -108,7 +108,7 @@ async fn read_segment(
 
     let salt = identity.salt(id);
     let segment = Arc::new(Segment { id, salt, file });
-    log.segments.push_back(Kept {
+    log.segments.push_back(LiveSegment {
         segment: Arc::clone(&segment),
         last_index: None,
     });
@@ -117,7 +117,7 @@ async fn read_segment(
     let mut offset = segment::HEAD_BYTES;
     while let Some((head, body)) = whole_frame(salt, &bytes, offset, log.next_seq) {
         let record = Record::decode(body).map_err(|e| damage(&path, offset, e))?;
-        let place = Place {
+        let place = FrameLocation {
             segment: Arc::clone(&segment),
             offset: offset as u64,
             len: u32::try_from(head.frame_bytes()).map_err(io::Error::other)?,
@@ -202,7 +202,7 @@ fn check_tail(salt: u32, bytes: &Bytes, offset: usize, seq: u64) -> Result<Optio
 }
 
 impl Recovered {
-    fn replay(&mut self, record: Record, place: Place) -> Result<(), String> {
+    fn replay(&mut self, record: Record, place: FrameLocation) -> Result<(), String> {
         match record {
             Record::Checkpoint(state) => {
                 // Says what was said before (its commit mark may be newer), except in the oldest segment,

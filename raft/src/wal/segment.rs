@@ -47,7 +47,7 @@ impl Segment {
 
 /// Where the frame of an entry lies.
 #[derive(Clone)]
-pub(crate) struct Place {
+pub(crate) struct FrameLocation {
     pub(crate) segment: Arc<Segment>,
     pub(crate) offset: u64,
     /// Bytes of the whole frame.

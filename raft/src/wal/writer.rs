@@ -13,8 +13,8 @@ use tokio::task::JoinHandle;
 
 use super::frame::{self, FRAME_OVERHEAD};
 use super::record::{Checkpoint, Record};
-use super::recovery::Kept;
-use super::segment::{self, Identity, Place, Segment};
+use super::recovery::LiveSegment;
+use super::segment::{self, FrameLocation, Identity, Segment};
 use super::{DIR, Recovered};
 use crate::codec;
 use crate::disk::{Disk, DiskFile};
@@ -53,7 +53,7 @@ pub(crate) enum Op {
 }
 
 /// What the log is told when entries have been written, so that they need not stay in memory.
-pub(crate) type OnWritten = Box<dyn Fn(Vec<(LogId, Place)>) + Send>;
+pub(crate) type OnWritten = Box<dyn Fn(Vec<(LogId, FrameLocation)>) + Send>;
 
 /// What the owner is told when the disk has failed.
 pub(crate) type OnPoison = Box<dyn Fn(&io::Error) + Send>;
@@ -73,7 +73,7 @@ pub(crate) struct Writer {
     /// The last entry written since the opening.
     last_written: Option<u64>,
     /// Oldest first; the last one is written to.
-    segments: VecDeque<Kept>,
+    segments: VecDeque<LiveSegment>,
     offset: u64,
     next_segment: u64,
     next_seq: u64,
@@ -271,7 +271,7 @@ impl Writer {
         Ok(())
     }
 
-    async fn write_records(&mut self, ops: &[Op]) -> io::Result<Vec<(LogId, Place)>> {
+    async fn write_records(&mut self, ops: &[Op]) -> io::Result<Vec<(LogId, FrameLocation)>> {
         let bytes = ops.iter().map(op_bytes).sum::<usize>() + 128;
         let used = self.offset > (segment::HEAD_BYTES + 128) as u64;
         if used && self.offset + bytes as u64 > self.segment_bytes {
@@ -334,7 +334,7 @@ impl Writer {
         Ok(written)
     }
 
-    fn current(&mut self) -> &mut Kept {
+    fn current(&mut self) -> &mut LiveSegment {
         // `open` begins the first segment before anything else can happen.
         self.segments
             .back_mut()
@@ -371,7 +371,7 @@ impl Writer {
         self.disk.rename(&spare.path, &segment.path()).await?;
         self.disk.sync_dir(DIR).await?;
 
-        self.segments.push_back(Kept {
+        self.segments.push_back(LiveSegment {
             segment: Arc::new(segment),
             last_index: None,
         });
@@ -421,13 +421,13 @@ struct Batch {
 }
 
 impl Batch {
-    fn put(&mut self, record: &Record) -> Place {
+    fn put(&mut self, record: &Record) -> FrameLocation {
         let offset = self.base + self.buffer.len() as u64;
         let len = frame::put(&mut self.buffer, self.segment.salt, self.seq, self.base, record);
         self.seq += 1;
         // One frame holds one bounded payload.
         let len = u32::try_from(len).expect("a frame fits 32 bits");
-        Place {
+        FrameLocation {
             segment: Arc::clone(&self.segment),
             offset,
             len,

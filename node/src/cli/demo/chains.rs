@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::super::Failure;
-use super::super::waiting::Waiting;
+use super::super::support::wait_notice::WaitNotice;
 use server::client::{Ask, Client};
 
 /// How long certificates and slower nodes are waited for.
@@ -35,7 +35,7 @@ pub(super) struct Chain {
 /// `Broken` if two nodes have different blocks; `Unavailable` if certificates don't come.
 pub(super) async fn compare(client: &Client) -> Result<Chain, Failure> {
     let started = Instant::now();
-    let waiting = Waiting::new();
+    let waiting = WaitNotice::new();
     loop {
         let mut chains = Vec::new();
         for node in 0..client.len() {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::super::Failure;
 use super::super::table::thousands;
-use super::book::{GRID, GROUP};
+use super::street::{GRID, GROUP};
 use super::week::{Kind, Meter, Week};
 use server::client::{Ask, Client};
 

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::super::Failure;
 use super::super::progress::Progress;
-use super::book::{self, Book, GRID, GROUP};
+use super::street::{self, GRID, GROUP, Street};
 use super::week::Week;
 use server::client::{Ask, Client};
 
@@ -30,7 +30,7 @@ pub(super) struct Done {
 }
 
 /// Books assets and contracts, unless they are there.
-pub(super) async fn prepare(client: &Client, week: &Week, book: &Book) -> Result<(), Failure> {
+pub(super) async fn prepare(client: &Client, week: &Week, street: &Street) -> Result<(), Failure> {
     let group = client
         .call(0, &Ask::new("asset.get", &json!({"assetId": GROUP})))
         .await?;
@@ -44,12 +44,12 @@ pub(super) async fn prepare(client: &Client, week: &Week, book: &Book) -> Result
             format!("demo-{}", body[field].as_str().unwrap_or_default()),
         )
     };
-    let assets: Vec<Ask> = book
+    let assets: Vec<Ask> = street
         .assets(week)
         .iter()
         .map(|body| named("asset.upsert", body, "assetId"))
         .collect();
-    let contracts: Vec<Ask> = book
+    let contracts: Vec<Ask> = street
         .contracts
         .iter()
         .map(|body| named("contract.add", body, "contractId"))
@@ -69,7 +69,7 @@ pub(super) async fn prepare(client: &Client, week: &Week, book: &Book) -> Result
             .try_collect::<()>()
             .await?;
     }
-    let last = Ask::once("asset.upsert", &book.last(), format!("demo-{GROUP}"));
+    let last = Ask::once("asset.upsert", &street.last(), format!("demo-{GROUP}"));
     Ok(client.call(0, &last).await?.ok(&last.action).map(drop)?)
 }
 
@@ -152,7 +152,7 @@ async fn booked(
 async fn settle(client: &Client, turn: usize, week: &Week, rows: &[(u64, Vec<i64>)]) -> Result<(), Failure> {
     let batch: Vec<Value> = rows
         .iter()
-        .flat_map(|(epoch, readings)| book::settlements(week, *epoch, readings))
+        .flat_map(|(epoch, readings)| street::settlements(week, *epoch, readings))
         .collect();
     let many = batch.len();
     let key = format!("demo-settle-{}", rows.first().map_or(0, |row| row.0));

@@ -3,13 +3,13 @@
 //! It is a client like any other: everything goes over HTTP, every figure it prints was read from the nodes, and
 //! what doesn't fit is an error, not a footnote.
 
-mod book;
 mod chains;
 mod figures;
-mod lesson;
 mod load;
 mod proof;
 mod random;
+mod street;
+mod tutorial;
 mod week;
 
 use std::path::Path;
@@ -18,9 +18,9 @@ use tokio::time::Instant;
 
 use super::Failure;
 use super::table::thousands;
-use book::Book;
 use server::client::Client;
 use server::say;
+use street::Street;
 pub(super) use week::Week;
 
 /// Runs the demonstration, or what is missing of it, and prints what it shows. `epochs` limits the week.
@@ -28,7 +28,7 @@ pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> 
     say!(
         "\nThe lesson: production1 → seller1 → bigbalancer, seller1 sells 200 Wh to buyer1, 500 Wh are metered."
     );
-    for line in lesson::run(client).await? {
+    for line in tutorial::run(client).await? {
         say!("  {line}");
     }
 
@@ -36,7 +36,7 @@ pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> 
         Some(epochs) => Week::shipped().first(epochs),
         None => Week::shipped(),
     };
-    let book = Book::generate(&week);
+    let street = Street::generate(&week);
     say!(
         "\nThe community week: {} meters, {} quarter-hours, derived from SimBench (https://simbench.de), whose data are under\n  \
          the Open Database License (https://opendatacommons.org/licenses/odbl/1-0/).\n  \
@@ -44,10 +44,10 @@ pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> 
          CO2: 40 g a kWh of photovoltaics, consumption meters carry none.",
         week.meters.len(),
         week.epochs.len(),
-        book.contracts.len()
+        street.contracts.len()
     );
     let started = Instant::now();
-    load::prepare(client, &week, &book).await?;
+    load::prepare(client, &week, &street).await?;
     let done = load::run(client, &week).await?;
     if done.settled == 0 && done.sealed == 0 {
         say!("  It is all there already: nothing was booked again.");
@@ -76,7 +76,7 @@ pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> 
         chain.blocks
     );
 
-    let proved = proof::run(client, &week, &book, data).await?;
+    let proved = proof::run(client, &week, &street, data).await?;
     say!(
         "\nA certificate, checked offline against the keys in genesis.json: the seal of {}.",
         proved.what

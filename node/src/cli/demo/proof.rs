@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 
 use super::super::{Failure, verify};
-use super::book::Book;
+use super::street::Street;
 use super::week::Week;
 use server::client::{Ask, Client};
 use server::keys::identity::genesis_path;
@@ -22,22 +22,28 @@ pub(super) struct Proved {
 }
 
 /// Proves the seal of the household with the most contracts, in the quarter-hour with the most sun.
-pub(super) async fn run(client: &Client, week: &Week, book: &Book, data: &Path) -> Result<Proved, Failure> {
+pub(super) async fn run(
+    client: &Client,
+    week: &Week,
+    street: &Street,
+    data: &Path,
+) -> Result<Proved, Failure> {
     let noon = week
         .epochs
         .iter()
         .max_by_key(|(_, readings)| week.epoch_sums(readings).1)
         .map_or(0, |row| row.0);
     let sells = |house: &str| {
-        book.contracts
+        street
+            .contracts
             .iter()
             .filter(|contract| contract["assetId"] == house)
             .count()
     };
-    let seller = book
+    let seller = street
         .owners
         .iter()
-        .map(|&owner| book.households[owner].as_str())
+        .map(|&owner| street.households[owner].as_str())
         .max_by_key(|house| sells(house))
         .ok_or_else(|| Failure::Broken("nobody owns a plant".to_owned()))?;
 
@@ -46,7 +52,7 @@ pub(super) async fn run(client: &Client, week: &Week, book: &Book, data: &Path) 
     let file = data.join("proof.json");
     std::fs::write(&file, format!("{proof:#}\n"))
         .map_err(|error| Failure::Broken(format!("{}: {error}", file.display())))?;
-    let trusted = verify::Trusted::by_genesis(&genesis_path(data))?;
+    let trusted = verify::TrustedKeys::by_genesis(&genesis_path(data))?;
     let verdict = verify::check(&proof.to_string(), &trusted)?;
     Ok(Proved {
         what: format!("{seller} in epoch {noon}"),

@@ -29,7 +29,7 @@ const PV_GRAMS_PER_KWH: i64 = 40;
 
 /// The generated side of the demonstration.
 #[derive(Debug, Clone)]
-pub(super) struct Book {
+pub(super) struct Street {
     /// One household per load meter, in the data's order.
     pub(super) households: Vec<String>,
     /// For each plant, in the data's order, the household that owns it.
@@ -38,7 +38,7 @@ pub(super) struct Book {
     pub(super) contracts: Vec<Value>,
 }
 
-impl Book {
+impl Street {
     /// The book for these meters.
     pub(super) fn generate(week: &Week) -> Self {
         let ids = |kind| {
@@ -161,19 +161,19 @@ mod tests {
     #[test]
     fn the_book_is_the_same_every_time_and_whole() {
         let week = Week::shipped();
-        let (book, again) = (Book::generate(&week), Book::generate(&week));
-        assert_eq!(book.contracts, again.contracts);
-        let assets = book.assets(&week);
+        let (street, again) = (Street::generate(&week), Street::generate(&week));
+        assert_eq!(street.contracts, again.contracts);
+        let assets = street.assets(&week);
         let ids: BTreeSet<&str> = assets
             .iter()
             .filter_map(|asset| asset["assetId"].as_str())
             .collect();
         assert_eq!(ids.len(), 145 + 145 + 25 + 1, "no asset twice, none missing");
-        let owners: BTreeSet<usize> = book.owners.iter().copied().collect();
+        let owners: BTreeSet<usize> = street.owners.iter().copied().collect();
         assert_eq!(owners.len(), 25, "no household owns two plants");
 
         let mut per_seller = std::collections::BTreeMap::<&str, BTreeSet<&str>>::new();
-        for contract in &book.contracts {
+        for contract in &street.contracts {
             let (seller, buyer) = (contract["assetId"].as_str(), contract["partnerId"].as_str());
             let (seller, buyer) = (seller.expect("a seller"), buyer.expect("a buyer"));
             assert!(ids.contains(seller) && ids.contains(buyer) && seller != buyer);
@@ -188,7 +188,7 @@ mod tests {
         assert_eq!(per_seller.len(), 25);
         assert!(per_seller.values().all(|buyers| (2..=6).contains(&buyers.len())));
         for delivery in ["firm", "as_available", "matched"] {
-            let many = book
+            let many = street
                 .contracts
                 .iter()
                 .filter(|contract| contract["delivery"] == delivery)

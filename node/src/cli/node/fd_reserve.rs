@@ -23,20 +23,20 @@ const LINGER: Duration = Duration::from_millis(250);
 const WARN_EVERY: Duration = Duration::from_secs(10);
 
 /// A network whose listeners leave the reserve free.
-pub(super) struct Reserving {
+pub(super) struct ReservingNetwork {
     pub(super) inner: Arc<dyn Network>,
     /// The address at which the node listens for clients.
     pub(super) clients: String,
 }
 
-impl Network for Reserving {
+impl Network for ReservingNetwork {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         self.inner.dial(addr)
     }
 
     fn listen<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Listener>>> {
         Box::pin(async move {
-            Ok(Box::new(Guard {
+            Ok(Box::new(ReservingListener {
                 inner: self.inner.listen(addr).await?,
                 for_clients: addr == self.clients,
                 answering: Arc::new(Semaphore::new(ANSWERED)),
@@ -46,14 +46,14 @@ impl Network for Reserving {
     }
 }
 
-struct Guard {
+struct ReservingListener {
     inner: Box<dyn Listener>,
     for_clients: bool,
     answering: Arc<Semaphore>,
     warned: Option<Instant>,
 }
 
-impl Guard {
+impl ReservingListener {
     /// The limit on descriptors, if too few are left for another connection. It is read each time, since `prlimit` may change it.
     fn exhausted(&self) -> Option<u64> {
         let limit = getrlimit(Resource::Nofile).current?;
@@ -85,7 +85,7 @@ impl Guard {
     }
 }
 
-impl Listener for Guard {
+impl Listener for ReservingListener {
     fn accept(&mut self) -> BoxFuture<'_, io::Result<(BoxStream, String)>> {
         Box::pin(async move {
             loop {

@@ -1,5 +1,9 @@
 //! `gridseal node`: one node in this process.
 
+mod disk_location;
+mod fd_reserve;
+mod log_filter;
+
 use std::path::Path;
 use std::sync::Arc;
 
@@ -10,9 +14,10 @@ use tokio::io::AsyncReadExt as _;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
-use super::descriptors::Reserving;
-use super::program::quoted;
-use super::{Failure, Place, cluster_file, location};
+use self::fd_reserve::ReservingNetwork;
+use super::support::cluster_file;
+use super::support::program_name::quoted;
+use super::{ClusterPaths, Failure};
 use server::base::seams::{Seams, SystemClock, SystemEntropy};
 use server::byzantine::{Falsify, Wrong};
 use server::cluster::restored;
@@ -29,7 +34,7 @@ const CORRUPT: &str = "GRIDSEAL_TEST_CORRUPT";
 #[derive(Debug, Args)]
 pub(super) struct Node {
     #[command(flatten)]
-    place: Place,
+    place: ClusterPaths,
     /// Which node of the cluster file this is.
     #[arg(long, value_name = "ID")]
     id: u64,
@@ -56,7 +61,7 @@ impl Node {
 
     fn log(&self) -> Result<(), Failure> {
         let filter = match std::env::var("GRIDSEAL_LOG") {
-            Ok(directives) => EnvFilter::try_new(with_server(&directives))
+            Ok(directives) => EnvFilter::try_new(log_filter::translate(&directives))
                 .map_err(|error| Failure::Usage(format!("GRIDSEAL_LOG={directives:?}: {error}")))?,
             // openraft warns of each heartbeat that a missing peer didn't get: ten lines a second.
             Err(_) => EnvFilter::new("info,openraft=error"),
@@ -154,7 +159,7 @@ impl Node {
             parent_ends = Box::pin(async move { drop(listening.await) });
         }
 
-        seams.network = Arc::new(Reserving {
+        seams.network = Arc::new(ReservingNetwork {
             inner: seams.network,
             clients: clients.unwrap_or_default(),
         });
@@ -165,7 +170,7 @@ impl Node {
         let (mut interrupt, mut terminate) =
             (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
         let unusable = |error: std::io::Error| Failure::Broken(format!("{}: {error}", directory.display()));
-        if let Some(state) = location::detect_copy(&directory).map_err(unusable)? {
+        if let Some(state) = disk_location::detect_copy(&directory).map_err(unusable)? {
             restored::mark(Arc::clone(&seams.disk), state)
                 .await
                 .map_err(unusable)?;
@@ -173,7 +178,7 @@ impl Node {
         let node = start_at(home, config, seams)
             .await
             .map_err(|error| not_started(error, &directory))?;
-        location::stamp(&directory).map_err(unusable)?;
+        disk_location::stamp(&directory).map_err(unusable)?;
         if let Some(parent) = parent {
             node.gateway().let_break(parent);
         }
@@ -182,7 +187,7 @@ impl Node {
             _ = terminate.recv() => None,
             () = parent_ends => None,
             why = node.stopped() => Some(why),
-            why = location::lost(&directory) => Some(why),
+            why = disk_location::lost(&directory) => Some(why),
         };
         let closed = node.shutdown().await;
         match (stopped, closed) {
@@ -244,28 +249,4 @@ async fn stdin_ended() {
     let mut input = tokio::io::stdin();
     let mut ignored = [0; 64];
     while input.read(&mut ignored).await.is_ok_and(|read| read > 0) {}
-}
-
-/// What is asked of `gridseal::MODULE` is asked of the crate that this module comes from, as well.
-fn with_server(directives: &str) -> String {
-    let of_modules = directives
-        .split(',')
-        .filter_map(|one| one.strip_prefix("gridseal::"));
-    of_modules.fold(directives.to_owned(), |all, one| {
-        format!("{all},gridseal_server::{one}")
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_module_is_logged_by_the_name_that_the_library_gives_it() {
-        let filter = EnvFilter::new(with_server("warn,gridseal::gateway=debug"));
-        tracing::subscriber::with_default(tracing_subscriber::fmt().with_env_filter(filter).finish(), || {
-            assert!(tracing::enabled!(target: "gridseal_server::gateway::peers", tracing::Level::DEBUG));
-            assert!(!tracing::enabled!(target: "gridseal_server::api", tracing::Level::DEBUG));
-        });
-    }
 }

@@ -32,7 +32,7 @@ impl KeyOrigin {
 
 /// A voter of the new generation.
 #[derive(Clone, Debug)]
-pub(super) struct Planned {
+pub(super) struct PlannedVoter {
     pub(super) node: NodeId,
     pub(super) peer: String,
     /// `None` until a new key has been made.
@@ -40,7 +40,7 @@ pub(super) struct Planned {
     pub(super) origin: KeyOrigin,
 }
 
-impl Planned {
+impl PlannedVoter {
     pub(super) fn member(&self) -> Option<Member> {
         Some(Member {
             node: self.node,
@@ -58,7 +58,11 @@ pub(super) fn parse_key(text: &str) -> Result<(NodeId, PublicKey), String> {
 }
 
 /// Returns the voters in ascending order.
-pub(super) fn plan(command: &Recover, cluster: &Cluster, ledger: &Ledger) -> Result<Vec<Planned>, Failure> {
+pub(super) fn plan(
+    command: &Recover,
+    cluster: &Cluster,
+    ledger: &Ledger,
+) -> Result<Vec<PlannedVoter>, Failure> {
     let data = &command.place.data;
     let listed = |node: &NodeId| cluster.node(*node).is_some();
     let nodes: BTreeSet<NodeId> = match command.nodes.is_empty() {
@@ -117,7 +121,7 @@ pub(super) fn plan(command: &Recover, cluster: &Cluster, ledger: &Ledger) -> Res
             )));
         }
         let peer = listed.peer.clone();
-        members.push(Planned {
+        members.push(PlannedVoter {
             node,
             peer,
             key,
@@ -128,7 +132,11 @@ pub(super) fn plan(command: &Recover, cluster: &Cluster, ledger: &Ledger) -> Res
 }
 
 /// The node that gets the ledger: the one that was asked for, else the source's own node, else the first whose key is here.
-pub(super) fn first(asked: Option<NodeId>, source: NodeId, members: &[Planned]) -> Result<NodeId, Failure> {
+pub(super) fn first(
+    asked: Option<NodeId>,
+    source: NodeId,
+    members: &[PlannedVoter],
+) -> Result<NodeId, Failure> {
     let is_member = |node: NodeId| members.iter().any(|member| member.node == node);
     let here = || {
         members

@@ -18,10 +18,11 @@ use ledger::log::generation::Lineage;
 use ledger::{Digest, NodeId, PublicKey};
 use raft::{Disk as _, DiskLock, FileDisk};
 
-use self::members::{KeyOrigin, Planned};
-use super::program::as_called;
-use super::survey::{self, at};
-use super::{Failure, Place, cluster_file};
+use self::members::{KeyOrigin, PlannedVoter};
+use super::support::cluster_file;
+use super::support::local_nodes::{self, at};
+use super::support::program_name::as_called;
+use super::{ClusterPaths, Failure};
 use server::keys::identity::{self, os_entropy};
 use server::note;
 use server::recovery::Source;
@@ -44,7 +45,7 @@ pub(super) struct Recover {
     #[arg(long, value_name = "DIR")]
     from: Option<PathBuf>,
     #[command(flatten)]
-    place: Place,
+    place: ClusterPaths,
     /// The voters of the new generation, as in 1,2,3; by default the old voters that the cluster file lists.
     #[arg(long, value_name = "IDS", value_delimiter = ',')]
     nodes: Vec<NodeId>,
@@ -74,14 +75,14 @@ impl Recover {
         let genesis = identity::read_genesis(&genesis_file)?;
         let admin = self.admin_key(&genesis)?;
 
-        let running = survey::running(&cluster, &genesis).await?;
-        if let Some((node, _)) = running.iter().find(|(_, status)| survey::is_working(status)) {
+        let running = local_nodes::running(&cluster, &genesis).await?;
+        if let Some((node, _)) = running.iter().find(|(_, status)| local_nodes::is_working(status)) {
             return Err(Failure::Refused(format!(
                 "the cluster is working: node {node} has a leader. To replace a lost node, use `gridseal member`. To go back to \
                  an earlier state, stop all nodes first"
             )));
         }
-        let disks = survey::disks(data);
+        let disks = local_nodes::disks(data);
         let _locks = lock(&disks).await?;
         let (path, image) = source::open(from, &genesis).await?;
         let (survivor, last) = (image.owner().node, image.last());
@@ -108,7 +109,7 @@ impl Recover {
         let target = identity::node_dir(data, first).join("disk");
         let draft = target.join(format!("{DRAFT}{suffix}"));
         fs::create_dir_all(&draft).map_err(at(&draft))?;
-        let voters = members.iter().filter_map(Planned::member).collect();
+        let voters = members.iter().filter_map(PlannedVoter::member).collect();
         let recovered = source
             .recover(voters, (&admin, salt), (first, Arc::new(FileDisk::new(&draft))))
             .await;
@@ -166,7 +167,7 @@ impl Recover {
         }
     }
 
-    fn report(&self, lineage: &Lineage, first: NodeId, members: &[Planned], old: Option<&String>) {
+    fn report(&self, lineage: &Lineage, first: NodeId, members: &[PlannedVoter], old: Option<&String>) {
         let data = &self.place.data;
         let mut lines = vec![format!(
             "\nGeneration {} ({}) has begun. Node {first} has the ledger; the others get it from there.",

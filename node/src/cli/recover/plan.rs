@@ -5,11 +5,16 @@ use std::path::Path;
 use ledger::log::generation::Lineage;
 use ledger::{Ledger, Timestamp};
 
-use super::members::{KeyOrigin, Planned};
+use super::members::{KeyOrigin, PlannedVoter};
 use server::recovery::Source;
 
 /// The text that is shown before anything is changed.
-pub(super) fn describe(path: &Path, source: &Source, members: &[Planned], warnings: &[String]) -> String {
+pub(super) fn describe(
+    path: &Path,
+    source: &Source,
+    members: &[PlannedVoter],
+    warnings: &[String],
+) -> String {
     let (ledger, cut) = (source.ledger(), source.cut());
     let mut lines = vec![
         format!(
@@ -66,12 +71,12 @@ fn kept(source: &Source) -> Vec<String> {
     lines
 }
 
-fn voters(ledger: &Ledger, members: &[Planned]) -> Vec<String> {
-    let is_changed = |member: &Planned| {
+fn voters(ledger: &Ledger, members: &[PlannedVoter]) -> Vec<String> {
+    let is_changed = |member: &PlannedVoter| {
         member.key.is_none() || member.key.as_ref() != ledger.node_keys().get(&member.node)
     };
-    let line = |member: &Planned| {
-        let Planned { node, peer, .. } = member;
+    let line = |member: &PlannedVoter| {
+        let PlannedVoter { node, peer, .. } = member;
         let key = match member.origin {
             KeyOrigin::New => "a new key, made here".to_owned(),
             _ if is_changed(member) => "a new key".to_owned(),

@@ -10,7 +10,7 @@ use raft::offline::Image;
 use serde_json::Value;
 
 use crate::cli::Failure;
-use crate::cli::survey::{self, at};
+use crate::cli::support::local_nodes::{self, at};
 use server::keys::identity;
 use server::note;
 use server::recovery::Source;
@@ -32,7 +32,7 @@ pub(super) async fn open(from: &Path, genesis: &Genesis) -> Result<(PathBuf, Ima
     let is_disk = |dir: &PathBuf| ["log", "snapshot"].iter().any(|name| dir.join(name).is_dir());
     let candidates = match [from.to_owned(), from.join("disk")].into_iter().find(is_disk) {
         Some(disk) => vec![disk],
-        None => survey::disks(from).into_values().collect(),
+        None => local_nodes::disks(from).into_values().collect(),
     };
     let (mut found, mut unusable) = (Vec::new(), Vec::new());
     for disk in candidates {

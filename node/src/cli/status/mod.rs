@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
 use self::problems::Problem;
-use super::{Failure, call, cluster_file, rules, table};
+use super::support::{client, cluster_file};
+use super::{Failure, rules, table};
 use server::client::{Answer, Ask, Client};
 use server::say;
 
@@ -44,7 +45,7 @@ struct Report {
 
 impl Status {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let nodes = call::addresses(&self.node, self.cluster.as_deref())?;
+        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         let client = Client::new(nodes, Duration::from_secs(2));
         let answers = client.ask_all(&ask()).await?;
         let reports = answers.into_iter().enumerate().map(|(node, answer)| Report {
@@ -74,7 +75,7 @@ impl Status {
                 json
             };
             let list: Vec<Value> = reports.iter().enumerate().map(with_problems).collect();
-            call::print(&Value::Array(list), false)?;
+            client::print(&Value::Array(list), false)?;
         } else {
             let head = [
                 "node",

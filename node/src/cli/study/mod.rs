@@ -8,7 +8,7 @@ use clap::Args;
 use study::figures::sum;
 use study::{Assessment, Study};
 
-use super::program::{as_called, quoted};
+use super::support::program_name::{as_called, quoted};
 use super::{Failure, table, text};
 use server::say;
 

@@ -9,7 +9,8 @@ use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
 use serde_json::{Value, json};
 
-use super::{Failure, call};
+use super::client;
+use crate::cli::Failure;
 use server::client::{Ask, Client};
 use server::keys::identity::{self, sign_envelope};
 
@@ -18,7 +19,7 @@ const LIFETIME_MS: u64 = 60_000;
 
 // No comment of its own: the help would begin with it.
 #[derive(Debug, Args)]
-pub(super) struct By {
+pub(in crate::cli) struct AdminOptions {
     /// Nodes to ask, as host:port or http://host:port; by default those of the cluster file.
     #[arg(long, global = true, value_name = "URL")]
     node: Vec<String>,
@@ -27,23 +28,27 @@ pub(super) struct By {
     cluster: Option<PathBuf>,
     /// The directory with genesis.json and admin.key, which signs the change.
     #[arg(long, global = true, value_name = "DIR", default_value = "data")]
-    pub(super) data: PathBuf,
+    pub(in crate::cli) data: PathBuf,
     /// Print JSON.
     #[arg(long, global = true)]
-    pub(super) json: bool,
+    pub(in crate::cli) json: bool,
 }
 
-impl By {
+impl AdminOptions {
     /// A client of the nodes, one of which listens.
-    pub(super) async fn client(&self, patience: Duration) -> Result<Client, Failure> {
-        let nodes = call::addresses(&self.node, self.cluster.as_deref())?;
-        call::somebody_listens(&nodes).await?;
+    pub(in crate::cli) async fn client(&self, patience: Duration) -> Result<Client, Failure> {
+        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+        client::check_listening(&nodes).await?;
         Ok(Client::new(nodes, patience))
     }
 }
 
 /// Signs the action with the admin's key and orders it. A retry on another node is the same envelope.
-pub(super) async fn submit(client: &Client, data: &Path, action: ledger::Action) -> Result<Value, Failure> {
+pub(in crate::cli) async fn submit(
+    client: &Client,
+    data: &Path,
+    action: ledger::Action,
+) -> Result<Value, Failure> {
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
     let answer = client.call(0, &Ask::new("cluster.status", &json!({}))).await?;

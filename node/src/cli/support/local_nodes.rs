@@ -7,12 +7,12 @@ use std::time::Duration;
 use ledger::{Genesis, NodeId};
 use serde_json::{Value, json};
 
-use super::Failure;
+use crate::cli::Failure;
 use server::base::config::Cluster;
 use server::client::{Ask, Client};
 
 /// The existing directories `DATA/node-<id>/disk`.
-pub(super) fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {
+pub(in crate::cli) fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {
     let entries = std::fs::read_dir(data).into_iter().flatten().flatten();
     let disk = |entry: std::fs::DirEntry| {
         let id = entry.file_name().to_str()?.strip_prefix("node-")?.parse().ok()?;
@@ -22,7 +22,7 @@ pub(super) fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {
 }
 
 /// The answers to `cluster.status` of those nodes of the cluster file that are running and belong to this genesis.
-pub(super) async fn running(
+pub(in crate::cli) async fn running(
     cluster: &Cluster,
     genesis: &Genesis,
 ) -> Result<BTreeMap<NodeId, Value>, Failure> {
@@ -39,12 +39,12 @@ pub(super) async fn running(
 }
 
 /// Whether a node that gave this status is part of a working majority.
-pub(super) fn is_working(status: &Value) -> bool {
+pub(in crate::cli) fn is_working(status: &Value) -> bool {
     // A node that has just started remembers its last leader, but is not ready.
     status["missing"] == json!([])
 }
 
 /// A failure that names the file or directory.
-pub(super) fn at<E: std::fmt::Display>(path: &Path) -> impl Fn(E) -> Failure {
+pub(in crate::cli) fn at<E: std::fmt::Display>(path: &Path) -> impl Fn(E) -> Failure {
     move |error| Failure::Usage(format!("{}: {error}", path.display()))
 }

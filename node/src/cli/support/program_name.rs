@@ -10,10 +10,10 @@ use std::sync::LazyLock;
 use clap::CommandFactory as _;
 use regex::{Captures, Regex};
 
-use super::Cli;
+use crate::cli::Cli;
 
 /// The text with its commands as they can be typed here.
-pub(super) fn as_called(text: &str) -> String {
+pub(in crate::cli) fn as_called(text: &str) -> String {
     static PROGRAM: LazyLock<String> = LazyLock::new(|| {
         let typed = std::env::args_os().next().unwrap_or_default();
         let path = std::env::var_os("PATH").unwrap_or_default();
@@ -46,7 +46,7 @@ fn called(program: &Path, typed: &OsStr, path: &OsStr) -> String {
 }
 
 /// As a shell takes it for one word.
-pub(super) fn quoted(word: &str) -> String {
+pub(in crate::cli) fn quoted(word: &str) -> String {
     let plain = |c: char| c.is_alphanumeric() || "/._-+:,@%=".contains(c);
     if !word.is_empty() && word.chars().all(plain) {
         return word.to_owned();

@@ -14,32 +14,32 @@ const LONGEST: Duration = Duration::from_secs(60);
 
 /// Says what is waited for, ever more rarely while it goes on.
 #[derive(Debug)]
-pub(super) struct Waiting(Mutex<Told>);
+pub(in crate::cli) struct WaitNotice(Mutex<Backoff>);
 
 #[derive(Debug, Clone, Copy)]
-struct Told {
+struct Backoff {
     last: Instant,
     pause: Duration,
 }
 
-impl Waiting {
+impl WaitNotice {
     /// Begins to wait.
-    pub(super) fn new() -> Self {
-        Self(Mutex::new(Told {
+    pub(in crate::cli) fn new() -> Self {
+        Self(Mutex::new(Backoff {
             last: Instant::now(),
             pause: FIRST,
         }))
     }
 
     /// Called while it lasts, as often as one likes.
-    pub(super) fn on(&self, what: &str) {
+    pub(in crate::cli) fn on(&self, what: &str) {
         if self.0.lock().due(Instant::now()) {
             note!("Still waiting: {what}");
         }
     }
 }
 
-impl Told {
+impl Backoff {
     fn due(&mut self, now: Instant) -> bool {
         let since = now - self.last;
         if since < self.pause {
@@ -64,13 +64,13 @@ mod tests {
     #[test]
     fn it_is_said_ever_more_rarely_until_the_waiting_ends() {
         let begin = Instant::now();
-        let mut told = Told {
+        let mut backoff = Backoff {
             last: begin,
             pause: FIRST,
         };
         let mut said = |seconds: std::ops::Range<u64>| -> Vec<u64> {
             seconds
-                .filter(|second| told.due(begin + Duration::from_secs(*second)))
+                .filter(|second| backoff.due(begin + Duration::from_secs(*second)))
                 .collect()
         };
         assert_eq!(said(0..200), [5, 15, 35, 75, 135, 195]);

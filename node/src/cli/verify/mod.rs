@@ -14,7 +14,8 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::json;
 
-use super::{Failure, call};
+use super::Failure;
+use super::support::client;
 use server::keys::identity;
 use server::keys::jwks;
 use server::say;
@@ -48,8 +49,8 @@ pub(super) struct Verify {
 impl Verify {
     pub(super) fn run(self) -> Result<(), Failure> {
         let mut trusted = match &self.genesis {
-            Some(file) => Trusted::by_genesis(file)?,
-            None => Trusted::default(),
+            Some(file) => TrustedKeys::by_genesis(file)?,
+            None => TrustedKeys::default(),
         };
         for file in &self.keys {
             let keys = jwks::parse(&read(file)?);
@@ -74,7 +75,7 @@ impl Verify {
                 Ok(words) => json!({"valid": true, "verdict": words}),
                 Err(failure) => json!({"valid": false, "error": failure.to_string()}),
             };
-            call::print(&report, false)?;
+            client::print(&report, false)?;
         } else if let Ok(words) = &verdict {
             say!("{words}");
         }
@@ -93,18 +94,18 @@ pub(super) fn read(file: &Path) -> Result<String, Failure> {
 
 /// What a proof is held against.
 #[derive(Default)]
-pub(super) struct Trusted {
+pub(super) struct TrustedKeys {
     /// Lists of voters' keys. A proof must fit one of them.
     lists: Vec<Vec<(u64, PublicKey)>>,
     /// The cluster, if it is known: another one may have the same keys.
     cluster: Option<ClusterId>,
 }
 
-impl Trusted {
+impl TrustedKeys {
     /// The node keys of a genesis, and its cluster.
     pub(super) fn by_genesis(file: &Path) -> Result<Self, Failure> {
         let genesis = identity::read_genesis(file)?;
-        Ok(Trusted {
+        Ok(TrustedKeys {
             cluster: Some(genesis.cluster()),
             lists: vec![genesis.nodes],
         })
@@ -150,10 +151,10 @@ fn split(text: &str) -> Vec<(usize, &str)> {
 ///
 /// # Errors
 /// Those of [`check`], with the place of the first proof that fails; `Refused` if the proofs conflict.
-fn check_all(proofs: &[(String, &str)], trusted: &Trusted) -> Result<String, Failure> {
+fn check_all(proofs: &[(String, &str)], trusted: &TrustedKeys) -> Result<String, Failure> {
     let (mut assets, mut epochs, mut history) = (BTreeSet::new(), BTreeSet::new(), History::default());
     for (place, text) in proofs {
-        let (proof, verdict, lineage) = hold(text, trusted).map_err(|failure| match failure {
+        let (proof, verdict, lineage) = verify_one(text, trusted).map_err(|failure| match failure {
             Failure::Refused(message) => Failure::Refused(format!("{place}: {message}")),
             Failure::Usage(message) => Failure::Usage(format!("{place}: {message}")),
             other => other,
@@ -179,8 +180,8 @@ fn check_all(proofs: &[(String, &str)], trusted: &Trusted) -> Result<String, Fai
 ///
 /// # Errors
 /// `Refused`, saying which part fails.
-pub(super) fn check(proof: &str, trusted: &Trusted) -> Result<String, Failure> {
-    hold(proof, trusted).map(|(proof, verdict, lineage)| words(&proof, &verdict, &lineage))
+pub(super) fn check(proof: &str, trusted: &TrustedKeys) -> Result<String, Failure> {
+    verify_one(proof, trusted).map(|(proof, verdict, lineage)| words(&proof, &verdict, &lineage))
 }
 
 /// The member that the proofs of a recovered cluster have in addition.
@@ -190,7 +191,7 @@ struct InGeneration {
 }
 
 /// Verifies a proof against what is trusted, and returns it with its generation.
-fn hold(text: &str, trusted: &Trusted) -> Result<(Proof, Verdict, Lineage), Failure> {
+fn verify_one(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verdict, Lineage), Failure> {
     let proof = read_proof(text)?;
     let of = proof.header.cluster;
     if let Some(cluster) = trusted.cluster.filter(|cluster| *cluster != of) {

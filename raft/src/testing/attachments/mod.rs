@@ -14,9 +14,9 @@ use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use super::{Failure, Keep, MemoryDisk, MemoryNetwork};
-use crate::attachments::{Attachment, Attachments, By, Reader};
+use crate::attachments::{Attachment, AttachmentReader, Attachments, Requester};
 use crate::state_machine::{Capture, Committed, Payload, RestoreError, StateMachine};
-use crate::{Config, Fault, FaultKind, NoService, PeerAddr, Replica, Role, StartError};
+use crate::{Config, FatalError, FatalErrorKind, NoService, PeerAddr, Replica, Role, StartError};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Payloads of one file.
@@ -62,7 +62,7 @@ impl Mover {
         for file in self.files() {
             let content = self
                 .attachments
-                .read(&file, Reader::Guest)
+                .read(&file, AttachmentReader::Guest)
                 .await
                 .map_err(io::Error::other)?;
             all.extend(postcard::from_bytes::<Vec<Bytes>>(&content).map_err(io::Error::other)?);
@@ -78,7 +78,7 @@ impl StateMachine for Mover {
         if self.needs.swap(false, Ordering::Relaxed) {
             return Some(Box::pin(async move {
                 let first = machine.files().swap_remove(0);
-                let read = machine.attachments.read(&first, Reader::Machine).await;
+                let read = machine.attachments.read(&first, AttachmentReader::Machine).await;
                 read.map(drop).map_err(io::Error::other)
             }));
         }
@@ -358,7 +358,7 @@ fn snapshots(disk: &MemoryDisk) -> Vec<String> {
     names.filter(|path| path.starts_with("snapshot/")).collect()
 }
 
-async fn fault(replica: &Replica) -> Fault {
+async fn fault(replica: &Replica) -> FatalError {
     let mut fault = replica.fault();
     let seen = timeout(PATIENCE, fault.wait_for(Option::is_some)).await;
     let seen = seen.expect("it stops").expect("alive").clone();
@@ -377,10 +377,10 @@ async fn a_snapshot_that_rots_is_the_fault_of_whoever_sends_it() {
     };
     disk.with(path, |bytes| *bytes.last_mut().expect("a body") ^= 1);
     let (fresh, _machine, joined, _) = join(&replica, &network).await;
-    let Fault { kind, message } = fault(&replica).await;
+    let FatalError { kind, message } = fault(&replica).await;
     assert_eq!(
         (kind, message),
-        (FaultKind::Disk, format!("{path}: the snapshot is damaged"))
+        (FatalErrorKind::Disk, format!("{path}: the snapshot is damaged"))
     );
     // Nothing stays of what was received.
     let removed = async {
@@ -417,8 +417,8 @@ async fn a_snapshot_that_nothing_can_be_restored_from_does_not_replace_the_one_b
         .await
         .expect("its own is good");
     picky.refuses.store(true, Ordering::Relaxed);
-    let Fault { kind, message } = fault(&joined).await;
-    assert_eq!(kind, FaultKind::Machine, "{message}");
+    let FatalError { kind, message } = fault(&joined).await;
+    assert_eq!(kind, FatalErrorKind::Machine, "{message}");
     assert!(message.contains("on purpose"), "{message}");
     assert!(joined.shutdown().await.is_err());
     // Also after a power cut it has what it had, and goes on from there.
@@ -455,7 +455,7 @@ async fn a_disk_that_fails_while_a_snapshot_is_received_stops_the_replica() {
         let kind = fault.as_ref().map(|fault| fault.kind);
         // Nothing is tried again on a disk that failed, as if nothing had been.
         match fresh.operations() >= at {
-            true => assert_eq!(kind, Some(FaultKind::Disk), "operation {at}: {fault:?}"),
+            true => assert_eq!(kind, Some(FatalErrorKind::Disk), "operation {at}: {fault:?}"),
             false => assert_eq!((kind, caught_up), (None, Ok(())), "operation {at}: {fault:?}"),
         }
         let draft = snapshots(&fresh).iter().any(|path| path.ends_with(".draft"));
@@ -504,10 +504,10 @@ async fn whoever_asks_for_another_file_of_that_name_does_not_make_it_a_damaged_o
     let mut longer = files[0].clone();
     longer.bytes += 1;
     for (wanted, by, damaged) in [
-        (&files[0], By::Peer, 0),
-        (&false_digest, By::Peer, 0),
-        (&longer, By::Peer, 0),
-        (&false_digest, By::Snapshot, 1),
+        (&files[0], Requester::Peer, 0),
+        (&false_digest, Requester::Peer, 0),
+        (&longer, Requester::Peer, 0),
+        (&false_digest, Requester::Snapshot, 1),
     ] {
         let mut sending = attachments.send(wanted, by).await.expect("it is there");
         let mut sent = Ok(Some(Bytes::new()));

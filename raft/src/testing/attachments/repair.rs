@@ -15,12 +15,12 @@ async fn pair() -> ([MemoryDisk; 2], Vec<Attachment>, Mover, [Replica; 2]) {
 
 /// Waits, in virtual time, until one file was fetched and none is damaged any more.
 async fn one_is_mended(attachments: &Attachments) {
-    let mended = async {
+    let repaired = async {
         while attachments.health() != (0, 1) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout(PATIENCE, mended).await.expect("another member has it");
+    timeout(PATIENCE, repaired).await.expect("another member has it");
 }
 
 #[tokio::test(start_paused = true)]
@@ -34,7 +34,7 @@ async fn what_is_damaged_or_gone_is_fetched_from_whoever_has_it() {
     joined.shutdown().await.expect("no fault");
 
     let expected: Vec<Bytes> = (0..20).map(payload).collect();
-    for (turn, mended) in [(0, 1), (1, 1), (2, 2)] {
+    for (turn, repaired) in [(0, 1), (1, 1), (2, 2)] {
         let disk = other_disk.copy();
         let [first, second] = [0, 1].map(|n| format!("archive/{}", files[n].name));
         match turn {
@@ -52,7 +52,7 @@ async fn what_is_damaged_or_gone_is_fetched_from_whoever_has_it() {
             one_is_mended(&machine.attachments).await;
         }
         assert_eq!(machine.payloads().await.expect("mended"), expected, "turn {turn}");
-        assert_eq!(machine.attachments.health(), (0, mended), "turn {turn}");
+        assert_eq!(machine.attachments.health(), (0, repaired), "turn {turn}");
         joined.shutdown().await.expect("no fault");
         // It is durable: after a power cut nobody has to be asked.
         let disk = disk.after_crash(Keep::Nothing);
@@ -90,11 +90,13 @@ async fn the_machine_waits_for_a_damaged_file_as_long_as_somebody_may_still_give
     disks[0].hold(Some("archive"));
     let read = |reader| machine.attachments.read(&files[0], reader);
     let guest = async {
-        let refused = read(Reader::Guest).await.expect_err("it is not here yet");
+        let refused = read(AttachmentReader::Guest)
+            .await
+            .expect_err("it is not here yet");
         disks[0].hold(None);
         refused.to_string()
     };
-    let (refused, found) = tokio::join!(guest, read(Reader::Machine));
+    let (refused, found) = tokio::join!(guest, read(AttachmentReader::Machine));
     assert!(refused.contains(&path), "{refused}");
     found.expect("it came in the end");
     for replica in replicas {
@@ -136,7 +138,7 @@ async fn members_are_first_asked_for_what_the_machine_waits_for() {
     for missing in &gone {
         attachments.report(missing, MISSING);
     }
-    let read = attachments.read(&gone[1], Reader::Machine).await;
+    let read = attachments.read(&gone[1], AttachmentReader::Machine).await;
     read.expect_err("nobody mends before the start");
     for expected in ["b", "a", "c", "b"] {
         let next = attachments.next_damaged(Duration::from_secs(2)).await;

@@ -5,7 +5,8 @@ use serde_json::{Value, json};
 use study::{Books, Dealt, Study};
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::super::super::{Failure, call, totals};
+use super::super::super::support::client;
+use super::super::super::{Failure, totals};
 use server::client::{Ask, Client};
 
 const ROOT: &str = "eaf_generic_balancegroup";
@@ -145,7 +146,7 @@ async fn ensure(client: &Client, [get, make]: [&str; 2], id: &str, wanted: Value
     let look = Ask::new(get, &json!({ id: wanted[id] }));
     let mut there = client.call(0, &look).await?;
     if there.status == 404 {
-        let ask = Ask::once(make, &wanted, call::random_key()?);
+        let ask = Ask::once(make, &wanted, client::random_key()?);
         client.call(0, &ask).await?.ok(&ask.action)?;
         there = client.call(0, &look).await?;
     }

@@ -4,7 +4,7 @@
 //! terms. Nothing else is touched, what is there already is compared and not made anew, and what is compared with the study is what the
 //! nodes have signed.
 
-mod books;
+mod group;
 mod proofs;
 
 use std::io::Write as _;
@@ -16,11 +16,12 @@ use jiff::civil::Date;
 use serde_json::json;
 use study::Study;
 
-use super::super::program::{as_called, quoted};
 use super::super::progress::Progress;
+use super::super::support::client;
+use super::super::support::program_name::{as_called, quoted};
 use super::super::table::thousands;
-use super::super::{Failure, call, rules, totals};
-use books::Group;
+use super::super::{Failure, rules, totals};
+use group::Group;
 use proofs::Compared;
 use server::client::{Ask, Client};
 use server::keys::identity;
@@ -123,9 +124,9 @@ fn said(study: &Study, epochs: &Range<u64>) -> String {
 async fn connect(named: &str) -> Result<Client, Failure> {
     let file = Path::new(named);
     let nodes = if named.contains(':') && !file.exists() {
-        call::addresses(&[named.to_owned()], None)
+        client::addresses(&[named.to_owned()], None)
     } else {
-        call::addresses(&[], Some(file))
+        client::addresses(&[], Some(file))
     };
     let client = totals::connect(nodes?).await?;
     let status = client.call(0, &Ask::new("cluster.status", &json!({}))).await?;

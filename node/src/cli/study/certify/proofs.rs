@@ -10,7 +10,7 @@ use serde_json::json;
 use study::Dealt;
 
 use super::super::super::Failure;
-use super::books::Group;
+use super::group::Group;
 use server::client::{Ask, Client};
 
 /// Requests at once.

@@ -1,0 +1,8 @@
+//! Code shared by several subcommands.
+
+pub(super) mod admin;
+pub(super) mod client;
+pub(super) mod cluster_file;
+pub(super) mod local_nodes;
+pub(super) mod program_name;
+pub(super) mod wait_notice;
