@@ -1,8 +1,8 @@
-//! Measures the floor under everything else: `cargo run --release -p gridseal-raft --example throughput [DIR]`.
+//! Measures the baseline cost of replication: `cargo run --release -p gridseal-raft --example throughput [DIR]`.
 //!
-//! One replica: proposals of 64 KiB, one at a time; each is one write and one sync. Three replicas in this
-//! process, on one disk: payloads of 200 bytes, and of 8,000 records of 20 and of 60 bytes, so many in flight. CPU is that of
-//! this process, all replicas and whoever proposes, kernel included.
+//! One replica: 64 KiB proposals, one at a time, each one write and one sync. Three replicas in this process, on one disk:
+//! pipelined payloads of 200 bytes, and of 8,000 records of 20 and of 60 bytes. CPU time is that of the whole process (all
+//! replicas and the proposer), kernel included.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

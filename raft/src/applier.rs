@@ -1,12 +1,12 @@
-//! openraft's view of the state machine: batches of committed entries in, snapshots out.
+//! Adapts the state machine to openraft: applies batches of committed entries, and builds and installs snapshots.
 //!
-//! # What always holds
+//! # Invariants
 //!
-//! - The machine, the last applied log id and the membership change together, under one lock, so that a
-//!   snapshot names exactly the entries that are in it.
-//! - A snapshot is taken over only when it is durable.
-//! - A snapshot gets its name only when the log that it covers is on disk, and what that log replaced is gone from there:
-//!   entries are applied as soon as they are queued, and behind a crash a snapshot must not contradict the log.
+//! - The state machine, the last applied log id and the membership change under one lock, so a snapshot names exactly the
+//!   entries that it contains.
+//! - A snapshot is installed only once it is durable.
+//! - A snapshot gets its final name only once the log it covers is on disk and the entries which that log replaced are gone:
+//!   entries are applied as soon as they are queued, and after a crash a snapshot must not contradict the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,17 +1,17 @@
 //! Attachments: immutable files that snapshots refer to instead of copying.
 //!
-//! The machine writes what it will never change again into files of their own, and its snapshots only name them. A
-//! follower that needs the snapshot gets the files that it lacks first.
+//! The state machine writes data that will never change into separate files, and its snapshots only name them. A follower that
+//! needs a snapshot first receives the files it lacks.
 //!
-//! # What always holds
+//! # Invariants
 //!
-//! - A file under its final name was written, synced and renamed, and its directory synced, before anyone was told
-//!   that it exists: whatever refers to it may become durable at any time.
-//! - A file is read whole and against its SHA-256, or not at all. One that is damaged or gone is fetched again from
-//!   another member, as long as it takes; until then whoever reads it is told so, with its name.
-//! - A file goes only when neither the newest durable snapshot, nor the machine, nor anything under way names it.
+//! - A file is written, synced and renamed, and its directory synced, before its existence is reported: anything that refers to
+//!   it may become durable at any time.
+//! - A file is always read whole and checked against its SHA-256. A corrupt or missing file is fetched from another member, with
+//!   unlimited retries; until then reads fail with an error that names it.
+//! - A file is deleted only when neither the newest durable snapshot, the state machine nor a running operation refers to it.
 //!
-//! A name belongs to its content: a machine that writes other bytes gives them another name.
+//! A name identifies its content: different bytes must get a different name.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -113,20 +113,20 @@ const UNREADABLE: &str = "damaged: the disk can't read it";
 /// How long a guest waits for a file that was just found damaged.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Who reads an attachment.
+/// Who reads an attachment, which determines how long the read waits for a repair.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AttachmentReader {
-    /// Somebody who can come again, and waits for a damaged file for some seconds only.
+    /// A client, which can retry. It waits only a few seconds for a corrupt file.
     Guest,
-    /// The machine, which can't apply an entry without. A damaged file is asked for before all others then, and waited for until it is
-    /// here or every member was asked.
+    /// The state machine, which needs the file to apply an entry. A corrupt file is then fetched first, and the read waits until it
+    /// arrives or every member has been tried.
     Machine,
 }
 
 /// Why an attachment can't be read.
 #[derive(Debug, thiserror::Error)]
 pub enum AttachmentError {
-    /// It is damaged or gone, and no member has given it yet. The replica goes on asking: come again.
+    /// It is corrupt or missing, and no member has supplied it yet. The replica keeps trying; retry later.
     #[error("{DIR}/{name} is {what}")]
     Damaged {
         /// Its name.
@@ -139,7 +139,7 @@ pub enum AttachmentError {
     Disk(#[from] io::Error),
 }
 
-/// Keeps files from being swept while nothing refers to them yet.
+/// Protects files from deletion while nothing refers to them yet.
 #[must_use]
 pub struct AttachmentGuard {
     attachments: Attachments,
@@ -357,7 +357,7 @@ impl Attachments {
         }
     }
 
-    /// A peer gave a file, which is durable now.
+    /// Records that a peer supplied the file, which is now durable.
     pub(crate) fn repaired(&self, attachment: &Attachment, peer: u64) {
         tracing::warn!("{DIR}/{} is whole again, as node {peer} has it", attachment.name);
         self.0.repaired.fetch_add(1, Ordering::Relaxed);
@@ -536,12 +536,12 @@ impl Draft {
     }
 }
 
-/// Who says what a file that is sent should be.
+/// Where the expected length and digest of an outgoing file come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Requester {
-    /// This node's own snapshot: a file that is not so is damaged.
+    /// This node's own snapshot, so a mismatch means that the file is corrupt.
     Snapshot,
-    /// The peer that asks. It may mean another file of that name, or lie; whoever refers to a file finds out by reading it.
+    /// The requesting peer, which may be wrong. A mismatch proves nothing about the local file.
     Peer,
 }
 

@@ -1,5 +1,5 @@
-//! The fixed layout shared by log and wire: integers big-endian, optional values behind a presence byte,
-//! payloads as they are.
+//! The binary encoding shared by the log and the wire: big-endian integers, a presence byte before optional values, and
+//! payloads unchanged.
 //!
 //! ```text
 //! leader  term u64 · node u64
@@ -8,7 +8,7 @@
 //! entry   log id · kind u8 (0 blank, 1 payload, 2 membership) · rest: nothing, the payload, or postcard
 //! ```
 //!
-//! Reading never trusts a length, and hands out payloads as slices of the buffer they came in.
+//! Decoding checks every length, and returns payloads as slices of the input buffer.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use openraft::EntryPayload as Kind;

@@ -1,4 +1,4 @@
-//! What a replica is told at its start. Nothing here changes while it runs.
+//! A replica's configuration, which is fixed while it runs.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,11 +1,10 @@
-//! Which disk each peer had when it was first met, so that one that lost its disk can't pass for its old self.
+//! Pins each peer to the disk id it had at first contact, so that a node that lost its disk can't rejoin under its old id.
 //!
-//! A node that voted and forgot it can elect a second leader in the same term, and one that forgot entries it
-//! acknowledged can elect a leader without them. So an id belongs to one disk: a peer that shows up with another
-//! one is refused, both ways, until it was removed from the group (and may be added under a new id). So that this is known
-//! of everyone, members meet as soon as they can (`transport::meet`).
+//! A node that forgot its vote can elect a second leader in the same term, and one that forgot acknowledged entries can elect a
+//! leader that lacks them. So connections to and from a peer with a different disk are refused; it must be removed from the group
+//! and added under a new id. Members contact each other early (`transport::greeting`), so that every pair is pinned.
 //!
-//! A pin is an empty file, `peers/<id>-<disk>`, in hexadecimal; its name is all it says.
+//! A pin is an empty file named `peers/<id>-<disk>`, in hexadecimal.
 //!
 //! An older copy of the same disk passes this check; see `transport::quarantine`.
 

@@ -1,9 +1,9 @@
-//! One small error a call. Refusals are values; a [`FatalError`] stops the replica.
+//! One error type per operation. Only a [`FatalError`] stops the replica.
 
 use std::fmt;
 use std::io;
 
-/// Why a replica stopped for good. It stays stopped: what is on disk decides when the process starts anew.
+/// Why a replica stopped permanently. After a restart of the process, it recovers from what is on disk.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{kind} fault: {message}")]
 pub struct FatalError {
@@ -27,7 +27,7 @@ impl FatalError {
     }
 }
 
-/// The part that failed.
+/// The component that failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FatalErrorKind {
     /// A write, sync or read failed, the disk is full, or what it holds is damaged or foreign.

@@ -1,4 +1,4 @@
-//! The one place where a replica's end is announced: the first fault counts.
+//! Reports fatal errors, which stop the replica. The first one reported wins.
 
 use std::io;
 use std::ops::{Deref, DerefMut};
@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 use crate::error::{FatalError, FatalErrorKind};
 
-/// Reports faults; all clones report to the same place.
+/// Reports fatal errors. Clones share their state.
 #[derive(Clone)]
 pub(crate) struct FatalReporter(Arc<watch::Sender<Option<FatalError>>>);
 
@@ -54,7 +54,7 @@ impl FatalReporter {
     }
 }
 
-/// A value that nobody must use any more if someone panicked who held it: it may be half changed. The replica stops then.
+/// A mutex that stops the replica if a thread panics while holding it, since the value may be inconsistent.
 pub(crate) struct FatalOnPanic<T> {
     value: Mutex<T>,
     what: &'static str,
@@ -73,7 +73,7 @@ impl<T> FatalOnPanic<T> {
     }
 }
 
-/// The value, as long as it is held.
+/// The lock guard of a [`FatalOnPanic`].
 pub(crate) struct FatalOnPanicGuard<'a, T> {
     value: MutexGuard<'a, T>,
     of: &'a FatalOnPanic<T>,

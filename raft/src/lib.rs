@@ -1,32 +1,31 @@
-//! openraft made ours: bytes go in, the same bytes come out on every node, in one order.
+//! Replicates a log of opaque payloads with openraft: every node applies the same bytes in the same order.
 //!
-//! A [`Replica`] is one member of a group. It keeps a durable log on a [`Disk`], speaks to its peers
-//! over a [`Network`], and feeds committed entries to a [`StateMachine`], which knows nothing of Raft.
-//! openraft decides; everything that touches the world is ours and lies behind those three seams, so that
-//! a simulator can supply its own and run the same code to the byte.
+//! A [`Replica`] is one member of a group. It keeps a durable log on a [`Disk`], talks to its peers over a [`Network`], and
+//! applies committed entries to a [`StateMachine`], which knows nothing of Raft. openraft implements the protocol. All I/O goes
+//! through these three traits, so a simulator can replace them and run the same code deterministically.
 //!
-//! # What always holds
+//! # Invariants
 //!
-//! - A vote is on disk before anyone hears of it; an entry is on a majority's disks before it is applied.
-//! - A machine sees every committed entry once, in log order; after a restart it starts from the newest
-//!   snapshot and sees the rest again.
-//! - Damage is found and said, with file and offset, never skipped. A failed sync is never retried: the
-//!   replica stops and [`Replica::fault`] says why.
-//! - Silence is *unknown*, never *failed*: only [`ProposeError::NotLeader`] promises that nothing happened.
-//! - One seed, one run: all randomness comes from [`Config::seed`], all timers are tokio's.
+//! - A vote is on disk before it is sent; an entry is on a majority's disks before it is applied.
+//! - The state machine sees every committed entry once, in log order; after a restart it loads the newest snapshot and
+//!   sees the later entries again.
+//! - Corruption is reported with file and offset, never skipped. A failed sync is never retried: the replica stops, and
+//!   [`Replica::fault`] returns the cause.
+//! - A timeout means *unknown*, not *failed*. [`ProposeError::NotLeader`] guarantees that nothing was proposed.
+//! - Runs are reproducible: all randomness comes from [`Config::seed`], and all timers are tokio's.
 //!
-//! # What is absent on purpose
+//! # Out of scope
 //!
-//! - Meaning. Payloads are bytes; clients, retries and signatures belong to the caller.
-//! - Lease reads. A lease trusts that clocks run at the same speed on all nodes; [`Replica::read_barrier`]
-//!   asks a majority instead and shares one round among all who wait, so that it costs little more.
-//! - Encryption between peers. It belongs behind [`Network`], which sees plain streams.
-//! - Defence against a leader that lies. Raft assumes honest members; the seals above it don't.
+//! - Interpreting payloads. Clients, retries and signatures are the caller's concern.
+//! - Lease reads, which assume that all clocks run at the same speed. [`Replica::read_barrier`] confirms leadership with a
+//!   majority instead, and shares one round among concurrent readers, so it costs little more.
+//! - Encryption between peers. It belongs in an implementation of [`Network`], which sees plain streams.
+//! - Byzantine leaders. Raft assumes honest members; the seals built on top of it don't.
 //!
 //! # Where to look
 //!
-//! [`Config`] for the knobs, `wal` for the format on disk, `transport` for the format on the wire,
-//! `replica` for how the parts are joined.
+//! [`Config`] for the settings, `wal` for the disk format, `transport` for the wire format, `replica` for how the components
+//! are connected.
 
 mod applier;
 mod attachments;

@@ -1,4 +1,4 @@
-//! The network seam: dial an address, listen on one, get streams of bytes.
+//! The network interface (dial, listen, byte streams) and its TCP implementation.
 
 use std::io;
 use std::time::Duration;

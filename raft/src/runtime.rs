@@ -1,8 +1,7 @@
 //! Seeded randomness for every task that calls openraft.
 //!
-//! openraft draws its randomness, and the seeds of the tasks it spawns, from a task-local; a task without one
-//! would panic there. So every task of ours is spawned through [`SeededSpawner`], which hands each a seed of its own, and sees to it that
-//! none panics unnoticed.
+//! openraft takes its randomness, and the seeds of the tasks it spawns, from a task-local, and panics without one. So this crate
+//! spawns all tasks through [`SeededSpawner`], which gives each its own seed and reports panics.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -18,8 +17,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::fatal::FatalReporter;
 
-/// A source of seeds and the tasks that live on them. All clones share one sequence: the order in which tasks
-/// ask decides who gets which, and on one thread that order repeats.
+/// Spawns tasks, each with its own seed. Clones share one seed sequence, so on a single thread the assignment is reproducible.
 #[derive(Clone)]
 pub(crate) struct SeededSpawner {
     next: Arc<AtomicU64>,

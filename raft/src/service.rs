@@ -1,5 +1,4 @@
-//! Requests of one node to another that are not Raft's: the users of replicas speak through the same
-//! connections, so that a cluster needs one port for peers.
+//! Application-level requests between nodes. They use the Raft transport, so a node needs only one peer port.
 
 use bytes::Bytes;
 use futures::future::BoxFuture;

@@ -1,15 +1,14 @@
-//! Snapshots on disk: one file each, whole or absent.
+//! Snapshots on disk: one file each, written atomically.
 //!
-//! # What always holds
+//! # Invariants
 //!
-//! - A file under its final name was written, synced and renamed, and its directory synced, before anyone was
-//!   told that it exists; log is purged only after that.
-//! - The files that it refers to ([`crate::attachments`]) are durable before it is.
-//! - The newest is kept; the one before goes when the newest is durable and, if another node made it, has been
-//!   restored from. Leftovers of a crash are removed on
-//!   opening.
-//! - A snapshot whose checksum is wrong is refused with its path. There is no falling back to an older state:
-//!   the log between is gone.
+//! - A file is written, synced and renamed, and its directory synced, before its existence is reported; the log is purged only
+//!   after that.
+//! - The files it refers to ([`crate::attachments`]) are durable before it is.
+//! - Only the newest is kept. Its predecessor is deleted once the newest is durable and, if it came from another node, has been
+//!   restored. Leftovers from a crash are removed on opening.
+//! - A snapshot with a wrong checksum is refused, with its path. There is no fallback to an older state, because the log in
+//!   between is gone.
 //!
 //! # Format, version 2 (integers big-endian)
 //!

@@ -1,4 +1,4 @@
-//! The state machine: what committed bytes mean. The only part of a replica that its user writes.
+//! The [`StateMachine`] trait, which interprets committed payloads. Users of this crate implement it.
 
 use std::collections::BTreeSet;
 use std::io;

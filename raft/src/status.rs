@@ -1,4 +1,4 @@
-//! What a replica knows of itself and its group at one moment.
+//! A replica's current view of itself and its group.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
-//! Where there are threads: what takes long is computed where nobody waits behind it.
+//! Runs CPU-heavy work off the async executor.
 //!
-//! A simulated node has one thread, on which everything is computed at once.
+//! A simulated node has a single thread, so there the work runs inline.
 
 use std::collections::VecDeque;
 use std::io;
@@ -9,11 +9,10 @@ use bytes::Bytes;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::{mpsc, oneshot};
 
-/// Computes for a while without keeping others waiting: where there are threads, the tasks of this one go on on
-/// another. (It costs the change of a thread, some 20 µs.) Votes and heartbeats must not wait behind a large batch or
-/// the encoding of a snapshot.
+/// Runs `compute` in place, after moving this worker's other tasks to another thread (about 20 µs), so that votes and heartbeats
+/// don't wait behind a large batch or the encoding of a snapshot. On a single-threaded runtime it just calls `compute`.
 ///
-/// For tasks, and for what [`crate::StateMachine::apply`] does in one; not for a future that is blocked on.
+/// For use in tasks, including [`crate::StateMachine::apply`]; not in a future passed to `block_on`.
 pub fn block_in_place<T>(compute: impl FnOnce() -> T) -> T {
     if has_threads() {
         tokio::task::block_in_place(compute)
@@ -22,7 +21,7 @@ pub fn block_in_place<T>(compute: impl FnOnce() -> T) -> T {
     }
 }
 
-/// [`block_in_place`], where that is worth the way there.
+/// Uses [`block_in_place`] only if `worth` is true.
 pub fn block_in_place_if<T>(worth: bool, compute: impl FnOnce() -> T) -> T {
     if worth { block_in_place(compute) } else { compute() }
 }
@@ -33,23 +32,23 @@ fn has_threads() -> bool {
     matches!(flavor, Ok(RuntimeFlavor::MultiThread))
 }
 
-/// How a computation that nobody waits for shares the machine with what somebody does wait for.
+/// The scheduling priority of a background thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Priority {
-    /// It gives way: with both at hand on one core it gets about a tenth. On a busy machine it may fall behind.
+    /// Low: gets about a tenth of a contended core, so it may fall behind on a busy machine.
     Behind,
-    /// It has its share like all others: for what must not fall further behind.
+    /// Normal: for work that must not fall further behind.
     Beside,
 }
 
-/// [`Priority::Behind`] as Linux counts it.
+/// The nice value of [`Priority::Behind`].
 const LOW_NICENESS: i32 = 10;
 
-/// Computes what nobody waits for, on a thread of its own. Where there are no threads, it computes at once. It must hold no
-/// lock: others would wait for it as long as the machine is busy.
+/// Runs `compute` on a new thread, or inline on a single-threaded runtime. It must not hold a lock: other threads would wait for it
+/// as long as the machine is busy.
 ///
 /// # Errors
-/// No thread can be started, or `compute` panicked: whoever asked goes on without it, and must not go on as if with it.
+/// The thread can't be started, or `compute` panicked.
 pub async fn spawn_background<T: Send + 'static>(
     priority: Priority,
     compute: impl FnOnce() -> T + Send + 'static,
@@ -87,7 +86,7 @@ fn start(priority: Priority, compute: impl FnOnce() + Send + 'static) -> io::Res
 /// Pieces that may be made ahead of whoever takes them.
 const AHEAD: usize = 4;
 
-/// What a computation gives, piece by piece, while it goes on elsewhere: all of it need never be in memory at once.
+/// The output of a background computation, streamed in chunks so that it is never in memory all at once.
 pub(crate) struct ChunkStream {
     /// Made already.
     made: VecDeque<Bytes>,

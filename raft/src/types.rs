@@ -1,4 +1,4 @@
-//! openraft's type parameters, chosen once, under our names.
+//! openraft's type configuration, and aliases for the resulting types.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! `gridseal break`: faults on purpose, to see what the others make of them.
+//! `gridseal break`: injects faults into a development cluster, to show how the other nodes react.
 
 use std::path::PathBuf;
 use std::time::Duration;

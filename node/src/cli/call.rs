@@ -1,4 +1,4 @@
-//! `gridseal call`: any action of the API from a shell.
+//! `gridseal call`: calls any API action from a shell.
 
 use std::io::Read as _;
 use std::path::{Path, PathBuf};

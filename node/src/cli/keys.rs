@@ -1,4 +1,4 @@
-//! `gridseal keys`: make a cluster's identity, make a new node's key, show the public halves.
+//! `gridseal keys`: creates a cluster's identity or a node's key, and shows public keys.
 
 use std::path::PathBuf;
 use std::time::Duration;

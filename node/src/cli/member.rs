@@ -1,6 +1,6 @@
-//! `gridseal member`: who belongs to the cluster.
+//! `gridseal member`: lists and changes the cluster's members.
 //!
-//! A change is an action in the log, signed here with the admin's key; whoever leads then takes Raft there. The
+//! A change is an action in the log, signed here with the admin's key; the leader then changes Raft's membership to match. The
 //! command returns when that is done.
 
 use std::path::Path;
@@ -170,7 +170,7 @@ impl Member {
     }
 }
 
-/// Where a node shall stand in Raft's membership.
+/// The state in Raft's membership that a change should lead to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Membership {
     Member,

@@ -1,8 +1,7 @@
-//! The `gridseal` command, one file a subcommand.
+//! The `gridseal` command: one file or folder per subcommand, and shared code in `support`.
 //!
-//! What always holds: data goes to standard output, everything else to standard error; an error is one clear
-//! line; the exit code says what kind it was (`--help` lists them). Subcommands other than `node` speak to the cluster
-//! over HTTP like any other client and have no way in of their own.
+//! Data goes to standard output and everything else to standard error. An error is one line, and the exit code gives its kind
+//! (`--help` lists them). Subcommands reach a running cluster only over HTTP, like any other client.
 
 mod backup;
 mod bench;
@@ -88,7 +87,7 @@ struct ClusterPaths {
     data: PathBuf,
 }
 
-/// Why a command did not do what was asked, which is also its exit code.
+/// Why a command failed, which determines its exit code.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Failure {
     /// The cluster said no, or what was to be verified is wrong.
@@ -194,7 +193,7 @@ fn print(help: &clap::Error) -> ExitCode {
 }
 
 /// Threads that the tasks of a process share: one for every two cores. The log's writer and the balancing actors have
-/// theirs, and long computations leave (`raft`'s `runtime::aside`). With a second thread on two cores, nearly
+/// theirs, and long computations leave (`raft::block_in_place`). With a second thread on two cores, nearly
 /// every wake-up of a task wakes that thread too: a single settlement cost twice the CPU and took 1.7 times as long.
 fn workers() -> usize {
     std::thread::available_parallelism().map_or(1, |cores| (cores.get() / 2).max(1))

@@ -1,4 +1,4 @@
-//! Progress of a long piece of work: a bar on a terminal, a line every tenth elsewhere.
+//! Progress of a long operation: a bar on a terminal, otherwise a line every 10 %.
 
 use std::io::IsTerminal as _;
 use std::sync::atomic::{AtomicU64, Ordering};

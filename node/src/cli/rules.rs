@@ -1,4 +1,4 @@
-//! `gridseal rules`: by which rules the cluster works, and newer ones.
+//! `gridseal rules`: shows the rules version in force, or adopts a newer one.
 
 use std::path::Path;
 use std::time::Duration;

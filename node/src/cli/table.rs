@@ -1,4 +1,4 @@
-//! Tables on a terminal: columns as wide as their widest cell, numbers to the right.
+//! Formats tables for a terminal: columns as wide as their widest cell, numbers right-aligned.
 
 /// Lines of a table; `right` says which columns hold numbers.
 pub(in crate::cli) fn render(head: &[&str], right: &[bool], rows: &[Vec<String>]) -> String {

@@ -1,4 +1,4 @@
-//! Text from users' files on a terminal.
+//! Escapes control characters in text from users' files before it is printed.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;

@@ -1,4 +1,4 @@
-//! Totals of quarter-hours into a running cluster, and its epochs sealed: for meter files and for studies.
+//! Sends quarter-hour totals to a running cluster and seals its epochs, for `import` and `study --certify`.
 
 use std::time::Duration;
 

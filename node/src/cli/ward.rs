@@ -1,4 +1,4 @@
-//! What the nodes of `up` suffer on purpose: whoever keeps a node running asks here how, and here its questions are answered.
+//! Injected-fault state for `gridseal up`; each child's supervisor reads it, and nodes forward fault requests to it.
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
-//! Real files. Whoever waits for one hops to tokio's blocking threads and back (10–20 µs beside a sync of 170 µs
-//! and more), so that segments, snapshots and reads of several replicas go to the disk at once.
+//! [`Disk`] on real files. Each call runs on tokio's blocking pool (10–20 µs of overhead, against 170 µs or more for a sync),
+//! so segments, snapshots and reads of several replicas reach the disk concurrently.
 //!
-//! The log's writer has a thread of its own instead, on which its calls block where they stand: of all that a single
-//! record waits for, its hops were the largest part that is not the disk.
+//! The log writer instead has its own thread and blocks there: apart from the disk, these thread switches were the largest
+//! part of a single record's latency.
 
 use std::cell::Cell;
 use std::fs::{self, File, OpenOptions, TryLockError};

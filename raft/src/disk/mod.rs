@@ -1,14 +1,13 @@
-//! The storage seam: files in one directory, and what it takes to make them last.
+//! The storage interface: files in one directory, and their durability.
 //!
-//! The contract is that of a POSIX file system, said out loud because the simulated disk keeps to the letter
-//! of it:
+//! The contract is that of a POSIX file system. It is spelled out because the simulated disk guarantees nothing more:
 //!
-//! - Written bytes may be lost, kept, or kept in part by a crash, in any order, until [`DiskFile::sync`] has
-//!   returned. A length given by [`DiskFile::allocate`] or a growing write is durable at the same moment.
-//! - Created, renamed and removed *names* are durable only when [`Disk::sync_dir`] of their directory has
-//!   returned; a synced file without a synced name may be gone.
-//! - A rename replaces its target in one step.
-//! - After a failed sync nothing is known about the bytes in question; no one may try again and believe it.
+//! - Until [`DiskFile::sync`] returns, a crash may lose written bytes, wholly or partly and in any order. A length set by
+//!   [`DiskFile::allocate`] or by an extending write becomes durable at the same time.
+//! - Created, renamed and removed *names* are durable only once [`Disk::sync_dir`] has returned for their directory; a synced
+//!   file whose name isn't synced may disappear.
+//! - A rename replaces its target atomically.
+//! - After a failed sync the state of the affected bytes is unknown, even if a retry succeeds.
 
 mod file;
 

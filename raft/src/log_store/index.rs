@@ -1,4 +1,4 @@
-//! What is in the log and where: in memory, on disk, or both.
+//! The in-memory index of the log: which entries exist, and whether each is cached, on disk, or both.
 
 use std::collections::VecDeque;
 use std::io;

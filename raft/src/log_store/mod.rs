@@ -1,15 +1,14 @@
-//! openraft's view of the log: entries readable as soon as they are appended, durable when the writer says so.
+//! Adapts the write-ahead log to openraft: entries are readable once appended, and durable once the writer confirms them.
 //!
-//! # What always holds
+//! # Invariants
 //!
-//! - Every change goes to the one queue of `wal::Writer` in the order in which openraft asked for it, while the
-//!   index in memory changes at once. Nothing in the index can be evicted from memory before it is on disk.
-//! - A vote is on disk before `save_vote` returns. `append` returns at once; its callback comes after the
-//!   sync. Truncations and purges return at once too: whatever is reported durable after them lies behind them
-//!   in the queue.
-//! - `save_committed` wakes nobody: it rides on the next batch, or is written after a tenth of a second of idleness. After a
-//!   crash the machine is brought up to the last mark that was saved; a node that wants more must ask the
-//!   leader ([`crate::Replica::read_barrier`]).
+//! - Changes enter the single queue of `wal::Writer` in the order in which openraft requested them, while the in-memory index
+//!   changes immediately. An entry is never evicted from the cache before it is on disk.
+//! - A vote is on disk before `save_vote` returns. `append` returns immediately, and its callback runs after the sync.
+//!   Truncations and purges return immediately too: anything reported durable later follows them in the queue.
+//! - `save_committed` doesn't wake the writer: the commit mark is written with the next batch, or after 100 ms of idleness. After
+//!   a crash the state machine is replayed to the last saved mark; for newer state a node must query the leader
+//!   ([`crate::Replica::read_barrier`]).
 
 mod index;
 mod read;

@@ -1,4 +1,4 @@
-//! Reading entries back from their segments, neighbours at once.
+//! Reads entries from their segments, adjacent ones in a single read.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! A view of a disk that ignores all changes, so that the code that opens a log or snapshot can run without repairing anything.
+//! A disk wrapper that ignores all writes, so that a log or snapshot can be opened without repairing it.
 
 use std::io;
 use std::sync::Arc;

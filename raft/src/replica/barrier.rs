@@ -1,5 +1,5 @@
-//! Read barriers, many in one round: whoever asks while a round is under way is served by the next, which
-//! begins after all of them asked.
+//! Batched read barriers. Requests that arrive during a round share the next one, so every round starts after the requests
+//! that it serves.
 
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
-//! A leader that no majority answers falls silent.
+//! Suspends the heartbeats of a leader that gets no responses from a majority.
 //!
-//! Whoever hears a leader protects it, and votes for nobody else. One that is heard by some, while the answers of the others don't
-//! reach it, could commit nothing and let nobody else do it. Raft's dissertation (section 6.2) has such a leader step down. openraft's
-//! doesn't, and its remedy (`quorum_loss_probe_interval`) would cost a leader its place for every stall of `election_max`.
+//! A follower that receives heartbeats votes for no other node. So a leader whose heartbeats arrive while responses are lost could neither
+//! commit nor be replaced. The Raft dissertation (section 6.2) makes such a leader step down. openraft doesn't, and its alternative
+//! (`quorum_loss_probe_interval`) would depose a leader after every stall of `election_max`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,10 +15,10 @@ use crate::applier::Applier;
 use crate::runtime::SeededSpawner;
 use crate::types::TypeConfig;
 
-/// So many looks in a row without a word from a majority make a leader fall silent, and as many more make it try again.
+/// After this many consecutive checks without a majority's response, heartbeats are suspended; after as many more they resume.
 const CHECKS: u32 = 3;
 
-/// Whether this node leads, or thinks so, and keeps silent.
+/// Whether this node considers itself the leader but has suspended its heartbeats.
 #[derive(Clone, Default)]
 pub(super) struct CheckQuorum(Arc<AtomicBool>);
 

@@ -1,8 +1,8 @@
-//! Where proposals wait for the leader's lease, in the order in which they came.
+//! Queues proposals in FIFO order while the leader's lease has lapsed.
 //!
-//! openraft takes no proposal from a leader that no majority has answered for `election_max`, and says so at once. Answers wait for
-//! syncs, so slow disks close the lease again and again, for a moment each time. Whoever came back only now and then would
-//! find it closed nearly always, and who comes at the right moment would overtake him.
+//! openraft immediately rejects proposals if no majority has responded for `election_max`. Responses wait for syncs, so with slow disks
+//! the lease lapses briefly but often. A proposer that retried periodically would almost always be rejected, and could be overtaken by
+//! later ones.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::applier::Applier;
 use crate::types::TypeConfig;
 
-/// The door. tokio's lock lets those who wait in one by one, first come, first served.
+/// Admits proposals one at a time, in FIFO order (tokio's mutex is fair).
 pub(super) struct LeaseGate {
     raft: Raft<TypeConfig, Applier>,
     turn: Mutex<()>,

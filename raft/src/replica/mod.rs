@@ -1,4 +1,4 @@
-//! The handle to one member of a group, and how the parts are joined.
+//! [`Replica`], the handle to one member of a group, and the wiring of its components.
 //!
 //! ```text
 //! propose ──► openraft ──► log_store ──► wal ──► Disk
@@ -8,11 +8,11 @@
 //!    └────── applier ──► StateMachine, snapshot ──► Disk
 //! ```
 //!
-//! A supervisor task owns what must be released last (the directory's lock) and stops the parts in order:
-//! openraft, then every task of ours, then the log's writer.
+//! A supervisor task holds the directory lock, which is released last, and stops the components in order: openraft, this
+//! crate's tasks, then the log writer.
 //!
-//! Futures that reach openraft are boxed in here. The body of an `async fn` is compiled with whoever awaits it: without the
-//! boxes every crate that uses a replica would compile all of openraft again.
+//! Futures that call openraft are boxed here. The body of an `async fn` is compiled in the crate that awaits it, so without the
+//! boxes every dependent crate would compile all of openraft again.
 
 mod admission;
 mod barrier;

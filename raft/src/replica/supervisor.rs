@@ -1,4 +1,4 @@
-//! The tasks around openraft: the status it shows, snapshots by size, and the end of it all.
+//! Background tasks around openraft: status updates, size-triggered snapshots, log purging and shutdown.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

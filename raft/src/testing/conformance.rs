@@ -1,4 +1,4 @@
-//! openraft's own suite for storage, on our log and machine.
+//! Runs openraft's storage test suite against the log store and the applier.
 
 use std::sync::Arc;
 

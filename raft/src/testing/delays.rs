@@ -1,4 +1,4 @@
-//! Whole replicas whose disk, machine or network keeps them waiting.
+//! Whole replicas with a slow disk, state machine or network.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! A disk in memory that keeps to the letter of the contract in `disk`: what was not synced may be lost, in
-//! part, by sectors; names that were not synced too; and any operation can be the one at which it fails.
+//! An in-memory disk that guarantees only the contract in `disk`: a crash may lose unsynced sectors and names, and any
+//! operation can be made to fail.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,5 +1,5 @@
-//! The log under every fault that the disk knows: exactly what was acknowledged comes back, or a refusal that
-//! says where.
+//! The log under every injectable disk fault: it recovers exactly what was acknowledged, or refuses to open and reports the
+//! position.
 
 use std::io;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What a replica says of itself in its log lines.
+//! The log lines that a replica emits.
 
 use std::io;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! A disk that forgets and a network of pipes, for this crate's own tests. The simulator's are its own.
+//! This crate's tests, with an in-memory disk and network. The simulator has its own.
 
 mod attachments;
 mod conformance;

@@ -1,4 +1,4 @@
-//! Addresses are names, connections are pipes.
+//! An in-memory network: addresses are names, and connections are pipes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -62,8 +62,7 @@ impl Listener for Pipe {
     }
 }
 
-/// Ways between members of a [`MemoryNetwork`], by name, each direction for itself. What is sent on a closed one waits, as behind a
-/// router that is away for a moment, and arrives once it is open again.
+/// One-way links between the members of a [`MemoryNetwork`], by name. Data sent on a closed link is delayed until it reopens.
 #[derive(Clone, Default)]
 pub(crate) struct Links {
     network: MemoryNetwork,

@@ -1,4 +1,4 @@
-//! What comes in at the port for peers.
+//! Unexpected connections and accept errors on the peer port.
 
 use std::io;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Whole replicas on a disk that fails and in time that is not real.
+//! Whole replicas on a failing disk, in virtual time.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,4 +1,4 @@
-//! The shelf of snapshots over many lives of a node.
+//! The snapshot store across restarts.
 
 use std::collections::BTreeMap;
 use std::pin::pin;

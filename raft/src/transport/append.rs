@@ -1,4 +1,4 @@
-//! The append lane: requests go out while answers come in, both in order.
+//! The append lane: pipelined `AppendEntries` requests, with responses in the same order.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;

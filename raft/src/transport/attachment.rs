@@ -1,7 +1,7 @@
-//! Attachments on the wire: one file, chunk after chunk, each answered before the next is sent.
+//! Transfers one attachment in chunks, each acknowledged before the next is sent.
 //!
-//! A snapshot's sender gives those that the receiver lacks; and whoever finds one of its own damaged or gone asks for it
-//! on a lane of its own ([`fetch`]), and receives it in the same way.
+//! Used for the files that a snapshot's receiver lacks, and by [`fetch`], which requests a corrupt or missing file on the
+//! attachment lane.
 
 use std::io;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Mends attachments: what was found damaged or gone here is fetched from another member.
+//! Repairs corrupt or missing attachments by fetching them from another member.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::{Context, attachment};
 use crate::types::PeerAddr;
 
-/// How long nobody is asked again for what no member gave.
+/// The pause before a file that no member supplied is requested again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Runs until it is dropped. `members` says who may be asked, this node itself excepted.

@@ -1,8 +1,8 @@
-//! The call lane: many questions at once on one connection, each with a number from 1 on.
+//! The call lane: concurrent requests on one connection, numbered from 1.
 //!
-//! An answer may take as long as a request may, and a connection that something on the way has forgotten (a firewall that was restarted)
-//! looks the same. So whoever works on an answer says every half a second that he is there, by an empty one to number 0; and so
-//! does who is still receiving a question. An answer that is on its way shows by itself.
+//! A slow response looks the same as a connection that was silently dropped (by a restarted firewall, for example). So the server sends
+//! a keep-alive, an empty response with number 0, every half second while it is receiving or handling a request. A response that is
+//! being transmitted counts as a sign of life too.
 
 use std::collections::BTreeMap;
 use std::future::poll_fn;
@@ -37,7 +37,7 @@ const SIGN_OF_LIFE: Duration = Duration::from_millis(500);
 /// After how long without a word a connection with open questions is given up.
 const SILENCE: Duration = Duration::from_secs(2);
 
-/// Asks peers. All clones share their connections.
+/// Sends requests to peers. Clones share their connections.
 #[derive(Clone)]
 pub(crate) struct CallClient {
     context: Arc<Context>,

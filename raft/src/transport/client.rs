@@ -1,4 +1,4 @@
-//! openraft's view of its peers.
+//! Implements openraft's network traits: the client side of appends, votes, leadership transfers and snapshots.
 
 use std::io;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ const LOG_RETENTION: Duration = Duration::from_secs(1);
 
 type RpcError = RPCError<TypeConfig>;
 
-/// Makes clients.
+/// Creates a [`PeerClient`] for each of openraft's tasks.
 pub(crate) struct ClientFactory(pub(crate) Arc<Context>);
 
 impl RaftNetworkFactory<TypeConfig> for ClientFactory {

@@ -1,8 +1,8 @@
-//! Which addresses a peer is dialled at.
+//! Chooses the addresses at which a peer is dialled.
 //!
-//! Raft's membership has the address under which a node was added, and a voter's can't change there. A node that has moved is found by
-//! the configuration, or by the address that the application has registered for it. Either may be the outdated one, so both are tried at
-//! once; the hello shows whether the right node answers.
+//! Raft's membership holds the address a node was added with, which can't change for a voter. A node that has moved is found through the
+//! configuration or the address that the application registered. Either may be outdated, so both are tried concurrently; the handshake
+//! confirms the node's identity.
 
 use std::collections::BTreeMap;
 use std::io;

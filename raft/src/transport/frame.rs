@@ -1,4 +1,4 @@
-//! Frames on a stream, by polling, so that whoever waits for several things at once loses no bytes.
+//! Length-prefixed frames on a stream. Reading is poll-based and cancel-safe, so `select!` loses no bytes.
 
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};

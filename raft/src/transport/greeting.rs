@@ -1,8 +1,8 @@
-//! Meets every member as soon as it is known, so that each knows the others' disks (see `pins`).
+//! Completes a handshake with every member as soon as it is known, so that each pins the others' disks (see `disk_pins`).
 //!
-//! Raft alone has followers meet the leader, and each other only when they vote. Of two followers that had never met one
-//! could lose its disk and still have the other's vote: a majority that lacks what was committed. What is left is a member
-//! that loses its disk before the others have ever reached it.
+//! In plain Raft, followers contact each other only during elections. Of two followers that had never connected, one could lose its
+//! disk and still get the other's vote, forming a majority that lacks committed entries. A member that loses its disk before the
+//! others have ever reached it remains undetected.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

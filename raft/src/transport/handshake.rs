@@ -1,8 +1,8 @@
-//! Who is there: the first frame each way.
+//! The handshake: the client's *hello* frame and the server's *welcome*.
 //!
-//! Each side shows that it knows the peers' secret, in a [`mac`] that is good for this way between these two nodes and for
-//! this lane only. That keeps strangers out. Whoever can read the traffic can use it again, and change what follows it:
-//! the connections are not encrypted.
+//! Each side proves that it knows the peers' secret with a [`mac`] that is valid only for this direction, pair of nodes and lane.
+//! This keeps outsiders from connecting. Connections are not encrypted, so an attacker on the path can replay a hello and alter
+//! what follows it.
 
 use std::io;
 use std::ops::RangeInclusive;
@@ -21,11 +21,11 @@ use crate::network::BoxStream;
 use crate::wal::{Identity, hex};
 
 const MAGIC: &[u8; 6] = b"GSPEER";
-/// The versions that this build speaks, one after the other. Each connection takes the newest that both ends know.
+/// The protocol versions that this build supports. A connection uses the newest that both ends support.
 const SUPPORTED: RangeInclusive<u16> = 4..=4;
 /// From this one on a hello says two versions, the oldest and the newest.
 const FIRST_RANGE: u16 = 4;
-/// What a peer without the secret is told.
+/// The refusal sent to a peer without the secret.
 const WRONG_SECRET: &str = "the peers' secret is another one here";
 /// Largest frame before a peer is known.
 const HELLO_BYTES: usize = 512;

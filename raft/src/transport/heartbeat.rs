@@ -1,9 +1,8 @@
-//! A heartbeat is answered at once, however long the disk takes for what the leader sent before.
+//! Responds to heartbeats without waiting for earlier entries to be synced.
 //!
-//! openraft answers once all is synced that it has accepted. With syncs that take longer than the leader's lease no answer would come in
-//! time: the leader could write nothing, and would give way though everybody hears it. What a heartbeat's answer says is that this
-//! node still follows its leader, and has the log up to an entry. If it has said so of that entry before, in answer to the same leader,
-//! the first is all that is left to ask.
+//! openraft responds only once everything it has accepted is synced. If syncs take longer than the leader's lease, no response arrives in
+//! time, and a healthy leader can't write and is replaced. A heartbeat response states that this node still follows the leader and has the
+//! log up to some entry. If it has already acknowledged that entry to the same leader, only the first part needs checking.
 
 use std::io;
 use std::pin::pin;
@@ -17,7 +16,7 @@ use parking_lot::Mutex;
 use crate::applier::Applier;
 use crate::types::{LogId, TypeConfig, Vote};
 
-/// The newest leader that this process has answered, and the last entry that it has told him to have.
+/// The newest leader that this process has responded to, and the last entry acknowledged to it.
 #[derive(Default)]
 pub(crate) struct Acknowledged(Mutex<Option<(Vote, Option<LogId>)>>);
 

@@ -1,13 +1,12 @@
-//! A leader whose process is gone is not waited for.
+//! Starts an election early when the leader's process has died.
 //!
-//! A follower whose connection from the leader ends dials the leader. If the connection is *refused*, nobody
-//! listens there any more: the process was killed, for a leader that stops by itself hands over first. The
-//! follower then gives up the lease under which it protects that leader from others, and asks the rest for a
-//! pre-vote after a short random delay, again and again until somebody leads.
+//! A follower that loses its connection from the leader dials the leader. If the connection is *refused*, the process was killed (a
+//! leader that shuts down cleanly transfers leadership first). The follower then drops the lease that stops it from voting for
+//! others, and requests pre-votes after short random delays until there is a leader.
 //!
-//! What always holds: this decides only *when* to ask. A leader that lives after all (its port was closed to
-//! this node alone, say) is kept by the others' leases: the pre-votes fail, and no term is spent. Silence proves
-//! nothing and is left to the election timeout. No read relies on a lease, so giving one up is always safe.
+//! This affects only *when* an election is attempted. A leader that is alive after all (its port may be blocked for this node only)
+//! is protected by the other nodes' leases: the pre-votes fail, and the term doesn't advance. A timeout proves nothing, and is left
+//! to the election timeout. No read relies on a lease, so dropping one is always safe.
 
 use std::io;
 use std::time::Duration;

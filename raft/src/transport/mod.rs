@@ -1,14 +1,14 @@
-//! Peers on the wire: one port, one connection for each purpose.
+//! The peer protocol: one port, and one connection per purpose (a *lane*).
 //!
-//! # What always holds
+//! # Invariants
 //!
-//! - A connection begins with a hello that names cluster, both nodes, their disks (see `pins`) and its purpose,
-//!   its *lane*, and shows that its sender knows the peers' secret; whoever is not meant refuses, says why, and closes.
-//! - Answers come in the order of the questions, or carry the question's number; a connection that was given
-//!   up with a question open is closed and never used again. So no answer can meet another's question.
-//! - Every wait has a deadline, from the dial on. Whoever tries again waits first: openraft's replication
-//!   sleeps inside its stream of requests, which is therefore polled before dialing.
-//! - A length is believed only up to a limit, which before the hello is a few hundred bytes.
+//! - A connection starts with a hello that names the cluster, both nodes, the sender's disk (see `disk_pins`) and the lane, and
+//!   proves knowledge of the peers' secret. On a mismatch the receiver refuses with a reason and closes.
+//! - Responses come in request order or carry the request's number. A connection abandoned with a request outstanding is closed
+//!   (after a heartbeat, its response is skipped instead), so a response is never matched to the wrong request.
+//! - Every wait has a timeout, starting with the dial. Retries back off: openraft's replication sleeps inside its request
+//!   stream, which is therefore polled before dialling.
+//! - Frame lengths are limited, to a few hundred bytes before the handshake.
 //!
 //! # Format, version 4 (integers big-endian)
 //!
@@ -16,30 +16,30 @@
 //! frame     length u32 · CRC32C of body u32 · body
 //! hello     "GSPEER" · oldest version u16 · newest version u16 ·
 //!           lane u8 · cluster [32] · from u64 · to u64 · disk u128 · HMAC [32]
-//! welcome   0 · version u16 · disk u128 · HMAC [32]   or   1 · why not (UTF-8)
+//! welcome   0 · version u16 · disk u128 · HMAC [32]   or   1 · reason (UTF-8)
 //! append    vote · optional prev log id · optional committed log id · count u32 ·
 //!           count × (entry head · payload length u32 · payload)
 //!   answer  0 · optional matching log id   or   1 · conflicting log id   or   2 · higher vote
-//! control   1 vote, 2 pre-vote or 3 transfer · postcard; 4 probe   answer: 0 · postcard, or 1 · what failed
+//! control   1 vote, 2 pre-vote or 3 transfer · postcard; 4 probe   answer: 0 · postcard, or 1 · error text
 //!           (sent right behind the hello)
 //! snapshot  1 begin · vote · body length u64 · body crc u32 · postcard meta
-//!           4 list · postcard attachments                      answer: 0 · postcard places of those wanted, or 1 · …
-//!           5 file · postcard place                            one wanted; its chunks and an end follow
-//!           2 chunk · bytes                                    answer: 0, or 1 · what failed
-//!           3 end                                              answer: 0 · vote, or 1 · what failed
+//!           4 list · postcard attachments                      answer: 0 · postcard indexes of those wanted, or 1 · …
+//!           5 file · postcard index                            one wanted; its chunks and an end follow
+//!           2 chunk · bytes                                    answer: 0, or 1 · error text
+//!           3 end                                              answer: 0 · vote, or 1 · error text
 //! call      number u64 · bytes                                 answer: number u64 · bytes
 //! attachment  postcard attachment                              answer: 0, and file, chunks and end as in a snapshot, or 1 · …
 //! ```
 //!
-//! The versions stand where they are in every hello to come. The listener chooses the newest that both speak, so that neighbouring
-//! builds understand each other.
+//! The version fields keep their position in all future hellos. The listener picks the newest version that both sides support, so
+//! consecutive builds interoperate.
 //!
-//! Why a CRC when TCP has a checksum: TCP's is weak, and an entry that changed between two nodes would be
-//! synced, checksummed and applied in its wrong form by one of them.
+//! Frames have a CRC because TCP's checksum is weak, and an entry corrupted in transit would be synced, checksummed and applied in
+//! its corrupt form.
 //!
-//! # Absent on purpose
+//! # Out of scope
 //!
-//! Encryption: whoever can read the traffic can use a hello again (see [`crate::Network`]).
+//! Encryption: an eavesdropper can replay a hello (see [`crate::Network`]).
 
 mod append;
 mod attachment;

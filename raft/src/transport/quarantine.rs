@@ -42,7 +42,7 @@ pub enum Quarantine {
     Restoring,
 }
 
-/// The answer to a probe.
+/// The response to a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum ProbeResponse {
     /// This node is in quarantine too.

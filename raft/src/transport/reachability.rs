@@ -1,4 +1,4 @@
-//! Says once what keeps this node from a peer, and once that it is over, however often it tries meanwhile.
+//! Logs once when a peer becomes unreachable and once when it is back, regardless of the number of attempts.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -10,7 +10,7 @@ use tokio::time::Instant;
 /// How long a peer may be out of reach without a word: others are started a moment later, or anew.
 const LONG: Duration = Duration::from_secs(5);
 
-/// The peers that can't be reached, or won't have this node.
+/// The peers that are unreachable or refuse this node.
 #[derive(Default)]
 pub(crate) struct Reachability(Mutex<BTreeMap<u64, Outage>>);
 
@@ -19,7 +19,7 @@ struct Outage {
     logged: Option<String>,
 }
 
-/// What is worth saying of an attempt.
+/// A change in a peer's reachability that is worth logging.
 #[derive(Debug, PartialEq, Eq)]
 enum Change {
     Outage(String),

@@ -1,4 +1,4 @@
-//! The listening end: hello, then whatever the lane is for.
+//! The listening side: accepts the handshake, then dispatches by lane.
 
 use std::io;
 use std::sync::Arc;
@@ -23,10 +23,10 @@ use crate::service::Service;
 use crate::snapshot::SnapshotStore;
 use crate::types::{Snapshot, TypeConfig};
 
-/// After a failed accept (no more file descriptors, say) the listener rests this long.
+/// The pause after a failed accept, for example when file descriptors run out.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 
-/// What answers peers.
+/// Serves the peers' connections.
 pub(crate) struct Server {
     pub(crate) context: Arc<Context>,
     pub(crate) raft: Raft<TypeConfig, Applier>,

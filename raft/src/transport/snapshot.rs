@@ -1,8 +1,8 @@
-//! The snapshot lane: begin, the attachments that the receiver lacks, chunk after chunk of the body, end. Each frame is
-//! answered before the next is sent, so memory holds one chunk, and a deadline can be put on each.
+//! The snapshot lane: a begin frame, the attachments that the receiver lacks, the body in chunks, and an end frame. Each frame
+//! is acknowledged before the next is sent, so only one chunk is in memory and each has its own timeout.
 //!
-//! Attachments come before the body and are durable one by one: a transfer that breaks off goes on, when it is tried
-//! again, with the file that was under way.
+//! Attachments precede the body and become durable one by one, so a retry after an interrupted transfer resumes with the file
+//! that was in progress.
 
 use std::io;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Requests and answers as bytes.
+//! Encodes and decodes requests and responses.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult};

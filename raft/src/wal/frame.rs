@@ -1,4 +1,4 @@
-//! One frame: a record with what it takes to tell it from rubble.
+//! A log frame: one record, with the length, checksums and markers that reveal torn writes and corruption.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use crc32c::{crc32c, crc32c_append};

@@ -1,19 +1,18 @@
-//! The write-ahead log: what a replica must not forget, in segment files, each change one frame.
+//! The write-ahead log: a replica's durable state, in segment files, one frame per change.
 //!
-//! # What always holds
+//! # Invariants
 //!
-//! - One writer, one queue: votes, entries, truncations, commit marks and purges become durable in the order
-//!   in which they were asked for, in batches, each by one write and one sync. A batch is written only when
-//!   the one before it is synced.
-//! - A change is reported durable only after its sync has returned. The first error poisons the log: nothing
-//!   is written after it, and nothing is tried twice. (But a segment that found no room when it was prepared ahead is
-//!   prepared again when it is needed.)
-//! - On opening, the log is exactly what was reported durable, and perhaps a beginning of the batch that was
-//!   under way; or it is refused with file and offset.
+//! - There is one writer and one queue: votes, entries, truncations, commit marks and purges become durable in request order, in
+//!   batches of one write and one sync. A batch is written only after the previous one is synced.
+//! - A change is reported durable only after its sync has returned. The first error poisons the log: nothing more is written, and
+//!   nothing is retried. (Exception: if preallocating a segment ahead of time finds the disk full, it is tried again when the
+//!   segment is needed.)
+//! - On opening, the log contains exactly what was reported durable, plus possibly a prefix of the batch in progress; otherwise
+//!   it is refused, with file and offset.
 //!
 //! # Format, version 1 (integers big-endian)
 //!
-//! `log/` holds segments, named by their number in hexadecimal, `0000000000000001.wal` and on, without a gap.
+//! `log/` holds consecutively numbered segments, named in hexadecimal from `0000000000000001.wal`.
 //!
 //! ```text
 //! segment   head, frames, zeros
@@ -28,31 +27,30 @@
 //!           6 purge       log id: the last entry that goes
 //! ```
 //!
-//! `seq` counts frames without a gap across segments. `batch` is the offset in this segment at which the
-//! frame's batch begins: everything before it was synced when this frame was written. Both crcs are CRC32C;
-//! the head's covers length, seq, batch and body crc, and begins with the disk and segment number. The first frame of a segment is a
-//! checkpoint, so that older segments can go.
+//! `seq` numbers frames consecutively across segments. `batch` is the offset in this segment at which the frame's batch starts:
+//! everything before it was synced when this frame was written. Both crcs are CRC32C; the head's covers length, seq, batch and body
+//! crc, and is seeded with the disk id and segment number. The first frame of a segment is a checkpoint, so that older segments can
+//! be deleted.
 //!
-//! A segment is prepared under another name: filled with zeros (which halves the cost of every sync into it),
-//! then given head and checkpoint, synced, renamed, and its directory synced. A file named `.wal` therefore
-//! always has a head.
+//! A segment is prepared under a temporary name: it is filled with zeros (which halves the cost of later syncs), given its head and
+//! checkpoint, synced and renamed, and its directory is synced. So a `.wal` file always has a head.
 //!
-//! # Torn or damaged
+//! # Torn writes and corruption
 //!
-//! Reading stops at the first frame that isn't whole. Only the newest segment may end so, and only where a
-//! crash explains it. It is *damage*, and refused, if
+//! Reading stops at the first invalid frame. Only the newest segment may end that way, and only if a crash explains it. The log
+//! is refused as *corrupt* if
 //!
-//! 1. a whole frame further on says by its `batch` that the bad place was synced before it; or
-//! 2. no lost write looks like this. Writes go into zeros, so what is lost reads as zeros: the bad frame's
-//!    last byte is zero, which no frame's is, or one of its 512-byte sectors is. Anything else is rot.
+//! 1. the `batch` field of a later valid frame shows that the bad position had been synced; or
+//! 2. it doesn't look like a lost write. Segments are zero-filled, so a lost write reads as zeros: either the frame's last byte
+//!    is zero, which a valid frame's never is, or one of its 512-byte sectors is all zeros.
 //!
-//! Otherwise the tail is cut off at the bad frame: it belongs to the last batch, which nobody was told of.
-//! What this can't tell from a crash is rot that turns a whole sector of the very last batch into zeros, or
-//! that hits a payload there with a sector of zeros of its own.
+//! Otherwise the log is truncated at the bad frame, which belongs to the last batch and was never acknowledged. Two kinds of
+//! corruption in the very last batch can't be told from a crash: one that zeroes a whole sector, and one that hits a payload
+//! which itself contains a sector of zeros.
 //!
-//! # Absent on purpose
+//! # Out of scope
 //!
-//! Reuse of old segments (stale frames would have to be told from fresh ones), compression, and retrying.
+//! Reusing old segments (stale frames would have to be told from fresh ones), compression, and retries.
 
 mod frame;
 mod record;

@@ -1,4 +1,4 @@
-//! What one frame says.
+//! The records that log frames contain.
 
 use bytes::{BufMut, Bytes, BytesMut};
 

@@ -1,4 +1,4 @@
-//! Reading the log back: what was reported durable, or a refusal that says where.
+//! Replays the log on opening: returns what was reported durable, or an error with file and offset.
 
 use std::collections::VecDeque;
 use std::io;
@@ -13,7 +13,7 @@ use super::segment::{self, FrameLocation, Identity, Segment};
 use crate::disk::Disk;
 use crate::types::LogId;
 
-/// A segment with what must be purged before it can go.
+/// A segment in use, with the index that must be purged before it can be deleted.
 pub(crate) struct LiveSegment {
     pub(crate) segment: Arc<Segment>,
     /// The highest index of an entry in it.

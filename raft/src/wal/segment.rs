@@ -1,4 +1,4 @@
-//! One segment file: its head, its name, and where things lie in it.
+//! A segment file: its header, its name, and the locations of frames in it.
 
 use std::io;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ impl Segment {
     }
 }
 
-/// Where the frame of an entry lies.
+/// The position of an entry's frame.
 #[derive(Clone)]
 pub(crate) struct FrameLocation {
     pub(crate) segment: Arc<Segment>,

@@ -1,4 +1,4 @@
-//! The one task that writes: takes what is queued, writes it as one batch with one sync, and tells everyone.
+//! The log's only writer: drains the queue, writes it as one batch with one sync, and notifies the waiters.
 
 use std::collections::VecDeque;
 use std::io;

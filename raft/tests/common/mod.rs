@@ -1,4 +1,4 @@
-//! A group of replicas in one process: real files, real sockets on ports that the system picks.
+//! A group of replicas in one process, with real files and real sockets on ephemeral ports.
 #![allow(unreachable_pub, dead_code, reason = "each test file uses its part")]
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,8 +1,8 @@
 //! The week's figures, read back from the nodes and checked against the data and against each other.
 //!
-//! Nothing here comes from the generator: consumption and production are the sealed balances of all meters, what
-//! crossed to the grid and what was traded are the statements of the group's journals, and each is compared
-//! with a second source: the columns of the data, the quarter-hours' sums, the contracts' own totals.
+//! Nothing here comes from the generator. Consumption and production are the meters' sealed balances; grid exchange and trades are
+//! statements in the group's journals. Each is compared with a second source: the data's columns, the sums per quarter-hour, or the
+//! contracts' own totals.
 
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde_json::{Value, json};

@@ -1,9 +1,8 @@
 //! Books the week: assets, contracts, settlements, seals.
 //!
-//! What always holds: stopped anywhere, by Ctrl-C or by the power, it goes on where it was and books nothing
-//! twice. A window of epochs is one request, all or nothing, so that one look at the window's first journal tells
-//! whether it is booked; every write carries a key made of what it books, so that a retry within the nodes'
-//! memory of keys is the same write. Requests go to all nodes in turn, several at a time wherever their order has no effect on the books.
+//! After any interruption it resumes, and books nothing twice. A window of epochs is one atomic request, so its first journal shows
+//! whether it is booked. Every write has an idempotency key derived from its content, so a retry is deduplicated while the nodes
+//! remember the key. Requests go to all nodes in turn, concurrently where their order doesn't affect the books.
 
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use hyper::body::Bytes;

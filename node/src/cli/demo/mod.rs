@@ -1,7 +1,6 @@
-//! The demonstration that `up` runs: the reference lesson, then a week of a real street.
+//! The demonstration that `up` runs: the worked example of the EAF's balancing tutorial, then a week of a real street.
 //!
-//! It is a client like any other: everything goes over HTTP, every figure it prints was read from the nodes, and
-//! what doesn't fit is an error, not a footnote.
+//! It is an ordinary HTTP client: every figure it prints was read from the nodes, and any mismatch is an error.
 
 mod chains;
 mod figures;

@@ -1,4 +1,4 @@
-//! Fetches the proof of one seal and checks it as a stranger would.
+//! Fetches the proof of one seal and verifies it offline, as a third party would.
 
 use std::path::{Path, PathBuf};
 

@@ -1,16 +1,16 @@
-//! Who lives where and who sells to whom: generated, plausible, the same on every machine.
+//! Generates the street's households and contracts, identically on every machine.
 //!
-//! The data knows meters only. Here every load meter gets a household; the 25 photovoltaic plants are paired
-//! with 25 households chosen by a seed (SimBench gives no pairing); and each of those sells to 2–6 neighbours by
-//! contracts of every delivery. Prices are cents, caps are of the order of a household's quarter-hour.
+//! The data set has only meters. Each load meter gets a household; the 25 photovoltaic plants are assigned to 25 households chosen
+//! by a seed (SimBench gives no pairing); and each of those sells to 2–6 neighbours, using all kinds of delivery. Prices are in
+//! cents, and caps are about a household's consumption in a quarter-hour.
 //!
 //! ```text
 //! root ← grid ← LV3.101 ← household ← load meter
 //!                                   ← photovoltaic plant (25 of them)
 //! ```
 //!
-//! CO2: a plant's energy carries 40 g per kWh (the order of photovoltaics over their life); consumption meters
-//! carry none of their own, and what the grid delivers is outside this ledger's knowledge.
+//! CO2: a plant's energy carries 40 g per kWh (roughly the life-cycle figure for photovoltaics). Consumption meters carry none, and
+//! the ledger has no figure for energy from the grid.
 
 use serde_json::{Value, json};
 
@@ -27,7 +27,7 @@ const SEED: u64 = 101;
 /// g of CO2 equivalent per kWh of photovoltaics.
 const PV_GRAMS_PER_KWH: i64 = 40;
 
-/// The generated side of the demonstration.
+/// The generated households, plant owners and contracts.
 #[derive(Debug, Clone)]
 pub(super) struct Street {
     /// One household per load meter, in the data's order.

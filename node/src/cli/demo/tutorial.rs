@@ -1,7 +1,6 @@
-//! The reference lesson: four calls, two seals, four statements.
+//! The worked example of the EAF's balancing tutorial: four calls, two seals, four statements.
 //!
-//! The same calls as any client of the original would make. Safe to run again: what is there already is left
-//! as it is.
+//! These are the calls that any EAF client would make. Running them again changes nothing.
 
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
-//! Watches the place of a node's files: detects that they are a copy, and that they are deleted while the node runs.
+//! Detects that a node's files are a copy, or are deleted while the node runs.
 //!
-//! The file `disk/location` holds its own creation time, or its inode number where the file system has none. A copy has the same
-//! content, but is another file.
+//! The file `disk/location` holds its own creation time, or its inode number if the file system records none. A copy has the same
+//! content but different metadata.
 
 use std::fs::{self, File, Metadata};
 use std::io::{self, Write as _};

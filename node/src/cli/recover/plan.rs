@@ -1,4 +1,4 @@
-//! What a recovery keeps and what it may lose, in words.
+//! Describes what a recovery keeps and what it may lose.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! `gridseal status`: every node at a glance.
+//! `gridseal status`: a summary of every node's state.
 
 mod problems;
 

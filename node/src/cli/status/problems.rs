@@ -1,4 +1,4 @@
-//! What is wrong with a cluster that shows only when the nodes' answers to `cluster.status` are compared, and what to do about it.
+//! Finds problems by comparing the nodes' `cluster.status` responses, and suggests remedies.
 //!
 //! Older builds lack most of the fields that are read here; nothing is concluded from a missing field.
 

@@ -1,4 +1,4 @@
-//! `gridseal study`: what a community shares, pays and saves, under several ways of trading.
+//! `gridseal study`: compares what a community shares, pays and saves under several trading variants.
 
 mod certify;
 

@@ -1,4 +1,4 @@
-//! What an admin's key signs.
+//! Options and signing for commands that need the admin's key.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

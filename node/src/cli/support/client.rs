@@ -15,7 +15,7 @@ use server::keys::identity::os_entropy;
 /// How long a node may take to accept or refuse a connection.
 const CONNECT: Duration = Duration::from_secs(1);
 
-/// Fails if every one of these nodes refuses connections: then there is no cluster to wait for.
+/// Fails if all of these nodes refuse connections, since there is then no cluster to wait for.
 pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Failure> {
     for node in nodes {
         match timeout(CONNECT, TcpStream::connect(node)).await {

@@ -1,4 +1,4 @@
-//! Which cluster file a command means.
+//! Finds the cluster file that a command uses.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,4 @@
-//! What `backup` and `recover` find out first: which nodes have data in a directory, and which are running.
+//! Finds the nodes that have data in a directory, and those that are running, for `backup` and `recover`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

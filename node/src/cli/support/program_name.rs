@@ -1,7 +1,6 @@
-//! How this program is called here: a command that is printed works as it stands, whether `gridseal` is on the PATH or was
-//! just built by cargo.
+//! Makes printed commands runnable as they are, whether `gridseal` is on the PATH or was just built by cargo.
 //!
-//! Texts name the program `gridseal`; [`as_called`] puts in how to reach it, where that is another way.
+//! Texts call the program `gridseal`; [`as_called`] substitutes its path where necessary.
 
 use std::ffi::OsStr;
 use std::path::Path;

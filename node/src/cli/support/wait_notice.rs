@@ -1,4 +1,4 @@
-//! Whoever waits for long is told what for.
+//! Prints what a command is waiting for, at growing intervals.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ const FIRST: Duration = Duration::from_secs(5);
 /// The longest time without one.
 const LONGEST: Duration = Duration::from_secs(60);
 
-/// Says what is waited for, ever more rarely while it goes on.
+/// Prints what is being waited for, with exponential backoff.
 #[derive(Debug)]
 pub(in crate::cli) struct WaitNotice(Mutex<Backoff>);
 

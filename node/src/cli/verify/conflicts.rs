@@ -1,4 +1,4 @@
-//! Conflicts between proofs, in words.
+//! Describes conflicts between proofs.
 
 use std::collections::BTreeSet;
 

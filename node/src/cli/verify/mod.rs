@@ -1,4 +1,4 @@
-//! `gridseal verify`: check a seal's proof with nothing but the keys one trusts.
+//! `gridseal verify`: checks the proof of a seal offline, against trusted keys.
 
 mod conflicts;
 
@@ -92,7 +92,7 @@ pub(super) fn read(file: &Path) -> Result<String, Failure> {
     text.map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))
 }
 
-/// What a proof is held against.
+/// What a proof is verified against.
 #[derive(Default)]
 pub(super) struct TrustedKeys {
     /// Lists of voters' keys. A proof must fit one of them.

@@ -1,4 +1,4 @@
-//! Snapshots that refer to files: a machine that moves what it has applied into attachments, eight payloads each.
+//! Snapshots that refer to files, tested with a state machine that moves applied payloads into attachments, eight per file.
 
 mod repair;
 

@@ -1,4 +1,4 @@
-//! Damaged files, which other members give again.
+//! Corrupt attachments are repaired from other members.
 
 use super::*;
 use crate::attachments::MISSING;

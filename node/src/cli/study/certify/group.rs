@@ -1,4 +1,4 @@
-//! The assets and contracts that a way of trading has in the cluster.
+//! The assets and contracts that represent one trading variant in the cluster.
 
 use ledger::crypto::digest::digest;
 use serde_json::{Value, json};

@@ -1,8 +1,7 @@
-//! `gridseal study --certify`: a part of a study once more, in a running cluster, whose nodes compute, seal and sign it.
+//! `gridseal study --certify`: repeats part of a study in a running cluster, whose nodes compute, seal and sign it.
 //!
-//! What always holds: each way of trading has a group of assets and contracts of its own there, named after the community and its
-//! terms. Nothing else is touched, what is there already is compared and not made anew, and what is compared with the study is what the
-//! nodes have signed.
+//! Each trading variant gets its own group of assets and contracts, named after the community and its terms. Nothing else is modified,
+//! existing records are checked instead of recreated, and the study is compared with what the nodes have signed.
 
 mod group;
 mod proofs;

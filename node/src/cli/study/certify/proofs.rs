@@ -1,4 +1,4 @@
-//! What the nodes have signed, held against the study.
+//! Compares the signed seals with the study.
 
 use std::collections::BTreeMap;
 
