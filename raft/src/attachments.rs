@@ -68,7 +68,7 @@ impl Attachment {
     pub(crate) fn path(&self) -> io::Result<String> {
         match self.is_sane() {
             true => Ok(format!("{DIR}/{}", self.name)),
-            false => Err(bad(&self.name, "not a name of an attachment")),
+            false => Err(bad(&self.name, "invalid attachment name")),
         }
     }
 }
@@ -106,9 +106,9 @@ struct Damage {
 /// What is wrong with a file that is not there.
 pub(crate) const MISSING: &str = "missing";
 /// What is wrong with one whose bytes are others.
-const DAMAGED: &str = "damaged: its length or its SHA-256 is not that of the file that was written";
+const DAMAGED: &str = "corrupt: wrong length or SHA-256";
 /// What is wrong with one in a bad sector, or whose rot the file system noticed first.
-const UNREADABLE: &str = "damaged: the disk can't read it";
+const UNREADABLE: &str = "corrupt: the disk can't read it";
 
 /// How long a guest waits for a file that was just found damaged.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -302,7 +302,7 @@ impl Attachments {
             return;
         }
         tracing::error!(
-            "{DIR}/{} is {what}; the other members are asked for it",
+            "{DIR}/{} is {what}; requesting it from the other members",
             attachment.name
         );
         let damage = Damage {
@@ -359,7 +359,7 @@ impl Attachments {
 
     /// Records that a peer supplied the file, which is now durable.
     pub(crate) fn repaired(&self, attachment: &Attachment, peer: u64) {
-        tracing::warn!("{DIR}/{} is whole again, as node {peer} has it", attachment.name);
+        tracing::warn!("repaired {DIR}/{} from node {peer}", attachment.name);
         self.0.repaired.fetch_add(1, Ordering::Relaxed);
         self.0.damaged.lock().remove(&attachment.name);
     }
@@ -370,11 +370,7 @@ impl Attachments {
             && damage.tried.replace(Instant::now()).is_none()
         {
             damage.what = format!("{}, and no other member gave it ({refusals})", damage.what);
-            tracing::error!(
-                "{DIR}/{} is {}; they are asked again",
-                attachment.name,
-                damage.what
-            );
+            tracing::error!("{DIR}/{} is {}; retrying", attachment.name, damage.what);
         }
         self.0.changed.send_replace(());
     }
@@ -516,7 +512,10 @@ impl Draft {
     pub(crate) async fn finish(self) -> io::Result<AttachmentGuard> {
         let digest = self.hash.finalize();
         if self.written != self.attachment.bytes || digest[..] != self.attachment.digest {
-            return Err(bad(&self.path, "the bytes are not those announced"));
+            return Err(bad(
+                &self.path,
+                "the bytes don't match the announced length or checksum",
+            ));
         }
         let disk = &self.hold.attachments.0.disk;
         let durable = async {

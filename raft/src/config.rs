@@ -69,14 +69,16 @@ impl Config {
         } = self.timing;
         let millis = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
         if heartbeat < Duration::from_millis(5) {
-            return Err(format!("a heartbeat of {heartbeat:?} is too short"));
+            return Err(format!(
+                "a heartbeat of {heartbeat:?} is too short; the minimum is 5 ms"
+            ));
         }
         if self.log.max_payload_bytes > 256 << 20 || self.log.max_batch_bytes > 256 << 20 {
             return Err("payloads and batches are limited to 256 MiB".into());
         }
         if self.log.segment_bytes < 4 << 10 {
             return Err(format!(
-                "a log segment of {} bytes is too small",
+                "a log segment of {} bytes is too small; the minimum is 4 KiB",
                 self.log.segment_bytes
             ));
         }

@@ -17,7 +17,7 @@ impl FatalError {
     /// Of a disk that failed; if it is full, that can be helped.
     pub(crate) fn disk(error: &io::Error) -> FatalError {
         let remedy = match error.kind() {
-            io::ErrorKind::StorageFull => ": make room on the disk, and start the node again",
+            io::ErrorKind::StorageFull => ": free some disk space and restart the node",
             _ => "",
         };
         FatalError {

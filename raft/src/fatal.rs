@@ -23,7 +23,7 @@ impl FatalReporter {
         self.0.send_if_modified(|known| {
             let first = known.is_none();
             if first {
-                tracing::error!(%fault, "the replica stops");
+                tracing::error!(%fault, "fatal error; stopping the replica");
                 *known = Some(fault);
             }
             first

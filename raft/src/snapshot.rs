@@ -73,7 +73,7 @@ impl SnapshotFile {
         let len = usize::try_from(self.body_bytes).map_err(io::Error::other)?;
         let body = self.file.read_at(self.body_at, len).await?;
         if body.len() != len || crc32c(&body) != self.body_crc {
-            return Err(bad(&self.path, "the snapshot is damaged"));
+            return Err(bad(&self.path, "the snapshot is corrupt"));
         }
         Ok(body)
     }
@@ -119,7 +119,10 @@ impl Draft {
             .is_none_or(|announced| announced == (self.written, self.crc))
         {
             true => Ok(()),
-            false => Err(bad(&self.path, "the bytes are not those announced")),
+            false => Err(bad(
+                &self.path,
+                "the bytes don't match the announced length or checksum",
+            )),
         }
     }
 
@@ -214,7 +217,7 @@ impl SnapshotStore {
             return Err(bad(path, "not a snapshot"));
         }
         if magic[7] != MAGIC[7] {
-            return Err(bad(path, "a snapshot of another format version"));
+            return Err(bad(path, "unsupported snapshot format version"));
         }
         let mut fields = || {
             Ok((
@@ -231,7 +234,7 @@ impl SnapshotStore {
             .read_at(HEAD_BYTES as u64, meta_bytes.min(MAX_META_BYTES))
             .await?;
         if crc32c_append(crc32c(&head[..HEAD_BYTES - 4]), &meta) != head_crc {
-            return Err(bad(path, "the snapshot's head is damaged"));
+            return Err(bad(path, "the snapshot's header is corrupt"));
         }
         if cluster != self.cluster || node != self.node {
             return Err(bad(

@@ -62,7 +62,7 @@ pub async fn spawn_background<T: Send + 'static>(
 }
 
 fn panicked() -> io::Error {
-    io::Error::other("what was computed elsewhere panicked")
+    io::Error::other("a background thread panicked")
 }
 
 /// Starts a thread.
@@ -75,12 +75,12 @@ fn start(priority: Priority, compute: impl FnOnce() + Send + 'static) -> io::Res
         compute();
     };
     let name = match priority {
-        Priority::Behind => "behind",
-        Priority::Beside => "beside",
+        Priority::Behind => "background-low",
+        Priority::Beside => "background",
     };
     let started = std::thread::Builder::new().name(name.into()).spawn(run);
     let started = started.map(drop);
-    started.map_err(|error| io::Error::new(error.kind(), format!("no thread can be started: {error}")))
+    started.map_err(|error| io::Error::new(error.kind(), format!("can't start a thread: {error}")))
 }
 
 /// Pieces that may be made ahead of whoever takes them.
@@ -201,7 +201,7 @@ mod tests {
             Some(Bytes::from_static(b"half"))
         );
         let error = pieces.next().await.expect_err("it panicked");
-        assert_eq!(error.to_string(), "what was computed elsewhere panicked");
+        assert_eq!(error.to_string(), "a background thread panicked");
         let computed: io::Result<()> = spawn_background(Priority::Beside, || panic!("on purpose")).await;
         assert!(computed.is_err());
     }

@@ -15,23 +15,23 @@ use server::say;
 /// How long all nodes together may take to answer.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Harm a node of the cluster that `gridseal up` runs on this machine, or the link between two, or mend it.
+/// Inject or clear a fault on a node, or a link between two, of the cluster that `gridseal up` runs on this machine.
 ///
-/// Without arguments it says what is broken, and whether all nodes that can be asked have the same sealed results. Only development
-/// clusters can be broken.
+/// Without arguments it lists the injected faults, and shows whether all reachable nodes have the same sealed results. Only
+/// development clusters accept faults.
 #[derive(Debug, Args)]
 pub(super) struct Break {
-    /// What to do.
+    /// The fault to inject, or mend to clear faults.
     #[arg(requires = "node")]
     what: Option<Harm>,
     /// The node's id.
     node: Option<u64>,
-    /// Another node's id: cut, deaf, mute and mend then are about the link between the two alone.
+    /// A second node's id: cut, deaf, mute and mend then apply only to the link between the two.
     other: Option<u64>,
     /// The cluster file that names the nodes.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
-    /// Print JSON: what each node suffers, and the links on which nothing comes from the first node to the second.
+    /// Print JSON: each node's faults, and the blocked links as [sender, receiver].
     #[arg(long)]
     json: bool,
 }
@@ -50,8 +50,11 @@ impl Break {
         };
         // A node that is to be killed can't answer any more; the next one says the same.
         let answer = client.call(0, &ask).await?.ok("break")?;
-        let broken: Broken = serde_json::from_value(answer)
-            .map_err(|error| Failure::Broken(format!("break: an answer of another build: {error}")))?;
+        let broken: Broken = serde_json::from_value(answer).map_err(|error| {
+            Failure::Broken(format!(
+                "break: undecodable response, probably from another build: {error}"
+            ))
+        })?;
         if self.json {
             return client::print(&json!(broken), false);
         }
@@ -72,18 +75,18 @@ fn lines(broken: &Broken) -> Vec<String> {
             .iter()
             .map(|harm| format!("{harm:?}").to_lowercase())
             .collect();
-        format!("Node {node} suffers: {}.", harms.join(", "))
+        format!("Node {node} has injected faults: {}.", harms.join(", "))
     });
     let links = broken.links.iter().filter_map(|(from, to)| {
         let is_both = broken.links.contains(&(*to, *from));
         match is_both {
-            true => (from < to).then(|| format!("Nodes {from} and {to} hear nothing of each other.")),
-            false => Some(format!("Node {to} hears nothing of node {from}.")),
+            true => (from < to).then(|| format!("Nodes {from} and {to} can't reach each other.")),
+            false => Some(format!("Node {to} receives nothing from node {from}.")),
         }
     });
     let lines: Vec<String> = harms.chain(links).collect();
     match lines.is_empty() {
-        true => vec!["Nothing is broken on purpose.".to_owned()],
+        true => vec!["No faults are injected.".to_owned()],
         false => lines,
     }
 }
@@ -101,11 +104,11 @@ mod tests {
         assert_eq!(
             lines(&broken),
             [
-                "Node 2 suffers: cut, slow.",
-                "Nodes 1 and 2 hear nothing of each other.",
-                "Node 1 hears nothing of node 3.",
+                "Node 2 has injected faults: cut, slow.",
+                "Nodes 1 and 2 can't reach each other.",
+                "Node 1 receives nothing from node 3.",
             ]
         );
-        assert_eq!(lines(&Broken::default()), ["Nothing is broken on purpose."]);
+        assert_eq!(lines(&Broken::default()), ["No faults are injected."]);
     }
 }

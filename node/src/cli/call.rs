@@ -18,11 +18,11 @@ use server::client::{Ask, Client};
 /// Seconds to go on trying.
 const PATIENCE: u64 = 20;
 
-/// Call an action of the API and print the JSON answer.
+/// Call an action of the API and print the JSON response.
 ///
-/// Parameters are key=value: ids are taken as they stand; else numbers, true, false and null are taken as such, and the rest as
-/// a string. key:=JSON takes JSON as it is (key:='"12"' is a string of digits); a.b=value sets a nested field. @FILE
-/// sends a file as the body (@- is standard input): JSON (.json), or NDJSON, one object a line (.ndjson, .jsonl).
+/// Parameters are key=value. Ids are always strings; other values are parsed as a number, true, false or null if possible, and are
+/// strings otherwise. key:=JSON passes literal JSON (key:='"12"' is a string of digits); a.b=value sets a nested field. @FILE sends
+/// a file as the body (@- is standard input): JSON (.json), or NDJSON, one object per line (.ndjson, .jsonl).
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples: gridseal call asset.upsert assetId=pv1 balancerule.to=house1
@@ -30,30 +30,30 @@ Examples: gridseal call asset.upsert assetId=pv1 balancerule.to=house1
           gridseal call balancing.addSettlements @readings.json
           gridseal call balancing.balance assetId=house1 epoch=1337 --consistency local
 
-A call carries an Idempotency-Key, so that the next node can be tried after silence without doing a thing twice;
---key repeats an earlier call's, which is known for 15 minutes. Exit codes: 0 done, 1 refused (the refusal is printed), 3 no answer.")]
+A call carries an Idempotency-Key, so it can be retried on the next node after a timeout without being applied twice;
+--key reuses an earlier call's key, which nodes remember for 15 minutes. Exit codes: 0 success, 1 refused (the error is printed), 3 no response.")]
 pub(super) struct Call {
-    /// SERVICE.ACTION, as balancing.seal; /api/openapi.json of any node lists them.
+    /// SERVICE.ACTION, such as balancing.seal; /api/openapi.json on any node lists them.
     action: String,
     /// key=value, key:=JSON, nested.key=value, or @FILE.
     #[arg(value_name = "PARAMETER")]
     parameters: Vec<String>,
-    /// Nodes to ask, in order, as host:port or http://host:port; by default those of the cluster file.
+    /// Nodes to try, in order, as host:port or http://host:port; by default those of the cluster file.
     #[arg(long, value_name = "URL")]
     node: Vec<String>,
     /// The cluster file that names the nodes.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
-    /// linearizable: nothing acknowledged is missed. local: what the node has, at once.
+    /// linearizable: sees every acknowledged write. local: returns the node's current state immediately.
     #[arg(long, value_name = "LEVEL", value_parser = ["linearizable", "local"], default_value = "linearizable")]
     consistency: String,
     /// The Idempotency-Key (up to 64 characters); random by default.
     #[arg(long, value_name = "KEY")]
     key: Option<String>,
-    /// Seconds to go on trying; 20 if not given, but none where no node is up.
+    /// Seconds to keep retrying. By default 20, but the call fails immediately if all nodes refuse connections.
     #[arg(long, value_name = "SECONDS")]
     patience: Option<u64>,
-    /// One line of JSON, for programs.
+    /// Print compact JSON on one line.
     #[arg(long)]
     json: bool,
 }
@@ -127,7 +127,7 @@ fn kind(file: &str, content: &[u8]) -> Result<&'static str, Failure> {
         (None | Some(Ok(_)), None, _) => Ok(JSON),
         (Some(Ok(_)), Some(Ok(_)), true) => Ok(NDJSON),
         _ => Err(Failure::Usage(format!(
-            "{file} is neither JSON (.json) nor NDJSON, one object a line (.ndjson, .jsonl): those can be sent"
+            "{file} is neither JSON (.json) nor NDJSON, one object per line (.ndjson, .jsonl)"
         ))),
     }
 }
@@ -160,7 +160,7 @@ fn set(action: &str, body: &mut Map<String, Value>, parameter: &str) -> Result<(
             .entry(step.to_owned())
             .or_insert_with(|| Value::Object(Map::new()));
         let Value::Object(inner) = inner else {
-            return wrong(&format!("{step} is already set to something that has no fields"));
+            return wrong(&format!("{step} is already set to a value that is not an object"));
         };
         place = inner;
     }

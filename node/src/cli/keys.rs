@@ -22,7 +22,7 @@ use server::say;
 /// How long the nodes may take to answer.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Make and show keys. Secret keys never leave their files (mode 0600).
+/// Create and show keys. Secret keys never leave their files (mode 0600).
 #[derive(Debug, Args)]
 pub(super) struct Keys {
     #[command(subcommand)]
@@ -31,19 +31,19 @@ pub(super) struct Keys {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Make a new cluster's identity: keys of the founding nodes, the gateways and the admin, peers.key and genesis.json.
-    /// Overwrites nothing; `up` does it by itself. Where nodes run on several machines, give each genesis.json, peers.key, its
-    /// own node-<id>/ and, if it is to seal by itself or answers unsigned development calls, gateway.key.
+    /// Create a new cluster's identity: keys of the founding nodes, the gateways and the admin, peers.key and genesis.json.
+    /// Overwrites nothing; `up` does this automatically. If nodes run on several machines, give each one genesis.json, peers.key,
+    /// its own node-<id>/ and, if it seals automatically or accepts unsigned development calls, gateway.key.
     Init(Init),
-    /// Show the public keys of the genesis; --jwks prints the founders' as a JWK set. `keys voters` knows who votes now.
+    /// Show the public keys in the genesis; --jwks prints the founders' as a JWK set. For the current voters, use `keys voters`.
     Show(Show),
-    /// Print the list of keys that `verify --keys` wants: those of the nodes that vote, as a JWK set. Whoever verifies must
-    /// get it from someone he trusts, not from whom he has the proof.
+    /// Print the voters' keys as a JWK set, for `verify --keys`. A verifier must get this list from a trusted source, not from the
+    /// sender of the proof.
     Voters(Voters),
-    /// Make the key of a node that will join (`gridseal member add`) and print its public half.
+    /// Create the key of a node that will join (`gridseal member add`) and print the public key.
     New(New),
-    /// Replace a node's key: on its machine, make a new one and print its public half. Register that with `gridseal member
-    /// key`, then restart the node; until both are done its signatures count for nothing. The old key is kept as node.old.
+    /// Replace a node's key (run this on its machine) and print the new public key. Register that with `gridseal member key`, then
+    /// restart the node; until both are done its signatures don't count. The old key is kept as node.old.
     Renew(New),
 }
 
@@ -70,11 +70,10 @@ struct Show {
 
 #[derive(Debug, Args)]
 struct Voters {
-    /// A proof, as balancing.proof answered it: print the list that was in force when it was signed. Members and keys may
-    /// have changed since.
+    /// A proof from balancing.proof: print the list that was in force when it was signed. Members and keys may have changed since.
     #[arg(long, value_name = "FILE")]
     proof: Option<PathBuf>,
-    /// Nodes to ask, as host:port or http://host:port; by default those of the cluster file.
+    /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
     #[arg(long, value_name = "URL")]
     node: Vec<String>,
     /// The cluster file that names the nodes.
@@ -133,7 +132,7 @@ impl Voters {
         let ask = Ask::new("cluster.voters", &body);
         let answer = Client::new(nodes, PATIENCE).call(0, &ask).await?;
         client::print(&answer.ok(&ask.action)?, false)?;
-        note!("Whoever verifies must get this list from someone he trusts, not from whom he has the proof.");
+        note!("A verifier must get this list from a trusted source, not from the sender of the proof.");
         Ok(())
     }
 }

@@ -26,7 +26,7 @@ use server::say;
 /// How long a change may take.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// What is said when it takes longer.
-const ORDERED: &str = "it is ordered, but not done yet: a node gets its vote when it runs and has caught up, and the voters \
+const ORDERED: &str = "the change is committed, but not complete yet: a node becomes a voter once it is running and has caught up, and the voters \
                        change when a majority of the new ones responds";
 /// The message printed when a member's address is registered.
 const MOVED: &str = "is registered at that address; put it into the cluster files as well";
@@ -35,9 +35,9 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// Add, promote, remove and list members.
 ///
-/// A node joins in four steps: `gridseal keys new --id 4` on its machine; `gridseal member add` with the key it
-/// printed; start it with `gridseal node --id 4` (its directory holds copies of genesis.json and peers.key, its cluster
-/// file a line for it with genesis = false); once it has caught up, `gridseal member promote`.
+/// A node joins in four steps: `gridseal keys new --id 4` on its machine; `gridseal member add` with the key it printed; start it
+/// with `gridseal node --id 4` (its directory needs copies of genesis.json and peers.key, and its cluster file an entry for it with
+/// genesis = false); once it has caught up, `gridseal member promote`.
 ///
 /// A node's key is replaced in three: `gridseal keys renew --id 4` on its machine; `gridseal member key` with the key
 /// it printed; restart the node.
@@ -53,7 +53,7 @@ pub(super) struct Member {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Add a node that listens but has no vote yet, and register the key it signs with.
+    /// Add a node as a learner, which replicates but doesn't vote, and register its signing key.
     Add {
         /// Its id, never used before.
         #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
@@ -65,19 +65,19 @@ enum Action {
         #[arg(long, value_name = "X", allow_hyphen_values = true)]
         key: String,
     },
-    /// Give a node that has caught up a vote.
+    /// Make a learner a voter once it has caught up.
     Promote {
         /// Its id.
         #[arg(long, value_name = "ID")]
         id: u64,
     },
-    /// Remove a node. Its key signs nothing from then on; its id must not be used again.
+    /// Remove a node and revoke its key. Its id must not be used again.
     Remove {
         /// Its id.
         #[arg(long, value_name = "ID")]
         id: u64,
     },
-    /// Replace the key that a node signs with. The old one signs nothing from then on.
+    /// Replace a node's signing key, and revoke the old one.
     Key {
         /// Its id.
         #[arg(long, value_name = "ID")]
@@ -86,7 +86,7 @@ enum Action {
         #[arg(long, value_name = "X", allow_hyphen_values = true)]
         key: String,
     },
-    /// Tell all nodes where a member has moved.
+    /// Register a member's new peer address with all nodes.
     Address {
         /// Its id.
         #[arg(long, value_name = "ID")]
@@ -95,7 +95,7 @@ enum Action {
         #[arg(long, value_name = "HOST:PORT", value_parser = address)]
         peer: String,
     },
-    /// Have another voter lead.
+    /// Transfer leadership to another voter.
     Lead {
         /// Its id.
         #[arg(long, value_name = "ID")]
@@ -107,7 +107,7 @@ enum Action {
         #[arg(long, value_name = "ID")]
         id: u64,
     },
-    /// Who votes, who listens.
+    /// List voters and learners.
     List,
 }
 
@@ -139,7 +139,7 @@ impl Member {
                 let key = parse_key_x(&key).map_err(|error| Failure::Usage(format!("--key: {error}")))?;
                 let done = match Membership::Voter.reached(&newest(&client).await?, id) {
                     true => MOVED,
-                    false => "listens; start it, then promote it",
+                    false => "is a learner; start it, then promote it",
                 };
                 let peer = Some(peer);
                 (id, ledger::Action::RegisterNode { node: id, key, peer }, done)
@@ -148,11 +148,11 @@ impl Member {
                 let (key, peer) = (registered_key(&client, id).await?, Some(peer));
                 (id, ledger::Action::RegisterNode { node: id, key, peer }, MOVED)
             }
-            Action::Promote { id } => (id, ledger::Action::PromoteNode { node: id }, "votes"),
+            Action::Promote { id } => (id, ledger::Action::PromoteNode { node: id }, "is a voter"),
             Action::Remove { id } => (
                 id,
                 ledger::Action::RevokeNode { node: id },
-                "is no member any more; stop it and delete it from the cluster files",
+                "is no longer a member; stop it and delete it from the cluster files",
             ),
         };
         let reached = match action {
@@ -212,7 +212,7 @@ async fn registered_key(client: &Client, id: u64) -> Result<ledger::PublicKey, F
 /// Has `id` lead: an order to whoever leads now.
 async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), Failure> {
     let leader = newest(client).await?["leader"].as_u64();
-    let leader = leader.ok_or_else(|| Failure::Unavailable("no node leads".to_owned()))?;
+    let leader = leader.ok_or_else(|| Failure::Unavailable("the cluster has no leader".to_owned()))?;
     let answer = match leader == id {
         true => json!({ "leader": id }),
         false => order(client, data, leader, Task::Transfer { to: id }).await?,
@@ -251,9 +251,7 @@ async fn order(client: &Client, data: &Path, id: u64, task: Task) -> Result<Valu
             Err(why) => Err(Failure::Unavailable(format!("node {id}: {why}"))),
         };
     }
-    Err(Failure::Unavailable(format!(
-        "node {id} is not among those that answer"
-    )))
+    Err(Failure::Unavailable(format!("node {id} did not respond")))
 }
 
 /// Waits until the leader has taken Raft where the ledger wants it.
@@ -298,7 +296,7 @@ async fn newest(client: &Client) -> Result<Value, Failure> {
     }
     newest
         .map(|(_, status)| status)
-        .ok_or_else(|| Failure::Unavailable("no node answers".to_owned()))
+        .ok_or_else(|| Failure::Unavailable("no node responded".to_owned()))
 }
 
 async fn list(client: &Client, json: bool) -> Result<(), Failure> {

@@ -36,18 +36,18 @@ pub use data::WEEK;
 
 /// What `--help` ends with.
 const AFTER: &str = "\
-Exit codes: 0 done · 1 refused, or a verification that failed · 2 wrong usage, or a file that is missing or
-wrong · 3 no node answered, or the outcome is unknown · 4 the product itself went wrong
+Exit codes: 0 success · 1 refused, or verification failed · 2 invalid usage, or a missing or
+invalid file · 3 no node responded, or the outcome is unknown · 4 internal error
 
 Try: gridseal up                     three nodes and the demonstration
-     gridseal status                 who leads, what is certified
+     gridseal status                 leader, progress and certificates
      gridseal call asset.find        any action of the API
      gridseal study --example DIR    what a community shares, pays and saves";
 
 /// Seals of off-grid power purchase agreements, agreed among parties who don't trust one machine.
 ///
-/// Without a subcommand: `up`, which starts a node for each line of the cluster file on this machine, settles
-/// and seals a week of a real grid, and stays up until Ctrl-C.
+/// Without a subcommand it runs `up`, which starts every node of the cluster file on this machine, settles and seals a week of a
+/// real grid, and runs until Ctrl-C.
 #[derive(Debug, Parser)]
 #[command(name = "gridseal", version, after_help = AFTER, args_conflicts_with_subcommands = true)]
 struct Cli {
@@ -155,7 +155,7 @@ pub fn main() -> ExitCode {
         .worker_threads(workers())
         .enable_all()
         .build()
-        .map_err(|error| Failure::Broken(format!("no runtime: {error}")))
+        .map_err(|error| Failure::Broken(format!("can't start the async runtime: {error}")))
         .and_then(|runtime| {
             let outcome = runtime.block_on(run(cli));
             // A blocking read of standard input must not keep a finished process.

@@ -25,10 +25,10 @@ const KNOWN: Duration = Duration::from_secs(10);
 /// Between two looks whether they have.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Show by which rules the cluster works, or adopt newer ones.
+/// Show which version of the rules the cluster uses, or adopt a newer one.
 ///
-/// Rules say how balances are closed and what contracts deliver (docs/rules.md). Newer ones hold from their adoption on, for every epoch that
-/// has no seal yet, and there is no way back. All voters must run a build that knows them.
+/// The rules define how balances are closed and what contracts deliver (docs/rules.md). Once adopted, a newer version applies to
+/// every epoch that has no seal yet; this can't be undone. All voters must run a build that supports it.
 #[derive(Debug, Args)]
 pub(super) struct Rules {
     #[command(subcommand)]
@@ -39,11 +39,11 @@ pub(super) struct Rules {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Which are in force, and which the nodes know.
+    /// Show the version in force, and which newer one the nodes support.
     Show,
-    /// Work by these from here on.
+    /// Adopt a newer version.
     Adopt {
-        /// Their number.
+        /// The version number.
         rules: u32,
     },
 }
@@ -76,7 +76,7 @@ impl FirstRules {
     pub(super) fn check(&self, data: &Path, founded_with: u32) -> Result<(), Failure> {
         match self.rules {
             Some(asked) if asked != founded_with => Err(Failure::Usage(format!(
-                "--rules {asked}: {} exists and begins the cluster with rules {founded_with}. Leave the option out, or make a new \
+                "--rules {asked}: {} exists and starts the cluster with rules {founded_with}. Omit the option, or create a new \
                  cluster with --data DIR; `gridseal rules adopt` moves a running one to newer rules",
                 identity::genesis_path(data).display()
             ))),
@@ -120,7 +120,7 @@ impl Rules {
                 let newest = &known["newest"];
                 if rules == 0 || newest.as_u64().is_some_and(|newest| newest < rules.into()) {
                     return Err(Failure::Refused(format!(
-                        "there are no rules {rules}: the node knows rules 1 to {newest}, and rules {} are in force",
+                        "there are no rules {rules}: the node supports rules 1 to {newest}, and rules {} are in force",
                         known["in_force"]
                     )));
                 }
@@ -155,11 +155,11 @@ pub(super) fn hint(rules: &Value) -> String {
         Some(nodes) if !nodes.is_empty() => {
             let nodes: Vec<String> = nodes.iter().map(Value::to_string).collect();
             format!(
-                " Rules {newest} can be adopted once these nodes run a build that knows them: {}.",
+                " Rules {newest} can be adopted once these nodes run a build that supports them: {}.",
                 nodes.join(", ")
             )
         }
-        _ => format!(" All nodes know rules {newest}; to adopt them: gridseal rules adopt {newest}"),
+        _ => format!(" All nodes support rules {newest}; to adopt them: gridseal rules adopt {newest}"),
     }
 }
 

@@ -22,7 +22,7 @@ pub(in crate::cli) async fn connect(nodes: Vec<String>) -> Result<Client, Failur
     let genesis = client.call(0, &ask).await?.ok(&ask.action)?;
     match genesis["epoch_ms"].as_i64() {
         Some(length) if length != EPOCH_SECONDS * 1_000 => Err(Failure::Refused(format!(
-            "this cluster's epochs take {} s; values of meters are booked by quarter-hours (900 s)",
+            "this cluster's epochs are {} s long; meter values need quarter-hour epochs (900 s)",
             length / 1_000
         ))),
         _ => Ok(client),
@@ -46,7 +46,7 @@ pub(in crate::cli) async fn seal(client: &Client, epoch: u64, under: Option<&str
     let answer = client.call(0, &ask).await?.ok(&ask.action)?;
     match answer["held"].as_array() {
         Some(held) if !held.is_empty() => Err(Failure::Refused(format!(
-            "epoch {epoch} could not be sealed whole: {}",
+            "epoch {epoch} could not be sealed completely: {}",
             answer["held"]
         ))),
         _ => Ok(answer["seals"].as_array().is_some_and(|seals| !seals.is_empty())),

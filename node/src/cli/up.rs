@@ -35,28 +35,28 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// How long a call of the demonstration goes on trying: longer than any election.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Start a node for each line of the cluster file on this machine, run the demonstration, and stay up.
+/// Start every node of the cluster file on this machine, run the demonstration, and keep running.
 ///
-/// The demonstration is the reference lesson and a week of a real street: 170 meters, 672 quarter-hours, PPAs
-/// between neighbours, all of it settled, sealed and certified by the nodes. Stop with Ctrl-C: every node hands over
-/// and writes down. Started again, it finds its data and goes on; nothing is booked twice. Each node logs to
-/// DATA/node-<id>/log, begun anew at each start (the last run's is kept as log.old).
+/// The demonstration is the worked example of the EAF's balancing tutorial, and a week of a real street: 170 meters, 672
+/// quarter-hours and PPAs between neighbours, all settled, sealed and certified by the nodes. Ctrl-C shuts the nodes down cleanly.
+/// A restart resumes from the existing data and books nothing twice. Each node logs to DATA/node-<id>/log; the previous run's log
+/// is kept as log.old.
 #[derive(Debug, Args)]
 pub(super) struct Up {
     #[command(flatten)]
     pub(super) place: ClusterPaths,
-    /// Start the nodes and nothing else.
+    /// Start the nodes without the demonstration.
     #[arg(long)]
     no_demo: bool,
-    /// Leave when the demonstration is done.
+    /// Exit when the demonstration is done.
     #[arg(long)]
     pub(super) once: bool,
     #[command(flatten)]
     rules: rules::FirstRules,
-    /// Print the built-in cluster file, to change it, and do nothing else: gridseal up --print-cluster > cluster.toml
+    /// Print the built-in cluster file and exit. To edit it: gridseal up --print-cluster > cluster.toml
     #[arg(long)]
     print_cluster: bool,
-    /// Only the first quarter-hours of the week.
+    /// Use only the first N quarter-hours of the week.
     #[arg(long, value_name = "N", hide = true)]
     demo_epochs: Option<usize>,
 }
@@ -69,7 +69,7 @@ impl Up {
         }
         let (cluster, file) = cluster_file::find(self.place.cluster.as_deref())?;
         if !cluster.development && !self.no_demo {
-            let message = "the demonstration makes unsigned calls, which only a development cluster takes: use --no-demo";
+            let message = "the demonstration makes unsigned calls, which only a development cluster accepts: use --no-demo";
             return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
         }
         let data = &self.place.data;
@@ -162,7 +162,7 @@ impl Up {
                     }
                 }
                 Some(late) => {
-                    note!("{late}. The others go on without it.");
+                    note!("{late}. Continuing without it.");
                     return Ok(ready);
                 }
                 None => return Ok(ready),
@@ -206,8 +206,9 @@ struct Stop {
 
 impl Stop {
     fn new() -> Result<Self, Failure> {
-        let listen =
-            |kind| signal(kind).map_err(|error| Failure::Broken(format!("no signal handler: {error}")));
+        let listen = |kind| {
+            signal(kind).map_err(|error| Failure::Broken(format!("can't install a signal handler: {error}")))
+        };
         Ok(Self {
             interrupt: listen(SignalKind::interrupt())?,
             terminate: listen(SignalKind::terminate())?,
@@ -233,7 +234,7 @@ fn lock(data: &Path) -> Result<File, Failure> {
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => Err(Failure::Usage(format!(
-            "{}: another gridseal is up in this directory; stop it, or choose another directory with --data DIR",
+            "{}: another `gridseal up` is running in this directory; stop it, or choose another directory with --data DIR",
             data.display()
         ))),
         Err(TryLockError::Error(error)) => Err(Failure::Usage(format!("{}: {error}", path.display()))),
@@ -263,9 +264,9 @@ fn free_ports(cluster: &Cluster) -> Result<(), Failure> {
                 let id = node.id;
                 let mend = match cluster.is_shipped() {
                     true => format!(
-                        "Else write a cluster file, `gridseal up --print-cluster > cluster.toml`, and change node {id}'s {field} there"
+                        "Otherwise write a cluster file, `gridseal up --print-cluster > cluster.toml`, and change node {id}'s {field} there"
                     ),
-                    false => format!("Else change node {id}'s {field} in {}", cluster.source),
+                    false => format!("Otherwise change node {id}'s {field} in {}", cluster.source),
                 };
                 Failure::Usage(format!(
                     "{address}, the {what} of node {id}: {error}; is another cluster up? {mend}"
@@ -281,7 +282,7 @@ fn free_ports(cluster: &Cluster) -> Result<(), Failure> {
 /// How to start the nodes of a cluster, whose file this is unless it is the built-in one.
 pub(super) fn recipes(cluster: &Cluster, file: Option<&Path>, data: &Path) -> Result<Vec<Recipe>, Failure> {
     let program = std::env::current_exe()
-        .map_err(|error| Failure::Broken(format!("the program can't find itself: {error}")))?;
+        .map_err(|error| Failure::Broken(format!("can't determine the path of this program: {error}")))?;
     let recipe = |id: u64| {
         let mut arguments: Vec<OsString> = vec!["node".into(), "--id".into(), id.to_string().into()];
         if let Some(file) = file {
@@ -322,7 +323,7 @@ async fn readiness(
                 && started.elapsed() > REMOVED
                 && is_removed(client, *id).await?
             {
-                note!("Node {id} is no member of the cluster, and takes no part.");
+                note!("Node {id} is not a member of the cluster, and is ignored.");
                 break;
             }
             let said = match client.ask(node, &Ask::get("/readyz")).await? {

@@ -94,13 +94,13 @@ impl Ward {
             .all(|node| Process::of(*node, &broken).is_down())
         {
             return Err(format!(
-                "node {node} is the last one that runs: start another one first"
+                "node {node} is the last one running: start another one first"
             ));
         }
         let link = other.map_or(String::new(), |other| {
             format!(", only between it and node {other}")
         });
-        note!("Node {node}, on purpose: {harm:?}{link}.");
+        note!("Fault injection on node {node}: {harm:?}{link}.");
         self.broken.send_replace(broken.clone());
         Ok(broken)
     }
@@ -160,7 +160,7 @@ fn harm_link(broken: &mut Broken, node: NodeId, harm: Harm, other: NodeId) -> Re
         Harm::Mute => broken.links.extend([goes]),
         Harm::Mend => broken.links.retain(|link| *link != comes && *link != goes),
         Harm::Slow | Harm::Wrong | Harm::Stop | Harm::Kill => {
-            return Err("between two nodes there is only cut, deaf, mute and mend".to_owned());
+            return Err("a link between two nodes supports only cut, deaf, mute and mend".to_owned());
         }
     }
     Ok(())

@@ -89,7 +89,7 @@ impl Index {
             let (index, next) = (entry.log_id.index(), self.next());
             if index != next && !(self.slots.is_empty() && self.purged.is_none()) {
                 return Err(io::Error::other(format!(
-                    "entry {index} appended where {next} comes next"
+                    "entry {index} appended, but {next} was expected"
                 )));
             }
             let bytes = codec::entry_bytes(entry);

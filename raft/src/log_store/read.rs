@@ -62,11 +62,11 @@ async fn read_run(run: &mut Vec<(LogId, FrameLocation)>, entries: &mut Vec<Entry
         let start = usize::try_from(place.offset - base).map_err(io::Error::other)?;
         let end = start + place.len as usize;
         if end > bytes.len() {
-            return Err(bad(&"the segment is shorter than it was"));
+            return Err(bad(&"the segment was truncated"));
         }
         let entry = wal::read_entry(segment.salt, &bytes.slice(start..end)).map_err(|e| bad(&e))?;
         if entry.log_id != log_id {
-            return Err(bad(&"another entry lies there"));
+            return Err(bad(&"found a different entry"));
         }
         entries.push(entry);
     }

@@ -223,7 +223,7 @@ async fn read_attachment(disk: &dyn Disk, attachment: &Attachment) -> io::Result
     match Attachment::of(attachment.name.clone(), &content) == *attachment {
         true => Ok(content),
         false => Err(invalid(format!(
-            "{path} is damaged: its length or SHA-256 is wrong"
+            "{path} is corrupt: its length or SHA-256 is wrong"
         ))),
     }
 }

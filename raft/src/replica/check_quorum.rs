@@ -58,12 +58,12 @@ impl CheckQuorum {
                 // It falls silent and tries again for as long as that lasts, which is said once.
                 if silent && !logged {
                     tracing::warn!(
-                        "no majority answers: nothing can be written, and others may elect a leader"
+                        "no majority answers: writes are blocked, and other nodes may elect a new leader"
                     );
                     logged = true;
                 }
                 if logged && news {
-                    tracing::info!(leads = now.is_some(), "heard from others again");
+                    tracing::info!(leads = now.is_some(), "contact with other nodes restored");
                     logged = false;
                 }
             }

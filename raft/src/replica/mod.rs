@@ -507,7 +507,7 @@ impl Replica {
                 None => status.heir(),
             };
             let Some(to) = to else {
-                return Err(ChangeError::Refused("no such voter to lead".into()));
+                return Err(ChangeError::Refused("the new leader must be a voter".into()));
             };
             let transfer = self
                 .0

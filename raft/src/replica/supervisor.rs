@@ -176,7 +176,7 @@ pub(super) fn mirror_status(
                 // It ends with a word, be it only that it was told to.
                 faults.report(FatalError {
                     kind: FatalErrorKind::Core,
-                    message: "openraft ended without saying why: it panicked".to_owned(),
+                    message: "openraft panicked".to_owned(),
                 });
                 return;
             }
@@ -276,7 +276,7 @@ pub(super) fn start(
             () = faults.any() => {}
         }
         if let Err(error) = raft.shutdown().await {
-            tracing::error!(%error, "openraft ended badly");
+            tracing::error!(%error, "openraft failed to shut down");
         }
         seeds.stop().await;
         if let Err(error) = log.close().await {

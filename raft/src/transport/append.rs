@@ -180,7 +180,7 @@ where
             }
             Err(SessionError::Behind) => {
                 self.ended = true;
-                let behind = io::Error::other("it is too far behind to catch up by the log");
+                let behind = io::Error::other("the peer is too far behind to catch up from the log");
                 Some((Err(RPCError::Network(NetworkError::new(&behind))), self))
             }
             Err(SessionError::Io(error)) => {
@@ -266,7 +266,10 @@ where
                 continue;
             }
             if self.open.pop_front().is_none() {
-                return Poll::Ready(Err(io::Error::other("an answer to no question").into()));
+                return Poll::Ready(Err(io::Error::other(
+                    "unexpected response: no request is outstanding",
+                )
+                .into()));
             }
             self.restart_deadline();
             let answer = wire::decode_append_answer(frame).map_err(io::Error::other)?;

@@ -30,7 +30,12 @@ pub(super) async fn fetch(
     let mut frames = dial(context, peer, addr, Lane::Attachment).await?;
     frames.queue([codec::encode_postcard(attachment)])?;
     frames.flush().await?;
-    let has = within(deadline, "whether a peer has an attachment", frames.next()).await?;
+    let has = within(
+        deadline,
+        "waiting for the response to an attachment request",
+        frames.next(),
+    )
+    .await?;
     wire::open(has).map_err(io::Error::other)?;
     let wanted = std::slice::from_ref(attachment);
     let hold = receive(&mut frames, &context.attachments, wanted, 0, deadline).await?;
@@ -45,7 +50,7 @@ pub(super) async fn fetch(
 /// What broke; that the file is not here was told to the peer.
 pub(super) async fn serve(context: &Context, mut frames: Frames) -> io::Result<()> {
     let deadline = context.config.timing.snapshot_chunk;
-    let request = within(deadline, "the name of an attachment", frames.next()).await?;
+    let request = within(deadline, "waiting for an attachment request", frames.next()).await?;
     let wanted: Attachment = postcard::from_bytes(&request).map_err(io::Error::other)?;
     match context.attachments.send(&wanted, Requester::Peer).await {
         Ok(sending) => {
@@ -87,23 +92,25 @@ pub(super) async fn receive(
     place: u32,
     deadline: Duration,
 ) -> io::Result<AttachmentGuard> {
-    let frame = within(deadline, "an attachment", frames.next()).await?;
+    let frame = within(deadline, "waiting for an attachment", frames.next()).await?;
     let begun = (frame.first() == Some(&FILE))
         .then(|| postcard::from_bytes::<u32>(&frame[1..]).ok())
         .flatten();
     let wanted = usize::try_from(place).ok().and_then(|place| listed.get(place));
     let (Some(wanted), true) = (wanted, begun == Some(place)) else {
-        return Err(io::Error::other("not the attachment that was asked for"));
+        return Err(io::Error::other("received a different attachment than requested"));
     };
     let mut draft = attachments.begin(wanted.clone()).await?;
     loop {
         let received = async {
             answer(frames, Bytes::new()).await?;
-            let frame = within(deadline, "a chunk of an attachment", frames.next()).await?;
+            let frame = within(deadline, "waiting for an attachment chunk", frames.next()).await?;
             match frame.first() {
                 Some(&CHUNK) => draft.write(frame.slice(1..)).await.map(|()| true),
                 Some(&END) => Ok(false),
-                _ => Err(io::Error::other("neither a chunk nor the end of an attachment")),
+                _ => Err(io::Error::other(
+                    "invalid frame: expected an attachment chunk or its end",
+                )),
             }
         };
         match received.await {

@@ -30,7 +30,7 @@ pub(crate) async fn run(context: Arc<Context>, members: impl Fn() -> BTreeMap<u6
             }
         }
         if refusals.is_empty() {
-            refusals.push("there is none".to_owned());
+            refusals.push("there are no other members".to_owned());
         }
         attachments.tried(&damaged, &refusals.join("; "));
     }

@@ -32,8 +32,8 @@ const WINDOW: usize = 1024;
 /// How often a connection looks for questions that nobody will answer any more.
 const REVIEW: Duration = Duration::from_millis(250);
 
-/// How often whoever owes an answer, or is receiving a question, says that he is there.
-const SIGN_OF_LIFE: Duration = Duration::from_millis(500);
+/// The interval between keep-alives while a request is being received or handled.
+const KEEP_ALIVE: Duration = Duration::from_millis(500);
 /// After how long without a word a connection with open questions is given up.
 const SILENCE: Duration = Duration::from_secs(2);
 
@@ -41,14 +41,14 @@ const SILENCE: Duration = Duration::from_secs(2);
 #[derive(Clone)]
 pub(crate) struct CallClient {
     context: Arc<Context>,
-    lines: Arc<Mutex<Connections>>,
+    connections: Arc<Mutex<Connections>>,
 }
 
 /// The connections, by peer and address.
 type Connections = BTreeMap<(u64, String), mpsc::Sender<Request>>;
 
 struct Request {
-    request: Bytes,
+    body: Bytes,
     deadline: Instant,
     answer: oneshot::Sender<io::Result<Bytes>>,
 }
@@ -57,7 +57,7 @@ impl CallClient {
     pub(crate) fn new(context: Arc<Context>) -> Self {
         CallClient {
             context,
-            lines: Arc::default(),
+            connections: Arc::default(),
         }
     }
 
@@ -77,13 +77,13 @@ impl CallClient {
         }
         let (answer, answered) = oneshot::channel();
         let request = Request {
-            request,
+            body: request,
             deadline: Instant::now() + within,
             answer,
         };
-        let line = self.line(peer, addr);
+        let connection = self.connection(peer, addr);
         let asking = async {
-            if line.send(request).await.is_err() {
+            if connection.send(request).await.is_err() {
                 return Err(io::Error::from(io::ErrorKind::ConnectionReset));
             }
             answered
@@ -102,35 +102,35 @@ impl CallClient {
     }
 
     /// The connection to a peer, or a new one in place of one that ended.
-    fn line(&self, peer: u64, addr: &str) -> mpsc::Sender<Request> {
-        let mut lines = self.lines.lock();
+    fn connection(&self, peer: u64, addr: &str) -> mpsc::Sender<Request> {
+        let mut connections = self.connections.lock();
         let key = (peer, addr.to_owned());
-        if let Some(line) = lines.get(&key)
-            && !line.is_closed()
+        if let Some(connection) = connections.get(&key)
+            && !connection.is_closed()
         {
-            return line.clone();
+            return connection.clone();
         }
         let (tx, rx) = mpsc::channel(WINDOW);
         let context = Arc::clone(&self.context);
         let addr = addr.to_owned();
-        self.context
-            .seeds
-            .spawn_for_peer(Box::pin(async move { run_line(&context, peer, &addr, rx).await }));
-        lines.insert(key, tx.clone());
+        self.context.seeds.spawn_for_peer(Box::pin(async move {
+            run_connection(&context, peer, &addr, rx).await
+        }));
+        connections.insert(key, tx.clone());
         tx
     }
 }
 
 /// Runs one connection, until it breaks: then everyone who waits is told, and the next caller dials.
-async fn run_line(context: &Context, peer: u64, addr: &str, mut questions: mpsc::Receiver<Request>) {
+async fn run_connection(context: &Context, peer: u64, addr: &str, mut requests: mpsc::Receiver<Request>) {
     let mut open = BTreeMap::new();
     let ended = match dial(context, peer, addr, Lane::Call).await {
-        Ok(frames) => ask_all(frames, &mut questions, &mut open).await,
+        Ok(frames) => ask_all(frames, &mut requests, &mut open).await,
         Err(error) => Err(error),
     };
     let Err(error) = ended else { return };
-    questions.close();
-    let queued = std::iter::from_fn(|| questions.try_recv().ok());
+    requests.close();
+    let queued = std::iter::from_fn(|| requests.try_recv().ok());
     for request in open.into_values().map(|(request, _)| request).chain(queued) {
         // A caller whose deadline has passed is gone.
         let _ = request
@@ -143,7 +143,7 @@ type InFlight = BTreeMap<u64, (Request, Instant)>;
 
 async fn ask_all(
     mut frames: Frames,
-    questions: &mut mpsc::Receiver<Request>,
+    requests: &mut mpsc::Receiver<Request>,
     open: &mut InFlight,
 ) -> io::Result<()> {
     let mut number = 0u64;
@@ -152,11 +152,11 @@ async fn ask_all(
     poll_fn(|cx| {
         loop {
             while open.len() < WINDOW {
-                match questions.poll_recv(cx) {
+                match requests.poll_recv(cx) {
                     Poll::Ready(Some(mut request)) => {
                         number += 1;
-                        let request = std::mem::take(&mut request.request);
-                        frames.queue(numbered(number, request))?;
+                        let body = std::mem::take(&mut request.body);
+                        frames.queue(numbered(number, body))?;
                         if open.is_empty() {
                             review.as_mut().reset(Instant::now() + REVIEW);
                         }
@@ -191,7 +191,10 @@ async fn ask_all(
                     (request.deadline <= now && *asked >= heard) || heard.max(*asked) + SILENCE <= now
                 };
                 if open.values().any(is_silent) {
-                    return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "the peer is silent")));
+                    return Poll::Ready(Err(io::Error::new(
+                        io::ErrorKind::TimedOut,
+                        "the peer stopped responding",
+                    )));
                 }
                 open.retain(|_, (request, _)| request.deadline > now);
                 review.as_mut().reset(now + REVIEW);
@@ -222,23 +225,23 @@ pub(super) async fn serve(
     service: &Arc<dyn Service>,
 ) -> io::Result<()> {
     let mut working = FuturesUnordered::new();
-    let mut sign_of_life = Box::pin(sleep(SIGN_OF_LIFE));
+    let mut keep_alive = Box::pin(sleep(KEEP_ALIVE));
     let mut told = 0;
     let mut step = move |cx: &mut Task<'_>| -> Poll<io::Result<()>> {
         loop {
             while let Poll::Ready(Some((number, answer))) = working.poll_next_unpin(cx) {
                 let answer: Bytes = answer;
                 if answer.len() + 64 > max_answer {
-                    return Poll::Ready(Err(io::Error::other("an answer too large to send")));
+                    return Poll::Ready(Err(io::Error::other("the response is too large to send")));
                 }
                 frames.queue(numbered(number, answer))?;
             }
             let partial = frames.partial();
             let busy = !working.is_empty() || (partial > 0 && partial != told);
-            while busy && sign_of_life.as_mut().poll(cx).is_ready() {
+            while busy && keep_alive.as_mut().poll(cx).is_ready() {
                 told = partial;
                 frames.queue(numbered(0, Bytes::new()))?;
-                sign_of_life.as_mut().reset(Instant::now() + SIGN_OF_LIFE);
+                keep_alive.as_mut().reset(Instant::now() + KEEP_ALIVE);
             }
             if let Poll::Ready(Err(error)) = frames.poll_flush(cx) {
                 return Poll::Ready(Err(error));
@@ -254,7 +257,7 @@ pub(super) async fn serve(
                     let request = reader.rest();
                     let service = Arc::clone(service);
                     if working.is_empty() {
-                        sign_of_life.as_mut().reset(Instant::now() + SIGN_OF_LIFE);
+                        keep_alive.as_mut().reset(Instant::now() + KEEP_ALIVE);
                     }
                     working.push(async move { (number, service.serve(from, request).await) });
                 }
@@ -276,12 +279,12 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn whoever_waits_for_a_place_is_asked_as_soon_as_there_is_one() {
         let (near, far) = tokio::io::duplex(1 << 20);
-        let (asking, mut questions) = mpsc::channel(2 * WINDOW);
+        let (asking, mut requests) = mpsc::channel(2 * WINDOW);
         let mut answers = Vec::new();
         for _ in 0..WINDOW + 1 {
             let (answer, answered) = oneshot::channel();
             let request = Request {
-                request: Bytes::from_static(b"?"),
+                body: Bytes::from_static(b"?"),
                 deadline: Instant::now() + Duration::from_secs(9),
                 answer,
             };
@@ -293,7 +296,7 @@ mod tests {
             let mut frames = Frames::new(Box::new(far), 64);
             for asked in [WINDOW, 1] {
                 for _ in 0..asked {
-                    let request = frames.next().await.expect("a question");
+                    let request = frames.next().await.expect("a request");
                     frames.queue([request]).expect("small enough");
                 }
                 frames.flush().await.expect("it listens");
@@ -303,7 +306,7 @@ mod tests {
         // Tasks of their own: nobody is polled for another's sake.
         tokio::spawn(peer);
         let frames = Frames::new(Box::new(near), 64);
-        tokio::spawn(async move { ask_all(frames, &mut questions, &mut InFlight::new()).await });
+        tokio::spawn(async move { ask_all(frames, &mut requests, &mut InFlight::new()).await });
         let answered = futures::future::join_all(answers).await;
         assert!(answered.iter().all(Result::is_ok));
         assert!(since.elapsed() < REVIEW / 2, "{:?}", since.elapsed());
@@ -315,13 +318,13 @@ mod tests {
         for within in [1, 60].map(Duration::from_secs) {
             let (near, _far) = tokio::io::duplex(64 << 10);
             let frames = Frames::new(Box::new(near), 1 << 10);
-            let (asking, mut questions) = mpsc::channel(1);
+            let (asking, mut requests) = mpsc::channel(1);
             // Whoever goes on asking puts nothing off.
             let many = async {
                 loop {
                     let (answer, _) = oneshot::channel();
                     let request = Request {
-                        request: Bytes::from_static(b"still there?"),
+                        body: Bytes::from_static(b"still there?"),
                         deadline: Instant::now() + within,
                         answer,
                     };
@@ -332,7 +335,7 @@ mod tests {
             let mut open = InFlight::new();
             let ended = async {
                 tokio::select! {
-                    ended = ask_all(frames, &mut questions, &mut open) => ended,
+                    ended = ask_all(frames, &mut requests, &mut open) => ended,
                     () = many => Ok(()),
                 }
             };
@@ -369,12 +372,12 @@ mod tests {
         let service: Arc<dyn Service> = Arc::new(Echo);
         let serving = Frames::new(Box::new(far), 2 * LARGE);
         tokio::spawn(async move { serve(2 * LARGE, serving, 1, &service).await });
-        let (asking, mut questions) = mpsc::channel(1);
+        let (asking, mut requests) = mpsc::channel(1);
         let frames = Frames::new(Box::new(near), 2 * LARGE);
-        tokio::spawn(async move { ask_all(frames, &mut questions, &mut InFlight::new()).await });
+        tokio::spawn(async move { ask_all(frames, &mut requests, &mut InFlight::new()).await });
         let (answer, answered) = oneshot::channel();
         let request = Request {
-            request: Bytes::from(vec![7; LARGE]),
+            body: Bytes::from(vec![7; LARGE]),
             deadline: Instant::now() + Duration::from_secs(60),
             answer,
         };

@@ -90,18 +90,20 @@ impl PeerClient {
         let mut frames = within(deadline, "dialing", dialing)
             .await
             .map_err(|e| RPCError::Unreachable(Unreachable::new(&e)))?;
-        let answer = within(deadline, "the answer", frames.next()).await.map_err(|e| {
-            if e.kind() == io::ErrorKind::TimedOut {
-                RPCError::Timeout(Timeout {
-                    action: RPCTypes::Vote,
-                    id: self.context.identity.node,
-                    target: self.target,
-                    timeout: deadline,
-                })
-            } else {
-                RPCError::Network(NetworkError::new(&e))
-            }
-        })?;
+        let answer = within(deadline, "waiting for the response", frames.next())
+            .await
+            .map_err(|e| {
+                if e.kind() == io::ErrorKind::TimedOut {
+                    RPCError::Timeout(Timeout {
+                        action: RPCTypes::Vote,
+                        id: self.context.identity.node,
+                        target: self.target,
+                        timeout: deadline,
+                    })
+                } else {
+                    RPCError::Network(NetworkError::new(&e))
+                }
+            })?;
         let content =
             wire::open(answer).map_err(|why| RPCError::Unreachable(Unreachable::from_string(why)))?;
         postcard::from_bytes(&content).map_err(|e| RPCError::Network(NetworkError::new(&e)))
@@ -180,7 +182,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         let sent = tokio::select! {
             biased;
             _ = withheld.wait_for(|withheld| *withheld) => {
-                let why = "this node gives no snapshot away";
+                let why = "this node withholds its snapshots";
                 Err(StreamingError::Unreachable(Unreachable::from_string(why)))
             }
             closed = cancel => Err(StreamingError::Closed(closed)),

@@ -38,7 +38,7 @@ pub(super) fn check(
         return true;
     };
     let message = format!(
-        "the leader, node {}, has another entry {} than this node has committed: a majority was started from older copies of \
+        "the leader, node {}, has an entry {} that differs from the one this node committed: a majority was started from older copies of \
          their data. This node has entries that they lost. Keep its data, stop all nodes, and choose one history with \
          `gridseal recover`",
         request.vote.leader_id.node_id,

@@ -206,7 +206,7 @@ impl<S: AsyncRead + Unpin> Frames<S> {
             false => self.inbox.split_to(len).freeze(),
         };
         if crc32c_append(0, &body) != crc {
-            return Err(invalid("a frame was damaged on its way".into()));
+            return Err(invalid("corrupt frame: checksum mismatch".into()));
         }
         Ok(Ok(body))
     }

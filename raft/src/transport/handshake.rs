@@ -26,7 +26,7 @@ const SUPPORTED: RangeInclusive<u16> = 4..=4;
 /// From this one on a hello says two versions, the oldest and the newest.
 const FIRST_RANGE: u16 = 4;
 /// The refusal sent to a peer without the secret.
-const WRONG_SECRET: &str = "the peers' secret is another one here";
+const WRONG_SECRET: &str = "wrong peers' secret: the two nodes have different ones";
 /// Largest frame before a peer is known.
 const HELLO_BYTES: usize = 512;
 
@@ -87,7 +87,7 @@ pub(super) async fn initiate(
                 };
                 let (version, disk, shown) = fields().map_err(|e: Malformed| invalid(e.to_string()))?;
                 if !SUPPORTED.contains(&version) {
-                    return Err(invalid(format!("the peer chose protocol {version}")));
+                    return Err(invalid(format!("the peer chose unsupported protocol {version}")));
                 }
                 let expected = mac(
                     &context.config.secret,
@@ -98,7 +98,7 @@ pub(super) async fn initiate(
                     disk,
                 );
                 if expected.verify_slice(&shown).is_err() {
-                    let why = "whoever answers there doesn't know the peers' secret";
+                    let why = "authentication failed: the remote node doesn't have the peers' secret";
                     return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
                 }
                 context.rejections.accepted(target);
@@ -112,7 +112,7 @@ pub(super) async fn initiate(
                 let why = format!("refused: {reason}");
                 return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
             }
-            _ => return Err(invalid("not a welcome".into())),
+            _ => return Err(invalid("invalid handshake response".into())),
         }
         frames.set_max_frame(context.max_frame());
         Ok(frames)
@@ -192,7 +192,7 @@ pub(super) async fn accept(context: &Context, stream: BoxStream) -> io::Result<(
             }
         }
     };
-    within(context.config.timing.connect, "saying hello", accepting).await
+    within(context.config.timing.connect, "the handshake", accepting).await
 }
 
 /// The newest version that both speak.

@@ -44,7 +44,7 @@ pub(super) async fn lost(context: &Context, raft: &Raft<TypeConfig, Applier>, pe
     if !is_gone(context, peer, &addr).await {
         return;
     }
-    tracing::info!(leader = peer, "nobody listens where the leader was");
+    tracing::info!(leader = peer, "connection to the leader refused");
     // The leader's own word that it may be replaced, had it come to say it: gives up the lease, no more,
     // because it names another node than this one.
     let released = raft

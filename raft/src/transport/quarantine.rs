@@ -79,7 +79,7 @@ async fn probe(context: &Context, peer: u64, addr: &str) -> io::Result<ProbeResp
     let request = Bytes::from_static(&[PROBE]);
     let mut frames = dial_with(context, peer, addr, Lane::Control, request).await?;
     let deadline = context.config.timing.connect + context.config.timing.election_max;
-    let answer = within(deadline, "the answer", frames.next()).await?;
+    let answer = within(deadline, "waiting for the response", frames.next()).await?;
     postcard::from_bytes(&wire::open(answer).map_err(io::Error::other)?).map_err(io::Error::other)
 }
 

@@ -31,7 +31,7 @@ impl Reachability {
     pub(super) fn note<T>(&self, peer: u64, addr: &str, attempt: &io::Result<T>) {
         match self.news(peer, attempt.as_ref().err()) {
             Some(Change::Outage(why)) => tracing::warn!(peer, addr, why, "no connection to a peer"),
-            Some(Change::Over) => tracing::info!(peer, addr, "connected to that peer"),
+            Some(Change::Over) => tracing::info!(peer, addr, "connection to a peer restored"),
             None => {}
         }
     }

@@ -118,7 +118,7 @@ impl Server {
 
     async fn control(&self, mut frames: Frames, from: u64) -> io::Result<()> {
         let deadline = self.context.config.timing.connect;
-        let request = within(deadline, "a question", frames.next()).await?;
+        let request = within(deadline, "waiting for the request", frames.next()).await?;
         let Some((kind, content)) = split_control(&request) else {
             return Ok(());
         };
@@ -143,12 +143,17 @@ impl Server {
                     .handle_transfer_leader(postcard::from_bytes(&content).map_err(malformed)?)
                     .await,
             ),
-            _ => return Err(io::Error::new(io::ErrorKind::InvalidData, "an unknown question")),
+            _ => {
+                return Err(io::Error::new(
+                    io::ErrorKind::InvalidData,
+                    "unknown control request",
+                ));
+            }
         };
         frames.queue(answer)?;
-        within(deadline, "the answer's way", frames.flush()).await?;
+        within(deadline, "sending the response", frames.flush()).await?;
         // The asker closes; waiting for it keeps the answer from being cut off by a reset.
-        let _ = within(deadline, "the close", frames.next()).await;
+        let _ = within(deadline, "waiting for the peer to close", frames.next()).await;
         Ok(())
     }
 

@@ -16,7 +16,7 @@ use super::dial::dial;
 use super::frame::Frames;
 use super::handshake::Lane;
 use super::transfer::{BEGIN, CHUNK, END, LIST, answer, ask, refuse};
-use super::{Context, attachment, wire, within};
+use super::{Context, attachment, within};
 use crate::attachments::{Attachment, AttachmentGuard, Attachments, Requester};
 use crate::codec::{self, Reader};
 use crate::snapshot::{Draft, SnapshotFile, SnapshotStore};
@@ -57,7 +57,8 @@ pub(super) async fn send(
         let lacking: Vec<u32> = postcard::from_bytes(&lacking).map_err(io::Error::other)?;
         for place in lacking {
             let wanted = usize::try_from(place).ok().and_then(|place| listed.get(place));
-            let wanted = wanted.ok_or_else(|| io::Error::other("asks for what was not listed"))?;
+            let wanted = wanted
+                .ok_or_else(|| io::Error::other("the peer requested an attachment that was not listed"))?;
             let sending = match context.attachments.send(wanted, Requester::Snapshot).await {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {
                     context.attachments.not_found(wanted, &file.path).await?;
@@ -86,7 +87,7 @@ pub(super) async fn send(
             // What rotted here is nobody else's fault. The peer never hears the end of it.
             let rotten = io::Error::new(
                 io::ErrorKind::InvalidData,
-                format!("{}: the snapshot is damaged", file.path),
+                format!("{}: the snapshot is corrupt", file.path),
             );
             context.faults.disk(&rotten);
             return Err(rotten);
@@ -116,7 +117,7 @@ where
 {
     // The sender reads a chunk between two frames; both sides know how long that may take.
     let deadline = 2 * context.config.timing.snapshot_chunk;
-    let frame = within(deadline, "the begin of a snapshot", frames.next()).await?;
+    let frame = within(deadline, "waiting for the start of a snapshot", frames.next()).await?;
     let (vote, meta, bytes, crc) = read_begin(frame).map_err(io::Error::other)?;
     let (attachments, held, first) =
         match receive_attachments(&mut frames, &store.attachments, deadline).await {
@@ -163,7 +164,7 @@ async fn receive_attachments(
     let mut content = Bytes::new();
     loop {
         answer(frames, content).await?;
-        let frame = within(deadline, "a list of attachments", frames.next()).await?;
+        let frame = within(deadline, "waiting for a list of attachments", frames.next()).await?;
         if frame.first() != Some(&LIST) {
             return Ok((all, held, frame));
         }
@@ -201,17 +202,21 @@ async fn receive_chunks(
                 written.inspect_err(|error| context.faults.disk(error))?;
             }
             Some(&END) => return draft.check(),
-            _ => return Err(io::Error::other("neither a chunk nor the end of a snapshot")),
+            _ => {
+                return Err(io::Error::other(
+                    "invalid frame: expected a snapshot chunk or its end",
+                ));
+            }
         }
         answer(frames, Bytes::new()).await?;
-        frame = within(deadline, "a chunk of a snapshot", frames.next()).await?;
+        frame = within(deadline, "transferring a snapshot chunk", frames.next()).await?;
     }
 }
 
 fn read_begin(frame: Bytes) -> Result<(Vote, SnapshotMeta, u64, u32), codec::Malformed> {
     let mut reader = Reader::new(frame);
     if reader.u8("begin")? != BEGIN {
-        return Err(codec::Malformed("begin of a snapshot"));
+        return Err(codec::Malformed("start of a snapshot"));
     }
     let vote = reader.vote()?;
     let (bytes, crc) = (reader.u64("body length")?, reader.u32("body crc")?);

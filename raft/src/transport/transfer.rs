@@ -15,7 +15,7 @@ pub(super) const LIST: u8 = 4;
 pub(super) const FILE: u8 = 5;
 
 pub(super) async fn ask(frames: &mut Frames, deadline: Duration, parts: [Bytes; 2]) -> io::Result<Bytes> {
-    let answer = within(deadline, "a chunk of a snapshot", frames.ask(parts)).await?;
+    let answer = within(deadline, "transferring a snapshot chunk", frames.ask(parts)).await?;
     wire::open(answer).map_err(io::Error::other)
 }
 

@@ -106,7 +106,7 @@ pub(super) fn open(answer: Bytes) -> Result<Bytes, String> {
     match reader.u8("answer") {
         Ok(0) => Ok(reader.rest()),
         Ok(1) => Err(String::from_utf8_lossy(&reader.rest()).into_owned()),
-        _ => Err("malformed answer".into()),
+        _ => Err("malformed response".into()),
     }
 }
 

@@ -95,14 +95,18 @@ async fn read_segment(
     }
     if id != log.next_segment {
         let missing = segment::path(log.next_segment);
-        return Err(damage(&path, 0, format_args!("{missing} is missing before it")));
+        return Err(damage(
+            &path,
+            0,
+            format_args!("the preceding segment {missing} is missing"),
+        ));
     }
     if first_seq != log.next_seq {
         let seq = log.next_seq;
         return Err(damage(
             &path,
             0,
-            format_args!("begins with seq {first_seq}, but {seq} comes next"),
+            format_args!("begins with seq {first_seq}, but {seq} was expected"),
         ));
     }
 
@@ -128,7 +132,7 @@ async fn read_segment(
     }
 
     if offset == segment::HEAD_BYTES {
-        return Err(damage(&path, offset, "no checkpoint behind the head"));
+        return Err(damage(&path, offset, "no checkpoint after the header"));
     }
     if let Some(torn) =
         check_tail(salt, &bytes, offset, log.next_seq).map_err(|e| damage(&path, offset, e))?
@@ -140,7 +144,7 @@ async fn read_segment(
                 format_args!("{torn}, and newer segments follow"),
             ));
         }
-        tracing::warn!(%path, offset, "the last batch was not synced when the node stopped; it is cut off");
+        tracing::warn!(%path, offset, "the last batch was not synced when the node stopped; truncating it");
     }
     if last {
         // What was read may stand in the page cache only: after a failed sync the kernel takes dirty pages for
@@ -183,7 +187,7 @@ fn check_tail(salt: u32, bytes: &Bytes, offset: usize, seq: u64) -> Result<Optio
         {
             let at = offset + at;
             return Err(format!(
-                "damaged: it was synced before the frame at {at} was written"
+                "corrupt: it was synced before the frame at {at} was written"
             ));
         }
     }
@@ -197,7 +201,7 @@ fn check_tail(salt: u32, bytes: &Bytes, offset: usize, seq: u64) -> Result<Optio
     if explained {
         Ok(Some("a torn batch"))
     } else {
-        Err("damaged: no lost write explains it".into())
+        Err("corrupt: no lost write explains it".into())
     }
 }
 

@@ -91,7 +91,7 @@ pub(crate) fn decode_head(
     let bad = |what: String| io::Error::new(io::ErrorKind::InvalidData, format!("{path} at 0: {what}"));
     if bytes.len() < HEAD_BYTES {
         return Err(bad(format!(
-            "only {} bytes of {HEAD_BYTES} of the segment's head",
+            "only {} bytes of {HEAD_BYTES} of the segment's header",
             bytes.len()
         )));
     }
@@ -121,7 +121,7 @@ pub(crate) fn decode_head(
     let (identity, found_id, first_seq, crc) =
         read().map_err(|e: crate::codec::Malformed| bad(e.to_string()))?;
     if sum != crc {
-        return Err(bad("the segment's head is damaged".into()));
+        return Err(bad("the segment's header is corrupt".into()));
     }
     if identity.cluster != *cluster {
         return Err(bad(format!(

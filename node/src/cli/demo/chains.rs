@@ -83,7 +83,11 @@ async fn read(client: &Client, node: usize) -> Result<Vec<Value>, Failure> {
         match page {
             Value::Array(page) if page.is_empty() => return Ok(chain),
             Value::Array(page) => chain.extend(page),
-            other => return Err(Failure::Broken(format!("cluster.blocks answered {other}"))),
+            other => {
+                return Err(Failure::Broken(format!(
+                    "invalid response to cluster.blocks: {other}"
+                )));
+            }
         }
     }
 }

@@ -99,7 +99,7 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
         .filter_map(|contract| contract["balanced"].as_i64())
         .collect();
     expect(
-        "what the contracts say they delivered",
+        "the contracts' delivered totals",
         balanced.iter().sum(),
         figures.traded,
     )?;
@@ -118,7 +118,7 @@ fn expect(what: &str, found: i64, expected: i64) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::Broken(format!(
-        "{what}: the ledger says {found} Wh, the other source {expected} Wh"
+        "{what}: the ledger has {found} Wh, the other source {expected} Wh"
     )))
 }
 

@@ -116,7 +116,7 @@ async fn window(
         let answer = client.call(turn + position, &ask).await?.ok(&ask.action)?;
         if answer["held"].as_array().is_none_or(|held| !held.is_empty()) {
             return Err(Failure::Broken(format!(
-                "epoch {epoch} could not be sealed whole: {}",
+                "epoch {epoch} could not be sealed completely: {}",
                 answer["held"]
             )));
         }
@@ -164,7 +164,7 @@ async fn settle(client: &Client, turn: usize, week: &Week, rows: &[(u64, Vec<i64
         Ok(())
     } else {
         Err(Failure::Broken(format!(
-            "{many} settlements were sent, but the answer is {answer}"
+            "{many} settlements were sent, but the response is {answer}"
         )))
     }
 }

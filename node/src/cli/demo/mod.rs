@@ -25,7 +25,7 @@ pub(super) use week::Week;
 /// Runs the demonstration, or what is missing of it, and prints what it shows. `epochs` limits the week.
 pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> Result<(), Failure> {
     say!(
-        "\nThe lesson: production1 → seller1 → bigbalancer, seller1 sells 200 Wh to buyer1, 500 Wh are metered."
+        "\nThe EAF tutorial's example: production1 → seller1 → bigbalancer, seller1 sells 200 Wh to buyer1, 500 Wh are metered."
     );
     for line in tutorial::run(client).await? {
         say!("  {line}");
@@ -49,7 +49,7 @@ pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> 
     load::prepare(client, &week, &street).await?;
     let done = load::run(client, &week).await?;
     if done.settled == 0 && done.sealed == 0 {
-        say!("  It is all there already: nothing was booked again.");
+        say!("  Already booked: nothing was booked again.");
     } else {
         say!(
             "  {} settlements booked and {} epochs sealed in {:.1} s",
@@ -90,7 +90,7 @@ pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> 
 async fn summary(client: &Client, week: &Week) -> Result<(), Failure> {
     let figures = figures::read(client, week).await?;
     say!(
-        "\nWhat the ledger says (read back from the nodes; equal to the data, meter by meter and epoch by epoch):"
+        "\nThe ledger's totals (read back from the nodes; equal to the data, meter by meter and epoch by epoch):"
     );
     for line in figures.lines() {
         say!("  {line}");

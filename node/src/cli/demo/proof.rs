@@ -45,7 +45,7 @@ pub(super) async fn run(
         .iter()
         .map(|&owner| street.households[owner].as_str())
         .max_by_key(|house| sells(house))
-        .ok_or_else(|| Failure::Broken("nobody owns a plant".to_owned()))?;
+        .ok_or_else(|| Failure::Broken("no household owns a plant".to_owned()))?;
 
     let ask = Ask::new("balancing.proof", &json!({"assetId": seller, "epoch": noon}));
     let proof: Value = client.call(1, &ask).await?.ok(&ask.action)?;

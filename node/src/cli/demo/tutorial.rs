@@ -66,7 +66,7 @@ async fn statements(client: &Client, asset: &str) -> Result<Vec<Value>, Failure>
     let journal = call(client, &Ask::new("balancing.journal", &body)).await?;
     journal["statements"].as_array().cloned().ok_or_else(|| {
         Failure::Broken(format!(
-            "balancing.journal of {asset} answered without statements: {journal}"
+            "balancing.journal of {asset} returned no statements: {journal}"
         ))
     })
 }

@@ -60,7 +60,7 @@ impl Week {
             .collect::<Result<Vec<_>, _>>()?;
         let mut epochs = Vec::new();
         for (row, line) in lines.enumerate() {
-            let wrong = |_| format!("row {row} has something that is no number");
+            let wrong = |_| format!("row {row} has a value that is not a number");
             let mut cells = line.split(',');
             let epoch = cells.next().unwrap_or_default().parse().map_err(wrong)?;
             let readings = cells

@@ -28,23 +28,23 @@ use server::start::{Home, NodeConfig, StartError, start_at};
 /// For demonstrations: falsifies this node's ledger from that log index on, so that it must fall out.
 const CORRUPT: &str = "GRIDSEAL_TEST_CORRUPT";
 
-/// Run one node until SIGINT or SIGTERM, on which it hands over leadership and writes down.
+/// Run one node. On SIGINT or SIGTERM it transfers leadership, flushes its data and exits.
 ///
-/// It logs to standard error; the environment variable GRIDSEAL_LOG says what, as in info,raft=debug.
+/// It logs to standard error; the environment variable GRIDSEAL_LOG sets the filter, for example info,raft=debug.
 #[derive(Debug, Args)]
 pub(super) struct Node {
     #[command(flatten)]
     place: ClusterPaths,
-    /// Which node of the cluster file this is.
+    /// This node's id in the cluster file.
     #[arg(long, value_name = "ID")]
     id: u64,
-    /// Log as JSON, an object a line.
+    /// Log as JSON, one object per line.
     #[arg(long)]
     log_json: bool,
-    /// Also stop when standard input ends: a parent's death then is this node's graceful end.
+    /// Also stop when standard input closes, so that the node shuts down cleanly if its parent dies.
     #[arg(long, hide = true)]
     until_stdin_ends: bool,
-    /// Let the parent at the other end of standard input break this node on purpose.
+    /// Let the parent process inject faults through standard input.
     #[arg(long, hide = true)]
     breakable: bool,
     /// Compute seals wrongly.
@@ -78,7 +78,7 @@ impl Node {
         } else {
             lines.try_init()
         };
-        installed.map_err(|error| Failure::Broken(format!("no log: {error}")))
+        installed.map_err(|error| Failure::Broken(format!("can't set up logging: {error}")))
     }
 
     async fn serve(self) -> Result<(), Failure> {
@@ -142,7 +142,7 @@ impl Node {
         };
         if self.breakable && development {
             let (known, suffered, ends) = Parent::at_standard_input(self.id).map_err(|error| {
-                Failure::Usage(format!("--breakable: standard input is no socket: {error}"))
+                Failure::Usage(format!("--breakable: standard input is not a socket: {error}"))
             })?;
             seams.disk = Arc::new(SlowDisk {
                 inner: FileDisk::new(directory.clone()),
@@ -165,8 +165,9 @@ impl Node {
         });
 
         // Before the start, so that a signal during it is not lost.
-        let listen =
-            |kind| signal(kind).map_err(|error| Failure::Broken(format!("no signal handler: {error}")));
+        let listen = |kind| {
+            signal(kind).map_err(|error| Failure::Broken(format!("can't install a signal handler: {error}")))
+        };
         let (mut interrupt, mut terminate) =
             (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
         let unusable = |error: std::io::Error| Failure::Broken(format!("{}: {error}", directory.display()));
@@ -202,7 +203,7 @@ impl Node {
 fn not_started(error: StartError, directory: &Path) -> Failure {
     match error {
         StartError::Raft(raft::StartError::Locked(_)) => Failure::Usage(format!(
-            "{}: another process runs this node; stop that one first, or start this one elsewhere with --data DIR",
+            "{}: another process runs this node; stop it first, or use another directory with --data DIR",
             directory.display()
         )),
         StartError::LostDisk(_) => Failure::Usage(format!("{}: {error}", directory.display())),
@@ -233,13 +234,13 @@ fn raise_descriptors() {
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = limit.maximum;
     if let Err(error) = setrlimit(Resource::Nofile, limit) {
-        tracing::warn!(%error, "can't raise the number of file descriptors");
+        tracing::warn!(%error, "can't raise the file descriptor limit");
     }
     let limit = getrlimit(Resource::Nofile).current;
     if limit.is_some_and(|limit| limit < ENOUGH) {
         tracing::warn!(
             ?limit,
-            "few file descriptors: connections are refused when they run short; raise the limit (ulimit -n)"
+            "low file descriptor limit: connections are refused when it is reached; raise the limit (ulimit -n)"
         );
     }
 }

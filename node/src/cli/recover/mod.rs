@@ -55,7 +55,7 @@ pub(super) struct Recover {
     /// The node that gets the ledger and passes it on; by default one whose key is in the data directory.
     #[arg(long, value_name = "ID")]
     id: Option<NodeId>,
-    /// Don't ask.
+    /// Don't ask for confirmation.
     #[arg(long)]
     yes: bool,
 }

@@ -20,19 +20,19 @@ const STUCK: Duration = Duration::from_secs(5);
 /// Between two looks at it.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Show what each node says of itself: who leads, how far it is, what is certified, alarms.
+/// Show each node's status: leader, log position, certified blocks and alarms.
 ///
-/// Exit codes: 0 all is well; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, or a wrong clock or ledger
-/// time; 3 a node did not answer, no majority answers it, it is stuck behind, or it was removed.
+/// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, or a wrong clock or ledger
+/// time; 3 a node did not respond, can't reach a majority, is stuck behind, or was removed.
 #[derive(Debug, Args)]
 pub(super) struct Status {
-    /// Nodes to ask, as host:port or http://host:port; by default those of the cluster file.
+    /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
     #[arg(long, value_name = "URL")]
     node: Vec<String>,
     /// The cluster file that names the nodes.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
-    /// Print JSON: a list with each node's own answer, its newest block, and its problems with their remedies.
+    /// Print JSON: a list with each node's response, its newest block, and its problems with their remedies.
     #[arg(long)]
     json: bool,
 }

@@ -200,7 +200,7 @@ fn behind(status: &Value, all: &[&Value]) -> Problem {
              {node} --peer HOST:PORT`; if it has lost its disk, remove it and add a node with a new id"
         ),
         None if status["applied"].as_u64() < status["committed"].as_u64() => {
-            "it has entries that it doesn't apply; unless it is sealing a large epoch, check its log and its disk".to_owned()
+            "it has entries that it hasn't applied; unless it is sealing a large epoch, check its log and its disk".to_owned()
         }
         None => "no entries arrive; unless it is receiving a large snapshot, check its log, its disk, and that it is a member that the \
                  leader reaches"

@@ -14,9 +14,9 @@ use server::say;
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
 ///
-/// The community's file says who belongs to it, what energy costs and how it is shared. Tables (CSV, Parquet) and a report for a
-/// browser are written beside it. Nothing is sent anywhere, and no node needs to run; but with --certify a running cluster comes to the
-/// same figures, and signs them.
+/// The community's file defines its members, energy prices and sharing. Tables (CSV, Parquet) and an HTML report are written beside
+/// it. Nothing is sent anywhere and no node is needed, except with --certify, where a running cluster reproduces the figures and
+/// signs them.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The community's file.
@@ -69,7 +69,7 @@ fn compare(file: &Path, out: &Path) -> Result<Study, Failure> {
     assessment.write(out)?;
     say!("{}", compared(&study, &assessment));
     say!(
-        "\n{} has the tables. To look at: {}",
+        "\n{} has the tables. Report: {}",
         text::printable(&out.to_string_lossy()),
         text::printable(&out.join("report.html").to_string_lossy())
     );
@@ -125,7 +125,7 @@ fn example(folder: &Path) -> Result<(), Failure> {
     let paths = study::EXAMPLE.map(|(name, _)| folder.join(name));
     if let Some(there) = paths.iter().find(|path| path.exists()) {
         return Err(Failure::Usage(format!(
-            "{} is there already, and stays as it is: name another folder",
+            "{} already exists and was not changed: name another folder",
             there.display()
         )));
     }

@@ -20,7 +20,7 @@ const LIFETIME_MS: u64 = 60_000;
 // No comment of its own: the help would begin with it.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct AdminOptions {
-    /// Nodes to ask, as host:port or http://host:port; by default those of the cluster file.
+    /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
     #[arg(long, global = true, value_name = "URL")]
     node: Vec<String>,
     /// The cluster file that names the nodes.
@@ -54,12 +54,12 @@ pub(in crate::cli) async fn submit(
     let answer = client.call(0, &Ask::new("cluster.status", &json!({}))).await?;
     let now = answer
         .now
-        .ok_or_else(|| Failure::Broken(format!("{} doesn't say its ledger's time", answer.node)))?;
+        .ok_or_else(|| Failure::Broken(format!("{} didn't report the ledger's time", answer.node)))?;
     let status = answer.ok("cluster.status")?;
     if status["cluster"] != json!(genesis.cluster().to_string()) {
         let (here, there) = (genesis.cluster(), &status["cluster"]);
         return Err(Failure::Usage(format!(
-            "{} is of cluster {here}, but the nodes are of {there}",
+            "{} belongs to cluster {here}, but the nodes belong to {there}",
             data.display()
         )));
     }

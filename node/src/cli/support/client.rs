@@ -25,7 +25,7 @@ pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Fail
         }
     }
     Err(Failure::Unavailable(format!(
-        "nobody listens at {}: is the cluster up? `gridseal up` starts it (with --cluster, if you gave one); --node says where another is",
+        "connection refused at {}: is the cluster up? Start it with `gridseal up` (and the same --cluster, if any), or name another node with --node",
         nodes.join(", ")
     )))
 }
@@ -41,7 +41,9 @@ pub(in crate::cli) fn addresses(
     }
     let address = |url: &String| {
         if url.starts_with("https://") {
-            return Err(Failure::Usage(format!("{url}: nodes speak plain http")));
+            return Err(Failure::Usage(format!(
+                "{url}: nodes serve plain http, not https"
+            )));
         }
         let address = url.strip_prefix("http://").unwrap_or(url).trim_end_matches('/');
         if address.contains('/') || !address.contains(':') {

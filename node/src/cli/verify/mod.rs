@@ -20,7 +20,7 @@ use server::keys::identity;
 use server::keys::jwks;
 use server::say;
 
-/// Check offline what `gridseal call balancing.proof assetId=… epoch=…` answered, or what `gridseal study --certify` wrote.
+/// Verify proofs offline, from `gridseal call balancing.proof assetId=… epoch=…` or `gridseal study --certify`.
 ///
 /// Trust comes from your own lists of node keys only: a JWK set (--keys, as `gridseal keys voters` prints it for someone you
 /// trust) or a genesis.json that you hold (--genesis). One of the lists must be that of the voters when the proof was signed, which
@@ -29,16 +29,16 @@ use server::say;
 /// Several proofs are also checked against each other: two different seals of one asset, epoch and version are a contradiction, and a
 /// proof from after the cut of a recovery is abandoned.
 ///
-/// Exit codes: 0 all proofs hold, 1 one does not (and which part fails), 2 a file is missing, empty or no JSON.
+/// Exit codes: 0 all proofs are valid, 1 one is invalid (the error names the failing part), 2 a file is missing, empty or not JSON.
 #[derive(Debug, Args)]
 pub(super) struct Verify {
-    /// Files with a proof as balancing.proof answered it, or with several, one after the other; - is standard input.
+    /// Files with one or more concatenated proofs, as returned by balancing.proof; - is standard input.
     #[arg(required = true)]
     file: Vec<PathBuf>,
     /// The node keys you trust, as a JWK set. Repeat it for proofs from before and after a change of members or keys.
     #[arg(long, value_name = "FILE", required_unless_present = "genesis")]
     keys: Vec<PathBuf>,
-    /// The genesis whose node keys you trust; the proofs must be of its cluster.
+    /// The genesis whose node keys you trust; the proofs must belong to its cluster.
     #[arg(long, value_name = "FILE")]
     genesis: Option<PathBuf>,
     /// Print {"valid": …, "verdict" or "error": …}.
@@ -118,7 +118,7 @@ impl TrustedKeys {
 /// `Usage` if it is no JSON, as an empty or another file; `Refused` if it is JSON and no proof.
 pub(super) fn read_proof(text: &str) -> Result<Proof, Failure> {
     serde_json::from_str(text).map_err(|error| {
-        let message = format!("not a proof, as balancing.proof answers it: {error}");
+        let message = format!("not a proof as returned by balancing.proof: {error}");
         match error.is_data() {
             true => Failure::Refused(message),
             // No JSON at all: the wrong file, or an empty one.
@@ -169,7 +169,7 @@ fn check_all(proofs: &[(String, &str)], trusted: &TrustedKeys) -> Result<String,
     }
     Ok(format!(
         "VALID: all {} seals are final, of {} assets in {} epochs.\n\
-         Proved: enough nodes with keys on your list computed these very seals from the same log. Not proved: that the meters told the truth.",
+         Proved: enough nodes with keys on your list computed exactly these seals from the same log. Not proved: that the meters told the truth.",
         proofs.len(),
         assets.len(),
         epochs.len()
@@ -196,10 +196,10 @@ fn verify_one(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verdict, Line
     let of = proof.header.cluster;
     if let Some(cluster) = trusted.cluster.filter(|cluster| *cluster != of) {
         return Err(Failure::Refused(format!(
-            "the proof is of cluster {of}, but the genesis is that of cluster {cluster}"
+            "the proof belongs to cluster {of}, but the genesis belongs to cluster {cluster}"
         )));
     }
-    let broken = |why: &dyn std::fmt::Display| Failure::Refused(format!("the proof does not hold: {why}"));
+    let broken = |why: &dyn std::fmt::Display| Failure::Refused(format!("the proof is invalid: {why}"));
     let is_wrong_list =
         |result: &Result<_, _>| matches!(result, Err(Broken::Untrusted { .. } | Broken::Listed { .. }));
     let results = trusted.lists.iter().map(|keys| certificate::verify(&proof, keys));
@@ -259,7 +259,7 @@ fn words(proof: &Proof, verdict: &Verdict, lineage: &Lineage) -> String {
          It covers {statements}: {} Wh in, {} Wh out{served}.\n\
          Its digest {} is leaf {} of {} in block {} of cluster {}{generation}.\n\
          {signers} signed {held} with keys on your list; {}.\n\
-         Proved: these nodes computed this very seal from the same log. Not proved: that the meters told the truth.",
+         Proved: these nodes computed exactly this seal from the same log. Not proved: that the meters told the truth.",
         seal.version,
         seal.asset,
         seal.epoch,

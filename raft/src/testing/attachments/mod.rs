@@ -327,7 +327,7 @@ async fn what_is_damaged_or_gone_is_neither_read_nor_sent_and_the_replica_goes_o
     bad.spoil(&path);
     lost.delete(&path);
     for (disk, what) in [
-        (rotten, "damaged"),
+        (rotten, "corrupt"),
         (bad, "the disk can't read it"),
         (lost, "missing"),
         (disk, "missing"),
@@ -380,7 +380,7 @@ async fn a_snapshot_that_rots_is_the_fault_of_whoever_sends_it() {
     let FatalError { kind, message } = fault(&replica).await;
     assert_eq!(
         (kind, message),
-        (FatalErrorKind::Disk, format!("{path}: the snapshot is damaged"))
+        (FatalErrorKind::Disk, format!("{path}: the snapshot is corrupt"))
     );
     // Nothing stays of what was received.
     let removed = async {

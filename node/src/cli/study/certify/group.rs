@@ -159,7 +159,7 @@ async fn ensure(client: &Client, [get, make]: [&str; 2], id: &str, wanted: Value
     match other {
         None => Ok(there),
         Some((name, value)) => Err(Failure::Refused(format!(
-            "{} is taken in this cluster by something else: its {name} is {}, not {value}. Another `name` in the community's file gives other ids",
+            "{} already exists in this cluster with other values: its {name} is {}, not {value}. Another `name` in the community's file gives other ids",
             wanted[id], there[name]
         ))),
     }

@@ -37,7 +37,7 @@ pub(super) struct Certify {
     /// The day to certify, as 2026-06-01; by default the one on which members delivered most to each other.
     #[arg(long, value_name = "DATE", requires = "certify")]
     day: Option<Date>,
-    /// Certify seven days, from this one on.
+    /// Certify seven days, starting on this date.
     #[arg(long, value_name = "DATE", requires = "certify", conflicts_with = "day")]
     week: Option<Date>,
 }
@@ -97,12 +97,12 @@ impl Certify {
             )));
         }
         say!(
-            "\nCertified: {time}. The cluster came to the study's figures in all {count} quantities: what each member drew and fed in, what \
+            "\nCertified: {time}. The cluster reproduced the study's figures in all {count} quantities: what each member drew and fed in, what \
              agreements delivered, what was shared, and the CO2."
         );
         if turns > 0 {
             say!(
-                "In {turns} quarter-hours another seller's turn came than in the tables: sellers with the same claim take turns by the age of \
+                "In {turns} quarter-hours a different seller was served than in the tables: sellers with equal claims take turns by the age of \
                  their agreements, which are younger in the cluster."
             );
         }
@@ -133,7 +133,7 @@ async fn connect(named: &str) -> Result<Client, Failure> {
     let known = &status["rules"];
     if known["in_force"].as_u64() < Some(RULES) {
         return Err(Failure::Refused(format!(
-            "this cluster works by rules {}, which know no shared energy.{}",
+            "this cluster uses rules {}, which don't support shared energy.{}",
             known["in_force"],
             rules::hint(known)
         )));

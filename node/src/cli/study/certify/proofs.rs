@@ -92,7 +92,7 @@ impl Group {
             if let Some(contract) = &member.shared {
                 compared.add(
                     epoch,
-                    of("got of what was shared, Wh"),
+                    of("received from sharing, Wh"),
                     quantities.shared,
                     delivered(contract),
                 );
