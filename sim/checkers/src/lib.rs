@@ -9,34 +9,15 @@
 //!
 //! Absent on purpose: the product, Raft's library, clocks, processes, and the simulator.
 
-pub mod agreement;
-pub mod answers;
-pub mod archive;
-pub mod asked;
-pub mod attestation;
-pub mod certificates;
+pub mod storage;
+pub mod signatures;
+pub mod clients;
+pub mod consensus;
 pub mod coverage;
-pub mod durability;
-pub mod failstop;
-pub mod forgotten;
 pub mod history;
-pub mod immutability;
-pub mod invariants;
-pub mod isolation;
-pub mod metrics;
-pub mod once;
 pub mod oracle;
-pub mod progress;
-pub mod raft;
-pub mod reads;
-pub mod recovery;
-pub mod replay;
-pub mod states;
-pub mod tokens;
-pub mod told;
-pub mod upkeep;
 pub mod wal;
-pub mod watch;
+pub mod monitor;
 
 pub use oracle::subject;
 
@@ -59,12 +40,12 @@ pub struct Violation {
 pub fn check(history: &History) -> Vec<Violation> {
     let checks: [(&'static str, Vec<(u64, String)>); 7] = [
         ("honest answers", history.oddities.clone()),
-        ("agreement", agreement::check(history)),
-        ("exactly once", once::repeated(history)),
-        ("durability", durability::check(history)),
-        ("immutability", immutability::check(history)),
-        ("linearizable reads", reads::check(history)),
-        ("metrics", metrics::check(history)),
+        ("agreement", consensus::agreement::check(history)),
+        ("exactly once", clients::exactly_once::repeated(history)),
+        ("durability", clients::durability::check(history)),
+        ("immutability", clients::immutability::check(history)),
+        ("linearizable reads", clients::reads::check(history)),
+        ("metrics", clients::metrics::check(history)),
     ];
     let last_ms = history.last_ms();
     let found = checks.into_iter().flat_map(|(checker, found)| {

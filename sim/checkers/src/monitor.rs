@@ -6,19 +6,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::attestation::Attestations;
-use super::isolation::Isolation;
-use super::progress::{self, Stability};
-use super::raft::{Found, Raft};
-use super::recovery::{Recovery, View};
-use super::replay::{self, Files, Snapshots};
-use super::states::States;
+use super::signatures::attestation::Attestations;
+use super::consensus::isolation::Isolation;
+use super::consensus::progress::{self, Stability};
+use super::consensus::raft::{Found, Raft};
+use super::consensus::recovery::{Recovery, View};
+use super::consensus::replay::{self, Files, Snapshots};
+use super::consensus::states::States;
 use super::wal::{self, Platter, Record, Tail};
-use super::{answers, archive, certificates, coverage, invariants, once, tokens};
+use super::clients::{answers, exactly_once};
+use super::storage::archive;
+use super::signatures::{certificates, tokens};
+use super::coverage;
+use super::oracle::invariants;
 use crate::Violation;
 use crate::history::{History, Outcome};
 use crate::oracle::digest::Hash;
-use crate::oracle::judge::Payload;
+use crate::oracle::comparison::Payload;
 use crate::oracle::subject::Subject;
 
 /// Complaints of one checker that are kept: a broken promise is often broken a thousand times.
@@ -359,7 +363,7 @@ impl Watch {
         self.note(at_ms, signed.into_iter().flatten());
         let shown = self.states.check(&judgement.states).into_iter();
         self.note(at_ms, shown.chain(invariants::check(book)));
-        for (at_ms, checker, what) in once::check(history, &judgement) {
+        for (at_ms, checker, what) in exactly_once::check(history, &judgement) {
             self.note(at_ms, [(checker, what)]);
         }
         for (state, times) in &judgement.seen {

@@ -9,7 +9,7 @@ use std::fmt;
 use bytes::Bytes;
 use crc32c::{crc32c, crc32c_append};
 
-use crate::oracle::judge::Payload;
+use crate::oracle::comparison::Payload;
 
 const DIR: &str = "log";
 const MAGIC: &[u8; 8] = b"GRIDWAL\x01";

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checkers::oracle::judge::Payload;
+use checkers::oracle::comparison::Payload;
 use ledger::base::units::Epoch;
 use ledger::model::roster::{Row, roster_id};
 use ledger::{Action, AssetId, Body, Digest, Envelope, Genesis, ROOT, RosterBatch};

@@ -5,9 +5,9 @@
 //! holds the ledger against the oracle on them, goes on from snapshots taken anywhere, and compares it with one whose
 //! epochs are archived and come back.
 
-use checkers::invariants;
-use checkers::oracle::judge::Payload;
-use checkers::replay::{self, Files, Snapshots};
+use checkers::oracle::invariants;
+use checkers::oracle::comparison::Payload;
+use checkers::consensus::replay::{self, Files, Snapshots};
 use drawn::{Archiving, Dice, Log};
 
 use crate::harness::product::Product;

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::asked;
+use crate::clients::requests;
 use crate::history::{History, Operation, Outcome};
 use crate::oracle::digest;
 use crate::oracle::entry::Nonce;
-use crate::oracle::judge::{FirstAnswer, Judgement};
+use crate::oracle::comparison::{FirstAnswer, Judgement};
 
 /// The nonce that every gateway makes of an idempotency key.
 fn nonce(key: &str) -> Nonce {
@@ -74,7 +74,7 @@ pub fn check<S>(history: &History, judgement: &Judgement<S>) -> Vec<(u64, &'stat
 
 /// In what the answer to something that was done tells otherwise than the log.
 fn otherwise(operation: &Operation, first: &FirstAnswer) -> Option<String> {
-    if let Some(differs) = asked::differs(&operation.body, &first.asked) {
+    if let Some(differs) = requests::differs(&operation.body, &first.asked) {
         return Some(format!("was taken for something else ({differs})"));
     }
     let told = operation.told.as_ref()?;

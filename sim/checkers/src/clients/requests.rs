@@ -6,7 +6,7 @@ use crate::oracle::digest::hex;
 use crate::oracle::entry::{Action, Settlement};
 
 /// In what a logged action is not the request that it was made of. Contracts are compared as they are answered
-/// ([`crate::told`]), and an admin signs himself what he asks of nodes.
+/// ([`crate::history::write_response`]), and an admin signs himself what he asks of nodes.
 pub fn differs(request: &Value, action: &Action) -> Option<String> {
     match action {
         Action::UpsertAsset {

@@ -1,5 +1,5 @@
 //! Agreement: all healed nodes show the same journals and contracts, and a seal has one digest, whoever is asked. Their states and blocks
-//! are held against replay's ([`crate::replay`]).
+//! are held against replay's ([`crate::consensus::replay`]).
 
 use std::collections::BTreeMap;
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use crate::history::{History, Outcome, Wait};
-use crate::recovery::EQUAL_MS;
+use crate::consensus::recovery::EQUAL_MS;
 
 /// How long a majority must be stable before anything is asked of it.
 pub const SETTLED_MS: u64 = 5_000;

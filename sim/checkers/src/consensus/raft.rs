@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::wal::{Leader, LogId, Record, Vote};
-use crate::oracle::judge::Payload;
+use crate::wal::{Leader, LogId, Record, Vote};
+use crate::oracle::comparison::Payload;
 
 /// A promise that was found broken: the checker's name, and what happened.
 pub type Found = (&'static str, String);

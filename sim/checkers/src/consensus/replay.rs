@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use crate::history::History;
 use crate::oracle::digest::hex;
-use crate::oracle::judge::{Judgement, Payload};
+use crate::oracle::comparison::{Judgement, Payload};
 use crate::oracle::subject::{Applied, Subject};
 
 /// Snapshots that are restored and compared in full, beside each node's newest.

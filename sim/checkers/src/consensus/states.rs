@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::oracle::digest::{Hash, hex};
-use crate::raft::Found;
+use crate::consensus::raft::Found;
 
 /// What nodes have shown of their states.
 #[derive(Clone, Debug, Default)]

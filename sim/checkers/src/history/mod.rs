@@ -1,8 +1,10 @@
 //! What clients asked, what they were answered, and when: all that the checkers know of a run besides the end.
 
+pub mod write_response;
+
 use std::collections::BTreeMap;
 
-use crate::told::Told;
+use crate::history::write_response::Told;
 use serde_json::Value;
 
 /// When a client asked or heard something. Many things happen in one millisecond; whoever wrote them down knows which

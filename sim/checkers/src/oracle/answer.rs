@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::deal::Mix;
+use super::allocation::Mix;
 use super::entry::{Action, Key, Settlement};
 use super::model::{self, Oracle, Rule, Rules, Seal};
 use super::reading::Reading;
@@ -48,7 +48,7 @@ impl Answer {
         }
     }
 
-    /// The same as it is shown, but without what a refusal names: as answers over HTTP tell it ([`crate::told`]).
+    /// The same as it is shown, but without what a refusal names: as answers over HTTP tell it ([`crate::history::write_response`]).
     pub fn heard(&self) -> String {
         let code = |code: &String| code.split(' ').next().unwrap_or_default().to_owned();
         match self {

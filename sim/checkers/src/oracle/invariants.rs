@@ -1,10 +1,10 @@
 //! What holds of the books whatever happens (the specification's section 6): it says nothing of how they came about, so that it is seen
-//! even if the ledger and the oracle were wrong alike. That nodes show these books is for [`crate::answers`] to say.
+//! even if the ledger and the oracle were wrong alike. That nodes show these books is for [`crate::clients::answers`] to say.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::oracle::book::Book;
-use crate::oracle::dated::Dated;
+use crate::oracle::by_epoch::Dated;
 use crate::oracle::model::{Oracle, ROOT, Statement};
 
 /// What does not hold, and by the name of which promise.

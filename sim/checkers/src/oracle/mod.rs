@@ -5,16 +5,17 @@
 //! Section 8 is [`book`], digests and signatures of section 7 are [`digest`] and [`proof`].
 //! [`judge`] runs it beside a ledger over one committed log, and says where they part.
 
+pub mod invariants;
 pub mod answer;
 pub mod book;
-pub mod dated;
-pub mod deal;
+pub mod by_epoch;
+pub mod allocation;
 pub mod digest;
 pub mod entry;
-pub mod judge;
+pub mod comparison;
 pub mod model;
-mod one;
+mod rules_v1;
 pub mod proof;
 pub mod reading;
 pub mod subject;
-mod two;
+mod rules_v2;

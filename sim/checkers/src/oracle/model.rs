@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::dated::Dated;
-use super::deal::{Delivered, round_div};
+use super::by_epoch::Dated;
+use super::allocation::{Delivered, round_div};
 use super::entry::Terms;
 use super::reading::Reading;
 

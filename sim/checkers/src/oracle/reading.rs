@@ -1,6 +1,6 @@
 //! Counter readings (docs/rules.md, section 10): the difference between two readings is booked per epoch and tariff.
 
-use super::deal::round_div;
+use super::allocation::round_div;
 use super::model::{Oracle, ROOT, Refused};
 
 const HOUR_MS: u64 = 3_600_000;

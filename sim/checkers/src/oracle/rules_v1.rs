@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::deal::round_div;
+use super::allocation::round_div;
 use super::model::{LIMIT, Oracle, Refused, Seal, Sealed, Served, Statement};
 
 impl Oracle {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::deal::{self, Community, Delivered, Delivery, Figures, Mix};
+use super::allocation::{self, Community, Delivered, Delivery, Figures, Mix};
 use super::model::{Contract, Dealt, LIMIT, Oracle, ROOT, Refused, Rules, Seal, Sealed, Served, Statement};
 
 /// What one side delivers to the other, of what one asset booked in an epoch.
@@ -229,7 +229,7 @@ impl Oracle {
                 continue;
             };
             let elsewhere = self.booked(&c.terms.id, None) - self.booked(&c.terms.id, Some(epoch));
-            community.contracts.push(deal::Contract {
+            community.contracts.push(allocation::Contract {
                 owner,
                 partner,
                 sells: c.sells(),
@@ -247,7 +247,7 @@ impl Oracle {
             });
         }
         let names = valid.iter().map(|c| c.terms.id.clone());
-        Some(names.zip(deal::deal(&community)).collect())
+        Some(names.zip(allocation::deal(&community)).collect())
     }
 
     // Closing.

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::raft::Found;
+use crate::consensus::raft::Found;
 use super::tokens;
 use crate::history::{History, Shown};
 use crate::oracle::book::Book;

@@ -23,7 +23,7 @@ const SHOWN: [&str; 9] = [
     "digest",
 ];
 
-/// Judges the seals that nodes show in the end. What else they say of them is for [`crate::answers`] to judge.
+/// Judges the seals that nodes show in the end. What else they say of them is for [`crate::clients::answers`] to judge.
 pub fn check(history: &History, book: &Book) -> Vec<String> {
     let signed = signed(history, &book.all_keys);
     let mut found = Vec::new();

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::wal::{Platter, Record, Tail};
+use crate::wal::{Platter, Record, Tail};
 
 /// How long a process may take to end, in milliseconds of its own.
 const ENDS_WITHIN_MS: u64 = 3_000;

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checkers::invariants;
-use checkers::oracle::judge::Payload;
+use checkers::oracle::invariants;
+use checkers::oracle::comparison::Payload;
 use checkers::oracle::{entry, proof};
 use checkers::subject::Subject as _;
 use drawn::{Dice, Log};

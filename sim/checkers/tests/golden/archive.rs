@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use checkers::archive;
+use checkers::storage::archive;
 use checkers::oracle::digest::hex;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};

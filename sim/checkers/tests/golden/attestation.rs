@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::log::{Fixture, Judged};
-use checkers::attestation::Attestations;
+use checkers::signatures::attestation::Attestations;
 use checkers::history::{Asked, History, SealSeen, Shown};
-use checkers::oracle::judge::Payload;
+use checkers::oracle::comparison::Payload;
 
 fn complaints(attestations: &mut Attestations) -> Vec<&'static str> {
     attestations

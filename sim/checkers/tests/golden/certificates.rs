@@ -1,6 +1,6 @@
 //! What was acknowledged as sealed is proven, and a proof is sound or it is none.
 
-use checkers::certificates::check;
+use checkers::signatures::certificates::check;
 use checkers::history::History;
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! A group and what it passes up: a roof and a home below a street, which trades with a neighbour and a stranger.
 
-use checkers::invariants::check;
+use checkers::oracle::invariants::check;
 use checkers::oracle::book::Book;
 use checkers::oracle::entry::Terms;
 use checkers::oracle::model::{Oracle, Rule, Rules, Statement};

@@ -12,10 +12,11 @@ use serde_json::{Value, json};
 
 use checkers::history::{History, Operation, Outcome as Told, SealSeen, Shown};
 use checkers::oracle::digest::{self, hex};
-use checkers::oracle::judge::{Judgement, Kind, Payload};
-use checkers::replay::{self, Files, Snapshots};
+use checkers::oracle::comparison::{Judgement, Kind, Payload};
+use checkers::consensus::replay::{self, Files, Snapshots};
 use checkers::subject::{Applied, Subject};
-use checkers::{once, told};
+use checkers::clients::exactly_once;
+use checkers::history::write_response;
 
 use crate::odd::{Filed, Forgetful, HandsOnMore};
 use crate::product::Product;
@@ -481,7 +482,7 @@ fn clients_were_told_what_the_log_did() {
     let complaints = |operation: usize, outcome: Told| -> Vec<&'static str> {
         let mut history = fixture.history();
         history.operations[operation].outcome = outcome;
-        once::check(&history, &judgement)
+        exactly_once::check(&history, &judgement)
             .into_iter()
             .map(|(_, checker, _)| checker)
             .collect()
@@ -503,12 +504,12 @@ fn clients_were_told_what_the_log_did() {
     assert_eq!(complaints(3, done()), ["durability"], "acknowledged, and nowhere");
     let mut other = fixture.history();
     other.operations[0].body["consumption"] = json!(499);
-    let found = once::check(&other, &judgement);
+    let found = exactly_once::check(&other, &judgement);
     assert!(found.len() == 1 && found[0].1 == "answers", "{found:?}");
     let mut twice = Judged::of(&fixture.log);
     let again = twice.first_answers[0].clone();
     twice.first_answers.push(again);
-    let found: Vec<_> = once::check(&fixture.history(), &twice)
+    let found: Vec<_> = exactly_once::check(&fixture.history(), &twice)
         .into_iter()
         .map(|(_, checker, _)| checker)
         .collect();
@@ -521,29 +522,29 @@ fn clients_were_told_by_which_entry_and_what_became_of_it() {
     let judgement = Judged::of(&fixture.log);
     // The fixture's first operation settles one value, with an entry of its own.
     let first = &judgement.first_answers[0];
-    let right = told::Told {
+    let right = write_response::Told {
         index: Some(first.index),
         words: first.words.clone(),
         accepted: Some(0),
         differs: None,
     };
     assert_eq!(right.words, "settled: []");
-    let complaints = |told: told::Told| -> Vec<(&'static str, String)> {
+    let complaints = |told: write_response::Told| -> Vec<(&'static str, String)> {
         let mut history = fixture.history();
         history.operations[0].told = Some(told);
-        let found = once::check(&history, &judgement);
+        let found = exactly_once::check(&history, &judgement);
         found
             .into_iter()
             .map(|(_, checker, what)| (checker, what))
             .collect()
     };
     assert_eq!(complaints(right.clone()), []);
-    let silent = told::Told {
+    let silent = write_response::Told {
         words: first.words.clone(),
-        ..told::Told::default()
+        ..write_response::Told::default()
     };
     assert_eq!(complaints(silent), []);
-    let wrong = |change: fn(&mut told::Told), what: &str| {
+    let wrong = |change: fn(&mut write_response::Told), what: &str| {
         let mut told = right.clone();
         change(&mut told);
         let found = complaints(told);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use checkers::history::{History, Shown};
-use checkers::metrics;
+use checkers::clients::metrics;
 use serde_json::json;
 
 fn complaints(metrics: BTreeMap<String, u64>) -> usize {

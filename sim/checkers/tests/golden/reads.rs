@@ -6,7 +6,7 @@
 use serde_json::{Value, json};
 
 use checkers::history::{History, Moment, Operation, Outcome, Read, Reported, Shown};
-use checkers::reads::check;
+use checkers::clients::reads::check;
 
 const GOOD: &str = "
 ab   | a 0-10, b 20-30           | a 12-18, ab 40-50             # one after the other

@@ -3,7 +3,7 @@
 use checkers::history::{Asked, History};
 use checkers::oracle::book::Book;
 use checkers::oracle::digest::{TYP_BLOCK, base64url, protected};
-use checkers::tokens;
+use checkers::signatures::tokens;
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::Signature;
 use serde_json::{Value, json};

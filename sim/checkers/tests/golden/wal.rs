@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crc32c::{crc32c, crc32c_append};
 
-use checkers::failstop::Damaged;
-use checkers::oracle::judge::Payload;
-use checkers::upkeep::{self, Upkeep};
+use checkers::storage::failstop::Damaged;
+use checkers::oracle::comparison::Payload;
+use checkers::storage::retention::{self, Upkeep};
 use checkers::wal::{self, Directory, Leader, LogId, Platter, Record, Tail};
 
 #[derive(Default)]
@@ -468,7 +468,7 @@ fn a_node_at_rest_keeps_nothing_that_it_does_not_need() {
         }
         let shown = disk.paths();
         let needed = BTreeSet::from([archived(2)]);
-        upkeep::at_rest(7, &disk, keep, &shown, &needed)
+        retention::at_rest(7, &disk, keep, &shown, &needed)
     };
     let needed = [1, 2];
     assert_eq!(complaints(3, &[1, 3], 0, &needed), [""; 0]);
@@ -493,15 +493,15 @@ fn a_node_at_rest_keeps_nothing_that_it_does_not_need() {
     segment(&disk, 3, 5, &[entry(5), purge(5)]);
     disk.put("snapshot/00000000000000000005.snap", &snapshot(b"x"));
     assert_eq!(
-        upkeep::at_rest(7, &disk, 0, &disk.paths(), &BTreeSet::new()),
+        retention::at_rest(7, &disk, 0, &disk.paths(), &BTreeSet::new()),
         [""; 0]
     );
     disk.put("snapshot/4.draft", b"half of one");
     one(
-        upkeep::at_rest(7, &disk, 0, &disk.paths(), &BTreeSet::new()),
+        retention::at_rest(7, &disk, 0, &disk.paths(), &BTreeSet::new()),
         "keeps snapshot/4.draft",
     );
-    let nothing = upkeep::at_rest(7, &Files::default(), 0, &[], &BTreeSet::new());
+    let nothing = retention::at_rest(7, &Files::default(), 0, &[], &BTreeSet::new());
     one(nothing, "has no snapshot");
 }
 
@@ -514,7 +514,7 @@ fn a_node_that_is_left_alone_takes_snapshots_and_drops_log() {
         if let Some(covered) = covered {
             disk.put(&format!("snapshot/{covered:020}.snap"), &snapshot(b"x"));
         }
-        upkeep::left_alone(7, &disk, applied, 400, 100)
+        retention::left_alone(7, &disk, applied, 400, 100)
     };
     let told = |found: Option<String>, what: &str| {
         assert!(found.is_some_and(|found| found.contains(what)), "{what}")

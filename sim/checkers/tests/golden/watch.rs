@@ -7,11 +7,11 @@ use super::odd::Liar;
 use super::product::Product;
 use super::wal::{Files, frame, head, path};
 use checkers::history::History;
-use checkers::oracle::judge::Payload;
-use checkers::recovery::{EQUAL_MS, View};
+use checkers::oracle::comparison::Payload;
+use checkers::consensus::recovery::{EQUAL_MS, View};
 use checkers::subject::Subject;
 use checkers::wal::Platter;
-use checkers::watch::{Conclusion, Glance, Watch};
+use checkers::monitor::{Conclusion, Glance, Watch};
 
 /// The log of a fixture up to an index, as it lies on a disk, and what was signed.
 fn disk(fixture: &Fixture, upto: u64, damage: Option<u64>) -> Files {

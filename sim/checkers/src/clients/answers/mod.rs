@@ -1,7 +1,7 @@
 //! Answers: what a node says of its books, asked through the API, is what stands in the oracle's.
 //!
-//! The ledgers are compared entry by entry elsewhere ([`crate::oracle::judge`]), and nodes with each other
-//! ([`crate::agreement`]). This is about what lies between a ledger and its users: journals, balances, contracts and
+//! The ledgers are compared entry by entry elsewhere ([`crate::oracle::comparison`]), and nodes with each other
+//! ([`crate::consensus::agreement`]). This is about what lies between a ledger and its users: journals, balances, contracts and
 //! rules as they are read, out of memory or out of the archive. An answer may have more fields than are looked at here.
 
 mod figures;

@@ -1,0 +1,5 @@
+//! TODO
+
+pub mod tokens;
+pub mod certificates;
+pub mod attestation;

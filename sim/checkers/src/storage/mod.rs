@@ -1,0 +1,5 @@
+//! TODO
+
+pub mod retention;
+pub mod failstop;
+pub mod archive;
