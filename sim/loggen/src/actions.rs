@@ -5,7 +5,7 @@ use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
 use ledger::{Action, AssetId, ContractId, PublicKey, ROOT, Settlement};
 
-use crate::dice::Dice;
+use crate::rng::Dice;
 
 /// What a history is made of; drawn once a seed.
 #[derive(Clone, Debug)]

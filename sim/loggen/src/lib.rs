@@ -9,12 +9,12 @@
 
 pub mod archiving;
 pub mod cluster;
-pub mod dice;
+pub mod rng;
 pub mod log;
 mod market;
-pub mod style;
+pub mod actions;
 
 pub use archiving::Archiving;
-pub use dice::Dice;
+pub use rng::Dice;
 pub use log::Log;
-pub use style::Style;
+pub use actions::Style;

@@ -9,8 +9,8 @@ use ledger::model::roster::{Row, roster_id};
 use ledger::{Action, AssetId, Body, Digest, Envelope, Genesis, ROOT, RosterBatch};
 
 use crate::cluster::{ADMIN, Cluster, GATEWAY, attestation, genesis, key, node_key, public, sign};
-use crate::dice::Dice;
-use crate::style::Style;
+use crate::rng::Dice;
+use crate::actions::Style;
 
 /// The auditors' keys are made of these bytes; scripts call them `a1` to `a3`.
 pub const AUDITORS: [u8; 3] = [51, 52, 53];

@@ -6,9 +6,9 @@ use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::{Action, Genesis};
 
 use crate::cluster::genesis;
-use crate::dice::Dice;
+use crate::rng::Dice;
 use crate::log::Log;
-use crate::style::Style;
+use crate::actions::Style;
 
 const HOUR_MS: u64 = 3_600_000;
 
