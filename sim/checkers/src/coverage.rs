@@ -1,5 +1,4 @@
-//! Coverage: which faults struck and which states were reached, by names that are known beforehand, so that a sweep over
-//! many seeds can say what none of them ever reached.
+//! Coverage: a fixed list of named states, so that a sweep over many seeds can report those that no run reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 

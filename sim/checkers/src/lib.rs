@@ -1,13 +1,12 @@
-//! The promises, one file each: what was seen of a cluster in, what was broken out.
+//! Checkers for the product's guarantees: observations of a cluster go in, violations come out.
 //!
-//! A checker knows the [`history`] of what clients asked and were answered, what became durable on disks ([`wal`]), the
-//! log that these make, and certificates; nothing of how any of it was made. So it works alike on a simulated cluster
-//! and on real processes. [`watch`] puts them together; [`check`] those that need the clients' history alone.
+//! A checker sees only the clients' [`history`], the durable contents of disks ([`wal`]), the committed log and certificates. It
+//! therefore works on simulated clusters and on real processes. [`monitor`] runs all checkers; [`check`] those that need only the history.
 //!
-//! The [`oracle`] computes the specification a second time, from the bytes of the log, by code of its own. The ledger
-//! that is judged is a [`subject`]: whoever has one says what it did.
+//! The [`oracle`] is a second implementation of docs/rules.md that works from the bytes of the log. The ledger under test is
+//! reached through [`oracle::subject`].
 //!
-//! Absent on purpose: the product, Raft's library, clocks, processes, and the simulator.
+//! This crate must not depend on the product, the Raft library, clocks, processes or the simulator.
 
 pub mod storage;
 pub mod signatures;

@@ -1,5 +1,5 @@
-//! Watching a cluster from outside while it runs: what becomes durable on each disk, what each node shows. Everything that
-//! a checker wants to know of a run beside the clients' [`History`] comes through here.
+//! Monitors a running cluster from outside: durable disk contents and each node's status. Checkers get all their input from here or from
+//! the clients' [`History`].
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,7 +1,7 @@
-//! What a node's disk says of its log, read from outside by code of our own: the format is `raft::wal`'s, version 1.
+//! A separate reader for a node's write-ahead log and snapshots (the format of `raft::wal`, version 1).
 //!
-//! It reads whatever [`Platter`] shows: the durable part of a simulated disk, or the files of a process that is gone.
-//! Reading goes on where it stopped, so that a log can be followed while it grows.
+//! It reads through [`Platter`]: the durable part of a simulated disk, or the files of a process that has exited. Reading is incremental,
+//! so a growing log can be followed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -153,13 +153,13 @@ impl Tail {
             match self.next_seq.replace(first_seq) {
                 Some(expected) if expected < first_seq => {
                     news.breaks.push(format!(
-                        "segment {id} takes {} frames for granted that are not there",
+                        "segment {id} counts {} earlier frames that are missing",
                         first_seq - expected
                     ));
                 }
                 Some(expected) if expected > first_seq => {
                     news.breaks.push(format!(
-                        "segment {id} has forgotten {} frames that were there",
+                        "segment {id} has lost {} earlier frames",
                         expected - first_seq
                     ));
                 }

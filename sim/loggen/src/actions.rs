@@ -1,4 +1,4 @@
-//! Actions, so dense that rules, contracts, late values and corrections meet.
+//! Generates actions over few assets and epochs, so that rules, contracts, late values and corrections interact.
 
 use ledger::base::units::{Epoch, GramsCo2, MAX_FIGURE, MAX_SETTLEMENT, MicroCurrency, Wh};
 use ledger::model::balancing_rule::Rule;

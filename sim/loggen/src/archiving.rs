@@ -1,6 +1,6 @@
-//! A ledger whose epochs come and go, as a node's do; what files would hold is kept in memory.
+//! A ledger that evicts and loads epochs as a node does, with the archive kept in memory.
 //!
-//! It panics where the ledger contradicts itself: it can't lend what it called freezable, or doesn't take back what it gave.
+//! It panics if the ledger is inconsistent: it can't provide an epoch it reported as evictable, or rejects one it exported.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -113,7 +113,7 @@ impl Archiving {
         match holds(&self.ledger) {
             after if after == before => Ok(()),
             after => Err(format!(
-                "it holds {before:?} before a restart, and {after:?} after it"
+                "memory usage is {before:?} before a restart, but {after:?} after it"
             )),
         }
     }

@@ -1,4 +1,4 @@
-//! A ledger with keys that fit it: what is acted through. Deterministic: no clock, no randomness.
+//! A ledger together with the keys of its genesis, for signing and applying actions. It uses no clock and no randomness.
 
 use ed25519_dalek::{Signer, SigningKey};
 use ledger::base::units::Timestamp;

@@ -1,11 +1,10 @@
-//! Logs for the ledger, drawn from a seed: denser and odder than any cluster writes.
+//! Generates random ledger logs from a seed, denser and more varied than a cluster's.
 //!
-//! A [`Log`] is made of [`style`]'s actions, signed with the keys of a [`cluster`]; an [`Archiving`] ledger applies it while its
-//! epochs come and go. Tests of the ledger and of the checkers use them, and so does every run of the simulator, for what a
-//! cluster seldom comes to: a majority that changes under a signature, an approval that comes too late, an epoch that is fetched
-//! back for a batch that is refused.
+//! A [`Log`] consists of [`actions`] signed with the keys of a [`cluster`]. An [`Archiving`] ledger applies it while epochs are evicted and
+//! loaded. The ledger's and the checkers' tests and every simulator run use these logs for states that a cluster seldom reaches: voters
+//! that change under a signature, a late approval, an epoch loaded for a batch that is then refused.
 //!
-//! Absent on purpose: any opinion on what is right. The oracle has that.
+//! This crate doesn't judge results; the oracle does.
 
 pub mod archiving;
 pub mod cluster;

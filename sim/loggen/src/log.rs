@@ -1,5 +1,5 @@
-//! Whole logs: what clients ask, and all that may come between. Retries, forgeries, time that passes or claims to run backwards,
-//! signatures good and bad, members that come and go, majorities that change, rules that are adopted.
+//! General logs: client actions mixed with retries, forgeries, clock steps in both directions, valid and invalid attestations,
+//! membership changes and the adoption of rules 2.
 
 use std::collections::{BTreeMap, BTreeSet};
 

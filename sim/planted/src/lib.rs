@@ -1,13 +1,11 @@
-//! Planted bugs: small mistakes in the product's code, each with a name. They prove that the simulator's checkers
-//! notice.
+//! Planted bugs: small, named mistakes in the product's code, which show that the simulator's checkers detect real defects.
 //!
-//! The product knows nothing of them. Each is a file in `bugs/`, which says what lines of the product become (see
-//! [`patch`]). `sim mutants` copies the sources, applies all the files to the copy, and builds a simulator of that.
-//! The wrong code asks [`is`] whether it is its turn, so one build holds all bugs.
+//! The product's sources don't contain them. Each is a [`patch`] in `bugs/`. `sim mutants` applies all patches to a copy of the sources
+//! and builds a simulator from it. The patched code calls [`is`], so one build holds all bugs.
 //!
-//! At most one bug is planted in a process, before anything runs, and it stays. So a run is one process.
+//! At most one bug is enabled per process, before anything runs, so each run needs its own process.
 //!
-//! The list of bugs, and what must notice each, is the simulator's (`sim/src/mutants/list.rs`).
+//! `sim/src/mutants/list.rs` lists the bugs and the checkers that must detect each.
 
 pub mod patch;
 

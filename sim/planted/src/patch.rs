@@ -1,16 +1,14 @@
-//! What a bug changes: a file `bugs/NAME.diff`.
+//! The patch format of `bugs/NAME.diff`.
 //!
 //! ```text
-//! --- node/ledger/src/rule.rs
-//!          let target = self.assets.handle(asset);
+//! --- node/ledger/src/apply/asset.rs
 //! -        if handle == target {
 //! +        if handle == target && !planted::is("cycle-through-others") {
 //! ```
 //!
-//! A line `--- FILE` begins a change. Lines with `-` go, lines with `+` come, and those with a space say where. There are
-//! no line numbers: the lines must stand in the file just once, however they are indented, so there are as many
-//! as that takes. All bugs are applied to the same sources. Two may add lines in one place, in the order of their names, but
-//! not replace the same line.
+//! `--- FILE` starts a hunk. Lines with `-` are removed, lines with `+` added, and lines with a space are context. There are no line
+//! numbers: the context and removed lines must match exactly once, ignoring indentation. All patches apply to the same sources. Two may
+//! add lines at the same place, in the order of their names, but may not replace the same line.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -66,10 +64,9 @@ fn apply_to(
     }
 }
 
-const HELP: &str = "The bug is a mistake that the simulator must notice. So that it can be made in the source as it is today, copy the lines \
-of today into the .diff: with `-` what the mistake replaces, with a space what only says where it is. \
-Write with `+` what the mistake makes of them, behind `planted::is(\"NAME\")`. If the mistake can't be made any more, remove the file \
-and the bug's line in sim/src/mutants/list.rs.";
+const HELP: &str = "A planted bug's patch no longer matches the source. Copy the current lines into the .diff: prefix those that the bug \
+replaces with `-`, and context with a space. Prefix the buggy lines with `+`, guarded by `planted::is(\"NAME\")`. If the bug is no longer \
+possible, delete the file and its line in sim/src/mutants/list.rs.";
 
 /// A file's lines, and what bugs do to them.
 struct Source {
@@ -110,10 +107,10 @@ impl Source {
         let mut at = match places[..] {
             [at] => at,
             [] if self.lines.len() == 1 => return Err("there is no such file".to_owned()),
-            [] => return Err("these lines do not stand there".to_owned()),
+            [] => return Err("these lines are not in the file".to_owned()),
             _ => {
                 return Err(format!(
-                    "these lines stand there {} times; add one before or behind them",
+                    "these lines match {} times; add a line of context",
                     places.len()
                 ));
             }
@@ -176,11 +173,11 @@ mod tests {
         let error = |bugs: &[(&str, &str)]| applied(bugs).expect_err("it does not fit");
         let gone = error(&[("old", "-    halt();\n"), ("good", " fn one() {\n+    stop();\n")]);
         assert!(
-            gone.contains("old.diff does not fit a.rs: these lines do not stand there"),
+            gone.contains("old.diff does not fit a.rs: these lines are not in the file"),
             "{gone}"
         );
         assert!(!gone.contains("good.diff"), "{gone}");
-        assert!(error(&[("vague", "-    go();\n")]).contains("stand there 2 times"));
+        assert!(error(&[("vague", "-    go();\n")]).contains("match 2 times"));
         let both = error(&[
             ("x", "-fn one() {\n+fn x() {\n"),
             ("y", "-fn one() {\n+fn y() {\n"),

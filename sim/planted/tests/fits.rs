@@ -1,4 +1,4 @@
-//! Whoever changes lines that a bug replaces sees it here, and what to do.
+//! Fails, with instructions, if a source change keeps a planted bug's patch from applying.
 
 use std::path::Path;
 

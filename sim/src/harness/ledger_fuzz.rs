@@ -1,9 +1,7 @@
-//! The ledger alone, on logs that no cluster would write.
+//! Fuzzes the ledger without a cluster.
 //!
-//! What lies in the log of a run is what honest gateways asked for and a leader let pass. The ledger must also do the right thing
-//! with everything else, and in states that a run seldom comes to. So each run also draws a few [`drawn::Log`]s and
-//! holds the ledger against the oracle on them, goes on from snapshots taken anywhere, and compares it with one whose
-//! epochs are archived and come back.
+//! A simulated cluster's log holds only what honest gateways sent and a leader accepted. So each run also generates a few [`Log`]s,
+//! compares the ledger with the oracle on them, resumes from snapshots at random indexes, and compares it with a ledger that archives.
 
 use checkers::oracle::invariants;
 use checkers::oracle::comparison::Payload;
@@ -12,7 +10,7 @@ use drawn::{Archiving, Dice, Log};
 
 use crate::harness::product::Product;
 
-/// What the ledger got wrong, with the checker that complains; at most so much as the first log shows that has anything.
+/// Returns the violations in the first log that has any, each with its checker.
 pub(crate) fn judge(seed: u64) -> Vec<(&'static str, String)> {
     Log::of_run(seed)
         .map(|(seed, log)| judge_log(seed, &log))
@@ -28,7 +26,7 @@ fn judge_log(seed: u64, drawn: &Log) -> Vec<(&'static str, String)> {
     found.extend(parted.map(|d| (d.kind.checker(), format!("at {}: {}", d.index, d.what))));
     found.extend(invariants::check(&judgement.book));
     for (_, what) in &mut found {
-        *what = format!("in log {seed} of those drawn for the ledger alone: {what}");
+        *what = format!("ledger fuzzing, generated log {seed}: {what}");
     }
     found
 }
@@ -45,7 +43,7 @@ fn archived(drawn: &Log, dice: &mut Dice) -> (Snapshots, Vec<(&'static str, Stri
                 if plain.apply_raw(*index, bytes) != archiving.apply(*index, bytes) {
                     found.push((
                         "replay",
-                        format!("at {index} a ledger that archives gives another answer"),
+                        format!("at {index} the archiving ledger returns a different result"),
                     ));
                     break;
                 }
@@ -62,7 +60,7 @@ fn archived(drawn: &Log, dice: &mut Dice) -> (Snapshots, Vec<(&'static str, Stri
         if plain.state() != archiving.ledger.state() {
             found.push((
                 "replay",
-                format!("at {index} a ledger that archives has another running digest"),
+                format!("at {index} the archiving ledger has a different running digest"),
             ));
             break;
         }
@@ -71,7 +69,7 @@ fn archived(drawn: &Log, dice: &mut Dice) -> (Snapshots, Vec<(&'static str, Stri
             1..=3 => while archiving.freeze() {},
             4 => {
                 if let Err(what) = archiving.restart() {
-                    found.push(("replay", format!("at {index}, of a ledger that archives: {what}")));
+                    found.push(("replay", format!("at {index}, the archiving ledger: {what}")));
                     break;
                 }
             }

@@ -1,4 +1,4 @@
-//! The product's ledger as the checkers see it: what it did, said in their words.
+//! Adapts the product's ledger to the checkers' [`Subject`] interface.
 
 use std::collections::BTreeSet;
 
@@ -42,7 +42,7 @@ impl Subject for Product {
             for of in &files {
                 let content = file(&of.name).ok_or_else(|| format!("archive/{} is not durable", of.name))?;
                 if Sha256::digest(&content)[..] != of.digest.0 {
-                    return Err(format!("archive/{} is not what the snapshot refers to", of.name));
+                    return Err(format!("archive/{} does not match the digest in the snapshot", of.name));
                 }
                 contents.push(content);
             }
@@ -97,13 +97,13 @@ impl Subject for Product {
             ));
         }
         if !own.assets().eq(other.assets()) {
-            return Some("it has other assets".to_owned());
+            return Some("the assets differ".to_owned());
         }
         if own.voters() != other.voters() || !own.blocks(0, usize::MAX).eq(other.blocks(0, usize::MAX)) {
-            return Some("it has other blocks or voters".to_owned());
+            return Some("the blocks or voters differ".to_owned());
         }
         if own.node_keys() != other.node_keys() || own.revoked_keys() != other.revoked_keys() {
-            return Some("it knows other keys of nodes".to_owned());
+            return Some("the node keys differ".to_owned());
         }
         if own.members() != other.members() {
             return Some(format!(
@@ -113,7 +113,7 @@ impl Subject for Product {
             ));
         }
         if (own.certified(), own.genesis()) != (other.certified(), other.genesis()) {
-            return Some("another block is its newest certified one, or it began otherwise".to_owned());
+            return Some("the newest certified block or the genesis differs".to_owned());
         }
         for asset in other.assets() {
             for contract in other.merit_order(&asset.id) {
@@ -126,13 +126,13 @@ impl Subject for Product {
                     .find(|epoch| booked(own, *epoch) != booked(other, *epoch))
                 {
                     return Some(format!(
-                        "what contract {} booked in {epoch} differs",
+                        "the energy booked by contract {} in {epoch} differs",
                         contract.terms.id
                     ));
                 }
             }
             if own.downstream(&asset.id) != other.downstream(&asset.id) {
-                return Some(format!("what {} has downstream differs", asset.id));
+                return Some(format!("the downstream assets of {} differ", asset.id));
             }
             for epoch in other.epochs() {
                 if own.journal(&asset.id, epoch) != other.journal(&asset.id, epoch) {

@@ -1,4 +1,4 @@
-//! The simulator with the bugs in it, built from a copy of the sources in which all of them are made.
+//! Builds the simulator from a copy of the sources with all bugs' patches applied.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -1,8 +1,7 @@
-//! Seeds, one child process each, until a bug is noticed.
+//! Runs seeds, one child process each, until a bug is detected.
 //!
-//! Each seed runs without a bug first, once for all of them. Nothing may fire then; and since a seed decides
-//! everything, a bug whose code that run never reached would change nothing in it, and is not tried there.
-//! What few seeds show has a case that is aimed at it, and that is tried first.
+//! Each seed first runs once without a bug, and no checker may fire. Runs are deterministic, so a bug whose code that run never reached
+//! is skipped for the seed. A bug that few seeds expose has a targeted case, which is tried first.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -57,7 +56,7 @@ pub struct Control {
 /// A seed, and whether a node joins.
 type Run = (u64, bool);
 
-/// Hunts for all of them, several at a time, seed by seed: the next one is for those not caught yet.
+/// Searches seed by seed, in parallel; each seed is run only for the bugs not yet caught.
 ///
 /// # Errors
 /// The simulator can't be started, or has no such bugs.

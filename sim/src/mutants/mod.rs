@@ -1,8 +1,7 @@
-//! Planted bugs: the proof that the checkers notice.
+//! `sim mutants`: shows that the checkers detect planted bugs.
 //!
-//! [`list`] names the bugs, each a small mistake in the product's own code (see the crate `planted`), with the
-//! checkers that must notice it. [`build`] makes a simulator from a copy of the sources that has them all;
-//! [`hunt`] runs it, one process a seed: without a bug, when nothing may fire, and with each of them until it is noticed.
+//! [`list`] names the bugs (see the crate `planted`) and the checkers that must detect each. [`build`] builds a simulator from a patched
+//! copy of the sources. [`search`] runs it, one process per seed: without a bug, when no checker may fire, and with each bug until caught.
 
 mod build;
 mod hunt;
@@ -19,22 +18,22 @@ use crate::support::child;
 pub use hunt::{Control, Verdict};
 pub use list::{FAMILIES, MUTANTS, Mutant};
 
-/// Plants known bugs.
+/// Checks that planted bugs are detected.
 #[derive(Args, Clone, Debug)]
 pub struct Options {
-    /// Only these bugs.
+    /// Run only these bugs.
     #[arg(long, value_delimiter = ',')]
     pub only: Vec<String>,
-    /// Only one bug of each family.
+    /// Run only the first bug of each family.
     #[arg(long)]
     pub families: bool,
-    /// Seeds to try for each.
+    /// Maximum number of seeds per bug.
     #[arg(long, default_value_t = 200)]
     pub max_seeds: u64,
-    /// Runs at a time.
+    /// Number of parallel runs.
     #[arg(long, default_value_t = 2)]
     pub jobs: usize,
-    /// A simulator that has the bugs; by default one is built.
+    /// A simulator built with the bugs; by default one is built.
     #[arg(long)]
     pub binary: Option<PathBuf>,
     /// Prints a JSON list.
@@ -58,7 +57,7 @@ impl Outcome {
     }
 }
 
-/// Hunts for all of them; `tell` hears of each as it ends.
+/// Searches for the chosen bugs; `tell` is called with each verdict.
 pub fn run(options: &Options, tell: impl Fn(&Verdict) + Sync) -> io::Result<Outcome> {
     let mut chosen = list::choose(&options.only, options.families)?;
     let binary = match &options.binary {
@@ -82,12 +81,12 @@ pub fn run(options: &Options, tell: impl Fn(&Verdict) + Sync) -> io::Result<Outc
 /// No bug has that name, one was planted before, or this simulator was built without them.
 pub fn plant(name: &str) -> Result<&'static Mutant, String> {
     let Some(mutant) = MUTANTS.iter().find(|mutant| mutant.name == name) else {
-        return Err(format!("no bug is called {name}"));
+        return Err(format!("unknown bug {name}; see sim/src/mutants/list.rs"));
     };
     match planted::plant(mutant.name) {
         true => Ok(mutant),
         false => Err(
-            "this simulator has no planted bugs (`sim mutants` builds one that has), or one already".into(),
+            "this simulator was built without planted bugs (`sim mutants` builds one with them), or a bug is already enabled".into(),
         ),
     }
 }

@@ -1,4 +1,4 @@
-//! How often clients do what.
+//! The workload mix: the relative frequency of each kind of client operation.
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};

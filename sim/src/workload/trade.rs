@@ -1,4 +1,4 @@
-//! What clients agree on: contracts come, pause, go on and go, and change places; auditors approve.
+//! Client operations on terms: contracts and their status, merit orders, upstreams, metadata, audit rules and approvals.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -163,7 +163,7 @@ impl Client {
         let unknown = answer.body["error"]["code"] == "unknown_asset";
         if unknown || (answer.status == 200 && answer.body["n"] != n) {
             let what = format!(
-                "n{node} answers {action} {asset} with {}, and {n} was acknowledged",
+                "n{node} answers {action} {asset} with {}, but {n} was acknowledged",
                 answer.body
             );
             history.oddities.push((self.time.now_ms(), what));

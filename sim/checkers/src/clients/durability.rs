@@ -1,6 +1,5 @@
-//! Durability and exactly once: what was acknowledged stands in the journal once; what was refused does not; what has
-//! no known outcome at most once, and all of its batch or nothing. Who reports the same twice, without a key, has it booked
-//! twice.
+//! Durability: an acknowledged settlement is in the journal once, and a refused one is absent. One with an unknown outcome is there at
+//! most once, with all or none of its batch. A settlement sent twice without a key is booked twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -86,7 +85,7 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         for (meter, label) in booked.keys().filter(|reported| !known.contains(*reported)) {
             found.push((
                 0,
-                format!("n{node} has booked {label} for {meter}, which nobody reported"),
+                format!("n{node} has booked {label} for {meter}, which no client sent"),
             ));
         }
     }

@@ -1,5 +1,4 @@
-//! Exactly once: what a client was told of an operation is what the committed log did with it, and the log did it once;
-//! whoever asks again is told the same again.
+//! Exactly once: the response to an operation matches the committed log, the log executed it once, and a retry gets the same response.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +25,7 @@ pub fn repeated(history: &History) -> Vec<(u64, String)> {
         .map(|repeat| {
             (
                 repeat.at_ms,
-                format!("asked once more, it was answered otherwise: {repeat:?}"),
+                format!("a retry got a different response: {repeat:?}"),
             )
         })
         .collect()
@@ -42,18 +41,18 @@ pub fn check<S>(history: &History, judgement: &Judgement<S>) -> Vec<(u64, &'stat
     for operation in history.operations.iter().filter(|operation| operation.keyed) {
         let first = done.get(&nonce(&operation.key)).map_or(&[][..], Vec::as_slice);
         let wrong = match (&operation.outcome, first) {
-            (_, [_, _, ..]) => Some(("exactly once", "was done more than once".to_owned())),
-            (Outcome::Done, []) => Some(("durability", "was acknowledged, and is not in the log".to_owned())),
+            (_, [_, _, ..]) => Some(("exactly once", "was executed more than once".to_owned())),
+            (Outcome::Done, []) => Some(("durability", "was acknowledged, but is not in the log".to_owned())),
             (Outcome::Done, [FirstAnswer { code: Some(_), .. }]) => Some((
                 "exactly once",
-                "was acknowledged, and refused in the log".to_owned(),
+                "was acknowledged, but refused in the log".to_owned(),
             )),
             (Outcome::Done, [first]) => otherwise(operation, first).map(|what| ("answers", what)),
             (Outcome::Refused(..), [FirstAnswer { code: None, .. }]) => {
-                Some(("exactly once", "was refused, and done in the log".to_owned()))
+                Some(("exactly once", "was refused, but executed in the log".to_owned()))
             }
             (Outcome::Refused(_, told), [FirstAnswer { code: Some(code), .. }]) if told != code => {
-                Some(("exactly once", "was refused otherwise in the log".to_owned()))
+                Some(("exactly once", "was refused with a different code in the log".to_owned()))
             }
             _ => None,
         };
@@ -63,7 +62,7 @@ pub fn check<S>(history: &History, judgement: &Judgement<S>) -> Vec<(u64, &'stat
                 .map(|first| (first.index, &first.code, &first.words))
                 .collect();
             let what = format!(
-                "{} {} {what}: it was told {:?}, the log says {logged:?}",
+                "{} {} {what}: the client got {:?}, the log has {logged:?}",
                 operation.key, operation.action, operation.outcome
             );
             found.push((operation.ended.ms, checker, what));
@@ -75,11 +74,11 @@ pub fn check<S>(history: &History, judgement: &Judgement<S>) -> Vec<(u64, &'stat
 /// In what the answer to something that was done tells otherwise than the log.
 fn otherwise(operation: &Operation, first: &FirstAnswer) -> Option<String> {
     if let Some(differs) = requests::differs(&operation.body, &first.asked) {
-        return Some(format!("was taken for something else ({differs})"));
+        return Some(format!("was logged as a different action ({differs})"));
     }
     let told = operation.told.as_ref()?;
     if told.index.is_some_and(|index| index != first.index) {
-        return Some(format!("was said to be done by entry {:?}", told.index));
+        return Some(format!("was answered with the wrong index {:?}", told.index));
     }
     if told.words != first.words {
         return Some(format!("was answered {:?}", told.words));
@@ -87,10 +86,10 @@ fn otherwise(operation: &Operation, first: &FirstAnswer) -> Option<String> {
     let settles = operation.settles.len() as u64;
     if told.accepted.is_some_and(|accepted| accepted != settles) {
         return Some(format!(
-            "booked {settles} settlements and was told of {:?}",
+            "booked {settles} settlements, but the response counts {:?}",
             told.accepted
         ));
     }
     let differs = told.differs.as_ref()?;
-    Some(format!("was shown a contract of which {differs}"))
+    Some(format!("got a response that differs from the request ({differs})"))
 }

@@ -1,4 +1,4 @@
-//! Immutability: the prefix of a journal that a seal covers never changes, and seals only ever cover more.
+//! Immutability: the journal prefix that a seal covers never changes, and later seals only extend it.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         if known[..common] != sealed[..common] || (at_ms == 0 && sealed.len() < known.len()) {
             found.push((
                 at_ms,
-                format!("the sealed journal of {place:?} was {known:?} and is {sealed:?}"),
+                format!("the sealed journal of {place:?} changed from {known:?} to {sealed:?}"),
             ));
         }
         if sealed.len() > known.len() {

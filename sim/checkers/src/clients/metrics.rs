@@ -1,4 +1,4 @@
-//! Metrics: what a node tells whoever watches it is what it shows whoever asks.
+//! Metrics: a node's metrics agree with its API responses.
 
 use crate::history::History;
 
@@ -26,7 +26,7 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         ] {
             let told = shown.metrics.get(name);
             if told != Some(&expected) {
-                found.push((0, format!("n{node} tells of {name} {told:?}, and not {expected}")));
+                found.push((0, format!("metric {name} of n{node} is {told:?}, expected {expected}")));
             }
         }
     }

@@ -1,13 +1,12 @@
-//! Linearizable reads: what was written to a journal and read from it can be put in one order that keeps to real time, and in which
-//! every read shows exactly what was written before it.
+//! Linearizable reads: the writes and reads of a journal have an order that respects real time, in which every read returns exactly
+//! the writes before it.
 //!
-//! Journals only grow, so what is there in the end says in which order that is: a write takes a journal from one length to another,
-//! a read shows one. It remains to be seen that whoever was answered before another one asked comes before that one. A write without
-//! an answer may happen at any time, or never. Of equal ones, which some report, nobody can tell which is which: the second needs two
-//! that were asked for, and is there once two are acknowledged.
+//! Journals only grow, so the final content gives that order: a write takes a journal from one length to another, and a read returns one
+//! length. It remains to check that an operation that ended before another began is ordered first. An unanswered write may take effect
+//! at any time, or never. Identical writes are indistinguishable: the second needs two requests, and exists once two are acknowledged.
 //!
-//! A local read may be old, not made up: what it shows is committed, and no less than its own process has shown before; and whoever
-//! has said that it is ready shows what was acknowledged before it was started.
+//! A local read may be stale, but it returns committed data, and no less than its process returned before. A node that has reported
+//! ready returns everything acknowledged before it started.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -116,7 +115,7 @@ impl Journal<'_> {
             // Whoever adds several adds them at once.
             if !is_prefix || !whole.contains(&len) {
                 let (node, labels) = (read.node, &read.labels);
-                let what = format!("n{node} shows {labels:?}, which never was all of {content:?}");
+                let what = format!("n{node} returns {labels:?}, which was never a state of {content:?}");
                 found.push((read.answered.ms, what));
                 continue;
             }
@@ -157,7 +156,7 @@ fn misplaced(events: &[Event<'_>]) -> Option<(u64, String)> {
         }
         let missed = last.filter(|last| last.to > event.from)?;
         let what = format!(
-            "{:?} comes before {:?}, which was over at {} ms",
+            "{:?} is ordered before {:?}, which had already ended at {} ms",
             event.what, missed.what, missed.ended.ms
         );
         let noticed = if event.ended == NEVER {

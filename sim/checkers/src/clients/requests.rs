@@ -1,4 +1,4 @@
-//! What the log was asked is what the client asked: between HTTP and the log nothing is lost, swapped or made up.
+//! Checks that a logged action matches the HTTP request it came from: no field is lost, swapped or invented.
 
 use serde_json::{Map, Value, json};
 
@@ -85,7 +85,7 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
                 [("assetId", json!(asset)), ("approvals", json!(approvals))],
             )
             .or_else(|| {
-                (!same).then(|| format!("auditors: asked were {listed:?}, and the log has {logged:?}"))
+                (!same).then(|| format!("auditors: the request has {listed:?}, the log {logged:?}"))
             })
         }
         Action::AddRoster { meters, .. } => fields(request, [("meters", json!(meters))]),
@@ -134,7 +134,7 @@ fn fields<const N: usize>(request: &Value, logged: [(&str, Value); N]) -> Option
 }
 
 fn unlike<T: PartialEq + std::fmt::Debug>(what: &str, asked: &T, logged: &T) -> Option<String> {
-    (asked != logged).then(|| format!("{what}: asked was {asked:?}, and the log has {logged:?}"))
+    (asked != logged).then(|| format!("{what}: the request has {asked:?}, the log {logged:?}"))
 }
 
 #[cfg(test)]

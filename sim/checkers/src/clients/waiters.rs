@@ -1,6 +1,6 @@
-//! Forgotten: who waits on a node for an outcome hears of it as soon as that node's ledger has it, whichever way it came there.
+//! Waiters: a request waiting on a node is answered as soon as that node's ledger has the outcome, however it got there.
 //!
-//! Whoever is forgotten is answered in the end, by a retry or by nobody; so clients alone can't tell.
+//! Clients can't detect a missed notification, because a retry hides it.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,7 @@ impl Forgotten {
                 (Some(Since::Never), true) => Since::At(at_ms),
                 (Some(Since::At(since)), true) if since + TOLD_WITHIN_MS < at_ms => {
                     let what = format!(
-                        "n{node} has the outcome for which request {number} waits since {since} ms, and doesn't tell"
+                        "n{node} has had the outcome of request {number} since {since} ms, but has not answered it"
                     );
                     found = found.or(Some(what));
                     Since::Told

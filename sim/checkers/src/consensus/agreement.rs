@@ -1,5 +1,5 @@
-//! Agreement: all healed nodes show the same journals and contracts, and a seal has one digest, whoever is asked. Their states and blocks
-//! are held against replay's ([`crate::consensus::replay`]).
+//! Agreement: all healed nodes return the same journals and contracts, and a seal has one digest on every node. [`super::replay`]
+//! checks their states and blocks.
 
 use std::collections::BTreeMap;
 
@@ -16,13 +16,13 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
             if theirs != Some(journal) {
                 found.push((
                     0,
-                    format!("journal of {place:?}: n{one} shows {journal}, n{node} {theirs:?}"),
+                    format!("journal of {place:?} differs: n{one} returns {journal}, n{node} {theirs:?}"),
                 ));
             }
         }
         if expected.contracts != other.contracts {
             let (ours, theirs) = (&expected.contracts, &other.contracts);
-            found.push((0, format!("contracts: n{one} shows {ours:?}, n{node} {theirs:?}")));
+            found.push((0, format!("contracts differ: n{one} returns {ours:?}, n{node} {theirs:?}")));
         }
     }
     let mut digests = BTreeMap::new();

@@ -1,10 +1,8 @@
-//! Isolation: whoever can't hear from a majority doesn't know what the others have agreed on meanwhile, and must not answer a
-//! linearizable read that was asked when it already could not.
+//! Isolation: a node that can't hear from a majority must not answer a linearizable read that was sent after it was cut off.
 //!
-//! By clocks that run alike a leader that trusts its lease is never found out by what it shows. It is by having answered at all.
+//! With synchronized clocks, a leader that trusts its lease never returns stale data, so the check is that it answered at all.
 //!
-//! A build that speaks another version of the peers' protocol hears from nobody, whatever the links: of what is agreed on meanwhile it
-//! applies nothing.
+//! A build with another peer protocol version is isolated regardless of the network, and must apply nothing committed meanwhile.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,7 +58,7 @@ impl Isolation {
         let answered = linearizable.filter_map(|read| {
             let (since, until) = self.around(read.node, read.asked, read.answered)?;
             let what = format!(
-                "n{} could hear from no majority from {since} to {until} ms, and answered: {read:?}",
+                "n{} was cut off from a majority from {since} to {until} ms, but answered {read:?}",
                 read.node
             );
             Some((read.answered.ms, what))
@@ -94,7 +92,7 @@ impl Strangers {
             let known = *self.written.entry(*node).or_insert(written);
             if *applied > known {
                 told = Some(format!(
-                    "n{node} is understood by nobody since the log was written up to {known}, and has applied {applied}"
+                    "n{node} has had an incompatible protocol since log index {known}, but has applied {applied}"
                 ));
             } else if committed >= known + MISSED {
                 missed += 1;

@@ -1,4 +1,4 @@
-//! Progress: a majority that is left in peace for five seconds acknowledges writes, whatever happens to the rest.
+//! Progress: a majority that has been stable for five seconds acknowledges writes, regardless of the other nodes.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
@@ -82,7 +82,7 @@ impl Ceiling {
         let most_ms = self.reached_ms + UNSEEN_MS;
         (ledger_ms > most_ms).then(|| {
             format!(
-                "n{node}'s ledger says {ledger_ms}, and no majority's clocks have been further than {most_ms}"
+                "n{node}'s ledger time is {ledger_ms}, but no majority's clocks have passed {most_ms}"
             )
         })
     }
@@ -168,7 +168,7 @@ impl Pace {
         (in_peace && now.ledger_ms < least).then(|| {
             self.leads = None;
             format!(
-                "n{} leads since {} ms and a majority's clocks said {least} ms {LAG_MS} ms ago, and its ledger says {} ms after something was written",
+                "n{} has led since {} ms and a majority's clocks read {least} ms {LAG_MS} ms ago, but its ledger time after a write is {} ms",
                 now.node, self.since_ms, now.ledger_ms
             )
         })
@@ -352,7 +352,7 @@ mod tests {
         assert_eq!(run(|at| at, |_| 10_000, false), None, "nothing is written");
         let told = run(|at| at, |_| 10_000, true).expect("it stands still");
         assert!(
-            told.contains("n2 leads since 10000 ms and a majority's clocks said 13000 ms 5000 ms ago"),
+            told.contains("n2 has led since 10000 ms and a majority's clocks read 13000 ms 5000 ms ago"),
             "{told}"
         );
         assert_eq!(run(|_| 9_000, |_| 10_000, true), None, "so does its clock");

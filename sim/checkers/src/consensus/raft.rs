@@ -1,8 +1,7 @@
-//! Raft's own promises: at most one history is ever committed, each of its entries is on the synced disks of a majority
-//! when it is applied anywhere, no leader lacks one, and what a disk has said it never takes back.
+//! Raft's safety properties: at most one history is committed, an entry is synced on a majority before it is applied anywhere, no leader
+//! lacks a committed entry, and durable state never goes backwards.
 //!
-//! It is told, as they happen, of the records that become durable on each disk, of what each node applies, and of
-//! whom a node takes itself for; nothing else.
+//! The inputs, in order of occurrence, are the records that become durable on each disk, each node's applied index, and leadership claims.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -135,7 +134,7 @@ impl Raft {
                 let voted = self.disks.get(&node).and_then(|disk| disk.vote);
                 if let (Some(before), None) = (voted, vote) {
                     let what =
-                        format!("n{node} begins a segment of its log, and forgets its vote {before:?}");
+                        format!("n{node} started a log segment without its vote {before:?}");
                     self.found.push(("monotonic", what));
                 }
                 vote.iter().for_each(|vote| self.vote(node, *vote));
@@ -246,7 +245,7 @@ impl Raft {
         let (index, last) = last.unzip();
         if !self.is_quorum(index.unwrap_or(0), last, &voters) {
             let what =
-                format!("n{node} leads term {term}, and only {voters:?} have a vote for it on their disks");
+                format!("n{node} leads term {term}, but only {voters:?} have a vote for it on their disks");
             self.found.push(("election safety", what));
         }
     }
@@ -261,7 +260,7 @@ impl Raft {
                 .map(|(holder, _)| *holder)
                 .collect();
             if !self.is_quorum(*index, Some(*id), &on) {
-                let what = format!("entry {id} is committed, and in the end on the disks of {on:?} only");
+                let what = format!("entry {id} is committed, but ends up on the disks of {on:?} only");
                 self.found.push(("durability", what));
             }
         }
@@ -343,7 +342,7 @@ impl Raft {
         for id in claimed {
             match self.committed.get(&id.index) {
                 Some(known) if *known != id => {
-                    let what = format!("n{node} holds {id} for committed, but {known} is");
+                    let what = format!("n{node} marks {id} as committed, but the committed entry is {known}");
                     self.found.push(("state machine safety", what));
                 }
                 None if self.afterwards && self.known.contains_key(&id) => {
@@ -361,7 +360,7 @@ impl Raft {
         let last = disk.entries.last_key_value().map(|(index, _)| *index);
         if last.max(disk.covered) < Some(mark.index) {
             let what =
-                format!("n{node} holds {mark} for committed, and the last that its disk has is {last:?}");
+                format!("n{node} marks {mark} as committed, but the last entry on its disk is {last:?}");
             self.found.push(("state machine safety", what));
         }
     }
@@ -373,7 +372,7 @@ impl Raft {
             .first_key_value()
             .is_some_and(|(first, _)| *first <= upto.index);
         if first_time && disk.covered.is_none_or(|covered| covered < upto.index) {
-            let what = format!("n{node} drops its log up to {upto}, and no snapshot on its disk covers that");
+            let what = format!("n{node} purged its log up to {upto}, but no snapshot on its disk covers that");
             self.found.push(("durability", what));
         }
         if first_time {
@@ -396,7 +395,7 @@ impl Raft {
             Some(last) if last.leader > id.leader => {
                 self.found.push((
                     "log matching",
-                    format!("on the disk of n{node}, {id} follows the younger {last}"),
+                    format!("on the disk of n{node}, {id} follows the newer {last}"),
                 ));
             }
             _ => {}
@@ -424,14 +423,14 @@ impl Raft {
             Some(known) if known.payload != *payload => {
                 self.found.push((
                     "log matching",
-                    format!("n{node} holds another command as {id} than was there before"),
+                    format!("n{node} has a different command for {id} than was seen before"),
                 ));
             }
             Some(known) if before.is_some() && known.before.is_some() && known.before != before => {
                 let stands = known.before;
                 self.found.push((
                     "log matching",
-                    format!("before {id} stands {stands:?}, and on n{node} {before:?}"),
+                    format!("the entry before {id} is {stands:?}, but on n{node} it is {before:?}"),
                 ));
             }
             Some(known) => {
@@ -453,7 +452,7 @@ impl Raft {
         }
         let lacks = id.index <= index || !self.disks.get(&node).is_some_and(|disk| disk.holds(committed));
         if lacks {
-            let what = format!("n{node} takes {id}, but of what was committed before it lacks {committed}");
+            let what = format!("n{node} appends {id}, but lacks the earlier committed entry {committed}");
             self.found.push(("leader completeness", what));
         }
     }
@@ -500,7 +499,7 @@ impl Raft {
             && last.is_some()
             && !disk.entries.is_empty()
         {
-            let what = format!("n{node} truncates behind {last:?}, which it does not have");
+            let what = format!("n{node} truncates after {last:?}, which it does not have");
             self.found.push(("log matching", what));
         }
     }

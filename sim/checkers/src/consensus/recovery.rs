@@ -1,5 +1,5 @@
-//! Recovery: once faults have ended and all nodes run, there is a leader within 3 s, all nodes are equal within 15 s, and
-//! every block made before is certified on every node within 20 s.
+//! Recovery: once faults have ended and all nodes run, there is a leader within 3 s, all nodes converge within 15 s, and
+//! every earlier block is certified on every node within 20 s.
 
 use std::collections::BTreeMap;
 
@@ -63,9 +63,9 @@ impl Recovery {
             nodes.values().all(|view| view.certified >= self.target),
         ];
         let bounds = [
-            (LEADER_MS, "they don't follow one leader"),
-            (EQUAL_MS, "they are not equal"),
-            (CERTIFIED_MS, "not every block of before is certified"),
+            (LEADER_MS, "the nodes don't follow one leader"),
+            (EQUAL_MS, "the nodes have not converged"),
+            (CERTIFIED_MS, "not every earlier block is certified"),
         ];
         let mut found = Vec::new();
         for (i, (bound, what)) in bounds.into_iter().enumerate() {

@@ -1,5 +1,5 @@
-//! Replay: the committed log, applied to a fresh ledger, gives what every node shows; and so does each snapshot with the
-//! rest of the log, what it remembers of clients included.
+//! Replay: applying the committed log to a fresh ledger gives every node's state. So does any snapshot plus the rest of the log,
+//! including the nonce table.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,7 +40,7 @@ pub fn memberships(
         let logged = of_log(*index);
         (*shown != logged).then(|| {
             format!(
-                "by the snapshot of n{node} at {index} the members are {shown:?}, and by the log {logged:?}"
+                "the snapshot of n{node} at {index} has the members {shown:?}, the log {logged:?}"
             )
         })
     });
@@ -56,7 +56,7 @@ pub fn half_changed(history: &History, log: &BTreeMap<u64, Payload>) -> Option<S
         _ => None,
     })?;
     let left = configs.len() > 1 && !history.shown.is_empty();
-    left.then(|| format!("entry {index} begins to change the voters, {configs:?}, and nobody ends it"))
+    left.then(|| format!("the joint configuration {configs:?} of entry {index} is never completed"))
 }
 
 /// A ledger out of a snapshot, for all nodes at once that have the same one and the same files.
@@ -155,7 +155,7 @@ pub fn check<S: Subject>(
     let live = judgement.ledger.snapshot();
     for restored in &newest_ones {
         let parted = restored.parted;
-        let parted = parted.map(|index| format!("entry {index} is answered in another way than by replay"));
+        let parted = parted.map(|index| format!("the result of entry {index} differs from replay's"));
         found.extend(
             parted
                 .or_else(|| unlike(&restored.ledger, &live, &judgement))
@@ -182,14 +182,14 @@ fn feed<S: Subject>(ledger: &mut S, index: u64, payload: &Payload) -> Applied {
 fn unlike<S: Subject>(ledger: &S, live: &[u8], judgement: &Judgement<S>) -> Option<String> {
     for (signer, nonce) in judgement.book.nonces() {
         if let Err(what) = ledger.remembers_like(&judgement.ledger, signer, nonce) {
-            return Some(format!("of {}/{} it remembers {what}", hex(signer), hex(nonce)));
+            return Some(format!("the stored outcome of {}/{} is {what}", hex(signer), hex(nonce)));
         }
     }
     ledger.difference(&judgement.ledger).or_else(|| {
         let own = ledger.snapshot();
         (own != live).then(|| {
             format!(
-                "it would make a snapshot of {} bytes, which replay's {} are not",
+                "its snapshot of {} bytes differs from replay's of {} bytes",
                 own.len(),
                 live.len()
             )
@@ -207,7 +207,7 @@ pub fn shown<S>(history: &History, judgement: &Judgement<S>) -> Vec<String> {
             replayed.filter(|(_, replayed)| shown.status["state"] != **replayed)
         {
             found.push(format!(
-                "n{node} shows state {} at {applied}, replay gives {replayed}",
+                "n{node} reports state {} at {applied}, replay gives {replayed}",
                 shown.status["state"]
             ));
         }
@@ -218,13 +218,13 @@ pub fn shown<S>(history: &History, judgement: &Judgement<S>) -> Vec<String> {
             let own = judgement.book.blocks.get(&index);
             if own.is_none_or(|own| block["digest"] != hex(&own.digest)) {
                 found.push(format!(
-                    "n{node} shows the block {block}, the oracle makes {:?}",
+                    "n{node} returns the block {block}, the oracle computes {:?}",
                     own.map(|own| &own.header)
                 ));
             }
             if own.is_some_and(|own| block["certified"] == true && !own.certified) {
                 found.push(format!(
-                    "n{node} shows block {index} certified; by the log it is not"
+                    "n{node} reports block {index} as certified, but the log does not certify it"
                 ));
             }
         }

@@ -1,5 +1,5 @@
-//! States: at one index of the log every ledger is in the same state, that of replay, on every node and in every life of
-//! it; and within a life what is applied only grows.
+//! States: at a given log index, every node's ledger has the state that replay gives, across restarts. Within one process the applied
+//! index only grows.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ impl States {
         if let Some((_, before)) = before.filter(|(known, before)| *known == life && *before > index) {
             found.push((
                 "monotonic",
-                format!("n{node} had applied {before}, and now {index}"),
+                format!("the applied index of n{node} went back from {before} to {index}"),
             ));
         }
         if let Some(state) = state {
@@ -44,7 +44,7 @@ impl States {
         let differing = self.seen.iter().filter_map(|(index, (node, state))| {
             let (replayed, state) = (replayed.get(index)?, hex(state));
             (*replayed != state)
-                .then(|| format!("n{node} showed state {state} at {index}, replay gives {replayed}"))
+                .then(|| format!("n{node} reported state {state} at {index}, replay gives {replayed}"))
         });
         differing.map(|what| ("replay", what)).collect()
     }

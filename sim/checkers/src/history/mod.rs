@@ -1,4 +1,4 @@
-//! What clients asked, what they were answered, and when: all that the checkers know of a run besides the end.
+//! The client history of a run: requests, responses and their times.
 
 pub mod write_response;
 

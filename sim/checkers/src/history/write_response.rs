@@ -1,4 +1,4 @@
-//! What an answer to a write tells of what became of it: by which entry, and in the oracle's words what was sealed and what was not.
+//! Parses the response to a write: the log index, and the outcome in the oracle's notation.
 
 use serde_json::{Value, json};
 
@@ -78,7 +78,7 @@ fn places(request: &Value, body: &Value) -> Option<String> {
         .filter(|(_, settlement)| !settlement["autoseal"].is_null())
         .map(|(place, _)| place)
         .collect();
-    (json!(told) != json!(asked)).then(|| format!("it seals for the settlements {told:?}, and not {asked:?}"))
+    (json!(told) != json!(asked)).then(|| format!("autoseals are reported for the settlements {told:?}, expected {asked:?}"))
 }
 
 /// A contract that is told is the one asked for, in the status that the change gives it.
@@ -91,7 +91,7 @@ fn contract(action: &str, request: &Value, body: &Value) -> Option<String> {
         _ => return None,
     };
     if body["status"] != status {
-        return Some(format!("its status is {}, and not {status}", body["status"]));
+        return Some(format!("status is {}, expected {status}", body["status"]));
     }
     let asked = request.as_object().into_iter().flatten();
     // What was left open is made up.
@@ -101,7 +101,7 @@ fn contract(action: &str, request: &Value, body: &Value) -> Option<String> {
     });
     asked
         .next()
-        .map(|(name, value)| format!("{name} is {}, and not {value}", body[name]))
+        .map(|(name, value)| format!("{name} is {}, expected {value}", body[name]))
 }
 
 #[cfg(test)]

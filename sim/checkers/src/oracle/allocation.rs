@@ -1,6 +1,6 @@
-//! The deal as the specification's section 10 has it, sentence by sentence, with everything worked out anew for each question.
+//! The allocation ("the deal" of docs/rules.md, section 10), followed literally and recomputed from scratch at every step.
 //!
-//! Assets are places in columns, so that the product's own deal can be compared with it number by number.
+//! Assets are indexes into columns, so that results can be compared directly with the product's allocation.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! What an envelope is answered, in words that the oracle, a ledger and a client's answer share.
+//! Executes actions, and formats their outcomes in a notation shared by the oracle, the ledger and client responses.
 
 use std::fmt;
 

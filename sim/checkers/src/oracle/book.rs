@@ -1,8 +1,7 @@
-//! The oracle's ledger: who may, when, once (section 8) around what happens ([`super::model`]) and what nodes sign
-//! (section 7).
+//! The oracle's state machine: authorization, expiry and deduplication (docs/rules.md, section 8) and blocks (section 7), around
+//! [`super::model`].
 //!
-//! What it takes on trust is the running digest `state` of a header, whose transcript is the ledger's own
-//! business; that it is the same on every node is checked elsewhere.
+//! A header's running digest `state` is taken from the ledger, since its input is unspecified. Other checkers compare it across nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Terms by epoch: what holds from which epoch on.
+//! A value that changes from given epochs on.
 
 /// A value for every epoch: each holds from its own on, until the next.
 #[derive(Clone, Debug)]

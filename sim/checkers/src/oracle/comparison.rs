@@ -1,5 +1,4 @@
-//! A ledger and the oracle side by side over one committed log: every answer, every statement, every seal and every
-//! block must be the same, and what a retry gets must be what it got.
+//! Runs a ledger and the oracle over one committed log and compares every answer, statement, seal and block, retries included.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -203,7 +202,7 @@ impl<S: Subject> Judgement<S> {
         } else if ours.seals != theirs.seals {
             let at = ours.seals.iter().zip(&theirs.seals).position(|(a, b)| a != b);
             let what = format!(
-                "{} seals, the oracle makes {}; they part at {at:?}",
+                "{} seals, the oracle makes {}; first difference at {at:?}",
                 ours.seals.len(),
                 theirs.seals.len()
             );

@@ -1,4 +1,4 @@
-//! Digests, Merkle roots and signatures of section 7, by code of our own.
+//! Digests, Merkle roots and signatures (docs/rules.md, section 7).
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -1,8 +1,6 @@
-//! The canonical bytes of a log entry, read by code of our own: what the specification's section 7 says, and nothing
-//! of the ledger's.
+//! Decodes the canonical bytes of a log entry (docs/rules.md, section 7), without the ledger's code.
 //!
-//! What a signature covers is taken from the bytes as they stand, never encoded again: a decoder and an encoder
-//! that are wrong alike would otherwise agree.
+//! Signed bytes are sliced from the input, never re-encoded: otherwise a decoder and an encoder with the same bug would agree.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,5 +1,5 @@
-//! What holds of the books whatever happens (the specification's section 6): it says nothing of how they came about, so that it is seen
-//! even if the ledger and the oracle were wrong alike. That nodes show these books is for [`crate::clients::answers`] to say.
+//! The invariants of docs/rules.md, section 6. They don't depend on how the books were computed, so they catch errors that the ledger and
+//! the oracle share. [`crate::clients::answers`] checks that nodes return these books.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,7 +50,7 @@ fn caps(oracle: &Oracle) -> Vec<String> {
     let mut found = Vec::new();
     for (id, epochs) in booked {
         let Some(terms) = oracle.contracts.get(id).map(|contract| &contract.terms) else {
-            found.push(format!("{id} is no contract, and booked {epochs:?}"));
+            found.push(format!("unknown contract {id} booked {epochs:?}"));
             continue;
         };
         let cap = terms.energy.min(terms.load_max.unwrap_or(i64::MAX)).into();
@@ -58,7 +58,7 @@ fn caps(oracle: &Oracle) -> Vec<String> {
         let total = terms.energy_total.map_or(i128::MAX, i128::from);
         if of_life > total || epochs.values().any(|energy| *energy > cap) {
             found.push(format!(
-                "{id} booked {epochs:?}, and may {cap} an epoch and {total} in its life"
+                "{id} booked {epochs:?}, but its caps are {cap} per epoch and {total} in total"
             ));
         }
     }
@@ -87,7 +87,7 @@ fn upstream(book: &Book) -> Vec<String> {
             let (passed, expected) = flows(head, &members, oracle.of_epoch(*epoch));
             if passed != expected {
                 found.push(format!(
-                    "in {epoch} {passed} Wh went from {members:?} to {head}; by meters and contracts it is {expected}"
+                    "in {epoch} {passed} Wh went from {members:?} to {head}; meters and contracts give {expected}"
                 ));
             }
         }

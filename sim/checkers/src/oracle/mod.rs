@@ -1,9 +1,8 @@
-//! The oracle: the specification computed a second time, straightforwardly, from the bytes of the log alone.
+//! The oracle: a second, deliberately naive implementation of docs/rules.md that works from the bytes of the log.
 //!
-//! It shares no code with the ledger: bytes are decoded by [`entry`]; what is booked, agreed and sealed is [`model`]'s,
-//! which closes a balance by the rules of its epoch: sections 3 to 5 are [`one`], section 10 is [`two`] with its [`deal`].
-//! Section 8 is [`book`], digests and signatures of section 7 are [`digest`] and [`proof`].
-//! [`judge`] runs it beside a ledger over one committed log, and says where they part.
+//! It shares no code with the ledger. [`entry`] decodes, [`model`] holds assets, statements and seals. Sections 3 to 5 are in `rules_v1`;
+//! section 10 in `rules_v2`, [`allocation`] and [`reading`]; section 8 in [`book`]; section 7 in [`digest`] and [`proof`].
+//! [`comparison`] runs it beside a ledger over one committed log and reports the differences.
 
 pub mod invariants;
 pub mod answer;

@@ -1,7 +1,6 @@
-//! What there is: assets, their terms, statements and seals, and what all rules have in common. Word for word, as slowly and simply as
-//! can be.
+//! Assets, terms, statements and seals, and the logic that all rules versions share.
 //!
-//! It keeps one list of statements and scans an epoch of it for every question. It shares no code with the ledger, not even its types.
+//! It keeps one list of statements and scans an epoch for every query. It shares no code with the ledger, not even types.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Proofs of section 7 as a stranger verifies them: from JSON and a list of keys alone, by code of our own.
+//! Offline verification of a proof (docs/rules.md, section 7) from its JSON and a list of keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,14 +26,14 @@ type Voters = Vec<Vec<(u64, Option<Key>)>>;
 /// # Errors
 /// Why it proves nothing.
 pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
-    let digest = seal_digest(&proof["seal"]).ok_or("its seal is none")?;
+    let digest = seal_digest(&proof["seal"]).ok_or("invalid seal")?;
     let header = &proof["header"];
-    let root = path_root(&digest, &proof["path"], header["count"].as_u64()).ok_or("its path is none")?;
+    let root = path_root(&digest, &proof["path"], header["count"].as_u64()).ok_or("invalid Merkle path")?;
     if header["root"] != digest::hex(&root) {
-        return Err("its path leads elsewhere".to_owned());
+        return Err("the Merkle path does not lead to the root".to_owned());
     }
     if proof["seal"]["cluster"] != header["cluster"] {
-        return Err("its seal is of another cluster".to_owned());
+        return Err("the seal is from another cluster".to_owned());
     }
     let mut signed = header;
     for next in proof["chain"].as_array().into_iter().flatten() {
@@ -49,11 +49,11 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
     let certificate = &proof["certificate"];
     let payload = base64url(text.as_bytes());
     if certificate["payload"] != payload {
-        return Err("it certifies other bytes than the last header".to_owned());
+        return Err("the certificate's payload is not the last header".to_owned());
     }
-    let voters = voters(&proof["voters"]).ok_or("its voters are none")?;
+    let voters = voters(&proof["voters"]).ok_or("invalid voters")?;
     if signed["voters"] != digest::hex(&digest::voters(&voters)) {
-        return Err("its voters are not those of the last header".to_owned());
+        return Err("the voters do not match the last header".to_owned());
     }
     // The list must be the voters', or a single one of them could make up a header in which it votes alone.
     let listed: BTreeSet<(u64, Key)> = trusted.iter().copied().collect();
@@ -65,7 +65,7 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
         keyed == Vec::from_iter(listed.iter().copied())
     };
     if !voters.iter().any(is_listed) {
-        return Err("the list is not that of its voters".to_owned());
+        return Err("the key list does not match the voters".to_owned());
     }
     let mut signers = BTreeMap::new();
     for signature in certificate["signatures"].as_array().into_iter().flatten() {
@@ -85,7 +85,7 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
             .count();
         if config.is_empty() || signed < quorum(config.len()) {
             let (voters, needed) = (config.len(), quorum(config.len()));
-            return Err(format!("{signed} of {voters} voters signed, {needed} must"));
+            return Err(format!("{signed} of {voters} voters signed, {needed} are required"));
         }
     }
     Ok(Proven {
@@ -102,7 +102,7 @@ fn signer(signature: &Value, payload: &str, voters: &Voters) -> Result<(u64, Key
         let key = (*key)?;
         (signature["protected"] == head(&key)).then_some((*node, key))
     });
-    let (node, key) = claimed.ok_or("a signature of no voter at its index")?;
+    let (node, key) = claimed.ok_or("a signature is not from a voter at the block's index")?;
     let bytes: Option<[u8; 64]> = signature["signature"]
         .as_str()
         .and_then(from_base64url)
@@ -111,7 +111,7 @@ fn signer(signature: &Value, payload: &str, voters: &Voters) -> Result<(u64, Key
     if bytes.is_some_and(|bytes| verifies(&key, input.as_bytes(), &bytes)) {
         Ok((node, key))
     } else {
-        Err(format!("the signature of n{node} is none"))
+        Err(format!("invalid signature of n{node}"))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Sections 3 and 4: what contracts deliver is found asset by asset, as each is sealed.
+//! Sealing under rules 1 (docs/rules.md, sections 3 and 4): contracts are served as each asset is sealed.
 
 use std::collections::{BTreeMap, BTreeSet};
 

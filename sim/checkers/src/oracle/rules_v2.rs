@@ -1,4 +1,4 @@
-//! Section 10: lines, what they should have, and the closing that books what they lack.
+//! Sealing under rules 2 (docs/rules.md, section 10): computes each line's target and books the difference.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,6 @@
-//! What is judged: a ledger, seen from outside.
+//! The interface to the ledger under test.
 //!
-//! The crate knows nothing of the product. Whoever has a ledger says here, in the oracle's words, what it did with an
-//! entry, and the checkers say whether that is right.
+//! This crate doesn't depend on the product, so the caller implements [`Subject`] and reports each entry's effects in the oracle's types.
 
 use std::collections::BTreeSet;
 
@@ -87,7 +86,7 @@ pub trait Subject: Sized {
     /// # Errors
     /// The bytes are no table; why.
     fn rows(table: &Bytes) -> Result<Vec<Value>, String> {
-        Err(format!("{} bytes are no table", table.len()))
+        Err(format!("this ledger cannot read tables ({} bytes)", table.len()))
     }
 
     /// The digest of the seal that a proof proves, by the ledger's own verifier, to someone who has a list of keys.

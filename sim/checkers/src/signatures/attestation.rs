@@ -1,9 +1,8 @@
-//! Attestation: a node signs a header only of a committed entry, only the one that the log's replay gives, never two for
-//! one index, and it says so on its own disk before the signature leaves it. And it signs what it computed, as
-//! far as no snapshot of its own covers that: a node that quietly stopped would not be missed as long as others are a quorum.
+//! Attestation: a node signs only headers of committed entries, only the header that replay produces, and never two for one index. It
+//! persists the header before it sends the signature. It must also sign every block it computed that its own snapshot doesn't cover:
+//! a node that silently stopped signing would go unnoticed while the others form a quorum.
 //!
-//! The token that a node gives with a seal is its signature as well: it has none for a block that it has not signed, nor for
-//! one that came to it with a snapshot, which it never computed.
+//! A seal's token is a signature too: a node issues none for a block it has not signed, or that it received in a snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -64,7 +63,7 @@ impl Attestations {
             self.recorded.entry(node).or_default().push((at_ms, index));
         }
         if let Some(before) = self.on_disk.insert(node, index).filter(|before| *before > index) {
-            let what = format!("n{node} had signed up to block {before}, and its disk now says {index}");
+            let what = format!("the last signed block on the disk of n{node} went back from {before} to {index}");
             self.found.push(("one header", what));
         }
         self.sign(node, index, header, committed);
@@ -106,7 +105,7 @@ impl Attestations {
             let (node, index) = (attestation.node, attestation.index);
             if self.on_disk.get(&node).is_none_or(|recorded| *recorded < index) {
                 let what = format!(
-                    "a signature of n{node} under block {index} is out, and its disk knows nothing of it"
+                    "n{node} sent a signature for block {index} before persisting it"
                 );
                 self.found.push(("one header", what));
             }
@@ -125,11 +124,11 @@ impl Attestations {
             let headers: Vec<String> = headers.iter().map(|header| hex(header)).collect();
             self.found.push((
                 "one header",
-                format!("n{node} signed for block {index} {headers:?}"),
+                format!("n{node} signed several headers for block {index}: {headers:?}"),
             ));
         }
         if committed.is_none_or(|committed| committed < index) {
-            let what = format!("n{node} signed block {index}, and the log is committed up to {committed:?}");
+            let what = format!("n{node} signed block {index}, but the log is committed only up to {committed:?}");
             self.found.push(("attestation", what));
         }
     }
@@ -147,7 +146,7 @@ impl Attestations {
             let signed = known.map(|(_, index)| *index).max();
             let (node, asset, epoch) = (seal.node, &seal.asset, seal.epoch);
             let what = format!(
-                "n{node} gave a token for {asset}/{epoch} of block {token}, and the last that it had signed was {signed:?}"
+                "n{node} issued a token for {asset}/{epoch} of block {token}, but its last signed block was {signed:?}"
             );
             (signed < Some(token)).then_some((seal.at_ms, ("attestation", what)))
         });
@@ -172,7 +171,7 @@ impl Attestations {
             .filter(|(_, node, block)| !self.excused.contains(node) && !had(*node, *block));
         strange
             .map(|(at_ms, node, block)| {
-                let what = format!("n{node} gives a token for block {block}, whose entry it never had");
+                let what = format!("n{node} issued a token for block {block}, whose entry it never had");
                 (at_ms, ("attestation", what))
             })
             .collect()
@@ -191,7 +190,7 @@ impl Attestations {
             .filter(|(node, newest)| covered(*node) < Some(*newest))
             .filter_map(|(node, newest)| {
                 let signed = self.on_disk.get(&node).copied();
-                let what = format!("n{node} shows block {newest}, and the last that it signed is {signed:?}");
+                let what = format!("n{node} returns block {newest}, but its last signed block is {signed:?}");
                 (signed < Some(newest)).then_some(("attestation", what))
             })
             .collect()

@@ -1,6 +1,5 @@
-//! Certificates: every seal that was ever acknowledged can be proven offline. A proof holds if and only if enough distinct voters of the
-//! membership at its index, none revoked, signed one and the same header of the chain that replay gives; so says code of our own, and the
-//! product's verifier never disagrees.
+//! Certificates: every acknowledged seal can be proven offline. A proof is valid if and only if enough distinct, unrevoked voters of the
+//! membership at its index signed the same header of the replayed chain. The oracle's verifier and the product's must agree.
 
 use std::collections::BTreeSet;
 
@@ -39,7 +38,7 @@ pub fn check<S: Subject>(history: &History, book: &Book) -> Vec<String> {
     {
         let more = lacking.count();
         found.push(format!(
-            "{first:?} was acknowledged and is not proven, nor are {more} more"
+            "{first:?} and {more} more acknowledged seals have no proof"
         ));
     }
     found
@@ -54,7 +53,7 @@ fn sound_by<S: Subject>(proof: &Value, seal: &Hash, book: &Book) -> Result<(), S
     let chain = proof["chain"].as_array().map_or(&[][..], Vec::as_slice);
     let mut last = None;
     for header in std::iter::once(&proof["header"]).chain(chain) {
-        last = Some(block(header).ok_or_else(|| format!("the header {header} is not the chain's"))?);
+        last = Some(block(header).ok_or_else(|| format!("the header {header} is not in the replayed chain"))?);
     }
     let last = last.ok_or("no header")?;
     // Whoever votes at the index, with the key of then: so a verifier who knows the log would have it.
@@ -63,7 +62,7 @@ fn sound_by<S: Subject>(proof: &Value, seal: &Hash, book: &Book) -> Result<(), S
     let (own, theirs) = (proof::verify(proof, &keys), S::verify(proof, &keys));
     if own.as_ref().ok().map(|proven| &proven.digest) != theirs.as_ref().ok() {
         return Err(format!(
-            "the product says of it {theirs:?}; by our own code it is {own:?}"
+            "the product's verifier returns {theirs:?}, the oracle's {own:?}"
         ));
     }
     let proven = own?;
@@ -71,7 +70,7 @@ fn sound_by<S: Subject>(proof: &Value, seal: &Hash, book: &Book) -> Result<(), S
         return Err(format!("it proves {}, not {}", hex(&proven.digest), hex(seal)));
     }
     match proven.signers.difference(&last.signers).next() {
-        Some(node) => Err(format!("the signature of n{node} does not count by the log")),
+        Some(node) => Err(format!("the signature of n{node} does not count according to the log")),
         None => Ok(()),
     }
 }

@@ -1,5 +1,5 @@
-//! Tokens: what a node signs in EAF's `seal` field is what it shows beside it, under one of its own keys; and whoever signed a
-//! block has a token for its seals.
+//! Tokens: the JWT in EAF's `seal` field matches the response around it and is signed with one of the node's keys. A node that signed a
+//! block has a token for each of its seals.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,7 +38,7 @@ pub fn check(history: &History, book: &Book) -> Vec<String> {
                     seal["block"]
                         .as_u64()
                         .is_some_and(own)
-                        .then(|| "it has none, though the node signed the block".to_owned())
+                        .then(|| "missing, although the node signed the block".to_owned())
                 }
                 token => judge(token.as_str().unwrap_or_default(), seal, cluster, &keys).err(),
             };
@@ -85,7 +85,7 @@ pub(crate) fn seals(body: &Value) -> Vec<&Value> {
 fn judge(token: &str, seal: &Value, cluster: &Value, keys: &[&Key]) -> Result<(), String> {
     let parts: Vec<&str> = token.split('.').collect();
     let [header, payload, signature] = parts[..] else {
-        return Err(format!("{token} is no compact JWT"));
+        return Err(format!("{token} is not a compact JWT"));
     };
     let signature: Option<[u8; 64]> = from_base64url(signature).and_then(|bytes| bytes.try_into().ok());
     let message = format!("{header}.{payload}");
@@ -98,7 +98,7 @@ fn judge(token: &str, seal: &Value, cluster: &Value, keys: &[&Key]) -> Result<()
     };
     let claims: Option<Value> = from_base64url(payload).and_then(|bytes| serde_json::from_slice(&bytes).ok());
     let Some(mut claims) = claims else {
-        return Err("it claims nothing".to_owned());
+        return Err("its claims are undecodable".to_owned());
     };
     let mut expected = json!({
         "block": seal["block"], "cluster": cluster, "aud": cluster, "sub": "EAF",
@@ -110,7 +110,7 @@ fn judge(token: &str, seal: &Value, cluster: &Value, keys: &[&Key]) -> Result<()
     // When it was issued nobody else says.
     let issued = claims.as_object_mut().and_then(|claims| claims.remove("iat"));
     if !issued.is_some_and(|issued| issued.is_u64()) || claims != expected {
-        return Err(format!("it claims {claims}, and not {expected}"));
+        return Err(format!("it claims {claims}, expected {expected}"));
     }
     Ok(())
 }

@@ -1,8 +1,7 @@
-//! Archives: in the end each file to which a ledger refers is what its name and the ledger say, whatever became of it
-//! meanwhile. A process may stop for want of one that no one gives it; whether anyone has it is for whoever sees all disks to say.
+//! Archive: at the end of a run, every file that a ledger refers to matches its name and its recorded digest. A process may stop
+//! because no peer supplies a file; the caller, which sees all disks, decides whether that was justified.
 //!
-//! A name ends with the first eight bytes of the SHA-256 of what is in the file, in hexadecimal. And the files are tables for
-//! whoever wants to compute with them: what stands there is what the log says.
+//! A file name ends with the first eight bytes of the content's SHA-256, in hexadecimal. The rows of each table must match the log.
 
 use std::collections::BTreeMap;
 
@@ -40,10 +39,10 @@ pub fn at_rest(node: u64, platter: &dyn Platter, needed: &BTreeMap<String, Hash>
         match (digest == *noted, is_named) {
             (true, true) => None,
             (false, true) => Some(format!(
-                "the ledger of n{node} has noted {} of {name}, whose SHA-256 is {own}",
+                "the ledger of n{node} records digest {} for {name}, whose SHA-256 is {own}",
                 hex(noted)
             )),
-            (_, false) => Some(format!("{name} of n{node} is damaged: its SHA-256 is {own}")),
+            (_, false) => Some(format!("{name} of n{node} is corrupt: its SHA-256 is {own}")),
         }
     });
     wrong.collect()
@@ -80,7 +79,7 @@ pub fn tables(
             let expected = expected(place, row).unwrap_or_default();
             let fields = expected.as_object().into_iter().flatten();
             let differs = expected.is_null() || fields.into_iter().any(|(name, value)| row[name] != *value);
-            differs.then(|| format!("{name} has {row}, and not {expected}"))
+            differs.then(|| format!("{name} has {row}, expected {expected}"))
         });
         differing.or_else(|| rows.is_empty().then(|| format!("{name} is empty")))
     };

@@ -1,5 +1,5 @@
-//! Fail-stop: a process whose disk has failed to sync ends, one that finds its log damaged does not go on without
-//! what was in it, one whose disk is another does not pass for its old self, and one whose disk has refused it nothing does not end.
+//! Fail-stop: a process exits after a failed sync, does not continue with a corrupt log, and is not accepted as its old self after losing
+//! its disk. A process whose disk reported no error does not exit.
 
 use std::collections::BTreeMap;
 
@@ -27,13 +27,13 @@ impl FailStop {
         let before = std::mem::replace(ran, *ran + step);
         *last = at_ms;
         (before <= ENDS_WITHIN_MS && *ran > ENDS_WITHIN_MS)
-            .then(|| format!("n{node} runs on {ENDS_WITHIN_MS} ms after a sync of its disk has failed"))
+            .then(|| format!("n{node} is still running {ENDS_WITHIN_MS} ms after a failed sync"))
     }
 }
 
 /// Judges a process that stopped by itself, unasked; `refused` says whether its disk had refused it anything.
 pub fn stopped(node: u64, refused: bool, why: &str) -> Option<String> {
-    (!refused).then(|| format!("n{node} stops, and its disk gave it no reason: {why}"))
+    (!refused).then(|| format!("n{node} stopped without a disk error: {why}"))
 }
 
 /// Disks that are damaged on purpose. Their nodes may halt; they may not forget.
@@ -82,14 +82,14 @@ impl Damaged {
         {
             known.replaced = false;
             return Some(format!(
-                "n{node} has lost its disk, and others take it for what it was: it gets {given:?}"
+                "n{node} lost its disk, but its peers still accept it: it received {given:?}"
             ));
         }
         let forgotten = news
             .breaks
             .into_iter()
-            .find(|what| what.contains("has forgotten"));
-        forgotten.map(|what| format!("the damaged log of n{node} was cut: {what}"))
+            .find(|what| what.contains("has lost"));
+        forgotten.map(|what| format!("the corrupt log of n{node} was truncated: {what}"))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Upkeep: what a node no longer needs leaves its disk, or the disk fills over a long life; and what it needs stays.
+//! Retention: a node deletes the snapshots, segments and archive files it no longer needs, and keeps those it does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,7 +34,7 @@ impl Upkeep {
         if covered.len() > SNAPSHOTS {
             let finished = covered.len();
             return Some(format!(
-                "n{node} keeps {finished} snapshots, {covered:?}, though each stands for all before it"
+                "n{node} keeps {finished} snapshots, {covered:?}, although each supersedes the earlier ones"
             ));
         }
         let newest = *covered.last()?;
@@ -50,7 +50,7 @@ impl Upkeep {
         let is_gone = |name: &&String| !files.contains(name) && !taken.contains(*name);
         let gone = named.iter().find(is_gone)?;
         Some(format!(
-            "n{node} has no {gone} any more, which its newest snapshot, of {index} entries, names"
+            "n{node} is missing {gone}, which its newest snapshot, of {index} entries, refers to"
         ))
     }
 }
@@ -86,13 +86,13 @@ pub fn left_alone(node: u64, platter: &dyn Platter, applied: u64, every: u64, ke
     let since = (applied + 1).saturating_sub(covered);
     if since > every + MEANWHILE {
         return Some(format!(
-            "n{node} has applied {since} entries since its newest snapshot, and is to take one after {every}"
+            "n{node} has applied {since} entries since its newest snapshot, but should take one every {every}"
         ));
     }
     let purged = purged(&wal::segments(platter)).map_or(0, |last| last + 1);
     let kept = covered.saturating_sub(purged);
     (kept > keep + MEANWHILE)
-        .then(|| format!("n{node} keeps {kept} entries that its snapshot covers, and is to keep {keep}"))
+        .then(|| format!("n{node} keeps {kept} entries that its snapshot covers, but should keep {keep}"))
 }
 
 /// Looks at the disk of a node that was told to take a snapshot and to drop the log that it covers, and was asked for nothing
@@ -108,24 +108,24 @@ pub fn at_rest(
 ) -> Vec<String> {
     let mut found = Vec::new();
     let Some(covered) = wal::snapshots(platter).last().copied() else {
-        return vec![format!("n{node} has no snapshot, though it was told to take one")];
+        return vec![format!("n{node} has no snapshot, although one was requested")];
     };
     let segments = wal::segments(platter);
     let purged = purged(&segments);
     if purged.map_or(0, |last| last + 1) + keep < covered + 1 {
         found.push(format!(
-            "n{node} has dropped its log up to {purged:?} only, and its snapshot covers {covered} entries"
+            "n{node} has purged its log only up to {purged:?}, but its snapshot covers {covered} entries"
         ));
     }
     let spent = spent(&segments, purged);
     if spent.len() > SPENT {
         found.push(format!(
-            "n{node} keeps the segments {spent:?} of its log, of which nothing is needed"
+            "n{node} keeps the obsolete log segments {spent:?}"
         ));
     }
     let unfinished = |path: &&String| path.starts_with("snapshot/") && !path.ends_with(".snap");
     if let Some(draft) = shown.iter().find(unfinished) {
-        found.push(format!("n{node} keeps {draft}, and nobody writes it any more"));
+        found.push(format!("n{node} keeps the abandoned temporary file {draft}"));
     }
     let named = of_newest_snapshot(platter);
     let archived = shown.iter().filter_map(|path| path.strip_prefix("archive/"));
@@ -139,7 +139,7 @@ pub fn at_rest(
     }
     let durable = platter.list("archive");
     if let Some(gone) = needed.iter().find(|name| !durable.contains(name)) {
-        found.push(format!("n{node} has no {gone}, to which its ledger refers"));
+        found.push(format!("n{node} is missing {gone}, which its ledger refers to"));
     }
     found
 }

@@ -1,5 +1,4 @@
-//! Whatever a log holds, the oracle says of it what the product does, to the byte of every digest; and of every proof our
-//! verifier says what the product's does.
+//! On generated logs, the oracle and the product agree on every result and digest, and both verifiers agree on every proof.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,4 @@
-//! What a node answers is held against the oracle's books: what the product says of the same log is accepted, and whatever differs
-//! from it in any one value is not.
+//! The `answers` checker accepts the product's responses, and rejects them if any one value is changed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Files of an archive: what a ledger refers to, and what a process stops for.
+//! The `archive` checker: files that a ledger refers to, and stops caused by a missing file.
 
 use std::collections::BTreeMap;
 

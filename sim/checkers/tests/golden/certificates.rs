@@ -1,4 +1,4 @@
-//! What was acknowledged as sealed is proven, and a proof is sound or it is none.
+//! The `certificates` checker: every acknowledged seal has a proof, and unsound proofs are rejected.
 
 use checkers::signatures::certificates::check;
 use checkers::history::History;

@@ -1,4 +1,4 @@
-//! A good history that every checker accepts, and bad ones that differ from it in one thing, which one checker must notice.
+//! A valid client history that all checkers accept, and variants with one defect that a specific checker must detect.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! A group and what it passes up: a roof and a home below a street, which trades with a neighbour and a stranger.
+//! The invariants, on a roof and a home below a street that trades with a neighbour and an outsider.
 
 use checkers::oracle::invariants::check;
 use checkers::oracle::book::Book;

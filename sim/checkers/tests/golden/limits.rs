@@ -1,4 +1,4 @@
-//! The oracle where drawn logs seldom go: figures as large as they may be, and one more.
+//! The oracle at and just beyond the numeric limits, which generated logs seldom reach.
 
 use checkers::oracle::entry::Terms;
 use checkers::oracle::model::{Oracle, Rule};

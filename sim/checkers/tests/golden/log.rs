@@ -1,4 +1,4 @@
-//! A short log of a cluster of three, made by the ledger's own types: what the oracle must accept, and what it must not.
+//! A short log of a three-node cluster, built with the ledger's types: what the oracle must accept and reject.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,4 @@
-//! Golden histories: for each checker good ones that it accepts, and bad ones, which differ from a good one in one thing,
-//! that it must notice.
+//! Golden histories: for each checker, valid ones that it accepts and ones with a single defect that it must detect.
 
 mod agree;
 mod answers;

@@ -1,4 +1,4 @@
-//! What nodes tell whoever watches them.
+//! The `metrics` checker.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The product's ledger with something odd about it, which a checker must notice.
+//! Wrappers that give the product's ledger a defect that a checker must detect.
 
 use std::collections::BTreeSet;
 

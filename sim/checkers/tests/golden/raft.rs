@@ -1,7 +1,7 @@
-//! Three disks, two terms, and everything that Raft forbids.
+//! Raft's safety checkers, on three disks and two terms.
 //!
-//! Histories are written down step by step: `12 has 1.3.2 b` says that the disks of n1 and n2 get entry 2, which n3 made in
-//! term 1, a command `b`. Behind each stands who complains.
+//! Histories are written step by step: `12 has 1.3.2 b` means that the disks of n1 and n2 get entry 2, created by n3 in term 1, with
+//! command `b`. Each history is followed by the checkers that must fire.
 
 use std::collections::BTreeSet;
 

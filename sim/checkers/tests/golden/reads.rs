@@ -1,7 +1,7 @@
-//! One journal and a few clients, and orders that exist or don't.
+//! The linearizability checker, on one journal and a few clients.
 //!
-//! A line says what is in the journal in the end, what was written, and what was read: `ab 5-9` was asked at 5 ms and answered at 9,
-//! `a 5-` never, `.` is nothing, and `~` a local read. `-` is a run without an end.
+//! A line gives the final journal, the writes and the reads: `ab 5-9` was sent at 5 ms and answered at 9, `a 5-` was never answered,
+//! `.` is empty, and `~` a local read. `-` is a run without a final state.
 
 use serde_json::{Value, json};
 

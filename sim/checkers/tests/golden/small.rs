@@ -1,4 +1,4 @@
-//! Recovery, progress and coverage: checkers of a few lines, and histories of a few lines.
+//! The recovery, progress and coverage checkers.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

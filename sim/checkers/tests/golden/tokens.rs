@@ -1,4 +1,4 @@
-//! A seal's token, as the product issues it, is accepted; one that says anything else or is signed by anybody else is not.
+//! The product's seal tokens are accepted; tokens with other claims or another signer are rejected.
 
 use checkers::history::{Asked, History};
 use checkers::oracle::book::Book;

@@ -1,4 +1,4 @@
-//! Bytes on a disk, written here by hand as the format says, and read back by the checkers.
+//! The log reader, on bytes that the test assembles from the format's description.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,4 @@
-//! Three disks and what clients saw, all at once: what a real cluster leaves behind.
+//! All checkers together, on three disks and a client history as a real cluster leaves them.
 
 use std::collections::BTreeSet;
 

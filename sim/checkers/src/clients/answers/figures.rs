@@ -1,4 +1,4 @@
-//! The figures of a balance, as EAF shows them.
+//! The figures of a balance in EAF's format.
 
 use std::collections::BTreeMap;
 

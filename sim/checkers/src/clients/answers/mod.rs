@@ -1,8 +1,7 @@
-//! Answers: what a node says of its books, asked through the API, is what stands in the oracle's.
+//! Answers: API responses match the oracle's books.
 //!
-//! The ledgers are compared entry by entry elsewhere ([`crate::oracle::comparison`]), and nodes with each other
-//! ([`crate::consensus::agreement`]). This is about what lies between a ledger and its users: journals, balances, contracts and
-//! rules as they are read, out of memory or out of the archive. An answer may have more fields than are looked at here.
+//! [`crate::oracle::comparison`] compares the ledgers entry by entry, and [`crate::consensus::agreement`] compares nodes. This checks
+//! the read path: journals, balances, contracts and rules, from memory or from the archive. Extra fields in a response are ignored.
 
 mod figures;
 
@@ -32,11 +31,11 @@ pub fn check(history: &History, book: &Book) -> Vec<String> {
     if let Some((node, shown)) = history.shown.iter().next() {
         for ((asset, epoch), journal) in &shown.journals {
             if let Err(what) = books.journal(asset, *epoch, journal) {
-                found.push(format!("n{node} shows of {asset} in {epoch} a journal: {what}"));
+                found.push(format!("n{node} returns a wrong journal of {asset} in {epoch}: {what}"));
             }
         }
         if let Err(what) = books.contracts(book.oracle.contracts.values().collect(), &shown.contracts) {
-            found.push(format!("n{node} shows contracts: {what}"));
+            found.push(format!("n{node} returns wrong contracts: {what}"));
         }
     }
     for (node, shown) in &history.shown {
@@ -83,8 +82,8 @@ fn listed_of<'s, T>(shown: &Value, statements: &'s [T]) -> &'s [T] {
 fn left_out<T>(shown: &Value, statements: &[T]) -> Verdict {
     match &shown["omitted"] {
         Value::Null => Ok(()),
-        _ if statements.len() <= 1_000 => Err("it leaves out a short list".to_owned()),
-        omitted => same("how many it leaves out", omitted, &json!(statements.len())),
+        _ if statements.len() <= 1_000 => Err("a list of at most 1,000 statements is omitted".to_owned()),
+        omitted => same("omitted", omitted, &json!(statements.len())),
     }
 }
 
@@ -92,7 +91,7 @@ fn same(what: &str, shown: &Value, expected: &Value) -> Verdict {
     if shown == expected {
         return Ok(());
     }
-    Err(format!("{what} is {shown}, and not {expected}"))
+    Err(format!("{what} is {shown}, expected {expected}"))
 }
 
 /// An asset that nobody ever named has no books.
@@ -214,7 +213,7 @@ impl<'a> Books<'a> {
                 let (want, auditors) = self.book.oracle.audit.get(asset).cloned().unwrap_or_default();
                 same("success", &body["success"], &json!(want == 0))?;
                 let audit = audit_id(asset, epoch, seals.len());
-                same("the audit's name", &body["auditId"], &json!(audit))?;
+                same("auditId", &body["auditId"], &json!(audit))?;
                 let next = [
                     ("want", json!(want)),
                     ("auditors", json!(auditors)),
@@ -222,7 +221,7 @@ impl<'a> Books<'a> {
                 ];
                 all_same(&body["payload"], next)
             }
-            other => Err(format!("nobody knows what {other} should say")),
+            other => Err(format!("the checker has no expectation for {other}")),
         }
     }
 
@@ -390,7 +389,7 @@ impl<'a> Books<'a> {
         match proof::seal_digest(&shown["seal"]) {
             Some(digest) if digest == *newest => Ok(()),
             _ => Err(format!(
-                "it proves {}, and the newest is {}",
+                "the proof is for {}, but the newest seal is {}",
                 shown["seal"],
                 hex(newest)
             )),
@@ -589,7 +588,7 @@ impl<'a> Books<'a> {
                     ("balanced", figure(self.book.oracle.balanced(&terms.id))),
                 ],
             )
-            .map_err(|what| format!("of {} {what}", terms.id))?;
+            .map_err(|what| format!("contract {}: {what}", terms.id))?;
         }
         Ok(())
     }
@@ -635,7 +634,7 @@ fn list(shown: &Value, expected: &[&Statement]) -> Verdict {
     let shown = shown.as_array().map_or(&[][..], Vec::as_slice);
     if shown.len() != expected.len() {
         return Err(format!(
-            "has {} statements, and not {}",
+            "has {} statements, expected {}",
             shown.len(),
             expected.len()
         ));
@@ -658,12 +657,12 @@ fn list(shown: &Value, expected: &[&Statement]) -> Verdict {
     let mut ids = BTreeSet::new();
     for (shown, s) in shown.iter().zip(expected) {
         if !is(shown, s) {
-            return Err(format!("has {shown}, and not {s:?}"));
+            return Err(format!("has {shown}, expected {s:?}"));
         }
         // What is late for two assets is listed for either.
         let of = shown["assetId"].as_str();
         if !shown["id"].as_str().is_some_and(|id| ids.insert((of, id))) {
-            return Err(format!("has {shown}, whose id is none or another's"));
+            return Err(format!("has {shown}, whose id is missing or duplicated"));
         }
     }
     Ok(())
