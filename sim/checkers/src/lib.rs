@@ -8,15 +8,15 @@
 //!
 //! This crate must not depend on the product, the Raft library, clocks, processes or the simulator.
 
-pub mod storage;
-pub mod signatures;
 pub mod clients;
 pub mod consensus;
 pub mod coverage;
 pub mod history;
-pub mod oracle;
-pub mod wal;
 pub mod monitor;
+pub mod oracle;
+pub mod signatures;
+pub mod storage;
+pub mod wal;
 
 pub use oracle::subject;
 
@@ -24,18 +24,18 @@ use serde::Serialize;
 
 use crate::history::History;
 
-/// A promise that was broken.
+/// A violated guarantee.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Violation {
     /// When it was noticed, in milliseconds of the run.
     pub at_ms: u64,
-    /// Which promise.
+    /// The checker's name.
     pub checker: &'static str,
-    /// How it was broken.
+    /// The message.
     pub what: String,
 }
 
-/// What clients saw of a run, as far as that needs nothing else. What only the whole of it shows was noticed with the last answer.
+/// Runs the checkers that need only the client history. A violation without a time of its own gets that of the last response.
 pub fn check(history: &History) -> Vec<Violation> {
     let checks: [(&'static str, Vec<(u64, String)>); 7] = [
         ("honest answers", history.oddities.clone()),
@@ -56,3 +56,22 @@ pub fn check(history: &History) -> Vec<Violation> {
     });
     found.collect()
 }
+
+#[doc(hidden)]
+pub use clients::waiters as forgotten; // old name
+#[doc(hidden)]
+pub use consensus::isolation; // old name
+#[doc(hidden)]
+pub use consensus::progress; // old name
+#[doc(hidden)]
+pub use consensus::recovery; // old name
+#[doc(hidden)]
+pub use history::write_response as told; // old name
+#[doc(hidden)]
+pub use monitor as watch; // old name
+#[doc(hidden)]
+pub use storage::archive; // old name
+#[doc(hidden)]
+pub use storage::failstop; // old name
+#[doc(hidden)]
+pub use storage::retention as upkeep; // old name

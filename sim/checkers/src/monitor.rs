@@ -6,23 +6,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::signatures::attestation::Attestations;
+use super::clients::{answers, exactly_once};
 use super::consensus::isolation::Isolation;
 use super::consensus::progress::{self, Stability};
-use super::consensus::raft::{Found, Raft};
+use super::consensus::raft::{Finding, Raft};
 use super::consensus::recovery::{Recovery, View};
 use super::consensus::replay::{self, Files, Snapshots};
 use super::consensus::states::States;
-use super::wal::{self, Platter, Record, Tail};
-use super::clients::{answers, exactly_once};
-use super::storage::archive;
-use super::signatures::{certificates, tokens};
 use super::coverage;
 use super::oracle::invariants;
+use super::signatures::attestation::Attestations;
+use super::signatures::{certificates, tokens};
+use super::storage::archive;
+use super::wal::{self, DiskView, Record, Tail};
 use crate::Violation;
 use crate::history::{History, Outcome};
-use crate::oracle::digest::Hash;
 use crate::oracle::comparison::Payload;
+use crate::oracle::digest::Hash;
 use crate::oracle::subject::Subject;
 
 /// Complaints of one checker that are kept: a broken promise is often broken a thousand times.
@@ -37,7 +37,7 @@ struct Disk {
 
 /// A cluster as seen from outside.
 #[derive(Default)]
-pub struct Watch {
+pub struct Monitor {
     /// It looks at what is left, and can't tell any more what came before what.
     afterwards: bool,
     excused: BTreeSet<u64>,
@@ -66,7 +66,7 @@ pub struct Watch {
 
 /// What a running node shows of itself at some moment.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Glance {
+pub struct NodeStatus {
     /// The term in which it takes itself for the leader.
     pub leads: Option<u64>,
     /// How far it has applied the log.
@@ -87,16 +87,16 @@ pub struct Conclusion {
     pub replayed: Option<u64>,
 }
 
-impl Watch {
+impl Monitor {
     /// Nothing seen yet. Of the excused nodes, whose disks are damaged on purpose, nothing is asked. Of those whose ledgers
     /// compute wrongly on purpose neither states nor snapshots are looked at; all the more what they sign.
     pub fn new(excused: BTreeSet<u64>, wrong: BTreeSet<u64>) -> Self {
-        Watch {
+        Monitor {
             wrong,
             raft: Raft::new(excused.clone()),
             attestations: Attestations::new(excused.clone()),
             excused,
-            ..Watch::default()
+            ..Monitor::default()
         }
     }
 
@@ -105,21 +105,24 @@ impl Watch {
     /// has purged its beginning.
     pub fn post_mortem<'a, S: Subject>(
         at_ms: u64,
-        disks: impl IntoIterator<Item = (u64, &'a dyn Platter)>,
+        disks: impl IntoIterator<Item = (u64, &'a dyn DiskView)>,
         history: &History,
     ) -> Conclusion {
-        let mut watch = Watch {
+        let mut watch = Monitor {
             afterwards: true,
             raft: Raft::post_mortem(),
-            ..Watch::default()
+            ..Monitor::default()
         };
-        watch.look_at_disks(at_ms, disks.into_iter().map(|(node, platter)| (node, 0, platter)));
+        watch.look_at_disks(
+            at_ms,
+            disks.into_iter().map(|(node, disk_view)| (node, 0, disk_view)),
+        );
         for (node, shown) in &history.shown {
-            let glance = Glance {
+            let status = NodeStatus {
                 applied: shown.status["applied"].as_u64(),
-                ..Glance::default()
+                ..NodeStatus::default()
             };
-            watch.look_at_node(at_ms, *node, &glance);
+            watch.look_at_node(at_ms, *node, &status);
         }
         watch.raft.end();
         watch.collect(at_ms);
@@ -171,18 +174,18 @@ impl Watch {
     pub fn look_at_disks<'a>(
         &mut self,
         at_ms: u64,
-        disks: impl IntoIterator<Item = (u64, u64, &'a dyn Platter)>,
+        disks: impl IntoIterator<Item = (u64, u64, &'a dyn DiskView)>,
     ) {
         let mut changed = Vec::new();
-        for (node, version, platter) in disks {
+        for (node, version, disk_view) in disks {
             let disk = self.disks.entry(node).or_default();
             if !self.excused.contains(&node) && disk.version.replace(version) != Some(version) {
-                changed.push((node, platter));
+                changed.push((node, disk_view));
             }
         }
         // What nodes say they have signed comes first: it must be there before the signature is anywhere else.
-        for (node, platter) in &changed {
-            if let Some(signed) = wal::signed(*platter) {
+        for (node, disk_view) in &changed {
+            if let Some(signed) = wal::signed(*disk_view) {
                 // Who signs a block has applied it, and may be gone before he shows that.
                 if !self.afterwards {
                     self.raft.applied(*node, signed.0);
@@ -191,21 +194,21 @@ impl Watch {
             }
         }
         let committed = self.backed_to();
-        for (node, platter) in changed {
+        for (node, disk_view) in changed {
             let disk = self.disks.entry(node).or_default();
-            for index in wal::snapshots(platter).difference(&disk.snapshots.clone()) {
+            for index in wal::snapshots(disk_view).difference(&disk.snapshots.clone()) {
                 // A name alone covers nothing: what it names must be durable too.
-                let Some(snapshot) = wal::snapshot(platter, *index) else {
+                let Some(snapshot) = wal::snapshot(disk_view, *index) else {
                     continue;
                 };
                 disk.snapshots.insert(*index);
                 self.raft.snapshot(node, *index);
                 // What it refers to is durable already: it must be here now.
                 let finished = |name: &String| !name.ends_with(".draft");
-                for name in platter.list("archive").into_iter().filter(finished) {
+                for name in disk_view.list("archive").into_iter().filter(finished) {
                     let file = self.files.entry((node, name));
                     if let Entry::Vacant(vacant) = file {
-                        let content = platter.read(&format!("archive/{}", vacant.key().1), 0, usize::MAX);
+                        let content = disk_view.read(&format!("archive/{}", vacant.key().1), 0, usize::MAX);
                         vacant.insert(content.into());
                     }
                 }
@@ -214,7 +217,7 @@ impl Watch {
                     keep(&mut self.snapshots, node, *index, snapshot.body);
                 }
             }
-            let news = disk.tail.news(platter);
+            let news = disk.tail.news(disk_view);
             news.breaks.iter().for_each(|what| self.raft.broken(node, what));
             for record in &news.records {
                 if let Record::Entry(id, _) = record {
@@ -244,19 +247,19 @@ impl Watch {
     }
 
     /// What a running node shows of itself.
-    pub fn look_at_node(&mut self, at_ms: u64, node: u64, glance: &Glance) {
+    pub fn look_at_node(&mut self, at_ms: u64, node: u64, status: &NodeStatus) {
         if self.excused.contains(&node) {
             return;
         }
-        if let Some(term) = glance.leads {
+        if let Some(term) = status.leads {
             self.raft.leads(node, term);
         }
-        if let Some(applied) = glance.applied {
+        if let Some(applied) = status.applied {
             if self.raft.committed_to().is_none_or(|known| known < applied) {
                 self.raft.applied(node, applied);
             }
             if !self.wrong.contains(&node) {
-                let found = self.states.look(node, glance.life, applied, glance.state);
+                let found = self.states.look(node, status.life, applied, status.state);
                 self.note(at_ms, found);
             }
         }
@@ -326,8 +329,8 @@ impl Watch {
     }
 
     fn replay<S: Subject>(&mut self, at_ms: u64, history: &History, log: &BTreeMap<u64, Payload>) {
-        let (judgement, differences) = replay::check::<S>(log, &self.snapshots, &self.files);
-        let book = &judgement.book;
+        let (comparison, differences) = replay::check::<S>(log, &self.snapshots, &self.files);
+        let book = &comparison.book;
         let right = self
             .files
             .iter()
@@ -342,7 +345,7 @@ impl Watch {
                 "recovery",
                 replay::half_changed(history, log).into_iter().collect(),
             ),
-            ("replay", replay::shown(history, &judgement)),
+            ("replay", replay::shown(history, &comparison)),
             ("archive", archive::tables(&tables, book, S::rows)),
             ("answers", answers::check(history, book)),
             ("certificates", certificates::check::<S>(history, book)),
@@ -350,7 +353,7 @@ impl Watch {
         ] {
             self.note(at_ms, found.into_iter().map(|what| (checker, what)));
         }
-        let parted = judgement.differences.iter();
+        let parted = comparison.differences.iter();
         self.note(
             at_ms,
             parted.map(|d| (d.kind.checker(), format!("at {}: {}", d.index, d.what))),
@@ -361,12 +364,12 @@ impl Watch {
             self.attestations.idle(history, covered),
         ];
         self.note(at_ms, signed.into_iter().flatten());
-        let shown = self.states.check(&judgement.states).into_iter();
+        let shown = self.states.check(&comparison.states).into_iter();
         self.note(at_ms, shown.chain(invariants::check(book)));
-        for (at_ms, checker, what) in exactly_once::check(history, &judgement) {
+        for (at_ms, checker, what) in exactly_once::check(history, &comparison) {
             self.note(at_ms, [(checker, what)]);
         }
-        for (state, times) in &judgement.seen {
+        for (state, times) in &comparison.seen {
             self.count(state, *times);
         }
     }
@@ -376,7 +379,7 @@ impl Watch {
         self.note(at_ms, found.into_iter().flatten());
     }
 
-    fn note(&mut self, at_ms: u64, found: impl IntoIterator<Item = Found>) {
+    fn note(&mut self, at_ms: u64, found: impl IntoIterator<Item = Finding>) {
         for (checker, what) in found {
             let known = self
                 .violations
@@ -396,3 +399,9 @@ fn keep(snapshots: &mut Snapshots, node: u64, index: u64, body: Bytes) {
     let same = same.map(|(_, known)| known.clone());
     of.push((node, same.unwrap_or(body)));
 }
+
+#[doc(hidden)]
+pub use Monitor as Watch; // old name
+
+#[doc(hidden)]
+pub use NodeStatus as Glance; // old name

@@ -1,6 +1,6 @@
 //! A separate reader for a node's write-ahead log and snapshots (the format of `raft::wal`, version 1).
 //!
-//! It reads through [`Platter`]: the durable part of a simulated disk, or the files of a process that has exited. Reading is incremental,
+//! It reads through [`DiskView`]: the durable part of a simulated disk, or the files of a process that has exited. Reading is incremental,
 //! so a growing log can be followed.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +19,7 @@ const HEAD_END: u8 = 0xF7;
 const BODY_END: u8 = 0xE7;
 
 /// A disk from outside.
-pub trait Platter {
+pub trait DiskView {
     /// The names in a directory, sorted; none if there is no such directory.
     fn list(&self, dir: &str) -> Vec<String>;
     /// Up to so many bytes of a file; none if there is no such file.
@@ -30,7 +30,7 @@ pub trait Platter {
 #[derive(Clone, Debug)]
 pub struct Directory(pub std::path::PathBuf);
 
-impl Platter for Directory {
+impl DiskView for Directory {
     fn list(&self, dir: &str) -> Vec<String> {
         let entries = std::fs::read_dir(self.0.join(dir))
             .into_iter()
@@ -122,7 +122,7 @@ struct Open {
 
 /// What is new in a log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct News {
+pub struct Changes {
     /// The changes, in order.
     pub records: Vec<Record>,
     /// Where a segment does not continue what was there before it: frames are missing, or are there no more.
@@ -131,8 +131,8 @@ pub struct News {
 
 impl Tail {
     /// Everything that came since the last call.
-    pub fn news(&mut self, disk: &dyn Platter) -> News {
-        let mut news = News::default();
+    pub fn news(&mut self, disk: &dyn DiskView) -> Changes {
+        let mut news = Changes::default();
         let ids: BTreeSet<u64> = disk
             .list(DIR)
             .iter()
@@ -173,7 +173,7 @@ impl Tail {
         }
     }
 
-    fn read_frames(&mut self, disk: &dyn Platter, open: &mut Open, records: &mut Vec<Record>) {
+    fn read_frames(&mut self, disk: &dyn DiskView, open: &mut Open, records: &mut Vec<Record>) {
         let path = path(open.id);
         loop {
             let head = disk.read(&path, open.offset, FRAME_HEAD);
@@ -195,7 +195,7 @@ impl Tail {
 }
 
 /// All segments that lie on a disk, by their numbers, each with what it says.
-pub fn segments(disk: &dyn Platter) -> Vec<(u64, Vec<Record>)> {
+pub fn segments(disk: &dyn DiskView) -> Vec<(u64, Vec<Record>)> {
     let mut all = Vec::new();
     for id in disk.list(DIR).iter().filter_map(|name| segment_id(name)) {
         let mut records = Vec::new();
@@ -226,7 +226,7 @@ fn path(id: u64) -> String {
 }
 
 /// The salt of its frames and the number of the first.
-fn read_head(disk: &dyn Platter, id: u64) -> Option<(u32, u64)> {
+fn read_head(disk: &dyn DiskView, id: u64) -> Option<(u32, u64)> {
     let bytes = disk.read(&path(id), 0, SEGMENT_HEAD);
     let (content, crc) = bytes.split_last_chunk::<4>()?;
     if bytes.len() != SEGMENT_HEAD
@@ -364,13 +364,13 @@ pub struct SnapshotFile {
 }
 
 /// The indices that the snapshots on a disk cover.
-pub fn snapshots(disk: &dyn Platter) -> BTreeSet<u64> {
+pub fn snapshots(disk: &dyn DiskView) -> BTreeSet<u64> {
     let index = |name: &String| name.strip_suffix(".snap")?.parse().ok();
     disk.list("snapshot").iter().filter_map(index).collect()
 }
 
 /// One of them, if it is whole.
-pub fn snapshot(disk: &dyn Platter, index: u64) -> Option<SnapshotFile> {
+pub fn snapshot(disk: &dyn DiskView, index: u64) -> Option<SnapshotFile> {
     const HEAD: usize = 68;
     let path = format!("snapshot/{index:020}.snap");
     let head = disk.read(&path, 0, HEAD);
@@ -395,7 +395,7 @@ pub fn snapshot(disk: &dyn Platter, index: u64) -> Option<SnapshotFile> {
 }
 
 /// The last header that a node says it has signed: the block's index and the header's digest.
-pub fn signed(disk: &dyn Platter) -> Option<(u64, [u8; 32])> {
+pub fn signed(disk: &dyn DiskView) -> Option<(u64, [u8; 32])> {
     let slot = |at: u64| {
         let bytes = disk.read("signed/last", at, 68);
         let (content, crc) = bytes.split_last_chunk::<4>()?;
@@ -411,3 +411,6 @@ pub fn signed(disk: &dyn Platter) -> Option<(u64, [u8; 32])> {
         .max_by_key(|(sequence, ..)| *sequence)?;
     Some((newest.1, newest.2))
 }
+
+#[doc(hidden)]
+pub use DiskView as Platter; // old name

@@ -6,14 +6,21 @@
 //!
 //! This crate doesn't judge results; the oracle does.
 
+pub mod actions;
 pub mod archiving;
 pub mod cluster;
-pub mod rng;
 pub mod log;
 mod market;
-pub mod actions;
+pub mod rng;
 
+pub use actions::ActionGenerator;
 pub use archiving::Archiving;
-pub use rng::Dice;
 pub use log::Log;
-pub use actions::Style;
+pub use rng::Rng;
+
+#[doc(hidden)]
+pub use ActionGenerator as Style; // old name
+#[doc(hidden)]
+pub use Rng as Dice; // old name
+#[doc(hidden)]
+pub use rng as dice; // old name

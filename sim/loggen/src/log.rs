@@ -8,9 +8,9 @@ use ledger::base::units::Epoch;
 use ledger::model::roster::{Row, roster_id};
 use ledger::{Action, AssetId, Body, Digest, Envelope, Genesis, ROOT, RosterBatch};
 
+use crate::actions::ActionGenerator;
 use crate::cluster::{ADMIN, Cluster, GATEWAY, attestation, genesis, key, node_key, public, sign};
-use crate::rng::Dice;
-use crate::actions::Style;
+use crate::rng::Rng;
 
 /// The auditors' keys are made of these bytes; scripts call them `a1` to `a3`.
 pub const AUDITORS: [u8; 3] = [51, 52, 53];
@@ -22,15 +22,15 @@ pub struct Log {
     pub cluster: Cluster,
     /// By index, without gaps from the genesis on.
     pub entries: BTreeMap<u64, Payload>,
-    pub(crate) dice: Dice,
-    pub(crate) style: Style,
+    pub(crate) rng: Rng,
+    pub(crate) generator: ActionGenerator,
     sent: Vec<Envelope>,
 }
 
 impl Log {
     /// The logs that one simulator run checks, each with its own seed: six general ones and two markets.
     pub fn of_run(seed: u64) -> impl Iterator<Item = (u64, Log)> {
-        let mut seeds = Dice(seed);
+        let mut seeds = Rng(seed);
         (0..8).map(move |place| match (place, seeds.roll()) {
             (0..6, seed) => (seed, Log::draw(seed, 60)),
             (_, seed) => (seed, Log::market(seed, 40)),
@@ -39,15 +39,15 @@ impl Log {
 
     /// Generates a general log: a genesis and `entries` more entries of any kind.
     pub fn draw(seed: u64, entries: usize) -> Log {
-        let mut dice = Dice(seed);
-        let style = Style::draw(&mut dice, AUDITORS.map(|auditor| public(&key(auditor))).into());
+        let mut rng = Rng(seed);
+        let generator = ActionGenerator::draw(&mut rng, AUDITORS.map(|auditor| public(&key(auditor))).into());
         let genesis = Genesis {
-            development: dice.chance(70),
+            development: rng.chance(70),
             ..genesis(3)
         };
-        let mut log = Log::new(genesis, dice, style);
+        let mut log = Log::new(genesis, rng, generator);
         // Some stay with rules 1, some begin with rules 2, and some adopt them with much sealed and booked.
-        let adopts = log.dice.pick(&[None, Some(0), Some(entries / 3)]);
+        let adopts = log.rng.pick(&[None, Some(0), Some(entries / 3)]);
         for place in 0..entries {
             if adopts == Some(place) {
                 log.adopt();
@@ -57,19 +57,19 @@ impl Log {
         log.finish()
     }
 
-    pub(crate) fn new(genesis: Genesis, dice: Dice, style: Style) -> Log {
+    pub(crate) fn new(genesis: Genesis, rng: Rng, generator: ActionGenerator) -> Log {
         Log {
             entries: BTreeMap::new(),
             cluster: Cluster::begun(genesis),
-            dice,
-            style,
+            rng,
+            generator,
             sent: Vec::new(),
         }
     }
 
     pub(crate) fn adopt(&mut self) {
         self.cluster.adopt(2);
-        self.style.rules = self.cluster.ledger.rules();
+        self.generator.rules = self.cluster.ledger.rules();
     }
 
     pub(crate) fn finish(mut self) -> Log {
@@ -88,15 +88,15 @@ impl Log {
     }
 
     fn step(&mut self) {
-        match self.dice.below(100) {
+        match self.rng.below(100) {
             0..62 => self.act(),
             62..70 => self.resend(),
             70..76 => {
                 // Now and then past the longest life of an envelope.
-                let most = if self.dice.chance(15) { 3_000_000 } else { 300_000 };
-                self.cluster.now += self.dice.below(most);
+                let most = if self.rng.chance(15) { 3_000_000 } else { 300_000 };
+                self.cluster.now += self.rng.below(most);
                 // Time never runs backwards, whatever a leader says.
-                let earlier = self.dice.chance(20);
+                let earlier = self.rng.chance(20);
                 self.cluster.now -= u64::from(earlier) * 900;
                 self.cluster.apply(Body::Tick {});
             }
@@ -108,8 +108,8 @@ impl Log {
 
     pub(crate) fn act(&mut self) {
         let mut envelopes = Vec::new();
-        for _ in 0..=self.dice.below(3) {
-            let (action, auditor) = self.style.action(&mut self.dice);
+        for _ in 0..=self.rng.below(3) {
+            let (action, auditor) = self.generator.action(&mut self.rng);
             let action = self.with_metadata(action);
             let envelope = match auditor {
                 None => self.cluster.envelope(action),
@@ -117,7 +117,7 @@ impl Log {
             };
             envelopes.push(envelope);
         }
-        if self.dice.chance(15) {
+        if self.rng.chance(15) {
             envelopes.extend(self.in_bulk());
         }
         self.sent.extend(envelopes.iter().cloned());
@@ -127,34 +127,34 @@ impl Log {
     /// A roster and settlements of it, or of one that nobody has given, or of a place that it doesn't have.
     fn in_bulk(&mut self) -> Vec<Envelope> {
         let names = ["a0", "a1", "a2", "a3", ROOT.as_str()];
-        let known = if self.dice.chance(90) { 4 } else { 5 };
-        let meters: Vec<AssetId> = (0..1 + self.dice.below(4))
+        let known = if self.rng.chance(90) { 4 } else { 5 };
+        let meters: Vec<AssetId> = (0..1 + self.rng.below(4))
             .map(|_| {
-                let name = names[usize::try_from(self.dice.below(known)).expect("small")];
+                let name = names[usize::try_from(self.rng.below(known)).expect("small")];
                 name.try_into().expect("a name")
             })
             .collect();
-        let places = meters.len() as u64 + u64::from(self.dice.chance(10));
-        let rows = (0..self.dice.below(4)).map(|_| Row {
-            place: u32::try_from(self.dice.below(places)).expect("small"),
-            consumption: self.dice.pick(&[-40, 0, 7, 500, (1 << 40) + 1, i64::MIN]),
-            co2eq: self.dice.pick(&[0, 3]),
+        let places = meters.len() as u64 + u64::from(self.rng.chance(10));
+        let rows = (0..self.rng.below(4)).map(|_| Row {
+            place: u32::try_from(self.rng.below(places)).expect("small"),
+            consumption: self.rng.pick(&[-40, 0, 7, 500, (1 << 40) + 1, i64::MIN]),
+            co2eq: self.rng.pick(&[0, 3]),
         });
         let rows = rows.collect();
         let batch = RosterBatch {
             roster: roster_id(&meters),
-            epoch: Epoch::new(7 + self.dice.below(3)).expect("small"),
+            epoch: Epoch::new(7 + self.rng.below(3)).expect("small"),
             label: "bulk".try_into().expect("a label"),
             rows,
         };
         let mut batch = Action::SettleRoster { batch };
-        if self.style.rules > 1 && self.dice.chance(50) {
-            batch = self.style.newer(&mut self.dice, batch);
+        if self.generator.rules > 1 && self.rng.chance(50) {
+            batch = self.generator.newer(&mut self.rng, batch);
         }
         let roster = Action::AddRoster {
             meters: meters.into(),
         };
-        let given = self.dice.chance(90).then_some(roster);
+        let given = self.rng.chance(90).then_some(roster);
         let actions: Vec<Action> = given.into_iter().chain([batch]).collect();
         actions
             .into_iter()
@@ -165,15 +165,15 @@ impl Log {
     fn with_metadata(&mut self, action: Action) -> Action {
         match action {
             Action::UpsertAsset { asset, rule, .. } => {
-                let field = |dice: &mut Dice| {
-                    let name = dice.pick(&["colour", "owner"]).to_owned();
-                    (name, "x".repeat(dice.pick(&[1, 9, 2_000, 4_085])))
+                let field = |rng: &mut Rng| {
+                    let name = rng.pick(&["colour", "owner"]).to_owned();
+                    (name, "x".repeat(rng.pick(&[1, 9, 2_000, 4_085])))
                 };
                 Action::UpsertAsset {
                     asset,
-                    kind: self.dice.chance(20).then(|| "pv".to_owned()),
-                    rule: rule.filter(|_| self.dice.chance(80)),
-                    metadata: (0..self.dice.below(3)).map(|_| field(&mut self.dice)).collect(),
+                    kind: self.rng.chance(20).then(|| "pv".to_owned()),
+                    rule: rule.filter(|_| self.rng.chance(80)),
+                    metadata: (0..self.rng.below(3)).map(|_| field(&mut self.rng)).collect(),
                 }
             }
             other => other,
@@ -185,18 +185,18 @@ impl Log {
         if self.sent.is_empty() {
             return;
         }
-        let place = self.dice.below(self.sent.len() as u64);
+        let place = self.rng.below(self.sent.len() as u64);
         let mut envelope = self.sent[usize::try_from(place).expect("small")].clone();
-        match self.dice.below(8) {
+        match self.rng.below(8) {
             0 => envelope.signature.0[7] ^= 1,
             1 => envelope.signer = public(&key(99)),
             2 => {
-                let (action, _) = self.style.action(&mut self.dice);
+                let (action, _) = self.generator.action(&mut self.rng);
                 let (nonce, until) = (envelope.nonce, envelope.not_after.get());
                 envelope = sign(&self.cluster.ledger, &key(GATEWAY), nonce, until, action);
             }
             3 => {
-                let ahead = self.dice.pick(&[0, 1, 900_000, 900_001]);
+                let ahead = self.rng.pick(&[0, 1, 900_000, 900_001]);
                 let until = self.cluster.now + ahead;
                 let (nonce, action) = (envelope.nonce, envelope.action.clone());
                 envelope = sign(&self.cluster.ledger, &key(GATEWAY), nonce, until, action);
@@ -215,13 +215,13 @@ impl Log {
             return;
         };
         let mut header = head.header.clone();
-        if self.dice.chance(10) {
+        if self.rng.chance(10) {
             header.root = Digest([0xbd; 32]);
         }
         let mut attestations = Vec::new();
         for node in 1..=5 {
-            if self.dice.chance(60) {
-                let signer = if self.dice.chance(95) { node } else { 6 };
+            if self.rng.chance(60) {
+                let signer = if self.rng.chance(95) { node } else { 6 };
                 attestations.push(attestation(node, &node_key(signer), &header));
             }
         }
@@ -229,9 +229,9 @@ impl Log {
     }
 
     fn membership(&mut self) {
-        let configs = 1 + usize::from(self.dice.chance(30));
-        let config = |dice: &mut Dice| -> BTreeSet<u64> { (1..=5).filter(|_| dice.chance(70)).collect() };
-        let configs: Vec<_> = (0..configs).map(|_| config(&mut self.dice)).collect();
+        let configs = 1 + usize::from(self.rng.chance(30));
+        let config = |rng: &mut Rng| -> BTreeSet<u64> { (1..=5).filter(|_| rng.chance(70)).collect() };
+        let configs: Vec<_> = (0..configs).map(|_| config(&mut self.rng)).collect();
         self.cluster.index += 1;
         self.cluster
             .ledger
@@ -241,17 +241,17 @@ impl Log {
     }
 
     fn member(&mut self) {
-        let node = 1 + self.dice.below(6);
-        let action = match self.dice.below(4) {
+        let node = 1 + self.rng.below(6);
+        let action = match self.rng.below(4) {
             0 | 1 => Action::RegisterNode {
                 node,
-                key: public(&node_key(if self.dice.chance(80) { node } else { node + 10 })),
+                key: public(&node_key(if self.rng.chance(80) { node } else { node + 10 })),
                 peer: None,
             },
             2 => Action::PromoteNode { node },
             _ => Action::RevokeNode { node },
         };
-        let signer = key(if self.dice.chance(50) { ADMIN } else { GATEWAY });
+        let signer = key(if self.rng.chance(50) { ADMIN } else { GATEWAY });
         let envelope = self.cluster.signed(&signer, action);
         self.cluster.apply(Body::Envelopes {
             envelopes: vec![envelope],

@@ -5,10 +5,10 @@ use ledger::base::units::{MAX_SETTLEMENT, MicroCurrency, Timestamp, Wh};
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::{Action, Genesis};
 
+use crate::actions::ActionGenerator;
 use crate::cluster::genesis;
-use crate::rng::Dice;
 use crate::log::Log;
-use crate::actions::Style;
+use crate::rng::Rng;
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -19,18 +19,18 @@ fn wh(energy: i64) -> Wh {
 impl Log {
     /// Generates a market log: the community's rules and contracts, and `entries` more entries.
     pub fn market(seed: u64, entries: usize) -> Log {
-        let mut dice = Dice(seed);
+        let mut rng = Rng(seed);
         // Epochs 7 to 9 are in use. With the longer lengths the tariff changes between two of them, or within one.
-        let epoch_ms = dice.pick(&[HOUR_MS / 4, 3 * HOUR_MS / 4, 3 * HOUR_MS, 24 * HOUR_MS]);
-        let assets = 5 + dice.below(4);
+        let epoch_ms = rng.pick(&[HOUR_MS / 4, 3 * HOUR_MS / 4, 3 * HOUR_MS, 24 * HOUR_MS]);
+        let assets = 5 + rng.below(4);
         let genesis = Genesis {
             epoch_ms,
             ..genesis(3)
         };
-        let mut log = Log::new(genesis, dice, Style::community(assets));
+        let mut log = Log::new(genesis, rng, ActionGenerator::community(assets));
         // In the second case, a reading at the ledger's time is too many epochs after one in those epochs.
-        log.cluster.now = epoch_ms * log.dice.pick(&[9, 9, 20_000]);
-        if log.dice.chance(25) {
+        log.cluster.now = epoch_ms * log.rng.pick(&[9, 9, 20_000]);
+        if log.rng.chance(25) {
             // An epoch may be sealed under rules 1, and readings are refused.
             let actions = vec![log.values(), log.seal_epoch(), log.reading(epoch_ms)];
             log.submit(actions);
@@ -42,7 +42,7 @@ impl Log {
         }
         log.submit(terms);
         for _ in 0..entries {
-            let actions = match log.dice.below(10) {
+            let actions = match log.rng.below(10) {
                 0..4 => vec![log.values(), log.seal_epoch()],
                 4..7 => vec![log.reading(epoch_ms), log.reading(epoch_ms)],
                 7 => {
@@ -60,9 +60,9 @@ impl Log {
     }
 
     fn upstreams(&mut self) -> Action {
-        let asset = self.style.asset(&mut self.dice);
+        let asset = self.generator.asset(&mut self.rng);
         Action::UpsertAsset {
-            rule: Some(self.style.rule(&mut self.dice, &asset)),
+            rule: Some(self.generator.rule(&mut self.rng, &asset)),
             asset,
             kind: None,
             metadata: Default::default(),
@@ -71,13 +71,13 @@ impl Log {
 
     /// One contract, or a pool of two or three. They are numbered from `first`.
     fn contracts(&mut self, first: usize) -> Vec<Action> {
-        let dice = &mut self.dice;
-        let (asset, priority) = (self.style.asset(dice), dice.between(0, 1));
-        let direction = dice.pick(&[Direction::To, Direction::To, Direction::From]);
+        let rng = &mut self.rng;
+        let (asset, priority) = (self.generator.asset(rng), rng.between(0, 1));
+        let direction = rng.pick(&[Direction::To, Direction::To, Direction::From]);
         let pool = |shares: &[Option<u32>]| shares.iter().map(|&share| Delivery::Shared { share }).collect();
-        let deliveries: Vec<Delivery> = match dice.below(12) {
+        let deliveries: Vec<Delivery> = match rng.below(12) {
             0 => pool(&[Some(333_333); 3]),
-            1 => pool(&[Some(500_000), Some(dice.pick(&[125_000, 500_000, 700_000]))]),
+            1 => pool(&[Some(500_000), Some(rng.pick(&[125_000, 500_000, 700_000]))]),
             2 => pool(&[None; 3]),
             3 => vec![Delivery::Firm],
             4..7 => vec![Delivery::AsAvailable],
@@ -87,16 +87,16 @@ impl Log {
             terms: Terms {
                 id: format!("k{number}").as_str().try_into().expect("a name"),
                 asset: asset.clone(),
-                partner: self.style.asset(dice),
+                partner: self.generator.asset(rng),
                 direction,
                 delivery,
-                energy: wh(dice.pick(&[50, 200, 600, 5_000])),
-                load_min: wh(dice.pick(&[0, 0, 0, 50])),
-                load_max: dice.maybe(15, |dice| wh(dice.between(1, 300))),
-                energy_total: dice.maybe(15, |dice| wh(dice.between(1, 900))),
+                energy: wh(rng.pick(&[50, 200, 600, 5_000])),
+                load_min: wh(rng.pick(&[0, 0, 0, 50])),
+                load_max: rng.maybe(15, |rng| wh(rng.between(1, 300))),
+                energy_total: rng.maybe(15, |rng| wh(rng.between(1, 900))),
                 valid_from: None,
                 valid_until: None,
-                price: MicroCurrency::new(dice.pick(&[80_000, 80_000, 123_450, -7_250])).expect("in range"),
+                price: MicroCurrency::new(rng.pick(&[80_000, 80_000, 123_450, -7_250])).expect("in range"),
             },
             status: Status::Active,
             priority,
@@ -107,12 +107,12 @@ impl Log {
     /// Settlements or totals for several meters; half of them feed in.
     fn values(&mut self) -> Action {
         let value = |_| {
-            let mut settlement = self.style.settlement(&mut self.dice);
-            settlement.consumption = wh(self.dice.between(-600, 600));
+            let mut settlement = self.generator.settlement(&mut self.rng);
+            settlement.consumption = wh(self.rng.between(-600, 600));
             settlement
         };
         let settlements = (0..6).map(value).collect();
-        match self.style.rules > 1 && self.dice.chance(50) {
+        match self.generator.rules > 1 && self.rng.chance(50) {
             true => Action::SetTotals { totals: settlements },
             false => Action::Settle { settlements },
         }
@@ -120,38 +120,38 @@ impl Log {
 
     fn seal_epoch(&mut self) -> Action {
         Action::SealEpoch {
-            epoch: self.style.epoch(&mut self.dice),
+            epoch: self.generator.epoch(&mut self.rng),
             under: None,
         }
     }
 
     /// Mostly a reading that follows the meter's last one, often into a sealed epoch. The others are not newer, lower, or out of range.
     fn reading(&mut self, epoch_ms: u64) -> Action {
-        let (dice, now) = (&mut self.dice, self.cluster.now);
-        let meter = self.style.asset(dice);
+        let (rng, now) = (&mut self.rng, self.cluster.now);
+        let meter = self.generator.asset(rng);
         let last = self.cluster.ledger.last_reading(&meter);
         let (time, value) = last.map_or((7 * epoch_ms, 1_000), |last| {
             (last.time.get(), last.reading.get())
         });
-        let time = match dice.below(20) {
+        let time = match rng.below(20) {
             0 => None,
             1 => Some(now + 24 * HOUR_MS + 1),
-            2 | 3 => Some(time.saturating_sub(dice.below(2) * epoch_ms)),
+            2 | 3 => Some(time.saturating_sub(rng.below(2) * epoch_ms)),
             4..9 => Some((time / epoch_ms + 1) * epoch_ms),
-            _ => Some(time + dice.below(2 * epoch_ms)),
+            _ => Some(time + rng.below(2 * epoch_ms)),
         };
-        let value = match dice.below(20) {
+        let value = match rng.below(20) {
             0 => -1,
             1 => value - 1,
             2 => value + MAX_SETTLEMENT + 1,
-            3 | 4 => value + dice.between(0, 2),
-            _ => value + dice.between(1, 900),
+            3 | 4 => value + rng.between(0, 2),
+            _ => value + rng.between(1, 900),
         };
         Action::UpdateReading {
             meter,
             time: time.map(|time| Timestamp::new(time).expect("in range")),
             reading: wh(value),
-            stage: dice.chance(15),
+            stage: rng.chance(15),
         }
     }
 }

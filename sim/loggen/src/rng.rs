@@ -1,10 +1,10 @@
-//! Chance that is the same everywhere.
+//! A seeded random number generator that gives the same stream on every platform.
 
 /// SplitMix64: small, seedable, the same everywhere.
 #[derive(Clone, Debug)]
-pub struct Dice(pub u64);
+pub struct Rng(pub u64);
 
-impl Dice {
+impl Rng {
     /// Any number.
     pub fn roll(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
@@ -30,7 +30,7 @@ impl Dice {
     }
 
     /// A value, so often.
-    pub(crate) fn maybe<T>(&mut self, percent: u64, value: impl FnOnce(&mut Dice) -> T) -> Option<T> {
+    pub(crate) fn maybe<T>(&mut self, percent: u64, value: impl FnOnce(&mut Rng) -> T) -> Option<T> {
         if self.chance(percent) {
             Some(value(self))
         } else {
@@ -43,3 +43,6 @@ impl Dice {
         from[usize::try_from(self.below(from.len() as u64)).expect("small")]
     }
 }
+
+#[doc(hidden)]
+pub use Rng as Dice; // old name

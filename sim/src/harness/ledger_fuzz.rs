@@ -3,10 +3,10 @@
 //! A simulated cluster's log holds only what honest gateways sent and a leader accepted. So each run also generates a few [`Log`]s,
 //! compares the ledger with the oracle on them, resumes from snapshots at random indexes, and compares it with a ledger that archives.
 
-use checkers::oracle::invariants;
-use checkers::oracle::comparison::Payload;
 use checkers::consensus::replay::{self, Files, Snapshots};
-use drawn::{Archiving, Dice, Log};
+use checkers::oracle::comparison::Payload;
+use checkers::oracle::invariants;
+use drawn::{Archiving, Log, Rng};
 
 use crate::harness::product::Product;
 
@@ -18,13 +18,13 @@ pub(crate) fn judge(seed: u64) -> Vec<(&'static str, String)> {
         .unwrap_or_default()
 }
 
-fn judge_log(seed: u64, drawn: &Log) -> Vec<(&'static str, String)> {
-    let (snapshots, mut found) = archived(drawn, &mut Dice(seed));
-    let (judgement, differences) = replay::check::<Product>(&drawn.entries, &snapshots, &Files::new());
+fn judge_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
+    let (snapshots, mut found) = archived(log, &mut Rng(seed));
+    let (comparison, differences) = replay::check::<Product>(&log.entries, &snapshots, &Files::new());
     found.extend(differences.into_iter().map(|what| ("replay", what)));
-    let parted = judgement.differences.iter();
+    let parted = comparison.differences.iter();
     found.extend(parted.map(|d| (d.kind.checker(), format!("at {}: {}", d.index, d.what))));
-    found.extend(invariants::check(&judgement.book));
+    found.extend(invariants::check(&comparison.book));
     for (_, what) in &mut found {
         *what = format!("ledger fuzzing, generated log {seed}: {what}");
     }
@@ -33,11 +33,11 @@ fn judge_log(seed: u64, drawn: &Log) -> Vec<(&'static str, String)> {
 
 /// Applies a log to a ledger that keeps everything and to one whose epochs are archived and which restarts now and then;
 /// gives snapshots of the first.
-fn archived(drawn: &Log, dice: &mut Dice) -> (Snapshots, Vec<(&'static str, String)>) {
+fn archived(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static str, String)>) {
     let mut plain = ledger::Ledger::new();
     let mut archiving = Archiving::default();
     let (mut snapshots, mut found) = (Snapshots::new(), Vec::new());
-    for (index, payload) in &drawn.entries {
+    for (index, payload) in &log.entries {
         match payload {
             Payload::App(bytes) => {
                 if plain.apply_raw(*index, bytes) != archiving.apply(*index, bytes) {
@@ -64,7 +64,7 @@ fn archived(drawn: &Log, dice: &mut Dice) -> (Snapshots, Vec<(&'static str, Stri
             ));
             break;
         }
-        match dice.below(8) {
+        match rng.below(8) {
             0 => drop(archiving.freeze()),
             1..=3 => while archiving.freeze() {},
             4 => {
@@ -75,7 +75,7 @@ fn archived(drawn: &Log, dice: &mut Dice) -> (Snapshots, Vec<(&'static str, Stri
             }
             _ => {}
         }
-        if dice.chance(8) {
+        if rng.chance(8) {
             let node = 1 + snapshots.len() as u64;
             snapshots.insert(*index, vec![(node, plain.snapshot().into())]);
         }
@@ -90,7 +90,7 @@ mod tests {
     #[test]
     fn a_rule_of_the_root_holds_from_the_same_epoch_when_others_are_archived() {
         let seed = 13_521_651_386_281_220_760;
-        assert_eq!(archived(&Log::draw(seed, 60), &mut Dice(seed)).1, []);
+        assert_eq!(archived(&Log::draw(seed, 60), &mut Rng(seed)).1, []);
     }
 
     #[test]

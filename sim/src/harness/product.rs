@@ -8,7 +8,7 @@ use checkers::oracle::digest::Hash;
 use checkers::oracle::entry::{Key, Nonce};
 use checkers::oracle::model;
 use checkers::oracle::reading::Reading;
-use checkers::subject::{Applied, Subject, Told};
+use checkers::subject::{Applied, EnvelopeResult, Subject};
 use ledger::query::certificate::{self, Proof};
 use ledger::{EnvelopeRef, Event, Ledger, Outcome, PublicKey, Refusal, Statement};
 use parquet::file::reader::{FileReader as _, SerializedFileReader};
@@ -42,7 +42,10 @@ impl Subject for Product {
             for of in &files {
                 let content = file(&of.name).ok_or_else(|| format!("archive/{} is not durable", of.name))?;
                 if Sha256::digest(&content)[..] != of.digest.0 {
-                    return Err(format!("archive/{} does not match the digest in the snapshot", of.name));
+                    return Err(format!(
+                        "archive/{} does not match the digest in the snapshot",
+                        of.name
+                    ));
                 }
                 contents.push(content);
             }
@@ -181,7 +184,7 @@ fn told(ledger: &Ledger, applied: &ledger::Applied) -> Applied {
         answers: applied
             .answers
             .iter()
-            .map(|answer| Told {
+            .map(|answer| EnvelopeResult {
                 answer: answer_of(&answer.outcome),
                 duplicate: answer.duplicate,
             })

@@ -6,7 +6,7 @@
 use std::io;
 
 /// Families, each with its first bug as the one that stands for it.
-pub const FAMILIES: [&str; 7] = [
+pub const FAMILIES: [&str; 8] = [
     "vote, log, sync",
     "snapshot",
     "certificate",
@@ -14,6 +14,7 @@ pub const FAMILIES: [&str; 7] = [
     "reads",
     "ledger arithmetic",
     "actors",
+    "rules 2 arithmetic",
 ];
 
 /// A planted bug.
@@ -236,6 +237,17 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(0, "cornered-leader-talks-on", &["majority progress", "liveness"], "a leader that no majority answers keeps sending heartbeats"),
     mutant(3, "carrier-gives-up", &["liveness", "durability"], "the task that submits merged requests never returns if it finds no leader"),
     mutant(6, "full-for-good", &["liveness"], "a task waiting for memory is not notified that nothing more can be evicted"),
+    // The ledger and the balancing actors share this code, so only the oracle can detect these.
+    mutant(7, "value-truncated", &["oracle"], "a delivery's value is truncated to whole millionths instead of rounded"),
+    mutant(7, "co2-half-too-low", &["oracle"], "with an odd energy, a share of CO2 just below one half is rounded up"),
+    mutant(7, "remainders-ignored", &["oracle"], "a pool's leftover watt-hours are handed out in turn, not to the largest remainders"),
+    mutant(7, "remainder-ties-fixed", &["oracle"], "among equal remainders the first contract always wins, instead of rotating by epoch"),
+    mutant(7, "thirds-fall-short", &["oracle"], "three shares of 0.333333 do not count as the whole"),
+    mutant(7, "need-uncapped", &["oracle"], "a pool shared by need weighs a partner's whole need, beyond the contract's cap"),
+    mutant(7, "generation-sold-first", &["oracle"], "a delivery's CO2 is taken from the seller's own generation before its inflow"),
+    mutant(7, "turns-ignore-priority", &["oracle"], "owners take turns without regard to their contracts' priorities"),
+    mutant(7, "resale-needs-margin", &["oracle"], "resale demand omits customers who pay exactly the purchase price"),
+    mutant(7, "sold-twice", &["oracle"], "a seller's supply includes energy that its upstream has already sold"),
 ];
 
 /// Those asked for.

@@ -4,8 +4,8 @@
 //! copy of the sources. [`search`] runs it, one process per seed: without a bug, when no checker may fire, and with each bug until caught.
 
 mod build;
-mod hunt;
 mod list;
+mod search;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -15,8 +15,8 @@ use std::path::PathBuf;
 use clap::Args;
 
 use crate::support::child;
-pub use hunt::{Control, Verdict};
 pub use list::{FAMILIES, MUTANTS, Mutant};
+pub use search::{Control, Verdict};
 
 /// Checks that planted bugs are detected.
 #[derive(Args, Clone, Debug)]
@@ -64,11 +64,11 @@ pub fn run(options: &Options, tell: impl Fn(&Verdict) + Sync) -> io::Result<Outc
         Some(binary) => binary.clone(),
         None => build::build()?,
     };
-    let aimed = child::each(&chosen, options.jobs, |mutant| hunt::aimed(&binary, mutant))?;
+    let aimed = child::each(&chosen, options.jobs, |mutant| search::aimed(&binary, mutant))?;
     let aimed: Vec<Verdict> = aimed.into_iter().flatten().inspect(&tell).collect();
     chosen.retain(|mutant| aimed.iter().all(|verdict| verdict.name != mutant.name));
-    let run = |run, plant: Option<&str>| hunt::run(&binary, run, plant);
-    let mut outcome = hunt::all(run, &chosen, options.max_seeds, options.jobs, &tell)?;
+    let run = |run, plant: Option<&str>| search::run(&binary, run, plant);
+    let mut outcome = search::all(run, &chosen, options.max_seeds, options.jobs, &tell)?;
     outcome.verdicts.extend(aimed);
     let place = |verdict: &Verdict| MUTANTS.iter().position(|mutant| mutant.name == verdict.name);
     outcome.verdicts.sort_by_key(place);

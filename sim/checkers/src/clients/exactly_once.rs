@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::clients::requests;
 use crate::history::{History, Operation, Outcome};
+use crate::oracle::comparison::{Comparison, FirstAnswer};
 use crate::oracle::digest;
 use crate::oracle::entry::Nonce;
-use crate::oracle::comparison::{FirstAnswer, Judgement};
 
 /// The nonce that every gateway makes of an idempotency key.
 fn nonce(key: &str) -> Nonce {
@@ -32,9 +32,9 @@ pub fn repeated(history: &History) -> Vec<(u64, String)> {
 }
 
 /// Compares what clients were told with what the log did under the same nonce.
-pub fn check<S>(history: &History, judgement: &Judgement<S>) -> Vec<(u64, &'static str, String)> {
+pub fn check<S>(history: &History, comparison: &Comparison<S>) -> Vec<(u64, &'static str, String)> {
     let mut done: BTreeMap<Nonce, Vec<&FirstAnswer>> = BTreeMap::new();
-    for first in &judgement.first_answers {
+    for first in &comparison.first_answers {
         done.entry(first.nonce).or_default().push(first);
     }
     let mut found = Vec::new();
@@ -51,9 +51,10 @@ pub fn check<S>(history: &History, judgement: &Judgement<S>) -> Vec<(u64, &'stat
             (Outcome::Refused(..), [FirstAnswer { code: None, .. }]) => {
                 Some(("exactly once", "was refused, but executed in the log".to_owned()))
             }
-            (Outcome::Refused(_, told), [FirstAnswer { code: Some(code), .. }]) if told != code => {
-                Some(("exactly once", "was refused with a different code in the log".to_owned()))
-            }
+            (Outcome::Refused(_, told), [FirstAnswer { code: Some(code), .. }]) if told != code => Some((
+                "exactly once",
+                "was refused with a different code in the log".to_owned(),
+            )),
             _ => None,
         };
         if let Some((checker, what)) = wrong {
@@ -91,5 +92,7 @@ fn otherwise(operation: &Operation, first: &FirstAnswer) -> Option<String> {
         ));
     }
     let differs = told.differs.as_ref()?;
-    Some(format!("got a response that differs from the request ({differs})"))
+    Some(format!(
+        "got a response that differs from the request ({differs})"
+    ))
 }

@@ -26,7 +26,10 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         ] {
             let told = shown.metrics.get(name);
             if told != Some(&expected) {
-                found.push((0, format!("metric {name} of n{node} is {told:?}, expected {expected}")));
+                found.push((
+                    0,
+                    format!("metric {name} of n{node} is {told:?}, expected {expected}"),
+                ));
             }
         }
     }

@@ -1,10 +1,10 @@
-//! TODO
+//! Checkers of client-visible behaviour: responses, durability, exactly-once execution and read consistency.
 
-pub mod waiters;
-pub mod requests;
-pub mod metrics;
-pub mod immutability;
-pub mod reads;
-pub mod exactly_once;
-pub mod durability;
 pub mod answers;
+pub mod durability;
+pub mod exactly_once;
+pub mod immutability;
+pub mod metrics;
+pub mod reads;
+pub mod requests;
+pub mod waiters;

@@ -84,9 +84,7 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
                 request,
                 [("assetId", json!(asset)), ("approvals", json!(approvals))],
             )
-            .or_else(|| {
-                (!same).then(|| format!("auditors: the request has {listed:?}, the log {logged:?}"))
-            })
+            .or_else(|| (!same).then(|| format!("auditors: the request has {listed:?}, the log {logged:?}")))
         }
         Action::AddRoster { meters, .. } => fields(request, [("meters", json!(meters))]),
         Action::UpdateReading { meter, .. } => fields(request, [("meterId", json!(meter))]),

@@ -5,11 +5,11 @@
 use std::collections::BTreeMap;
 
 /// How long it may take to tell somebody, in milliseconds.
-pub const TOLD_WITHIN_MS: u64 = 1_000;
+pub const ANSWERED_WITHIN_MS: u64 = 1_000;
 
 /// Requests that wait, by the node, which of its lives it is, and a number.
 #[derive(Clone, Debug, Default)]
-pub struct Forgotten {
+pub struct Waiters {
     waiting: BTreeMap<(u64, u64, u64), Since>,
 }
 
@@ -26,9 +26,9 @@ enum Since {
     Told,
 }
 
-impl Forgotten {
+impl Waiters {
     /// Looks at all who wait on a node, and for which of them its ledger has the outcome; it must have run for the last
-    /// [`TOLD_WITHIN_MS`], or be looked at as one that nobody waits on.
+    /// [`ANSWERED_WITHIN_MS`], or be looked at as one that nobody waits on.
     pub fn look(&mut self, at_ms: u64, node: u64, life: u64, waiting: &[(u64, bool)]) -> Option<String> {
         let mut before = std::mem::take(&mut self.waiting);
         let mut found = None;
@@ -38,7 +38,7 @@ impl Forgotten {
                 (None, true) => Since::Always,
                 (None | Some(Since::Never), false) => Since::Never,
                 (Some(Since::Never), true) => Since::At(at_ms),
-                (Some(Since::At(since)), true) if since + TOLD_WITHIN_MS < at_ms => {
+                (Some(Since::At(since)), true) if since + ANSWERED_WITHIN_MS < at_ms => {
                     let what = format!(
                         "n{node} has had the outcome of request {number} since {since} ms, but has not answered it"
                     );
@@ -55,13 +55,16 @@ impl Forgotten {
     }
 }
 
+#[doc(hidden)]
+pub use Waiters as Forgotten; // old name
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn who_waits_is_told_soon_after_the_ledger_knows() {
-        let mut forgotten = Forgotten::default();
+        let mut forgotten = Waiters::default();
         let mut look = |at_ms, node, life, known| forgotten.look(at_ms, node, life, &[(7, known)]);
         assert_eq!(look(0, 1, 1, false), None);
         assert_eq!(look(10, 1, 1, true), None);

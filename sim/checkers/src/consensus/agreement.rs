@@ -22,7 +22,10 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         }
         if expected.contracts != other.contracts {
             let (ours, theirs) = (&expected.contracts, &other.contracts);
-            found.push((0, format!("contracts differ: n{one} returns {ours:?}, n{node} {theirs:?}")));
+            found.push((
+                0,
+                format!("contracts differ: n{one} returns {ours:?}, n{node} {theirs:?}"),
+            ));
         }
     }
     let mut digests = BTreeMap::new();

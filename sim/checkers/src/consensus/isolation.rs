@@ -72,12 +72,12 @@ const MISSED: u64 = 20;
 
 /// Nodes whose build no other understands.
 #[derive(Clone, Debug, Default)]
-pub struct Strangers {
+pub struct IncompatibleNodes {
     /// How far the log was written on any disk when each was first seen. So much of it a node may have, and know to be committed.
     written: BTreeMap<u64, u64>,
 }
 
-impl Strangers {
+impl IncompatibleNodes {
     /// All of them, and how far each has `applied` the log; it is `written` and `committed` so far. Says how many have missed something
     /// by now, and who was told of it after all.
     pub fn look(
@@ -102,6 +102,9 @@ impl Strangers {
     }
 }
 
+#[doc(hidden)]
+pub use IncompatibleNodes as Strangers; // old name
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -109,7 +112,7 @@ mod tests {
 
     #[test]
     fn who_speaks_another_version_applies_nothing_new() {
-        let mut strangers = Strangers::default();
+        let mut strangers = IncompatibleNodes::default();
         let mut look = |applied: &[(u64, u64)], written, committed| {
             let (missed, told) = strangers.look(&applied.iter().copied().collect(), written, committed);
             (missed, told.is_some())

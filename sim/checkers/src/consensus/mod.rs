@@ -1,9 +1,9 @@
-//! TODO
+//! Checkers of replication: Raft's safety properties, identical state on all nodes, and liveness.
 
+pub mod agreement;
 pub mod isolation;
 pub mod progress;
+pub mod raft;
 pub mod recovery;
-pub mod agreement;
 pub mod replay;
 pub mod states;
-pub mod raft;

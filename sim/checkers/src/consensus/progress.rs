@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
-use crate::history::{History, Outcome, Wait};
 use crate::consensus::recovery::EQUAL_MS;
+use crate::history::{History, Outcome, Wait};
 
 /// How long a majority must be stable before anything is asked of it.
 pub const SETTLED_MS: u64 = 5_000;
@@ -81,9 +81,7 @@ impl Ceiling {
     pub fn too_fast(&self, node: u64, ledger_ms: u64) -> Option<String> {
         let most_ms = self.reached_ms + UNSEEN_MS;
         (ledger_ms > most_ms).then(|| {
-            format!(
-                "n{node}'s ledger time is {ledger_ms}, but no majority's clocks have passed {most_ms}"
-            )
+            format!("n{node}'s ledger time is {ledger_ms}, but no majority's clocks have passed {most_ms}")
         })
     }
 }

@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::wal::{Leader, LogId, Record, Vote};
 use crate::oracle::comparison::Payload;
+use crate::wal::{Leader, LogId, Record, Vote};
 
 /// A promise that was found broken: the checker's name, and what happened.
-pub type Found = (&'static str, String);
+pub type Finding = (&'static str, String);
 
 /// What one disk holds.
 #[derive(Clone, Debug, Default)]
@@ -53,7 +53,7 @@ pub struct Raft {
     committed: BTreeMap<u64, LogId>,
     /// The first entry that was applied somewhere and was not on a quorum of disks.
     hasty: Option<u64>,
-    found: Vec<Found>,
+    found: Vec<Finding>,
     seen: BTreeMap<&'static str, u64>,
 }
 
@@ -76,7 +76,7 @@ impl Raft {
     }
 
     /// What was found broken since the last call.
-    pub fn take_found(&mut self) -> Vec<Found> {
+    pub fn take_found(&mut self) -> Vec<Finding> {
         std::mem::take(&mut self.found)
     }
 
@@ -133,8 +133,7 @@ impl Raft {
                 // What stood before it may be gone from here on.
                 let voted = self.disks.get(&node).and_then(|disk| disk.vote);
                 if let (Some(before), None) = (voted, vote) {
-                    let what =
-                        format!("n{node} started a log segment without its vote {before:?}");
+                    let what = format!("n{node} started a log segment without its vote {before:?}");
                     self.found.push(("monotonic", what));
                 }
                 vote.iter().for_each(|vote| self.vote(node, *vote));
@@ -372,7 +371,8 @@ impl Raft {
             .first_key_value()
             .is_some_and(|(first, _)| *first <= upto.index);
         if first_time && disk.covered.is_none_or(|covered| covered < upto.index) {
-            let what = format!("n{node} purged its log up to {upto}, but no snapshot on its disk covers that");
+            let what =
+                format!("n{node} purged its log up to {upto}, but no snapshot on its disk covers that");
             self.found.push(("durability", what));
         }
         if first_time {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::raft::Found;
+use super::raft::Finding;
 
 /// There is a leader whom everyone follows.
 pub const LEADER_MS: u64 = 3_000;
@@ -41,7 +41,7 @@ pub struct Recovery {
 
 impl Recovery {
     /// All nodes at some moment, in milliseconds; `None` for one that doesn't run, or while faults last.
-    pub fn look(&mut self, at_ms: u64, nodes: Option<&BTreeMap<u64, View>>) -> Vec<Found> {
+    pub fn look(&mut self, at_ms: u64, nodes: Option<&BTreeMap<u64, View>>) -> Vec<Finding> {
         let Some(nodes) = nodes else {
             *self = Recovery::default();
             return Vec::new();

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use crate::history::History;
+use crate::oracle::comparison::{Comparison, Payload};
 use crate::oracle::digest::hex;
-use crate::oracle::comparison::{Judgement, Payload};
 use crate::oracle::subject::{Applied, Subject};
 
 /// Snapshots that are restored and compared in full, beside each node's newest.
@@ -39,9 +39,7 @@ pub fn memberships(
     let wrong = known.filter_map(|((node, index), shown)| {
         let logged = of_log(*index);
         (*shown != logged).then(|| {
-            format!(
-                "the snapshot of n{node} at {index} has the members {shown:?}, the log {logged:?}"
-            )
+            format!("the snapshot of n{node} at {index} has the members {shown:?}, the log {logged:?}")
         })
     });
     wrong.collect()
@@ -99,9 +97,9 @@ pub fn check<S: Subject>(
     log: &BTreeMap<u64, Payload>,
     snapshots: &Snapshots,
     files: &Files,
-) -> (Judgement<S>, Vec<String>) {
+) -> (Comparison<S>, Vec<String>) {
     let mut found = Vec::new();
-    let mut judgement = Judgement::<S>::new();
+    let mut comparison = Comparison::<S>::new();
     let mut newest_ones: Vec<Restored<S>> = Vec::new();
     let newest: BTreeMap<u64, u64> = snapshots
         .iter()
@@ -109,15 +107,15 @@ pub fn check<S: Subject>(
         .collect();
     let step = (snapshots.len() / COMPARED).max(1);
     for (index, payload) in log {
-        judgement.apply(*index, payload);
+        comparison.apply(*index, payload);
         for restored in &mut newest_ones {
-            if feed(&mut restored.ledger, *index, payload) != judgement.newest {
+            if feed(&mut restored.ledger, *index, payload) != comparison.newest {
                 restored.parted.get_or_insert(*index);
             }
         }
         let Some(of) = snapshots.get(index) else { continue };
         let sampled = snapshots.range(..index).count().is_multiple_of(step);
-        let live = judgement.ledger.snapshot();
+        let live = comparison.ledger.snapshot();
         let mut here: Vec<Restored<S>> = Vec::new();
         for (node, bytes) in of {
             let is_newest = newest.get(node) == Some(index);
@@ -132,7 +130,7 @@ pub fn check<S: Subject>(
                 None => match Restored::new(bytes, file) {
                     Ok(restored) => {
                         found.extend(
-                            unlike(&restored.ledger, &live, &judgement)
+                            unlike(&restored.ledger, &live, &comparison)
                                 .map(|what| format!("the snapshot of n{node} at {index}: {what}")),
                         );
                         here.push(restored);
@@ -152,20 +150,20 @@ pub fn check<S: Subject>(
         }
         newest_ones.extend(here.into_iter().filter(|restored| !restored.newest_of.is_empty()));
     }
-    let live = judgement.ledger.snapshot();
+    let live = comparison.ledger.snapshot();
     for restored in &newest_ones {
         let parted = restored.parted;
         let parted = parted.map(|index| format!("the result of entry {index} differs from replay's"));
         found.extend(
             parted
-                .or_else(|| unlike(&restored.ledger, &live, &judgement))
+                .or_else(|| unlike(&restored.ledger, &live, &comparison))
                 .map(|what| {
                     let nodes = &restored.newest_of;
                     format!("the newest snapshot of nodes {nodes:?} and the rest of the log: {what}")
                 }),
         );
     }
-    (judgement, found)
+    (comparison, found)
 }
 
 /// Applies one entry, and says what was done with it.
@@ -179,13 +177,17 @@ fn feed<S: Subject>(ledger: &mut S, index: u64, payload: &Payload) -> Applied {
 }
 
 /// In what a ledger differs from the replayed one, whose snapshot this is, if it does.
-fn unlike<S: Subject>(ledger: &S, live: &[u8], judgement: &Judgement<S>) -> Option<String> {
-    for (signer, nonce) in judgement.book.nonces() {
-        if let Err(what) = ledger.remembers_like(&judgement.ledger, signer, nonce) {
-            return Some(format!("the stored outcome of {}/{} is {what}", hex(signer), hex(nonce)));
+fn unlike<S: Subject>(ledger: &S, live: &[u8], comparison: &Comparison<S>) -> Option<String> {
+    for (signer, nonce) in comparison.book.nonces() {
+        if let Err(what) = ledger.remembers_like(&comparison.ledger, signer, nonce) {
+            return Some(format!(
+                "the stored outcome of {}/{} is {what}",
+                hex(signer),
+                hex(nonce)
+            ));
         }
     }
-    ledger.difference(&judgement.ledger).or_else(|| {
+    ledger.difference(&comparison.ledger).or_else(|| {
         let own = ledger.snapshot();
         (own != live).then(|| {
             format!(
@@ -198,11 +200,11 @@ fn unlike<S: Subject>(ledger: &S, live: &[u8], judgement: &Judgement<S>) -> Opti
 }
 
 /// What nodes show of their state is what replay gives at that index.
-pub fn shown<S>(history: &History, judgement: &Judgement<S>) -> Vec<String> {
+pub fn shown<S>(history: &History, comparison: &Comparison<S>) -> Vec<String> {
     let mut found = Vec::new();
     for (node, shown) in &history.shown {
         let applied = shown.status["applied"].as_u64();
-        let replayed = applied.and_then(|applied| Some((applied, judgement.states.get(&applied)?)));
+        let replayed = applied.and_then(|applied| Some((applied, comparison.states.get(&applied)?)));
         if let Some((applied, replayed)) =
             replayed.filter(|(_, replayed)| shown.status["state"] != **replayed)
         {
@@ -215,7 +217,7 @@ pub fn shown<S>(history: &History, judgement: &Judgement<S>) -> Vec<String> {
             let Some(index) = block["index"].as_u64() else {
                 continue;
             };
-            let own = judgement.book.blocks.get(&index);
+            let own = comparison.book.blocks.get(&index);
             if own.is_none_or(|own| block["digest"] != hex(&own.digest)) {
                 found.push(format!(
                     "n{node} returns the block {block}, the oracle computes {:?}",
@@ -230,7 +232,7 @@ pub fn shown<S>(history: &History, judgement: &Judgement<S>) -> Vec<String> {
         }
     }
     for seen in &history.seals {
-        let versions = judgement.book.versions(&seen.asset, seen.epoch);
+        let versions = comparison.book.versions(&seen.asset, seen.epoch);
         let own = usize::try_from(seen.version)
             .ok()
             .and_then(|version| versions.get(version));

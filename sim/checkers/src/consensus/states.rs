@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::consensus::raft::Finding;
 use crate::oracle::digest::{Hash, hex};
-use crate::consensus::raft::Found;
 
 /// What nodes have shown of their states.
 #[derive(Clone, Debug, Default)]
@@ -17,7 +17,7 @@ pub struct States {
 
 impl States {
     /// A node shows that it has applied the log up to an index, and its state there.
-    pub fn look(&mut self, node: u64, life: u64, index: u64, state: Option<Hash>) -> Vec<Found> {
+    pub fn look(&mut self, node: u64, life: u64, index: u64, state: Option<Hash>) -> Vec<Finding> {
         let mut found = Vec::new();
         let before = self.applied.insert(node, (life, index));
         if let Some((_, before)) = before.filter(|(known, before)| *known == life && *before > index) {
@@ -40,7 +40,7 @@ impl States {
     }
 
     /// Everything that was shown is what replay gives.
-    pub fn check(&self, replayed: &BTreeMap<u64, String>) -> Vec<Found> {
+    pub fn check(&self, replayed: &BTreeMap<u64, String>) -> Vec<Finding> {
         let differing = self.seen.iter().filter_map(|(index, (node, state))| {
             let (replayed, state) = (replayed.get(index)?, hex(state));
             (*replayed != state)

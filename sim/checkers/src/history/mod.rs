@@ -4,7 +4,7 @@ pub mod write_response;
 
 use std::collections::BTreeMap;
 
-use crate::history::write_response::Told;
+use crate::history::write_response::WriteResponse;
 use serde_json::Value;
 
 /// When a client asked or heard something. Many things happen in one millisecond; whoever wrote them down knows which
@@ -97,7 +97,7 @@ pub struct Operation {
     /// What became of it.
     pub outcome: Outcome,
     /// What more was told of it, if it was done.
-    pub told: Option<Told>,
+    pub told: Option<WriteResponse>,
 }
 
 /// A time for which a client waited at a node for a settlement, answered or not.
@@ -183,7 +183,7 @@ pub struct SealSeen {
 
 /// A question, and its answer.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Asked {
+pub struct Query {
     /// `service.action`.
     pub action: String,
     /// Of what.
@@ -208,7 +208,7 @@ pub struct Shown {
     /// What it tells whoever watches it, by name.
     pub metrics: BTreeMap<String, u64>,
     /// What else it was asked, and what it answered.
-    pub asked: Vec<Asked>,
+    pub asked: Vec<Query>,
 }
 
 /// Everything that was seen.
@@ -262,6 +262,9 @@ impl History {
         *self.counts.entry(what).or_default() += 1;
     }
 }
+
+#[doc(hidden)]
+pub use Query as Asked; // old name
 
 #[cfg(test)]
 mod tests {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 /// What a client was told.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Told {
+pub struct WriteResponse {
     /// The log index of the entry, where it is told.
     pub index: Option<u64>,
     /// What became of it, as [`crate::oracle::answer::Answer::heard`] says it.
@@ -16,7 +16,7 @@ pub struct Told {
 }
 
 /// What the answer to a request that was done tells.
-pub fn told(action: &str, request: &Value, body: &Value) -> Told {
+pub fn parse(action: &str, request: &Value, body: &Value) -> WriteResponse {
     let words = match action {
         "balancing.addSettlement" => settled(std::slice::from_ref(&body["autoseal"])),
         "balancing.addSettlements" => settled(body["autoseals"].as_array().map_or(&[], Vec::as_slice)),
@@ -33,7 +33,7 @@ pub fn told(action: &str, request: &Value, body: &Value) -> Told {
         "audit.approve" => format!("approved: {}", body["approvals"]),
         _ => "done".to_owned(),
     };
-    Told {
+    WriteResponse {
         index: body["index"].as_u64(),
         words,
         // Totals that are sent twice count once.
@@ -78,7 +78,8 @@ fn places(request: &Value, body: &Value) -> Option<String> {
         .filter(|(_, settlement)| !settlement["autoseal"].is_null())
         .map(|(place, _)| place)
         .collect();
-    (json!(told) != json!(asked)).then(|| format!("autoseals are reported for the settlements {told:?}, expected {asked:?}"))
+    (json!(told) != json!(asked))
+        .then(|| format!("autoseals are reported for the settlements {told:?}, expected {asked:?}"))
 }
 
 /// A contract that is told is the one asked for, in the status that the change gives it.
@@ -104,19 +105,22 @@ fn contract(action: &str, request: &Value, body: &Value) -> Option<String> {
         .map(|(name, value)| format!("{name} is {}, expected {value}", body[name]))
 }
 
+#[doc(hidden)]
+pub use parse as told; // old name
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn words(action: &str, body: &Value) -> String {
-        told(action, &json!({}), body).words
+        parse(action, &json!({}), body).words
     }
 
     #[test]
     fn what_was_sealed_and_what_was_not() {
         let one = json!({"assetId": "a", "epoch": 7, "version": 1, "index": 9});
         assert_eq!(words("balancing.seal", &one), "sealed: a/7 v1");
-        assert_eq!(told("balancing.correct", &json!({}), &one).index, Some(9));
+        assert_eq!(parse("balancing.correct", &json!({}), &one).index, Some(9));
         let epoch = json!({"seals": [one], "held": [{"assetId": "b", "code": "downstream_open"}]});
         let all = "sealed: [\"a/7 v1\"], held: [\"b downstream_open\"]";
         assert_eq!(words("balancing.sealEpoch", &epoch), all);
@@ -132,9 +136,9 @@ mod tests {
         );
         let many = json!({"accepted": 3, "index": 4, "autoseals": [made, not]});
         let asked = json!([{"autoseal": 0}, {}, {"autoseal": 3}]);
-        let told_of = told("balancing.addSettlements", &asked, &many);
+        let told_of = parse("balancing.addSettlements", &asked, &many);
         assert_eq!(told_of.differs, None);
-        let others = told(
+        let others = parse(
             "balancing.addSettlements",
             &json!([{}, {"autoseal": 0}, {"autoseal": 3}]),
             &many,
@@ -153,7 +157,7 @@ mod tests {
 
     #[test]
     fn a_contract_is_the_one_that_was_asked_for() {
-        let differs = |action: &str, request: Value, body: Value| told(action, &request, &body).differs;
+        let differs = |action: &str, request: Value, body: Value| parse(action, &request, &body).differs;
         let asked = json!({"contractId": "c", "energy": 5});
         let given = |status: &str| json!({"contractId": "c", "energy": 5, "priority": 1, "status": status});
         assert_eq!(differs("contract.add", asked.clone(), given("active")), None);

@@ -2,12 +2,12 @@
 
 /// A value for every epoch: each holds from its own on, until the next.
 #[derive(Clone, Debug)]
-pub struct Dated<T>(Vec<(u64, T)>);
+pub struct ByEpoch<T>(Vec<(u64, T)>);
 
-impl<T> Dated<T> {
+impl<T> ByEpoch<T> {
     /// The same for all epochs.
-    pub fn always(value: T) -> Dated<T> {
-        Dated(vec![(0, value)])
+    pub fn always(value: T) -> ByEpoch<T> {
+        ByEpoch(vec![(0, value)])
     }
 
     /// The value in an epoch.

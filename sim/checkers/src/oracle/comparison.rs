@@ -73,7 +73,7 @@ pub struct FirstAnswer {
 }
 
 /// Both after the whole log.
-pub struct Judgement<S> {
+pub struct Comparison<S> {
     /// The ledger that is judged, fresh, with the whole log applied.
     pub ledger: S,
     /// The oracle's.
@@ -90,10 +90,10 @@ pub struct Judgement<S> {
     pub seen: BTreeMap<&'static str, u64>,
 }
 
-impl<S: Subject> Judgement<S> {
+impl<S: Subject> Comparison<S> {
     /// A ledger and an oracle before all entries.
     pub fn new() -> Self {
-        Judgement {
+        Comparison {
             ledger: S::new(),
             book: Book::default(),
             states: BTreeMap::new(),
@@ -106,11 +106,11 @@ impl<S: Subject> Judgement<S> {
 
     /// Both take the whole log, which begins with its first entry and has no gap.
     pub fn of<'a>(log: impl IntoIterator<Item = (&'a u64, &'a Payload)>) -> Self {
-        let mut judgement = Judgement::new();
+        let mut comparison = Comparison::new();
         for (index, payload) in log {
-            judgement.apply(*index, payload);
+            comparison.apply(*index, payload);
         }
-        judgement
+        comparison
     }
 
     /// Both take the next entry.
@@ -344,9 +344,9 @@ impl<S: Subject> Judgement<S> {
     }
 }
 
-impl<S: Subject> Default for Judgement<S> {
+impl<S: Subject> Default for Comparison<S> {
     fn default() -> Self {
-        Judgement::new()
+        Comparison::new()
     }
 }
 

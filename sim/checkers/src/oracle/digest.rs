@@ -7,11 +7,12 @@ use std::fmt::Write as _;
 use ed25519_dalek::{Signature, VerifyingKey};
 use sha2::{Digest as _, Sha256};
 
-use super::entry::Key;
 use super::model::{Seal, Statement};
 
 /// A SHA-256 value.
 pub type Hash = [u8; 32];
+/// An Ed25519 public key.
+pub type Key = [u8; 32];
 
 /// SHA-256 over the domain of a kind of thing and its bytes.
 pub fn digest(kind: &str, bytes: &[u8]) -> Hash {

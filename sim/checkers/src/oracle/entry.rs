@@ -5,10 +5,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+pub use super::digest::Key;
 use super::digest::{Hash, digest};
 
-/// A public key.
-pub type Key = [u8; 32];
 /// What makes an envelope of a signer the same one.
 pub type Nonce = [u8; 16];
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::oracle::book::Book;
-use crate::oracle::by_epoch::Dated;
+use crate::oracle::by_epoch::ByEpoch;
 use crate::oracle::model::{Oracle, ROOT, Statement};
 
 /// What does not hold, and by the name of which promise.
@@ -74,7 +74,7 @@ fn upstream(book: &Book) -> Vec<String> {
     let oracle = &book.oracle;
     let epochs: BTreeSet<u64> = oracle.statements.iter().map(|s| s.epoch).collect();
     let mut found = Vec::new();
-    let rules = oracle.rules.values().flat_map(Dated::values);
+    let rules = oracle.rules.values().flat_map(ByEpoch::values);
     let heads: BTreeSet<&String> = rules.flat_map(|(_, rule)| rule.names()).collect();
     for head in heads.into_iter().filter(|head| *head != ROOT) {
         for epoch in epochs.iter().filter(|epoch| !book.rules_changed_since(**epoch)) {

@@ -4,17 +4,20 @@
 //! section 10 in `rules_v2`, [`allocation`] and [`reading`]; section 8 in [`book`]; section 7 in [`digest`] and [`proof`].
 //! [`comparison`] runs it beside a ledger over one committed log and reports the differences.
 
-pub mod invariants;
+pub mod allocation;
 pub mod answer;
 pub mod book;
 pub mod by_epoch;
-pub mod allocation;
+pub mod comparison;
 pub mod digest;
 pub mod entry;
-pub mod comparison;
+pub mod invariants;
 pub mod model;
-mod rules_v1;
 pub mod proof;
 pub mod reading;
-pub mod subject;
+mod rules_v1;
 mod rules_v2;
+pub mod subject;
+
+#[doc(hidden)]
+pub use allocation as deal; // old name

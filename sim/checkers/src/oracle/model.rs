@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::by_epoch::Dated;
 use super::allocation::{Delivered, round_div};
+use super::by_epoch::ByEpoch;
 use super::entry::Terms;
 use super::reading::Reading;
 
@@ -112,8 +112,8 @@ pub struct Contract {
     /// Its number in the order in which contracts were added.
     pub age: u64,
     /// Its place in the merit order.
-    pub priority: Dated<i64>,
-    status: Dated<String>,
+    pub priority: ByEpoch<i64>,
+    status: ByEpoch<String>,
     /// From here on it is cancelled.
     end: Option<u64>,
 }
@@ -185,7 +185,7 @@ pub type Refused = String;
 pub type Sealed = (Vec<Seal>, Vec<(String, String)>);
 
 /// What an epoch's contracts deliver, by name; none under rules 1, which find that as each asset is sealed.
-pub(super) type Dealt = Option<BTreeMap<String, Delivered>>;
+pub(super) type Allocation = Option<BTreeMap<String, Delivered>>;
 
 /// All there is.
 #[derive(Clone, Default)]
@@ -197,7 +197,7 @@ pub struct Oracle {
     /// The assets, the root aside.
     pub assets: BTreeSet<String>,
     /// Their rules.
-    pub rules: BTreeMap<String, Dated<Rule>>,
+    pub rules: BTreeMap<String, ByEpoch<Rule>>,
     /// The contracts, by id.
     pub contracts: BTreeMap<String, Contract>,
     /// Lists of meters, by their digest.
@@ -252,7 +252,7 @@ impl Oracle {
 
     /// The assets whose rules name this one in an epoch.
     pub fn downstream(&self, asset: &str, epoch: u64) -> Vec<String> {
-        let names = |dated: &Dated<Rule>| dated.at(epoch).names().any(|upstream| upstream == asset);
+        let names = |dated: &ByEpoch<Rule>| dated.at(epoch).names().any(|upstream| upstream == asset);
         let below = self.rules.iter().filter(|(_, dated)| names(dated));
         below.map(|(id, _)| id.clone()).collect()
     }
@@ -305,7 +305,7 @@ impl Oracle {
 
     /// From when on another rule of an asset holds.
     pub fn rule_from(&self, asset: &str, given: Option<u64>) -> u64 {
-        let rules = self.rules.get(asset).into_iter().flat_map(Dated::values);
+        let rules = self.rules.get(asset).into_iter().flat_map(ByEpoch::values);
         let is_first = rules.flat_map(|(_, rule)| rule.names()).next().is_none();
         self.valid_from(given, |oracle| match is_first {
             true => oracle.after_sealed(asset),
@@ -322,7 +322,11 @@ impl Oracle {
             return Err("root_has_no_rule".into());
         }
         // Between these epochs no rule changes.
-        let changes = self.rules.values().flat_map(Dated::values).map(|(from, _)| from);
+        let changes = self
+            .rules
+            .values()
+            .flat_map(ByEpoch::values)
+            .map(|(from, _)| from);
         let epochs: BTreeSet<u64> = changes
             .filter(|from| *from > valid_from)
             .chain([valid_from])
@@ -336,7 +340,7 @@ impl Oracle {
         rule.names().for_each(|upstream| self.name(upstream));
         let known = self.rules.entry(asset.to_owned());
         known
-            .or_insert_with(|| Dated::always(Rule::default()))
+            .or_insert_with(|| ByEpoch::always(Rule::default()))
             .set(valid_from, rule);
         Ok(())
     }
@@ -376,9 +380,9 @@ impl Oracle {
         let cancelled = status == "cancelled";
         let contract = Contract {
             age: self.contracts.len() as u64,
-            priority: Dated::always(priority),
+            priority: ByEpoch::always(priority),
             // Should its end ever be moved, it isn't served before that either.
-            status: Dated::always(if cancelled { "suspended" } else { status }.to_owned()),
+            status: ByEpoch::always(if cancelled { "suspended" } else { status }.to_owned()),
             end: cancelled.then_some(0),
             terms,
         };
@@ -596,11 +600,11 @@ impl Oracle {
     }
 
     fn close_due(&mut self, asset: &str, epoch: u64, otherwise: &str) -> Result<Seal, Refused> {
-        let dealt = self.dealt(epoch);
-        if !self.is_due(asset, epoch, &dealt) {
+        let allocated = self.allocated(epoch);
+        if !self.is_due(asset, epoch, &allocated) {
             return Err(otherwise.into());
         }
-        self.close(asset, epoch, &dealt)
+        self.close(asset, epoch, &allocated)
     }
 
     /// The auditors who have approved an asset's next seal.
@@ -621,7 +625,7 @@ impl Oracle {
     }
 
     /// Closes a balance and seals it, all or nothing.
-    pub(super) fn close(&mut self, asset: &str, epoch: u64, dealt: &Dealt) -> Result<Seal, Refused> {
+    pub(super) fn close(&mut self, asset: &str, epoch: u64, allocated: &Allocation) -> Result<Seal, Refused> {
         let below = self.downstream(asset, epoch).into_iter();
         let open: Vec<String> = below.filter(|d| self.is_open(d, epoch)).take(16).collect();
         if !open.is_empty() {
@@ -629,9 +633,9 @@ impl Oracle {
         }
         let approvals = self.approved(asset, epoch)?;
         let before = self.statements.len();
-        let closed = match dealt {
-            None => self.close_by_one(asset, epoch),
-            Some(dealt) => self.close_by_two(asset, epoch, dealt),
+        let closed = match allocated {
+            None => self.close_v1(asset, epoch),
+            Some(allocated) => self.close_v2(asset, epoch, allocated),
         };
         let booked = self.statements.len() - before;
         let sealed = |closed| Seal {
@@ -700,9 +704,9 @@ impl Oracle {
         if under.is_some_and(|under| !self.known(under)) {
             return Err("unknown_asset".into());
         }
-        Ok(match self.dealt(epoch) {
-            None => self.seal_epoch_by_one(epoch, under),
-            dealt => self.seal_epoch_by_two(epoch, under, &dealt),
+        Ok(match self.allocated(epoch) {
+            None => self.seal_epoch_v1(epoch, under),
+            allocated => self.seal_epoch_v2(epoch, under, &allocated),
         })
     }
 

@@ -85,7 +85,9 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
             .count();
         if config.is_empty() || signed < quorum(config.len()) {
             let (voters, needed) = (config.len(), quorum(config.len()));
-            return Err(format!("{signed} of {voters} voters signed, {needed} are required"));
+            return Err(format!(
+                "{signed} of {voters} voters signed, {needed} are required"
+            ));
         }
     }
     Ok(Proven {

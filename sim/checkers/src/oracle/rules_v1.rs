@@ -54,7 +54,7 @@ impl Oracle {
     }
 
     /// Steps 1 to 5 of section 3.
-    pub(super) fn close_by_one(&mut self, asset: &str, epoch: u64) -> Result<Seal, Refused> {
+    pub(super) fn close_v1(&mut self, asset: &str, epoch: u64) -> Result<Seal, Refused> {
         let (upstream_from, upstream_to) = self.upstreams(asset, epoch);
         let (residual, offered) = Self::figures(asset, &self.unsealed(asset, epoch));
         if residual.0 < 0 {
@@ -125,7 +125,7 @@ impl Oracle {
     }
 
     /// Section 4.
-    pub(super) fn seal_epoch_by_one(&mut self, epoch: u64, under: Option<&str>) -> Sealed {
+    pub(super) fn seal_epoch_v1(&mut self, epoch: u64, under: Option<&str>) -> Sealed {
         let mut seals = Vec::new();
         loop {
             let (mut made, mut held) = (Vec::new(), BTreeMap::new());

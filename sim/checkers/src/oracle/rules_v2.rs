@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::allocation::{self, Community, Delivered, Delivery, Figures, Mix};
-use super::model::{Contract, Dealt, LIMIT, Oracle, ROOT, Refused, Rules, Seal, Sealed, Served, Statement};
+use super::model::{
+    Allocation, Contract, LIMIT, Oracle, ROOT, Refused, Rules, Seal, Sealed, Served, Statement,
+};
 
 /// What one side delivers to the other, of what one asset booked in an epoch.
 #[derive(Clone, Debug, PartialEq)]
@@ -189,7 +191,7 @@ impl Oracle {
     }
 
     /// What the epoch's contracts deliver, if its rules deal.
-    pub(super) fn dealt(&self, epoch: u64) -> Dealt {
+    pub(super) fn allocated(&self, epoch: u64) -> Allocation {
         if self.rules_of(epoch) == Rules::One {
             return None;
         }
@@ -253,7 +255,7 @@ impl Oracle {
     // Closing.
 
     /// What an asset's lines should have, in this order.
-    fn should(&self, asset: &str, epoch: u64, dealt: &Deliveries, has: &Lines, part: Part) -> Lines {
+    fn should(&self, asset: &str, epoch: u64, allocated: &Deliveries, has: &Lines, part: Part) -> Lines {
         let (upstream_from, upstream_to) = self.upstreams(asset, epoch);
         let mut should = Lines::new();
         if part == Part::All {
@@ -274,7 +276,7 @@ impl Oracle {
         }
         for c in self.served(asset, epoch) {
             let (id, partner) = (c.terms.id.as_str(), c.terms.partner.as_str());
-            let Some(delivered) = dealt.get(id).filter(|delivered| delivered.trade.energy != 0) else {
+            let Some(delivered) = allocated.get(id).filter(|delivered| delivered.trade.energy != 0) else {
                 continue;
             };
             let counter = Mix {
@@ -296,12 +298,12 @@ impl Oracle {
         &self,
         asset: &str,
         epoch: u64,
-        dealt: &Deliveries,
+        allocated: &Deliveries,
         part: Part,
     ) -> Result<Vec<Statement>, Refused> {
         let mut has = self.lines(asset, epoch);
         has.retain(|(line, _)| part == Part::All || line.is_trade());
-        let should = self.should(asset, epoch, dealt, &has, part);
+        let should = self.should(asset, epoch, allocated, &has, part);
         let stays = |line: &Line| should.iter().any(|(known, _)| known == line);
         let gone = has.iter().filter(|(line, _)| !stays(line));
         let gone = gone.map(|(line, has)| self.lack(asset, epoch, line, *has, Mix::default()));
@@ -323,21 +325,21 @@ impl Oracle {
     }
 
     /// Whether an asset has anything to be closed.
-    pub(super) fn is_due(&self, asset: &str, epoch: u64, dealt: &Dealt) -> bool {
-        let lacks = |dealt| self.lacks(asset, epoch, dealt, Part::All);
-        let lacks_any = |dealt| lacks(dealt).map_or(true, |lacks| !lacks.is_empty());
-        self.is_open(asset, epoch) || dealt.as_ref().is_some_and(lacks_any)
+    pub(super) fn is_due(&self, asset: &str, epoch: u64, allocated: &Allocation) -> bool {
+        let lacks = |allocated| self.lacks(asset, epoch, allocated, Part::All);
+        let lacks_any = |allocated| lacks(allocated).map_or(true, |lacks| !lacks.is_empty());
+        self.is_open(asset, epoch) || allocated.as_ref().is_some_and(lacks_any)
     }
 
-    pub(super) fn close_by_two(
+    pub(super) fn close_v2(
         &mut self,
         asset: &str,
         epoch: u64,
-        dealt: &Deliveries,
+        allocated: &Deliveries,
     ) -> Result<Seal, Refused> {
         let newer = self.mixes(asset, &self.unsealed(asset, epoch));
         let standing = self.mixes(asset, &self.journal(asset, epoch)).standing();
-        self.book_all(self.lacks(asset, epoch, dealt, Part::All)?);
+        self.book_all(self.lacks(asset, epoch, allocated, Part::All)?);
         let mut booked: BTreeMap<String, i128> = BTreeMap::new();
         for s in self.unsealed(asset, epoch) {
             if let Some(id) = s
@@ -350,7 +352,7 @@ impl Oracle {
         }
         let mut contracts: Vec<Served> = Vec::new();
         for c in self.served(asset, epoch) {
-            let delivered = dealt.get(&c.terms.id);
+            let delivered = allocated.get(&c.terms.id);
             contracts.push(Served {
                 contract: c.terms.id.clone(),
                 energy: booked.remove(&c.terms.id).unwrap_or(0),
@@ -375,20 +377,25 @@ impl Oracle {
         })
     }
 
-    pub(super) fn seal_epoch_by_two(&mut self, epoch: u64, under: Option<&str>, dealt: &Dealt) -> Sealed {
-        self.book_trades(epoch, under, dealt);
+    pub(super) fn seal_epoch_v2(
+        &mut self,
+        epoch: u64,
+        under: Option<&str>,
+        allocated: &Allocation,
+    ) -> Sealed {
+        self.book_trades(epoch, under, allocated);
         let mut seals = Vec::new();
         loop {
             let (mut made, mut held) = (Vec::new(), BTreeMap::new());
-            let mut undone = self.due_and_above(epoch, under, dealt);
+            let mut undone = self.due_and_above(epoch, under, allocated);
             let ready = |oracle: &Oracle, undone: &BTreeSet<String>, asset: &String| {
                 let below = oracle.downstream(asset, epoch);
                 !below.iter().any(|below| undone.contains(below))
             };
             while let Some(next) = undone.iter().find(|asset| ready(self, &undone, asset)).cloned() {
                 undone.remove(&next);
-                if self.is_due(&next, epoch, dealt) {
-                    match self.close(&next, epoch, dealt) {
+                if self.is_due(&next, epoch, allocated) {
+                    match self.close(&next, epoch, allocated) {
                         Ok(seal) => made.push(seal),
                         Err(code) => drop(held.insert(next, code)),
                     }
@@ -402,7 +409,7 @@ impl Oracle {
     }
 
     /// Step 1: owner by owner, whose oldest contract is the oldest first.
-    fn book_trades(&mut self, epoch: u64, under: Option<&str>, dealt: &Dealt) {
+    fn book_trades(&mut self, epoch: u64, under: Option<&str>, allocated: &Allocation) {
         let mut by_age: Vec<&Contract> = self.contracts.values().collect();
         by_age.sort_by_key(|c| c.age);
         let mut owners: Vec<String> = Vec::new();
@@ -412,21 +419,24 @@ impl Oracle {
             }
         }
         for owner in owners {
-            let Some(dealt) = dealt.as_ref().filter(|_| self.approved(&owner, epoch).is_ok()) else {
+            let Some(allocated) = allocated
+                .as_ref()
+                .filter(|_| self.approved(&owner, epoch).is_ok())
+            else {
                 continue;
             };
             // What is out of range is held when it is closed.
-            let lacks = self.lacks(&owner, epoch, dealt, Part::Trades);
+            let lacks = self.lacks(&owner, epoch, allocated, Part::Trades);
             self.book_all(lacks.unwrap_or_default());
         }
     }
 
-    fn due_and_above(&self, epoch: u64, under: Option<&str>, dealt: &Dealt) -> BTreeSet<String> {
+    fn due_and_above(&self, epoch: u64, under: Option<&str>, allocated: &Allocation) -> BTreeSet<String> {
         let inside = |asset: &String| self.is_inside(asset, under, epoch);
         let due = self
             .assets
             .iter()
-            .filter(|a| inside(a) && self.is_due(a, epoch, dealt));
+            .filter(|a| inside(a) && self.is_due(a, epoch, allocated));
         let (mut members, mut stack) = (BTreeSet::new(), due.cloned().collect::<Vec<_>>());
         while let Some(asset) = stack.pop() {
             if members.insert(asset.clone()) {

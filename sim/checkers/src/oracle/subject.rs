@@ -15,7 +15,7 @@ use crate::oracle::model::Statement;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Applied {
     /// One an envelope.
-    pub answers: Vec<Told>,
+    pub answers: Vec<EnvelopeResult>,
     /// What was booked, with its position in the entry, in order.
     pub booked: Vec<(u64, Statement)>,
     /// The digests of the seals that were made, in order.
@@ -30,7 +30,7 @@ pub struct Applied {
 
 /// What an envelope was answered.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Told {
+pub struct EnvelopeResult {
     /// As [`crate::oracle::answer::Answer`] is shown.
     pub answer: String,
     /// Whether it is a retry, which did nothing.

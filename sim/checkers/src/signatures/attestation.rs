@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::consensus::raft::Found;
 use super::tokens;
+use crate::consensus::raft::Finding;
 use crate::history::{History, Shown};
 use crate::oracle::book::Book;
 use crate::oracle::digest::{Hash, hex};
@@ -30,7 +30,7 @@ pub struct Attestations {
     recorded: BTreeMap<u64, Vec<(u64, u64)>>,
     /// The entries that each node had, on its disk or in memory.
     had: BTreeMap<u64, BTreeSet<u64>>,
-    found: Vec<Found>,
+    found: Vec<Finding>,
 }
 
 impl Attestations {
@@ -53,7 +53,7 @@ impl Attestations {
     }
 
     /// What was found broken since the last call.
-    pub fn take_found(&mut self) -> Vec<Found> {
+    pub fn take_found(&mut self) -> Vec<Finding> {
         std::mem::take(&mut self.found)
     }
 
@@ -63,7 +63,8 @@ impl Attestations {
             self.recorded.entry(node).or_default().push((at_ms, index));
         }
         if let Some(before) = self.on_disk.insert(node, index).filter(|before| *before > index) {
-            let what = format!("the last signed block on the disk of n{node} went back from {before} to {index}");
+            let what =
+                format!("the last signed block on the disk of n{node} went back from {before} to {index}");
             self.found.push(("one header", what));
         }
         self.sign(node, index, header, committed);
@@ -104,9 +105,7 @@ impl Attestations {
             }
             let (node, index) = (attestation.node, attestation.index);
             if self.on_disk.get(&node).is_none_or(|recorded| *recorded < index) {
-                let what = format!(
-                    "n{node} sent a signature for block {index} before persisting it"
-                );
+                let what = format!("n{node} sent a signature for block {index} before persisting it");
                 self.found.push(("one header", what));
             }
             if !self.liars.contains(&node) {
@@ -128,13 +127,14 @@ impl Attestations {
             ));
         }
         if committed.is_none_or(|committed| committed < index) {
-            let what = format!("n{node} signed block {index}, but the log is committed only up to {committed:?}");
+            let what =
+                format!("n{node} signed block {index}, but the log is committed only up to {committed:?}");
             self.found.push(("attestation", what));
         }
     }
 
     /// Tokens that clients were given for blocks which the node's disk did not yet say it had signed.
-    pub fn tokens(&self, history: &History) -> Vec<(u64, Found)> {
+    pub fn tokens(&self, history: &History) -> Vec<(u64, Finding)> {
         if self.disks_lie {
             return Vec::new();
         }
@@ -154,7 +154,7 @@ impl Attestations {
     }
 
     /// Tokens for blocks whose entries the node never had, those included that it gives in the end.
-    pub fn uncomputed(&self, history: &History) -> Vec<(u64, Found)> {
+    pub fn uncomputed(&self, history: &History) -> Vec<(u64, Finding)> {
         if self.disks_lie {
             return Vec::new();
         }
@@ -179,7 +179,7 @@ impl Attestations {
 
     /// Nodes that show a newer block in the end than the last one that their disk says they signed. `covered` says up to
     /// where a node has a snapshot: what came with one it need not have computed itself.
-    pub fn idle(&self, history: &History, covered: impl Fn(u64) -> Option<u64>) -> Vec<Found> {
+    pub fn idle(&self, history: &History, covered: impl Fn(u64) -> Option<u64>) -> Vec<Finding> {
         let newest = |shown: &Shown| shown.blocks.last().and_then(|block| block["index"].as_u64());
         let shown = history
             .shown
@@ -197,7 +197,7 @@ impl Attestations {
     }
 
     /// Everything that was signed is what replay gives.
-    pub fn check(&self, book: &Book) -> Vec<Found> {
+    pub fn check(&self, book: &Book) -> Vec<Finding> {
         let mut found = Vec::new();
         for ((node, index), headers) in &self.signed {
             let replayed = book.blocks.get(index).map(|block| block.digest);

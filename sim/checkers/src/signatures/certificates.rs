@@ -53,7 +53,8 @@ fn sound_by<S: Subject>(proof: &Value, seal: &Hash, book: &Book) -> Result<(), S
     let chain = proof["chain"].as_array().map_or(&[][..], Vec::as_slice);
     let mut last = None;
     for header in std::iter::once(&proof["header"]).chain(chain) {
-        last = Some(block(header).ok_or_else(|| format!("the header {header} is not in the replayed chain"))?);
+        last =
+            Some(block(header).ok_or_else(|| format!("the header {header} is not in the replayed chain"))?);
     }
     let last = last.ok_or("no header")?;
     // Whoever votes at the index, with the key of then: so a verifier who knows the log would have it.
@@ -70,7 +71,9 @@ fn sound_by<S: Subject>(proof: &Value, seal: &Hash, book: &Book) -> Result<(), S
         return Err(format!("it proves {}, not {}", hex(&proven.digest), hex(seal)));
     }
     match proven.signers.difference(&last.signers).next() {
-        Some(node) => Err(format!("the signature of n{node} does not count according to the log")),
+        Some(node) => Err(format!(
+            "the signature of n{node} does not count according to the log"
+        )),
         None => Ok(()),
     }
 }

@@ -1,5 +1,5 @@
-//! TODO
+//! Checkers of what nodes sign: block headers, certificates and seal tokens.
 
-pub mod tokens;
-pub mod certificates;
 pub mod attestation;
+pub mod certificates;
+pub mod tokens;

@@ -12,7 +12,7 @@ use sha2::{Digest as _, Sha256};
 use crate::oracle::book::Book;
 use crate::oracle::digest::{Hash, hex};
 use crate::oracle::model::{Seal, Statement};
-use crate::wal::Platter;
+use crate::wal::DiskView;
 
 /// Hexadecimal digits of a SHA-256 in a file's name.
 const DIGITS: usize = 16;
@@ -26,12 +26,12 @@ pub fn wanting(why: &str) -> Option<&str> {
 
 /// Looks at the disk of a node that has had time to mend what was damaged: `needed` are the files to which its ledger refers,
 /// with the SHA-256 that it has noted of each.
-pub fn at_rest(node: u64, platter: &dyn Platter, needed: &BTreeMap<String, Hash>) -> Vec<String> {
-    let durable = platter.list("archive");
+pub fn at_rest(node: u64, disk_view: &dyn DiskView, needed: &BTreeMap<String, Hash>) -> Vec<String> {
+    let durable = disk_view.list("archive");
     // What is not there at all is for upkeep to say.
     let there = needed.iter().filter(|(name, _)| durable.contains(name));
     let wrong = there.filter_map(|(name, noted)| {
-        let digest: Hash = Sha256::digest(platter.read(&format!("archive/{name}"), 0, usize::MAX)).into();
+        let digest: Hash = Sha256::digest(disk_view.read(&format!("archive/{name}"), 0, usize::MAX)).into();
         let own = hex(&digest);
         let is_named = name
             .strip_suffix(".parquet")

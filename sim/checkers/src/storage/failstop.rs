@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::wal::{Platter, Record, Tail};
+use crate::wal::{DiskView, Record, Tail};
 
 /// How long a process may take to end, in milliseconds of its own.
 const ENDS_WITHIN_MS: u64 = 3_000;
@@ -54,10 +54,10 @@ struct Known {
 impl Damaged {
     /// Looks at a damaged disk: once a frame of its log was there, a later segment counts it. And on a new disk nothing of the log
     /// comes after the entry with which a group begins, if all others had `met` the node: it may have voted, and forgotten it.
-    pub fn look(&mut self, node: u64, platter: &dyn Platter, met: bool) -> Option<String> {
-        let names = platter.list("log").into_iter();
+    pub fn look(&mut self, node: u64, disk_view: &dyn DiskView, met: bool) -> Option<String> {
+        let names = disk_view.list("log").into_iter();
         // Where a segment's head has the node, and the number that was drawn for its disk.
-        let head = |name| platter.read(&format!("log/{name}"), 40, 24);
+        let head = |name| disk_view.read(&format!("log/{name}"), 40, 24);
         let heads: Vec<Vec<u8>> = names.filter(|name| name.ends_with(".wal")).map(head).collect();
         let newest = heads.last()?;
         let disk = newest.get(8..).unwrap_or_default().to_vec();
@@ -71,7 +71,7 @@ impl Damaged {
                 tail: Tail::default(),
             };
         }
-        let news = known.tail.news(platter);
+        let news = known.tail.news(disk_view);
         let is_given =
             |record: &&Record| matches!(record, Record::Entry(id, _) | Record::Purge(id) if id.index > 0);
         if let Some(given) = news
@@ -85,10 +85,7 @@ impl Damaged {
                 "n{node} lost its disk, but its peers still accept it: it received {given:?}"
             ));
         }
-        let forgotten = news
-            .breaks
-            .into_iter()
-            .find(|what| what.contains("has lost"));
+        let forgotten = news.breaks.into_iter().find(|what| what.contains("has lost"));
         forgotten.map(|what| format!("the corrupt log of n{node} was truncated: {what}"))
     }
 }

@@ -1,5 +1,5 @@
-//! TODO
+//! Checkers of disk use: the archive, file retention, and stopping on disk errors.
 
-pub mod retention;
-pub mod failstop;
 pub mod archive;
+pub mod failstop;
+pub mod retention;

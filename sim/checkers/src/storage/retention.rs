@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::wal::{self, Platter, Record};
+use crate::wal::{self, DiskView, Record};
 
 /// Snapshots that may lie on a disk at once: the newest, the one that it replaces, whose removal need not be durable yet, and
 /// one that was still being built when a newer one was received.
@@ -15,22 +15,22 @@ const MEANWHILE: u64 = 20;
 
 /// Looks at disks, at any moment.
 #[derive(Clone, Debug, Default)]
-pub struct Upkeep {
+pub struct Retention {
     /// What each node's newest snapshot covers, and the files of the archive that it names.
     newest: BTreeMap<u64, (u64, Vec<String>)>,
     /// Files that were taken away on purpose, and have not come back.
     taken: BTreeMap<u64, BTreeSet<String>>,
 }
 
-impl Upkeep {
+impl Retention {
     /// A file of a node's archive was taken away on purpose, or may have been.
     pub fn taken(&mut self, node: u64, name: &str) {
         self.taken.entry(node).or_default().insert(name.to_owned());
     }
 
     /// Looks at a node's.
-    pub fn look(&mut self, node: u64, platter: &dyn Platter) -> Option<String> {
-        let covered = wal::snapshots(platter);
+    pub fn look(&mut self, node: u64, disk_view: &dyn DiskView) -> Option<String> {
+        let covered = wal::snapshots(disk_view);
         if covered.len() > SNAPSHOTS {
             let finished = covered.len();
             return Some(format!(
@@ -38,9 +38,9 @@ impl Upkeep {
             ));
         }
         let newest = *covered.last()?;
-        let files = platter.list("archive");
+        let files = disk_view.list("archive");
         let known = self.newest.get(&node).is_some_and(|(index, _)| *index == newest);
-        if !known && let Some(snapshot) = wal::snapshot(platter, newest) {
+        if !known && let Some(snapshot) = wal::snapshot(disk_view, newest) {
             self.newest.insert(node, (newest, named(&snapshot.body)));
         }
         let taken = self.taken.entry(node).or_default();
@@ -56,9 +56,9 @@ impl Upkeep {
 }
 
 /// The files of an archive that the newest snapshot names.
-pub fn of_newest_snapshot(platter: &dyn Platter) -> Vec<String> {
-    let newest = wal::snapshots(platter).last().copied();
-    let snapshot = newest.and_then(|newest| wal::snapshot(platter, newest));
+pub fn of_newest_snapshot(disk_view: &dyn DiskView) -> Vec<String> {
+    let newest = wal::snapshots(disk_view).last().copied();
+    let snapshot = newest.and_then(|newest| wal::snapshot(disk_view, newest));
     snapshot.map_or_else(Vec::new, |snapshot| named(&snapshot.body))
 }
 
@@ -81,15 +81,21 @@ fn named(snapshot: &[u8]) -> Vec<String> {
 
 /// Looks at the disk of a node that has applied the log up to `applied`, and has had a while since: by itself it takes a snapshot
 /// after `every` so many entries, and drops the log that one covers, but for the last `keep`.
-pub fn left_alone(node: u64, platter: &dyn Platter, applied: u64, every: u64, keep: u64) -> Option<String> {
-    let covered = wal::snapshots(platter).last().map_or(0, |last| last + 1);
+pub fn left_alone(
+    node: u64,
+    disk_view: &dyn DiskView,
+    applied: u64,
+    every: u64,
+    keep: u64,
+) -> Option<String> {
+    let covered = wal::snapshots(disk_view).last().map_or(0, |last| last + 1);
     let since = (applied + 1).saturating_sub(covered);
     if since > every + MEANWHILE {
         return Some(format!(
             "n{node} has applied {since} entries since its newest snapshot, but should take one every {every}"
         ));
     }
-    let purged = purged(&wal::segments(platter)).map_or(0, |last| last + 1);
+    let purged = purged(&wal::segments(disk_view)).map_or(0, |last| last + 1);
     let kept = covered.saturating_sub(purged);
     (kept > keep + MEANWHILE)
         .then(|| format!("n{node} keeps {kept} entries that its snapshot covers, but should keep {keep}"))
@@ -101,16 +107,16 @@ pub fn left_alone(node: u64, platter: &dyn Platter, applied: u64, every: u64, ke
 /// there as well.
 pub fn at_rest(
     node: u64,
-    platter: &dyn Platter,
+    disk_view: &dyn DiskView,
     keep: u64,
     shown: &[String],
     needed: &BTreeSet<String>,
 ) -> Vec<String> {
     let mut found = Vec::new();
-    let Some(covered) = wal::snapshots(platter).last().copied() else {
+    let Some(covered) = wal::snapshots(disk_view).last().copied() else {
         return vec![format!("n{node} has no snapshot, although one was requested")];
     };
-    let segments = wal::segments(platter);
+    let segments = wal::segments(disk_view);
     let purged = purged(&segments);
     if purged.map_or(0, |last| last + 1) + keep < covered + 1 {
         found.push(format!(
@@ -119,15 +125,13 @@ pub fn at_rest(
     }
     let spent = spent(&segments, purged);
     if spent.len() > SPENT {
-        found.push(format!(
-            "n{node} keeps the obsolete log segments {spent:?}"
-        ));
+        found.push(format!("n{node} keeps the obsolete log segments {spent:?}"));
     }
     let unfinished = |path: &&String| path.starts_with("snapshot/") && !path.ends_with(".snap");
     if let Some(draft) = shown.iter().find(unfinished) {
         found.push(format!("n{node} keeps the abandoned temporary file {draft}"));
     }
-    let named = of_newest_snapshot(platter);
+    let named = of_newest_snapshot(disk_view);
     let archived = shown.iter().filter_map(|path| path.strip_prefix("archive/"));
     let mut idle =
         archived.filter(|name| !needed.contains(*name) && !named.iter().any(|named| named == name));
@@ -137,7 +141,7 @@ pub fn at_rest(
             idle.count()
         ));
     }
-    let durable = platter.list("archive");
+    let durable = disk_view.list("archive");
     if let Some(gone) = needed.iter().find(|name| !durable.contains(name)) {
         found.push(format!("n{node} is missing {gone}, which its ledger refers to"));
     }
@@ -171,6 +175,9 @@ fn spent(segments: &[(u64, Vec<Record>)], purged: Option<u64>) -> Vec<u64> {
         .map(|(id, _)| *id)
         .collect()
 }
+
+#[doc(hidden)]
+pub use Retention as Upkeep; // old name
 
 #[cfg(test)]
 mod tests {

@@ -7,7 +7,7 @@ use axum::body::{Body, to_bytes};
 use axum::http::Request;
 use bytes::Bytes;
 use checkers::clients::answers;
-use checkers::history::{Asked, History, Shown};
+use checkers::history::{History, Query, Shown};
 use checkers::oracle::book::Book;
 use checkers::oracle::comparison::Payload;
 use ed25519_dalek::Signer as _;
@@ -22,7 +22,7 @@ use server::runtime::admin_command::{Done, NotDone, Order};
 use tower::ServiceExt as _;
 
 use super::common::{Cluster, node_key, public, script};
-use super::log::Judged;
+use super::log::Compared;
 
 /// EAF's reference lesson with a price, a late value that is corrected, an audit rule, and a contract that is out of the way. Then whoever
 /// draws from one upstream and delivers to another: a consumer, of whom nothing is left to book; the house around it, whose deficit sealing
@@ -151,7 +151,7 @@ impl Node {
             .collect();
         let showing = Showing(Arc::new(RwLock::new(cluster.ledger)));
         Node {
-            book: Judged::of(&log).book,
+            book: Compared::of(&log).book,
             router: server::api::router(Arc::new(showing), &Config::shipped()),
         }
     }
@@ -172,7 +172,7 @@ impl Node {
 
     /// What the checker says of a node that answers so.
     fn complaints(&self, action: &str, params: &Value, body: Value) -> Vec<String> {
-        let asked = Asked {
+        let asked = Query {
             action: action.to_owned(),
             params: params.clone(),
             body,
@@ -428,7 +428,7 @@ fn without_a_version_the_newest_is_proved() {
 fn a_question_that_nobody_knows_is_told() {
     let told = Node::new().complaints("weather.forecast", &of("seller1"), json!("sunny"));
     assert!(
-        told[0].contains("nobody knows what weather.forecast should say"),
+        told[0].contains("the checker has no expectation for weather.forecast"),
         "{told:?}"
     );
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use checkers::storage::archive;
 use checkers::oracle::digest::hex;
+use checkers::storage::archive;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 

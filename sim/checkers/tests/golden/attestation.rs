@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
-use super::log::{Fixture, Judged};
-use checkers::signatures::attestation::Attestations;
-use checkers::history::{Asked, History, SealSeen, Shown};
+use super::log::{Compared, Fixture};
+use checkers::history::{History, Query, SealSeen, Shown};
 use checkers::oracle::comparison::Payload;
+use checkers::signatures::attestation::Attestations;
 
 fn complaints(attestations: &mut Attestations) -> Vec<&'static str> {
     attestations
@@ -39,8 +39,8 @@ fn a_signature_needs_a_committed_entry_and_a_record_on_the_signers_disk() {
     good.entry(entry, Some(index));
     good.entry(b"not an entry", Some(index));
     assert_eq!(good.take_found(), []);
-    let judgement = Judged::of(&fixture.log);
-    assert_eq!(good.check(&judgement.book), []);
+    let comparison = Compared::of(&fixture.log);
+    assert_eq!(good.check(&comparison.book), []);
 
     let mut early = Attestations::default();
     early.on_disk(0, 1, (index, header), Some(index - 1));
@@ -100,8 +100,8 @@ fn a_node_that_signs_falsely_on_purpose_has_written_down_what_it_computed() {
     two.on_disk(0, 2, (index, [9; 32]), Some(index));
     two.entry(entry, Some(index));
     assert_eq!(complaints(&mut two), ["one header"], "that of n2");
-    let judgement = Judged::of(&fixture.log);
-    assert_eq!(two.check(&judgement.book).len(), 2, "no disk may say so");
+    let comparison = Compared::of(&fixture.log);
+    assert_eq!(two.check(&comparison.book).len(), 2, "no disk may say so");
 
     let mut unrecorded = lying();
     unrecorded.on_disk(0, 2, (index, header), Some(index));
@@ -113,12 +113,12 @@ fn a_node_that_signs_falsely_on_purpose_has_written_down_what_it_computed() {
 fn what_was_signed_is_what_replay_gives() {
     let fixture = Fixture::new();
     let (index, header) = fixture.block();
-    let judgement = Judged::of(&fixture.log);
+    let comparison = Compared::of(&fixture.log);
     for (index, header) in [(index, [9; 32]), (index + 1, header)] {
         let mut wrong = Attestations::default();
         wrong.on_disk(0, 1, (index, header), Some(index));
         let found: Vec<_> = wrong
-            .check(&judgement.book)
+            .check(&comparison.book)
             .into_iter()
             .map(|(checker, _)| checker)
             .collect();
@@ -196,7 +196,7 @@ fn a_token_is_given_for_what_was_signed_before() {
 fn a_token_is_given_for_what_was_computed_here() {
     let seen = |node, token| given(token, 30, node);
     let shown = |block: u64, token: Option<&str>| Shown {
-        asked: vec![Asked {
+        asked: vec![Query {
             action: "balancing.sealedBalance".into(),
             params: json!({}),
             body: json!([{ "digest": "00", "block": block, "seal": token }]),

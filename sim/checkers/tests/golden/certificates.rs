@@ -1,16 +1,16 @@
 //! The `certificates` checker: every acknowledged seal has a proof, and unsound proofs are rejected.
 
-use checkers::signatures::certificates::check;
 use checkers::history::History;
+use checkers::signatures::certificates::check;
 use serde_json::{Value, json};
 
-use super::log::{Fixture, Judged};
+use super::log::{Compared, Fixture};
 use super::product::Product;
 
 /// What is wrong with the proof, and whether the seal counts as proven all the same.
 fn judged(fixture: &Fixture, history: &History) -> (usize, bool) {
-    let found = check::<Product>(history, &Judged::of(&fixture.log).book);
-    let is_lacking = |what: &&String| what.contains("was acknowledged and is not proven");
+    let found = check::<Product>(history, &Compared::of(&fixture.log).book);
+    let is_lacking = |what: &&String| what.contains("acknowledged seals have no proof");
     let lacking = found.iter().filter(is_lacking).count();
     (found.len() - lacking, lacking == 0)
 }

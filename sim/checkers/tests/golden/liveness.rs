@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use checkers::coverage;
-use checkers::history::{History, Moment, Operation, Outcome, Reported, Wait};
-use checkers::oracle::digest::hex;
 use checkers::consensus::progress::{self, Ceiling, Period, SETTLED_MS, Stability, TRIED_MS, WAITED_MS};
 use checkers::consensus::recovery::{CERTIFIED_MS, EQUAL_MS, LEADER_MS, Recovery, View};
 use checkers::consensus::states::States;
+use checkers::coverage;
+use checkers::history::{History, Moment, Operation, Outcome, Reported, Wait};
+use checkers::oracle::digest::hex;
 
 fn well() -> BTreeMap<u64, View> {
     let view = View {

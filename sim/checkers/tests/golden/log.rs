@@ -10,19 +10,19 @@ use ledger::log::envelope::signing_bytes;
 use ledger::{Action, AssetId, Body, Entry, Envelope, Genesis, Ledger, PublicKey, Settlement, Signature};
 use serde_json::{Value, json};
 
-use checkers::history::{History, Operation, Outcome as Told, SealSeen, Shown};
-use checkers::oracle::digest::{self, hex};
-use checkers::oracle::comparison::{Judgement, Kind, Payload};
-use checkers::consensus::replay::{self, Files, Snapshots};
-use checkers::subject::{Applied, Subject};
 use checkers::clients::exactly_once;
+use checkers::consensus::replay::{self, Files, Snapshots};
 use checkers::history::write_response;
+use checkers::history::{History, Operation, Outcome as Told, SealSeen, Shown};
+use checkers::oracle::comparison::{Comparison, Kind, Payload};
+use checkers::oracle::digest::{self, hex};
+use checkers::subject::{Applied, Subject};
 
-use crate::odd::{Filed, Forgetful, HandsOnMore};
+use crate::faulty_ledgers::{Filed, Forgetful, HandsOnMore};
 use crate::product::Product;
 
 /// The product's ledger beside the oracle.
-pub(super) type Judged = Judgement<Product>;
+pub(super) type Compared = Comparison<Product>;
 
 pub(super) fn key(n: u8) -> SigningKey {
     SigningKey::from_bytes(&[n; 32])
@@ -215,7 +215,7 @@ impl Fixture {
 }
 
 fn kinds(log: &BTreeMap<u64, Payload>) -> Vec<Kind> {
-    Judged::of(log)
+    Compared::of(log)
         .differences
         .into_iter()
         .map(|difference| difference.kind)
@@ -225,12 +225,12 @@ fn kinds(log: &BTreeMap<u64, Payload>) -> Vec<Kind> {
 #[test]
 fn ledger_and_oracle_agree_on_a_good_log() {
     let fixture = Fixture::new();
-    let judgement = Judged::of(&fixture.log);
-    assert_eq!(judgement.differences, []);
-    assert_eq!(judgement.seen.get("a retry that was a duplicate"), Some(&1));
-    assert_eq!(judgement.seen.get("a seal"), Some(&1));
-    assert_eq!(judgement.seen.get("a seal made twice, refused"), Some(&1));
-    let block = judgement.book.blocks.values().next().unwrap();
+    let comparison = Compared::of(&fixture.log);
+    assert_eq!(comparison.differences, []);
+    assert_eq!(comparison.seen.get("a retry that was a duplicate"), Some(&1));
+    assert_eq!(comparison.seen.get("a seal"), Some(&1));
+    assert_eq!(comparison.seen.get("a seal made twice, refused"), Some(&1));
+    let block = comparison.book.blocks.values().next().unwrap();
     assert!(block.certified && block.signers == BTreeSet::from([1, 2]));
 }
 
@@ -291,15 +291,15 @@ fn ledger_and_oracle_refuse_alike_what_is_forged_late_or_odd() {
     fixture.envelopes(vec![register, revoke, settle, seal]);
     fixture.sign(&[1, 2, 3]);
     fixture.put(Payload::App(Bytes::from_static(b"no entry")));
-    let judgement = Judged::of(&fixture.log);
-    assert_eq!(judgement.differences, []);
+    let comparison = Compared::of(&fixture.log);
+    assert_eq!(comparison.differences, []);
     for (what, times) in [
         ("a forged envelope", 2),
         ("an expired envelope", 1),
         ("a nonce used twice", 1),
         ("a corrected seal", 1),
     ] {
-        assert_eq!(judgement.seen.get(what), Some(&times), "{what}");
+        assert_eq!(comparison.seen.get(what), Some(&times), "{what}");
     }
 }
 
@@ -307,12 +307,12 @@ fn ledger_and_oracle_refuse_alike_what_is_forged_late_or_odd() {
 #[test]
 fn the_judge_notices_whatever_a_ledger_might_do_otherwise() {
     let falsify = |at: u64, how: fn(&mut Applied)| -> Vec<Kind> {
-        let mut judgement = Judgement::<HandsOnMore>::new();
-        (judgement.ledger.at, judgement.ledger.how) = (at, how);
+        let mut comparison = Comparison::<HandsOnMore>::new();
+        (comparison.ledger.at, comparison.ledger.how) = (at, how);
         for (index, payload) in &Fixture::new().log {
-            judgement.apply(*index, payload);
+            comparison.apply(*index, payload);
         }
-        judgement
+        comparison
             .differences
             .into_iter()
             .map(|difference| {
@@ -354,12 +354,12 @@ fn a_snapshot_must_be_what_replay_gives() {
     let snapshots =
         |index: u64, bytes: Vec<u8>| -> Snapshots { [(index, vec![(1, Bytes::from(bytes))])].into() };
     let at = |upto: u64| {
-        let mut judgement = Judged::new();
+        let mut comparison = Compared::new();
         fixture
             .log
             .range(..=upto)
-            .for_each(|(index, payload)| judgement.apply(*index, payload));
-        judgement.ledger.snapshot()
+            .for_each(|(index, payload)| comparison.apply(*index, payload));
+        comparison.ledger.snapshot()
     };
     let complaints = |snapshots: &Snapshots| {
         replay::check::<Product>(&fixture.log, snapshots, &Files::new())
@@ -376,7 +376,7 @@ fn a_snapshot_must_be_what_replay_gives() {
     // One that shows the same, and would hand on something else.
     let (_, found) = replay::check::<HandsOnMore>(&fixture.log, &snapshots(4, at(4)), &Files::new());
     assert!(
-        found.iter().all(|what| what.contains("it would make a snapshot")),
+        found.iter().all(|what| what.contains("its snapshot of")),
         "{found:?}"
     );
     assert_eq!(found.len(), 2, "as it is restored, and with the rest of the log");
@@ -417,12 +417,12 @@ fn of_many_snapshots_some_are_looked_at_closely() {
     let mut log = Fixture::new().log;
     let first = log.len() as u64;
     log.extend((first..first + 12).map(|index| (index, Payload::Blank)));
-    let mut judgement = Judged::new();
+    let mut comparison = Compared::new();
     let mut snapshots = Snapshots::new();
     for (index, payload) in &log {
-        judgement.apply(*index, payload);
+        comparison.apply(*index, payload);
         if *index >= first {
-            let bytes = Bytes::from(judgement.ledger.snapshot());
+            let bytes = Bytes::from(comparison.ledger.snapshot());
             snapshots.insert(*index, vec![(1, bytes)]);
         }
     }
@@ -437,11 +437,11 @@ fn of_many_snapshots_some_are_looked_at_closely() {
 #[test]
 fn nodes_show_what_replay_gives() {
     let fixture = Fixture::new();
-    let judgement = Judged::of(&fixture.log);
+    let comparison = Compared::of(&fixture.log);
     let complaints = |change: &dyn Fn(&mut History)| {
         let mut history = fixture.history();
         change(&mut history);
-        replay::shown(&history, &judgement).len()
+        replay::shown(&history, &comparison).len()
     };
     let shown =
         |history: &mut History, change: &dyn Fn(&mut Shown)| history.shown.values_mut().for_each(change);
@@ -465,11 +465,11 @@ fn nodes_show_what_replay_gives() {
     let mut uncertified = Fixture::new();
     let signatures = uncertified.log.len() as u64 - 1;
     uncertified.log.remove(&signatures);
-    let judgement = Judged::of(&uncertified.log);
+    let comparison = Compared::of(&uncertified.log);
     let mut history = fixture.history();
     history.shown.values_mut().for_each(|s| s.status = Value::Null);
     assert_eq!(
-        replay::shown(&history, &judgement).len(),
+        replay::shown(&history, &comparison).len(),
         1,
         "shown as certified, and isn't"
     );
@@ -478,11 +478,11 @@ fn nodes_show_what_replay_gives() {
 #[test]
 fn clients_were_told_what_the_log_did() {
     let fixture = Fixture::new();
-    let judgement = Judged::of(&fixture.log);
+    let comparison = Compared::of(&fixture.log);
     let complaints = |operation: usize, outcome: Told| -> Vec<&'static str> {
         let mut history = fixture.history();
         history.operations[operation].outcome = outcome;
-        exactly_once::check(&history, &judgement)
+        exactly_once::check(&history, &comparison)
             .into_iter()
             .map(|(_, checker, _)| checker)
             .collect()
@@ -493,20 +493,20 @@ fn clients_were_told_what_the_log_did() {
     assert_eq!(
         complaints(0, refused("out_of_range")),
         ["exactly once"],
-        "refused, and done"
+        "refused, but executed"
     );
     assert_eq!(complaints(2, done()), ["exactly once"], "done, and refused");
     assert_eq!(
         complaints(2, refused("out_of_range")),
         ["exactly once"],
-        "refused otherwise"
+        "refused with a different code"
     );
     assert_eq!(complaints(3, done()), ["durability"], "acknowledged, and nowhere");
     let mut other = fixture.history();
     other.operations[0].body["consumption"] = json!(499);
-    let found = exactly_once::check(&other, &judgement);
+    let found = exactly_once::check(&other, &comparison);
     assert!(found.len() == 1 && found[0].1 == "answers", "{found:?}");
-    let mut twice = Judged::of(&fixture.log);
+    let mut twice = Compared::of(&fixture.log);
     let again = twice.first_answers[0].clone();
     twice.first_answers.push(again);
     let found: Vec<_> = exactly_once::check(&fixture.history(), &twice)
@@ -519,9 +519,9 @@ fn clients_were_told_what_the_log_did() {
 #[test]
 fn clients_were_told_by_which_entry_and_what_became_of_it() {
     let fixture = Fixture::new();
-    let judgement = Judged::of(&fixture.log);
+    let comparison = Compared::of(&fixture.log);
     // The fixture's first operation settles one value, with an entry of its own.
-    let first = &judgement.first_answers[0];
+    let first = &comparison.first_answers[0];
     let right = write_response::Told {
         index: Some(first.index),
         words: first.words.clone(),
@@ -532,7 +532,7 @@ fn clients_were_told_by_which_entry_and_what_became_of_it() {
     let complaints = |told: write_response::Told| -> Vec<(&'static str, String)> {
         let mut history = fixture.history();
         history.operations[0].told = Some(told);
-        let found = exactly_once::check(&history, &judgement);
+        let found = exactly_once::check(&history, &comparison);
         found
             .into_iter()
             .map(|(_, checker, what)| (checker, what))
@@ -555,7 +555,7 @@ fn clients_were_told_by_which_entry_and_what_became_of_it() {
     };
     wrong(
         |told| told.index = told.index.map(|index| index + 1),
-        "done by entry",
+        "the wrong index",
     );
     wrong(|told| told.words.push('x'), "was answered");
     wrong(|told| told.accepted = Some(1), "booked 0 settlements");

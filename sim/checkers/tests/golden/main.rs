@@ -1,6 +1,5 @@
 //! Golden histories: for each checker, valid ones that it accepts and ones with a single defect that it must detect.
 
-mod agree;
 mod answers;
 mod archive;
 mod attestation;
@@ -14,16 +13,17 @@ mod clients;
 )]
 #[path = "../../../../node/ledger/tests/common/mod.rs"]
 mod common;
+mod faulty_ledgers;
 mod invariants;
 mod limits;
+mod liveness;
 mod log;
 mod metrics;
-mod odd;
+mod monitor;
+mod oracle;
 #[path = "../../../src/harness/product.rs"]
 mod product;
 mod raft;
 mod reads;
-mod small;
 mod tokens;
 mod wal;
-mod watch;

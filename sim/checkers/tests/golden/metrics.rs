@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use checkers::history::{History, Shown};
 use checkers::clients::metrics;
+use checkers::history::{History, Shown};
 use serde_json::json;
 
 fn complaints(metrics: BTreeMap<String, u64>) -> usize {

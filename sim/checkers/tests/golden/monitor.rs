@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use super::faulty_ledgers::Liar;
 use super::log::Fixture;
-use super::odd::Liar;
 use super::product::Product;
 use super::wal::{Files, frame, head, path};
-use checkers::history::History;
-use checkers::oracle::comparison::Payload;
 use checkers::consensus::recovery::{EQUAL_MS, View};
+use checkers::history::History;
+use checkers::monitor::{Conclusion, Monitor, NodeStatus};
+use checkers::oracle::comparison::Payload;
 use checkers::subject::Subject;
-use checkers::wal::Platter;
-use checkers::monitor::{Conclusion, Glance, Watch};
+use checkers::wal::DiskView;
 
 /// The log of a fixture up to an index, as it lies on a disk, and what was signed.
 fn disk(fixture: &Fixture, upto: u64, damage: Option<u64>) -> Files {
@@ -77,21 +77,21 @@ fn watched(wrong: bool, state: [u8; 32], header: [u8; 32]) -> Vec<&'static str> 
     let fixture = Fixture::new();
     let (block, right) = fixture.block();
     let last = *fixture.log.keys().next_back().unwrap();
-    let mut watch = Watch::new(BTreeSet::new(), wrong.then_some(3).into_iter().collect());
+    let mut watch = Monitor::new(BTreeSet::new(), wrong.then_some(3).into_iter().collect());
     let mut look = |version, disks: &[Files; 3], applied, state: Option<[u8; 32]>| {
         let own = Some(fixture.ledger.state().0).filter(|_| state.is_some());
         let all = (1..)
             .zip(disks)
-            .map(|(node, disk)| (node, version, disk as &dyn Platter));
+            .map(|(node, disk)| (node, version, disk as &dyn DiskView));
         watch.look_at_disks(version, all);
         for (node, state) in [(1, own), (2, own), (3, state)] {
-            let glance = Glance {
+            let status = NodeStatus {
                 applied: Some(applied),
                 state,
                 life: 1,
-                ..Glance::default()
+                ..NodeStatus::default()
             };
-            watch.look_at_node(version, node, &glance);
+            watch.look_at_node(version, node, &status);
         }
     };
     // A block is signed once it is committed, and not before.
@@ -129,7 +129,7 @@ fn a_block_is_signed_once_it_is_committed() {
     let fixture = Fixture::new();
     let (block, header) = fixture.block();
     let found = |others: u64| {
-        let mut watch = Watch::new(BTreeSet::new(), BTreeSet::new());
+        let mut watch = Monitor::new(BTreeSet::new(), BTreeSet::new());
         for version in [1, 2] {
             let disks = [block, others, others].map(|upto| logged(&fixture, upto, None));
             if version == 2 {
@@ -138,7 +138,7 @@ fn a_block_is_signed_once_it_is_committed() {
             let disks = (1..).zip(&disks);
             watch.look_at_disks(
                 version,
-                disks.map(|(node, disk)| (node, version, disk as &dyn Platter)),
+                disks.map(|(node, disk)| (node, version, disk as &dyn DiskView)),
             );
         }
         let found = watch.violations().iter().map(|violation| violation.checker);
@@ -152,8 +152,8 @@ fn a_block_is_signed_once_it_is_committed() {
 }
 
 fn autopsy<S: Subject>(disks: &[Files], history: &History) -> Conclusion {
-    let disks = (1..).zip(disks.iter().map(|disk| disk as &dyn Platter));
-    Watch::post_mortem::<S>(1, disks, history)
+    let disks = (1..).zip(disks.iter().map(|disk| disk as &dyn DiskView));
+    Monitor::post_mortem::<S>(1, disks, history)
 }
 
 fn complaints(conclusion: &Conclusion) -> Vec<&'static str> {
@@ -203,7 +203,7 @@ fn what_is_committed_is_known_from_the_disks_alone() {
 
 #[test]
 fn what_others_find_is_told_five_times_at_most() {
-    let mut watch = Watch::default();
+    let mut watch = Monitor::default();
     watch.complain(1, "liveness", None);
     assert!(!watch.is_broken());
     for at_ms in 1..=9 {
@@ -220,10 +220,10 @@ fn of_an_excused_disk_nothing_is_asked() {
     let fixture = Fixture::new();
     // Up to before anything is signed.
     let complaints = |excused: &[u64]| {
-        let mut watch = Watch::new(excused.iter().copied().collect(), BTreeSet::new());
+        let mut watch = Monitor::new(excused.iter().copied().collect(), BTreeSet::new());
         let disks = [None, None, Some(4)].map(|damage| logged(&fixture, 4, damage));
         let disks = (1..).zip(&disks);
-        watch.look_at_disks(1, disks.map(|(node, disk)| (node, 1, disk as &dyn Platter)));
+        watch.look_at_disks(1, disks.map(|(node, disk)| (node, 1, disk as &dyn DiskView)));
         watch.violations().len()
     };
     assert!(complaints(&[]) > 0);

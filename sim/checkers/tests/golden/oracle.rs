@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checkers::oracle::invariants;
 use checkers::oracle::comparison::Payload;
+use checkers::oracle::invariants;
 use checkers::oracle::{entry, proof};
 use checkers::subject::Subject as _;
-use drawn::{Dice, Log};
+use drawn::{Log, Rng};
 use ledger::base::canonical::{Canonical as _, DecodeError};
 use ledger::log::voters::Voter;
 use ledger::{Action, PublicKey};
 use serde_json::{Value, json};
 
 use super::common::{made_up, node_key, public};
-use super::log::Judged;
+use super::log::Compared;
 use super::product::Product;
 
 /// So many entries a log.
@@ -29,23 +29,23 @@ fn keys() -> Vec<(u64, [u8; 32])> {
 }
 
 /// Any one value in it is another.
-fn damaged(value: &Value, dice: &mut Dice) -> Value {
+fn damaged(value: &Value, rng: &mut Rng) -> Value {
     match value {
         Value::Object(fields) if !fields.is_empty() => {
-            let at = usize::try_from(dice.below(fields.len() as u64)).expect("small");
+            let at = usize::try_from(rng.below(fields.len() as u64)).expect("small");
             let mut fields = fields.clone();
             if let Some((_, value)) = fields.iter_mut().nth(at) {
-                *value = damaged(value, dice);
+                *value = damaged(value, rng);
             }
             Value::Object(fields)
         }
         Value::Array(items) if !items.is_empty() => {
-            let at = usize::try_from(dice.below(items.len() as u64)).expect("small");
+            let at = usize::try_from(rng.below(items.len() as u64)).expect("small");
             let mut items = items.clone();
-            match dice.below(4) {
+            match rng.below(4) {
                 0 => drop(items.remove(at)),
                 1 => items.push(items[at].clone()),
-                _ => items[at] = damaged(&items[at], dice),
+                _ => items[at] = damaged(&items[at], rng),
             }
             Value::Array(items)
         }
@@ -74,10 +74,10 @@ fn whatever_the_log_the_oracle_says_what_the_product_does() {
     let mut seen: BTreeMap<&'static str, u64> = BTreeMap::new();
     let logs = |seed| [Log::draw(seed, ENTRIES), Log::market(seed, ENTRIES)].map(|log| (seed, log));
     for (seed, drawn) in (0..histories()).flat_map(logs) {
-        let judgement = Judged::of(&drawn.entries);
-        assert_eq!(judgement.differences, [], "seed {seed}");
-        assert_eq!(invariants::check(&judgement.book), [], "seed {seed}");
-        for (what, times) in judgement.seen {
+        let comparison = Compared::of(&drawn.entries);
+        assert_eq!(comparison.differences, [], "seed {seed}");
+        assert_eq!(invariants::check(&comparison.book), [], "seed {seed}");
+        for (what, times) in comparison.seen {
             *seen.entry(what).or_default() += times;
         }
     }
@@ -118,21 +118,21 @@ fn every_action_is_generated_by_the_simulator_and_known_to_the_oracle() {
     let all: BTreeSet<u8> = (0..=u8::MAX).filter(is_action).collect();
     let mut accepted = BTreeSet::new();
     for (seed, log) in (0..10).flat_map(Log::of_run) {
-        let mut judgement = Judged::new();
+        let mut comparison = Compared::new();
         for (index, payload) in &log.entries {
-            judgement.apply(*index, payload);
+            comparison.apply(*index, payload);
             let Payload::App(bytes) = payload else { continue };
             let Some(decoded) = entry::decode(bytes) else {
                 let entry = ledger::Entry::decode(bytes);
                 panic!("sim/checkers/src/oracle/entry.rs cannot decode {entry:?}");
             };
             if let entry::Body::Envelopes(envelopes) = decoded.body {
-                let answered = envelopes.iter().zip(&judgement.newest.answers);
+                let answered = envelopes.iter().zip(&comparison.newest.answers);
                 let done = answered.filter(|(_, told)| !told.answer.starts_with("refused"));
                 accepted.extend(done.map(|(envelope, _)| envelope.action_bytes[0]));
             }
         }
-        assert_eq!(judgement.differences, [], "seed {seed}");
+        assert_eq!(comparison.differences, [], "seed {seed}");
     }
     let missing: Vec<_> = all.difference(&accepted).collect();
     assert!(
@@ -146,7 +146,7 @@ fn of_every_proof_both_verifiers_say_the_same() {
     let (mut good, mut bad) = (0, 0);
     for seed in 0..histories() {
         let drawn = Log::draw(seed, ENTRIES);
-        let mut dice = Dice(seed);
+        let mut rng = Rng(seed);
         let ledger = &drawn.cluster.ledger;
         for asset in ledger.assets() {
             for epoch in ledger.epochs() {
@@ -161,8 +161,8 @@ fn of_every_proof_both_verifiers_say_the_same() {
                 assert!(proof::verify(&proof, &keys()).is_err() && Product::verify(&proof, &keys()).is_err());
                 for proof in [
                     proof.clone(),
-                    damaged(&proof, &mut dice),
-                    damaged(&proof, &mut dice),
+                    damaged(&proof, &mut rng),
+                    damaged(&proof, &mut rng),
                 ] {
                     let own = proof::verify(&proof, &list).map(|proven| proven.digest);
                     let theirs = Product::verify(&proof, &list);

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use checkers::oracle::comparison::Payload;
 use checkers::consensus::raft::Raft;
+use checkers::oracle::comparison::Payload;
 use checkers::wal::{LogId, Record};
 
 /// Three voters before any command.

@@ -5,8 +5,8 @@
 
 use serde_json::{Value, json};
 
-use checkers::history::{History, Moment, Operation, Outcome, Read, Reported, Shown};
 use checkers::clients::reads::check;
+use checkers::history::{History, Moment, Operation, Outcome, Read, Reported, Shown};
 
 const GOOD: &str = "
 ab   | a 0-10, b 20-30           | a 12-18, ab 40-50             # one after the other

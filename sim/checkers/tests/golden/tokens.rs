@@ -1,6 +1,6 @@
 //! The product's seal tokens are accepted; tokens with other claims or another signer are rejected.
 
-use checkers::history::{Asked, History};
+use checkers::history::{History, Query};
 use checkers::oracle::book::Book;
 use checkers::oracle::digest::{TYP_BLOCK, base64url, protected};
 use checkers::signatures::tokens;
@@ -62,7 +62,7 @@ fn complaints_beside(edit: impl Fn(&mut Value), seals: impl Fn(u64) -> Value) ->
         let block = shown.blocks[0]["index"].as_u64().expect("an index");
         shown.status["cluster"] = json!(CLUSTER);
         shown.proofs.values_mut().for_each(&edit);
-        shown.asked = vec![Asked {
+        shown.asked = vec![Query {
             action: "balancing.sealedBalance".to_owned(),
             params: json!({}),
             body: seals(block),
@@ -175,5 +175,8 @@ fn a_token_that_no_key_of_the_node_signed_is_told() {
     assert!(told.len() == 1 && told[0].contains("no key"), "{told:?}");
     let no_jwt = |token: String| token.replace('.', "");
     let told = of(no_jwt, 1);
-    assert!(told.len() == 1 && told[0].contains("no compact JWT"), "{told:?}");
+    assert!(
+        told.len() == 1 && told[0].contains("not a compact JWT"),
+        "{told:?}"
+    );
 }

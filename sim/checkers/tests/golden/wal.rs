@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crc32c::{crc32c, crc32c_append};
 
-use checkers::storage::failstop::Damaged;
 use checkers::oracle::comparison::Payload;
-use checkers::storage::retention::{self, Upkeep};
-use checkers::wal::{self, Directory, Leader, LogId, Platter, Record, Tail};
+use checkers::storage::failstop::Damaged;
+use checkers::storage::retention::{self, Retention};
+use checkers::wal::{self, Directory, DiskView, Leader, LogId, Record, Tail};
 
 #[derive(Default)]
 pub(super) struct Files(RefCell<BTreeMap<String, Vec<u8>>>);
@@ -27,7 +27,7 @@ impl Files {
     }
 }
 
-impl Platter for Files {
+impl DiskView for Files {
     fn list(&self, dir: &str) -> Vec<String> {
         let prefix = format!("{dir}/");
         self.0
@@ -384,7 +384,7 @@ fn a_disk_full_of_old_snapshots_is_not_kept_up() {
         disk.put(&format!("snapshot/{index}.draft"), &[1]);
         disk.put(&format!("archive/{index}.snap"), &[1]);
     }
-    let mut upkeep = Upkeep::default();
+    let mut upkeep = Retention::default();
     assert_eq!(upkeep.look(7, &disk), None);
     disk.put(&format!("snapshot/{:020}.snap", 4), &[1]);
     let told = upkeep.look(7, &disk).expect("four snapshots");
@@ -403,8 +403,8 @@ fn what_the_newest_snapshot_names_stays() {
     };
     let [first, second] = [archived(1), archived(2)];
     let names = format!("-{first}-{second}");
-    let look_with = |upkeep: &mut Upkeep, disk: Files| upkeep.look(7, &disk);
-    let mut upkeep = Upkeep::default();
+    let look_with = |upkeep: &mut Retention, disk: Files| upkeep.look(7, &disk);
+    let mut upkeep = Retention::default();
     let mut look = |disk: Files| look_with(&mut upkeep, disk);
     let whole = [&first[..], &second[..], "x.parquet"];
     assert_eq!(look(disk(3, names.as_bytes(), &whole)), None);

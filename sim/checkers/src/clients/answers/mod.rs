@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 
 use self::figures::{Flows, balance_sum, figure, peers};
-use crate::history::{Asked, History};
+use crate::history::{History, Query};
 use crate::oracle::book::Book;
 use crate::oracle::digest::{self, hex};
 use crate::oracle::model::{Contract, ROOT, Rule, Seal, Statement};
@@ -31,7 +31,9 @@ pub fn check(history: &History, book: &Book) -> Vec<String> {
     if let Some((node, shown)) = history.shown.iter().next() {
         for ((asset, epoch), journal) in &shown.journals {
             if let Err(what) = books.journal(asset, *epoch, journal) {
-                found.push(format!("n{node} returns a wrong journal of {asset} in {epoch}: {what}"));
+                found.push(format!(
+                    "n{node} returns a wrong journal of {asset} in {epoch}: {what}"
+                ));
             }
         }
         if let Err(what) = books.contracts(book.oracle.contracts.values().collect(), &shown.contracts) {
@@ -147,7 +149,7 @@ impl<'a> Books<'a> {
     }
 
     /// What was answered to a question of any kind.
-    fn answer(&self, asked: &Asked) -> Verdict {
+    fn answer(&self, asked: &Query) -> Verdict {
         let (params, body) = (&asked.params, &asked.body);
         let asset = params["assetId"].as_str().unwrap_or_default();
         let epoch = params["epoch"].as_u64().unwrap_or_default();
