@@ -1,4 +1,4 @@
-//! Packs the script that draws charts. Its crate brings it between tags, beside a larger one for formulas that nothing here needs.
+//! Extracts plotly.js from the `plotly` crate, which bundles it with the unneeded MathJax, and compresses it.
 
 use std::fs::File;
 use std::path::Path;
@@ -14,7 +14,7 @@ fn main() -> std::io::Result<()> {
         .filter_map(|script| script.split_once("<script type=\"text/javascript\">"))
         .map(|(_, script)| script)
         .find(|script| script.contains("plotly.js v"))
-        .expect("the crate brings plotly.js");
+        .expect("the plotly crate bundles plotly.js");
     let folder = std::env::var_os("OUT_DIR").expect("cargo sets it");
     let mut packed = GzEncoder::new(
         File::create(Path::new(&folder).join("plotly.js.gz"))?,

@@ -1,4 +1,4 @@
-//! What 170 meters of one low-voltage grid read in a week. `README.md` beside this file has source and licence.
+//! One week of values from 170 meters of a low-voltage grid. See `README.md` in this folder for source and licence.
 
-/// The week: a line a quarter-hour, a column a meter.
+/// The week as CSV: one row per quarter-hour, one column per meter.
 pub const WEEK: &str = include_str!("simbench-lv3.101-2016w23.csv");

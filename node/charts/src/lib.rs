@@ -1,18 +1,18 @@
-//! The library that draws charts ([plotly.js](https://plotly.com/javascript/)), for pages that work without a network.
+//! [plotly.js](https://plotly.com/javascript/), embedded so that pages with charts work offline.
 //!
-//! A program carries it packed, at a third of its size.
+//! It is stored compressed, at a third of its size.
 
 use std::io::Read as _;
 
-/// The script, packed with gzip.
+/// The gzip-compressed script.
 pub const PACKED: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/plotly.js.gz"));
 
-/// The script as a page loads it.
+/// Returns the decompressed script.
 pub fn script() -> String {
     let mut script = String::new();
     flate2::read::GzDecoder::new(PACKED)
         .read_to_string(&mut script)
-        .expect("the build has packed it");
+        .expect("build.rs wrote valid gzip");
     script
 }
 
@@ -21,7 +21,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_script_comes_whole_and_alone() {
+    fn the_script_is_complete_and_excludes_mathjax() {
         let script = script();
         assert!(script.contains("plotly.js v") && script.len() > 3_000_000);
         assert!(

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use study::Study;
-use study::figures::{self_sufficiency, sum};
+use study::indicators::{self_sufficiency, sum};
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut arguments = std::env::args_os().skip(1).map(PathBuf::from);
-    let file = arguments.next().ok_or("which community.toml?")?;
+    let file = arguments.next().ok_or("usage: study COMMUNITY_FILE [FOLDER]")?;
     let study = Study::run(&file)?;
     for note in &study.values.notes {
         eprintln!("{note}");
@@ -26,7 +26,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     if let Some(folder) = arguments.next() {
         study.write(&folder)?;
-        println!("{} has the tables, and report.html", folder.display());
+        println!("wrote the tables and report.html to {}", folder.display());
     }
     Ok(())
 }

@@ -1,5 +1,4 @@
-//! How long a study of a year takes, quarter-hour by quarter-hour, once the files are read; and beside it what NumPy needs to
-//! apportion as many values.
+//! Times a study of one year of quarter-hours, excluding file reading, and NumPy apportioning as many values.
 //!
 //! `cargo run --release -p gridseal-study --example year -- [HOUSEHOLDS…]`; `GRIDSEAL_PYTHON` names a Python that has NumPy.
 
@@ -8,7 +7,7 @@
 use std::fmt::Write as _;
 use std::time::Instant;
 
-use study::{Study, Values};
+use study::{MeterValues, Study};
 
 const QUARTERS: usize = 365 * 96;
 
@@ -61,7 +60,7 @@ fn drawn(seed: usize, end: u64) -> u32 {
 }
 
 /// Every third household has solar panels, which produce from 6 to 18 o'clock.
-fn values(households: usize) -> Values {
+fn values(households: usize) -> MeterValues {
     let column = |place: usize| {
         let quarter = |at: usize| {
             let seed = place * QUARTERS + at;
@@ -70,7 +69,7 @@ fn values(households: usize) -> Values {
         };
         (0..QUARTERS).map(quarter).collect()
     };
-    Values::new(1_963_536, (0..households).map(column).collect())
+    MeterValues::new(1_963_536, (0..households).map(column).collect())
 }
 
 /// The sharing alone, on one core: a total by need, to the largest remainders.

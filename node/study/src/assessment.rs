@@ -1,18 +1,19 @@
-//! The figures by which variants are compared, for each member and for all together.
+//! Computes the indicators by which variants are compared, per member and for the whole community.
 
-use crate::community::{Community, Delivery, SharingPrice};
-use crate::figures::ratio;
-use crate::price::Rule;
-use crate::trade::{self, Covered};
+use crate::indicators::ratio;
+use crate::input::community::{Community, Delivery, SharingPrice};
+use crate::input::price_rule::PriceRule;
+use crate::trade::{self, Coverage};
 use crate::{Error, Outcome, Study};
 
 /// Variants with charts of their own; a sweep may have hundreds, which the table lists.
 const CHARTED: usize = 12;
 
-/// The figures of one member, or of all, under one variant. Energy in watt-hours, money in millionths of the currency.
+/// The indicators of one member, or of the community, under one variant. Energy in watt-hours, money in millionths of the
+/// currency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Figures {
+pub struct Indicators {
     used: i64,
     made: i64,
     own_use: i64,
@@ -26,7 +27,7 @@ pub struct Figures {
     pub saving_by_trading: i64,
 }
 
-impl Figures {
+impl Indicators {
     /// The part of the use that the member or other members produced.
     pub fn self_sufficiency(&self) -> Option<f64> {
         ratio(self.own_use + self.covered, self.used)
@@ -50,18 +51,18 @@ impl Figures {
     }
 }
 
-/// A study with its figures. Variants are addressed by their place in [`Study::variants`].
+/// A study with its indicators. Variants are addressed by their index in [`Study::variants`].
 pub struct Assessment<'a> {
     pub(crate) study: &'a Study,
     /// By variant and member.
-    members: Vec<Vec<Figures>>,
+    members: Vec<Vec<Indicators>>,
     /// For the variants that the report charts: what members produced for each other, by quarter-hour.
     pub(crate) covered: Vec<Vec<i64>>,
 }
 
 impl Study {
-    /// Works out the figures. This trades once more for each variant with firm or as-available agreements, and for each further set of
-    /// tariffs.
+    /// Computes the indicators. This runs the simulation again for each variant with firm or as-available agreements, and for
+    /// each further set of tariffs.
     pub fn assess(&self) -> Result<Assessment<'_>, Error> {
         let (baseline, before) = &self.variants[0];
         let times = crate::times(&baseline.community, &self.values)?;
@@ -83,14 +84,14 @@ impl Study {
             let known = untraded.iter().position(|(other, _)| same(other));
             let tariffs = known.unwrap_or(untraded.len());
             if known.is_none() {
-                let (alone, _) = trade::run(&community.without_trading(), &self.values, &times)?;
-                untraded.push((community, bills(&alone)));
+                let (untraded_outcome, _) = trade::run(&community.without_trading(), &self.values, &times)?;
+                untraded.push((community, bills(&untraded_outcome)));
             }
             let members = outcome
                 .accounts
                 .iter()
                 .enumerate()
-                .map(|(member, account)| Figures {
+                .map(|(member, account)| Indicators {
                     used: account.used,
                     made: account.made,
                     own_use: account.own_use,
@@ -109,8 +110,8 @@ impl Study {
 }
 
 /// Matched agreements and sharing deliver only what was produced and is needed.
-fn all_deliveries(outcome: &Outcome) -> Covered {
-    Covered {
+fn all_deliveries(outcome: &Outcome) -> Coverage {
+    Coverage {
         covered: outcome.accounts.iter().map(|account| account.bought).collect(),
         supplied: outcome.accounts.iter().map(|account| account.sold).collect(),
         quarters: outcome.quarters.iter().map(|quarter| quarter.traded).collect(),
@@ -118,27 +119,27 @@ fn all_deliveries(outcome: &Outcome) -> Covered {
 }
 
 impl Assessment<'_> {
-    /// The figures of each member under a variant.
-    pub fn members(&self, variant: usize) -> &[Figures] {
+    /// Returns each member's indicators under a variant.
+    pub fn members(&self, variant: usize) -> &[Indicators] {
         &self.members[variant]
     }
 
-    /// The figures of all members together under a variant.
-    pub fn total(&self, variant: usize) -> Figures {
+    /// Returns the whole community's indicators under a variant.
+    pub fn total(&self, variant: usize) -> Indicators {
         self.members[variant]
             .iter()
-            .fold(Figures::default(), Figures::plus)
+            .fold(Indicators::default(), Indicators::plus)
     }
 
     /// Whether any saving is partly due to other tariffs than the baseline's.
     pub fn tariffs_differ(&self) -> bool {
         let mut all = self.members.iter().flatten();
-        all.any(|figures| figures.saving != figures.saving_by_trading)
+        all.any(|indicators| indicators.saving != indicators.saving_by_trading)
     }
 
     /// What a reader must know to interpret the figures, a sentence or two each.
     pub fn notes(&self) -> Vec<String> {
-        let is_used = |rule: &Rule| {
+        let is_used = |rule: &PriceRule| {
             let mut sharing = self
                 .study
                 .variants
@@ -146,19 +147,19 @@ impl Assessment<'_> {
                 .flat_map(|(variant, _)| &variant.community.sharing);
             sharing.any(|sharing| sharing.price == SharingPrice::Rule(*rule))
         };
-        let note = |rule: Rule| {
+        let note = |rule: PriceRule| {
             let note = match rule {
-                Rule::MidMarket | Rule::SupplyDemand => {
+                PriceRule::MidMarket | PriceRule::SupplyDemand => {
                     "the price follows from `buy` and `sell` in each buyer's own tariff"
                 }
-                Rule::BillSharingPeriod => {
+                PriceRule::BillSharingPeriod => {
                     "the pooled bills follow from `buy` and `sell` in each member's own tariff"
                 }
-                Rule::BillSharing => return None,
+                PriceRule::BillSharing => return None,
             };
             Some(format!("{}: {note}, without grid fees", rule.name()))
         };
-        let mut notes: Vec<String> = Rule::all().filter(is_used).filter_map(note).collect();
+        let mut notes: Vec<String> = PriceRule::all().filter(is_used).filter_map(note).collect();
         if self.tariffs_differ() {
             let note = "Savings include the effect of changed tariffs; the saving by trading compares with no trading under the \
                         variant's own tariffs";

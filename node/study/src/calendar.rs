@@ -1,4 +1,4 @@
-//! Days of a study, by the community's clock.
+//! Maps a study's epochs to calendar days in the community's time zone.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -7,15 +7,15 @@ use jiff::ToSpan as _;
 use jiff::civil::Date;
 use meters::Clock;
 
-use crate::{Mistake, Study};
+use crate::{CommunityError, Study};
 
 impl Study {
     fn clock(&self) -> Clock {
         Clock::of(self.variants[0].0.community.time_zone.as_deref())
     }
 
-    /// The quarter-hours of `count` days from `first` on, as far as there are values.
-    pub fn days(&self, first: Date, count: i32) -> Result<Range<u64>, Mistake> {
+    /// Returns the epochs of `count` days starting at `first`, clipped to the meter values.
+    pub fn days(&self, first: Date, count: i32) -> Result<Range<u64>, CommunityError> {
         let clock = self.clock();
         let (start, end) = (
             clock.begins(first),
@@ -24,13 +24,13 @@ impl Study {
         let epochs = start.max(self.values.first)..end.min(self.values.end);
         if epochs.is_empty() {
             let [from, until] = [self.values.first, self.values.end].map(|epoch| clock.moment(epoch));
-            let message = format!("there are no values of {first}: they go from {from} to {until}");
-            return Err(Mistake::new(message));
+            let message = format!("no meter values on {first}: the values cover {from} to {until}");
+            return Err(CommunityError::new(message));
         }
         Ok(epochs)
     }
 
-    /// The day on which members delivered most to each other under a variant.
+    /// Returns the day with the most energy traded under a variant.
     pub fn busiest_day(&self, variant: usize) -> Date {
         let clock = self.clock();
         let mut traded = BTreeMap::<Date, i64>::new();
@@ -43,7 +43,7 @@ impl Study {
         busiest.map_or_else(Date::default, |(date, _)| date)
     }
 
-    /// `11 June 2026 10:00`
+    /// Formats an epoch's start in local time, as in `11 June 2026 10:00`.
     pub fn moment(&self, epoch: u64) -> String {
         self.clock().moment(epoch)
     }

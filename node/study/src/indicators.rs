@@ -1,19 +1,18 @@
-//! Figures that people compare communities by. The manual has each formula.
+//! Formulas for self-sufficiency, self-consumption and the fairness of savings (docs/studies.md, "Results").
 
 use crate::Account;
 
-/// Part of what was used that came from the own roof or from other members.
+/// Returns the share of consumption that came from the member's own generation or from other members.
 ///
-/// With firm or as-available agreements this is only an upper bound, because an account does not record which deliveries were produced
-/// and used. [`Figures::self_sufficiency`](crate::Figures::self_sufficiency) is exact.
+/// With firm or as-available agreements this is only an upper bound, because an account does not record which deliveries were
+/// produced and used. [`crate::Indicators::self_sufficiency`] is exact.
 pub fn self_sufficiency(account: &Account) -> Option<f64> {
     ratio((account.own_use + account.bought).min(account.used), account.used)
 }
 
-/// Part of what was produced that the own house or other members used.
+/// Returns the share of generation that the member or other members consumed.
 ///
-/// With firm or as-available agreements this is only an upper bound; [`Figures::self_consumption`](crate::Figures::self_consumption) is
-/// exact.
+/// With firm or as-available agreements this is only an upper bound; [`crate::Indicators::self_consumption`] is exact.
 pub fn self_consumption(account: &Account) -> Option<f64> {
     ratio((account.own_use + account.sold).min(account.made), account.made)
 }
@@ -22,8 +21,8 @@ pub(crate) fn ratio(part: i64, whole: i64) -> Option<f64> {
     (whole > 0).then(|| part as f64 / whole as f64)
 }
 
-/// How unevenly savings are spread: 0 if all have the same, towards 1 if one has all. None if somebody pays more than before, for
-/// the index is of amounts that aren't negative.
+/// Returns the Gini index of the savings: 0 if all are equal, towards 1 if one member has all. `None` if any is negative or all
+/// are 0.
 pub fn gini(savings: &[i64]) -> Option<f64> {
     let total: i128 = savings.iter().map(|saving| i128::from(*saving)).sum();
     if savings.iter().any(|saving| *saving < 0) || total == 0 {
@@ -34,19 +33,19 @@ pub fn gini(savings: &[i64]) -> Option<f64> {
     let count = sorted.len() as f64;
     let weighted: f64 = (1..)
         .zip(&sorted)
-        .map(|(place, saving)| f64::from(place) * *saving as f64)
+        .map(|(index, saving)| f64::from(index) * *saving as f64)
         .sum();
     Some(2.0 * weighted / (count * total as f64) - (count + 1.0) / count)
 }
 
-/// How evenly savings are spread, after Jain: 1 if all have the same, one over their number if one has all.
+/// Returns Jain's fairness index of the savings: 1 if all are equal, 1/n if one member has all.
 pub fn jain(savings: &[i64]) -> Option<f64> {
     let total: f64 = savings.iter().map(|saving| *saving as f64).sum();
     let squares: f64 = savings.iter().map(|saving| (*saving as f64).powi(2)).sum();
     (squares > 0.0).then(|| total * total / (savings.len() as f64 * squares))
 }
 
-/// The sum of several accounts. Peaks don't happen together, so theirs is left out.
+/// Sums accounts. `peak` is 0, because the members' peaks don't coincide.
 pub fn sum<'a>(accounts: impl IntoIterator<Item = &'a Account>) -> Account {
     let mut all = Account::default();
     for one in accounts {

@@ -1,65 +1,49 @@
-//! What an energy community shares, pays and saves, under several ways of trading.
+//! Studies: what an energy community shares, pays and saves under several ways of trading (docs/studies.md).
 //!
-//! ```text
-//! community.toml ─ variants ─┐
-//! meter files ──── values ───┴─ trade (the ledger's deal, both cores) ─ accounts ─ figures ─ tables, report
-//! ```
+//! `input` reads the community file and the meter files, `trade` simulates each variant, `assessment` and [`indicators`] compare
+//! the variants, and `output` writes the tables and the report. `ledger_setup` describes a variant for certification.
 //!
-//! What always holds: energy and money are whole numbers, and what one member pays another receives; the ledger comes to the same
-//! deliveries, for the same [`deal`] works them out.
-//!
-//! Absent on purpose: HTTP, Raft, and the layouts of meter files.
+//! Energy and money are integers, and what one member pays another receives. The deliveries equal the ledger's, because
+//! agreements use the same allocation ([`deal`]). HTTP, Raft and the layouts of meter files are outside this crate.
 
-mod account;
 mod assessment;
-mod books;
-mod community;
-mod coverage;
-mod currency;
-mod days;
-pub mod figures;
-mod layout_syntax;
-mod limits;
-mod mistake;
-mod price;
-mod quantity;
-mod random_ppa;
-mod readings;
-mod report;
-mod results;
-mod sweep;
+mod calendar;
+mod compat;
+pub mod indicators;
+mod input;
+mod ledger_setup;
+mod output;
 mod table;
-mod tariff;
 mod trade;
-mod values;
-mod variant;
 
 use std::path::{Path, PathBuf};
 
-pub use account::{Account, Outcome, Quarter, Traded};
-pub use assessment::{Assessment, Figures};
-pub use books::{Books, Contract, Dealt, Quantities};
-pub use community::{
-    Agreement, Community, Delivery, Files, Hours, Key, Member, RandomAgreements, Sharing, SharingPrice,
-    Tariff,
+pub use assessment::{Assessment, Indicators};
+#[doc(hidden)]
+pub use compat::*;
+pub use input::community::{
+    Agreement, Community, Delivery, Member, MeterFiles, RandomAgreements, Sharing, SharingKey, SharingPrice,
+    Tariff, TimeOfUse,
 };
-pub use mistake::Mistake;
-pub use price::Rule;
-pub use quantity::{Intensity, Price, Share, WattHours};
-pub use values::Values;
-pub use variant::{BASELINE, Variant};
+pub use input::error::CommunityError;
+pub use input::meter_values::MeterValues;
+pub use input::price_rule::PriceRule;
+pub use input::quantity::{Intensity, Price, Share, WattHours};
+pub use input::variant::{BASELINE, Variant};
+pub use ledger_setup::{Contract, EpochAllocation, LedgerSetup, MemberQuantities};
+pub use trade::outcome::{Account, Outcome, QuarterHour, Traded};
 
-/// Why there is no study.
+/// Why a study failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The community's file says something that can't be.
+    /// The community file is invalid.
     #[error("{0}")]
-    Community(#[from] Mistake),
-    /// A file can't be read, or written.
-    #[error("{}: {}", _0.display(), layout_syntax::error(_1))]
+    Community(#[from] CommunityError),
+    /// A file can't be read or written.
+    #[error("{}: {}", _0.display(), input::layout_syntax::error(_1))]
     File(PathBuf, meters::Error),
-    /// Rows of a meter file can't be read.
+    /// A meter file has invalid rows.
     #[error("{}: {first}{}", path.display(), if *rows > 1 { format!(" (and {} more rows)", rows - 1) } else { String::new() })]
     Rows {
         /// Which file.
@@ -72,63 +56,63 @@ pub enum Error {
 }
 
 impl Error {
-    /// With the file and the line that a mistake is in.
-    fn of_file(self, file: &Path, text: &str) -> Self {
+    /// Adds the file name and line to an error in the community file.
+    fn in_file(self, file: &Path, text: &str) -> Self {
         match self {
-            Self::Community(mistake) => Self::Community(mistake.located(text, 0..text.len()).of_file(file)),
+            Self::Community(error) => Self::Community(error.located(text, 0..text.len()).in_file(file)),
             other => other,
         }
     }
 }
 
-/// Files of an example to start from: a street of twenty houses, and a week of their meters.
+/// The example's file names and contents: a street of twenty houses, with a week of meter values.
 pub const EXAMPLE: [(&str, &str); 2] = [
     ("community.toml", include_str!("../example/community.toml")),
     ("street.csv", include_str!("../example/street.csv")),
 ];
 
-/// A community with its values and what each way of trading came to.
+/// A community's meter values and the outcome of each variant.
 pub struct Study {
-    /// The ways of trading, [`BASELINE`] first.
+    /// The variants, [`BASELINE`] first.
     pub variants: Vec<(Variant, Outcome)>,
-    /// What the meters counted.
-    pub values: Values,
+    /// The members' meter values.
+    pub values: MeterValues,
 }
 
 impl Assessment<'_> {
     /// Writes the tables and the report into a folder, which is created if necessary.
     pub fn write(&self, folder: &Path) -> Result<(), Error> {
         std::fs::create_dir_all(folder).map_err(|error| Error::File(folder.to_owned(), error.into()))?;
-        results::write(self, folder)?;
-        report::write(self, folder)
+        output::tables::write(self, folder)?;
+        output::report::write(self, folder)
     }
 }
 
 impl Study {
-    /// Reads a community's file and the meter files it names, and trades.
+    /// Reads a community file and the meter files it names, and simulates every variant.
     pub fn run(file: &Path) -> Result<Self, Error> {
         let text =
             std::fs::read_to_string(file).map_err(|error| Error::File(file.to_owned(), error.into()))?;
-        // Editors on Windows write a mark before the first letter.
+        // Editors on Windows write a byte order mark.
         let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
         let folder = file.parent().unwrap_or(Path::new(""));
-        Self::compare(text, |community| Values::read(community, folder))
-            .map_err(|error| error.of_file(file, text))
+        Self::compare(text, |community| MeterValues::read(community, folder))
+            .map_err(|error| error.in_file(file, text))
     }
 
-    /// Trades as a community's description says, with the values that its meters counted.
+    /// Like [`Self::run`], for the text of a community file and meter values supplied by the caller.
     pub fn compare(
         text: &str,
-        values: impl FnOnce(&Community) -> Result<Values, Error>,
+        values: impl FnOnce(&Community) -> Result<MeterValues, Error>,
     ) -> Result<Self, Error> {
-        let mut variants = variant::read(text)?;
+        let mut variants = input::variant::read(text)?;
         let described = &variants[0].community;
         let values = values(described)?;
-        limits::check_rows(variants.len(), &values.epochs())?;
+        input::limits::check_rows(variants.len(), &values.epochs())?;
         let times = times(described, &values)?;
         let sellers = values.sellers();
         for variant in &mut variants {
-            variant.community.draw(&sellers)?;
+            variant.community.add_random_agreements(&sellers)?;
         }
         let run = |variant: Variant| {
             let (outcome, _) = trade::run(&variant.community, &values, &times)?;
@@ -138,7 +122,7 @@ impl Study {
         Ok(Self { variants, values })
     }
 
-    /// What a member saves under a variant, in millionths of the currency.
+    /// Returns each member's saving against the baseline, in millionths of the currency.
     pub fn savings(&self, outcome: &Outcome) -> Vec<i64> {
         let before = &self.variants[0].1.accounts;
         before
@@ -148,18 +132,18 @@ impl Study {
             .collect()
     }
 
-    /// Writes the tables and the report into a folder, which is made if there is none.
+    /// Assesses the study and writes the tables and the report into a folder, which is created if necessary.
     pub fn write(&self, folder: &Path) -> Result<(), Error> {
         self.assess()?.write(folder)
     }
 }
 
-/// Which quarter of the day each epoch is, by the community's clock.
-fn times(community: &Community, values: &Values) -> Result<Vec<u8>, Error> {
+/// Returns each epoch's quarter-hour of the day (0 to 95) in the community's time zone.
+fn times(community: &Community, values: &MeterValues) -> Result<Vec<u8>, Error> {
     let name = community.time_zone.as_deref().unwrap_or("UTC");
     let zone = jiff::tz::TimeZone::get(name).map_err(|_| {
-        let message = format!("no time zone is called {name:?}; one is \"Europe/Vienna\"");
-        Mistake::about(name, message)
+        let message = format!("unknown time zone {name:?}; expected an IANA name such as \"Europe/Vienna\"");
+        CommunityError::about(name, message)
     })?;
     let seconds = |epoch: u64| {
         i64::try_from(epoch)

@@ -1,4 +1,4 @@
-//! Meter files as people have them: downloaded twice, with gaps, and with ids that aren't quite those of the community.
+//! Realistic meter files: duplicate downloads, gaps, and ids that differ from those in the community file.
 
 use study::Study;
 
@@ -45,7 +45,7 @@ fn used(study: &Study) -> Vec<i64> {
 }
 
 #[test]
-fn the_same_download_counts_once_and_another_version_is_asked_about() {
+fn the_same_download_counts_once_and_a_conflicting_one_is_refused() {
     let anna = meter("571313174000000001", &[(9, "0,848"), (10, "1,140")]);
     let more = meter("571313174000000001", &[(10, "1,140"), (11, "0,400")]);
     let ben = meter("571313174000000002", &[(9, "0,4"), (10, "0,4"), (11, "0,4")]);
@@ -133,12 +133,16 @@ fn members_without_values_stop_the_study() {
     refused(
         COMMUNITY,
         &[("anna.csv", &anna), ("ben.csv", &ben)],
-        &["another time", "11 June 2025 09:00", "11 June 2026 09:00"],
+        &[
+            "overlap with no other",
+            "11 June 2025 09:00",
+            "11 June 2026 09:00",
+        ],
     );
 }
 
 #[test]
-fn answers_can_be_copied() {
+fn errors_suggest_valid_toml() {
     let price = |wrong: &str| COMMUNITY.replace("price = \"12 ct\"", wrong);
     refused(
         &price("price = 12"),
@@ -154,7 +158,7 @@ fn answers_can_be_copied() {
             "Datum;Zeit;Abc (kWh);Xyz (kWh)\n01.06.2026;00:00;0,1;0\n01.06.2026;00:15;0,2;0\n",
         )],
         &[
-            "Abc (kWh) could be drawn or fed in: say in the file's `layout` flow = \"drawn\" if all was drawn, or columns = \
+            "Abc (kWh) could be drawn or fed in: set in the file's `layout` flow = \"drawn\" if all was drawn, or columns = \
              { \"Abc (kWh)\" = { meter = \"Abc\", flow = \"drawn\" }, \"Xyz (kWh)\" = { meter = \"Xyz\", flow = \"drawn\" } }",
         ],
     );

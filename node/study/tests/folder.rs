@@ -1,4 +1,4 @@
-//! A folder as users have it: a community's description, and meter files beside it.
+//! Helpers that run a study in a temporary folder with a community file and meter files.
 
 use study::Study;
 use tempfile::TempDir;

@@ -1,4 +1,4 @@
-//! The same keys by another hand: the crate `metering` allocates what a building's roof produces to its flats, by German law.
+//! Compares the sharing keys with the `metering` crate, which allocates a building's solar power to its flats under German law.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! Studies beyond the stated limits are refused before they take memory.
 
-use study::{Study, Values};
+use study::{MeterValues, Study};
 
 use crate::folder::{community, meters, refused};
 
@@ -12,7 +12,7 @@ fn two(rest: &str) -> String {
 fn a_sweep_has_at_most_a_thousand_variants() {
     let million = "[random_ppa]\ncount = 1\nprice = '10 ct'\n[sweep]\n\
                    'sharing.price' = { from = 1, to = 1000, unit = 'ct' }\n'random_ppa.seed' = { from = 1, to = 1000 }";
-    refused(&two(million), &[], &["1000000 variants; 1000 are the most"]);
+    refused(&two(million), &[], &["1000000 variants; the limit is 1000"]);
     refused(
         &two("[sweep]\n'sharing.price' = { from = 0, to = 1e300, unit = 'ct' }"),
         &[],
@@ -61,7 +61,7 @@ fn members_and_variants_are_limited_together_with_the_span() {
     );
 
     let text = two("[sweep]\n'sharing.price' = { from = 1, to = 1000, unit = 'ct' }");
-    let two_years = Values::new(1_900_000, vec![vec![(1, 0); 2 * 365 * 96]; 2]);
+    let two_years = MeterValues::new(1_900_000, vec![vec![(1, 0); 2 * 365 * 96]; 2]);
     let error = Study::compare(&text, |_| Ok(two_years))
         .err()
         .expect("it is refused");

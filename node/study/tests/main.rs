@@ -1,4 +1,4 @@
-//! Studies as their callers see them.
+//! Tests of the study crate's public interface.
 
 #![allow(unreachable_pub, reason = "a test is no API")]
 

@@ -1,4 +1,4 @@
-//! Names stay text in the results.
+//! User-supplied names can't inject spreadsheet formulas or scripts into the results.
 
 use crate::folder::{self, column, community, meters};
 

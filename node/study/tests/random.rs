@@ -1,4 +1,4 @@
-//! Communities drawn from a seed, for one quarter-hour: what is wrong there isn't hidden in sums.
+//! Helpers for random communities over a single quarter-hour, so that errors can't cancel out in sums.
 
 use std::fmt::Write as _;
 

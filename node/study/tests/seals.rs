@@ -1,4 +1,4 @@
-//! What a study works out is what the ledger seals, quantity by quantity.
+//! A study's quantities equal those that the ledger seals.
 
 use std::fmt::Write as _;
 
@@ -116,7 +116,7 @@ fn sum(booked: &[Statement], of: impl Fn(&Statement) -> i64) -> (i64, i64, i64) 
 }
 
 #[test]
-fn a_study_comes_to_what_the_ledger_seals() {
+fn a_study_matches_what_the_ledger_seals() {
     let mut compared = 0;
     for seed in 0..400 {
         let drawn = draw(&mut Dice(seed));

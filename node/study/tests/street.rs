@@ -1,4 +1,4 @@
-//! A street of three, with figures that one can check by hand.
+//! A three-member community whose results can be checked by hand.
 
 use study::BASELINE;
 
@@ -105,14 +105,14 @@ fn each_way_of_trading_gives_its_own_bills() {
 }
 
 #[test]
-fn mistakes_are_answered_with_their_place_and_the_remedy() {
+fn errors_name_the_line_and_the_remedy() {
     for (right, wrong, words) in [
         (
             "\"6 ct\"",
             "\"6 apples\"",
             &[
                 "community.toml: line 10: \"6 apples\"",
-                "should be like \"24.5 ct\"",
+                "is invalid; expected a value such as \"24.5 ct\"",
             ][..],
         ),
         (
@@ -120,7 +120,7 @@ fn mistakes_are_answered_with_their_place_and_the_remedy() {
             "buyer = \"anna\"",
             &[
                 "line 36: Anna's agreement",
-                "no member is called \"anna\"; is it \"Anna\"?",
+                "unknown member \"anna\"; did you mean \"Anna\"?",
             ],
         ),
         (
@@ -131,7 +131,7 @@ fn mistakes_are_answered_with_their_place_and_the_remedy() {
         (
             "name = \"half each\"\n",
             "name = \"half each\"\nmember = [{ name = \"Cleo\" }]\n",
-            &["line 32: \"Cleo\": who belongs to the community"],
+            &["line 32: \"Cleo\": the members and their meters"],
         ),
         (
             "key = \"dynamic\"",
@@ -154,7 +154,7 @@ fn mistakes_are_answered_with_their_place_and_the_remedy() {
         (
             "meters.csv",
             "meter.csv",
-            &["line 5: there is no file", "meter.csv"],
+            &["line 5: no file matches", "meter.csv"],
         ),
     ] {
         folder::refused(
@@ -193,7 +193,7 @@ fn a_sweep_runs_through_prices_and_keys() {
 }
 
 #[test]
-fn contract_books_are_drawn_by_their_seed() {
+fn random_agreements_depend_only_on_their_seed() {
     let described = COMMUNITY.split("[[variant]]").next().unwrap_or_default();
     let text = format!(
         "{described}[random_ppa]\ncount = 1\nprice = \"8 ct\"\nprice_to = \"16 ct\"\n\

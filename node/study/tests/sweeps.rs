@@ -1,6 +1,6 @@
 //! Sweeps and variants change what they name, or are refused.
 
-use study::{Study, Values};
+use study::{MeterValues, Study};
 
 use crate::folder::{self, column, community, meters};
 use crate::random::Dice;
@@ -125,16 +125,16 @@ fn a_path_that_changes_nothing_is_an_error() {
     for (line, words) in [
         (
             "'tariff.night.buy' = ['1 ct']",
-            "line 18: sweep tariff.night.buy: it matches nothing: no `tariff` has that name",
+            "line 18: sweep tariff.night.buy: the path matches nothing: no `tariff` has that name",
         ),
         ("'tariff.standard.bye' = ['1 ct']", "unknown field `bye`"),
         ("'tariff.standard.at.buy' = ['1 ct']", "matches nothing"),
         ("'ppa.wind.price' = ['1 ct']", "matches nothing"),
         ("'random_ppa.seed' = [1]", "matches nothing"),
         ("'sharing.price.x' = ['1 ct']", "`price` is a single value"),
-        ("'sharing.shares.D' = ['1 %']", "no member is called \"D\""),
-        ("'time_zone' = ['UTC']", "a path begins with one of"),
-        ("'files.path' = ['n.csv']", "a path begins with one of"),
+        ("'sharing.shares.D' = ['1 %']", "unknown member \"D\""),
+        ("'time_zone' = ['UTC']", "a path must start with one of"),
+        ("'files.path' = ['n.csv']", "a path must start with one of"),
         ("'member.A.meters' = [['B']]", "the same in every variant"),
         ("'member' = [[{ name = 'A' }]]", "the same in every variant"),
         (
@@ -215,7 +215,7 @@ fn any_path_changes_the_community_or_is_refused() {
             path = format!("{path}.{}", words[dice.below(12) as usize]);
         }
         let (text, _) = files(&format!("{SHARING}{PPAS}[sweep]\n'{path}' = ['1 ct', '2 ct']"));
-        if let Ok(study) = Study::compare(&text, |_| Ok(Values::new(0, vec![vec![(1, 0)]; 3]))) {
+        if let Ok(study) = Study::compare(&text, |_| Ok(MeterValues::new(0, vec![vec![(1, 0)]; 3]))) {
             let [one, other] = [1, 2].map(|place| format!("{:?}", study.variants[place].0.community));
             assert_ne!(one, other, "{path}");
             accepted += 1;

@@ -1,28 +1,28 @@
-//! Whether the members' values are of the same time.
+//! Checks that each member's meter values overlap in time with another member's.
 
 use std::ops::Range;
 
 use meters::Clock;
 
-use crate::Mistake;
+use crate::CommunityError;
 
-/// Members whose values are of another time than everybody else's would only seem to trade.
-pub(crate) fn together(members: &[(&str, Range<u64>)], clock: &Clock) -> Result<(), Mistake> {
+/// Refuses a member whose values overlap with no other member's, and who therefore could never trade.
+pub(crate) fn check(members: &[(&str, Range<u64>)], clock: &Clock) -> Result<(), CommunityError> {
     let overlap = |one: &Range<u64>, other: &Range<u64>| one.start < other.end && other.start < one.end;
-    for (place, (name, time)) in members.iter().enumerate() {
-        let mut others = members.iter().enumerate().filter(|(other, _)| *other != place);
+    for (index, (name, time)) in members.iter().enumerate() {
+        let mut others = members.iter().enumerate().filter(|(other, _)| *other != index);
         let Some((_, (other, theirs))) = others.clone().next() else {
             continue;
         };
         if !others.any(|(_, (_, theirs))| overlap(time, theirs)) {
-            let said =
+            let format_span =
                 |time: &Range<u64>| format!("{} to {}", clock.moment(time.start), clock.moment(time.end));
             let message = format!(
-                "the values of {name} are of another time than the others': {}; those of {other}: {}",
-                said(time),
-                said(theirs)
+                "the values of {name} ({}) overlap with no other member's; those of {other} cover {}",
+                format_span(time),
+                format_span(theirs)
             );
-            return Err(Mistake::about(name, message));
+            return Err(CommunityError::about(name, message));
         }
     }
     Ok(())

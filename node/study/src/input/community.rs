@@ -1,47 +1,48 @@
-//! The community as its file describes it: members, tariffs, agreements, and the rules of sharing.
+//! The schema of the community file (members, tariffs, agreements and sharing) and its validation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use serde::Deserialize;
 
-use crate::Mistake;
-use crate::quantity::{Intensity, Price, Share, WattHours, Written};
+use crate::CommunityError;
+use crate::input::price_rule::PriceRule;
+use crate::input::quantity::{Intensity, Price, Share, TextOrNumber, WattHours};
 
-/// A community.
+/// The contents of a community file.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Community {
-    /// What to call it.
+    /// The display name.
     pub name: String,
-    /// The clock that tariffs by time of day go by, and meter files without an offset.
+    /// The time zone of time-of-use prices, and of meter files without an offset.
     #[serde(default)]
     pub time_zone: Option<String>,
-    /// What prices are in.
+    /// The currency of all prices.
     #[serde(default = "euro")]
     pub currency: String,
-    /// CO2 of power from the grid; nothing is said of CO2 without it.
+    /// The CO2 intensity of the grid; without it, no CO2 is reported.
     #[serde(default)]
     pub grid_co2: Option<Intensity>,
-    /// Where the meters' values are.
-    pub files: Vec<Files>,
+    /// The meter files.
+    pub files: Vec<MeterFiles>,
     /// What the supplier and the grid charge.
     pub tariff: Vec<Tariff>,
-    /// Who belongs to it.
+    /// The members.
     pub member: Vec<Member>,
     /// Power purchase agreements between members, in merit order.
     #[serde(default)]
     pub ppa: Vec<Agreement>,
-    /// More of them, drawn at random.
+    /// Further agreements, generated at random.
     #[serde(default)]
     pub random_ppa: Option<RandomAgreements>,
-    /// How what is left over is shared among all; without it, it isn't.
+    /// How the surplus left by agreements is shared; without it, none is.
     #[serde(default)]
     pub sharing: Option<Sharing>,
-    /// Other ways of trading, as changes to this file.
+    /// Variants, as changes to this file.
     #[serde(default, rename = "variant")]
     _variants: Vec<toml::Table>,
-    /// What each of them is run with in turn.
+    /// The values that each variant is run with.
     #[serde(default, rename = "sweep")]
     _sweep: Option<toml::Table>,
 }
@@ -50,13 +51,13 @@ fn euro() -> String {
     "EUR".to_owned()
 }
 
-/// Files of one layout.
+/// Meter files with one layout.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Files {
-    /// Paths beside the community's file; `*` stands for any part of a name.
+pub struct MeterFiles {
+    /// A path relative to the community file; `*` matches any part of a name.
     pub path: PathBuf,
-    /// What the files don't say of themselves, as for `gridseal import`.
+    /// Options for what can't be detected from the files, as for `gridseal import`.
     #[serde(default)]
     pub layout: meters::Options,
 }
@@ -67,7 +68,7 @@ pub struct Files {
 pub struct Tariff {
     /// Its name.
     pub name: String,
-    /// What the supplier asks for a kWh.
+    /// The supplier's price per kWh.
     pub buy: Price,
     /// What the supplier pays for a kWh that is fed in.
     #[serde(default)]
@@ -75,65 +76,65 @@ pub struct Tariff {
     /// The grid's fees and levies on a kWh that the supplier delivers.
     #[serde(default)]
     pub grid: Price,
-    /// The same on a kWh that comes from another member; as `grid` if left out.
+    /// The same on a kWh from another member; defaults to `grid`.
     #[serde(default)]
     pub grid_community: Option<Price>,
-    /// What differs at some times of day; the last that fits counts.
+    /// Time-of-use prices; the last match wins.
     #[serde(default)]
-    pub at: Vec<Hours>,
+    pub at: Vec<TimeOfUse>,
 }
 
-/// Prices by time of day.
+/// Prices that override a tariff's during part of the day.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Hours {
+pub struct TimeOfUse {
     /// `22:00`
     pub from: String,
     /// `06:00`; may be the next morning
     pub until: String,
-    /// What the supplier asks then.
+    /// Overrides [`Tariff::buy`].
     #[serde(default)]
     pub buy: Option<Price>,
-    /// What he pays then.
+    /// Overrides [`Tariff::sell`].
     #[serde(default)]
     pub sell: Option<Price>,
-    /// The grid's fees then.
+    /// Overrides [`Tariff::grid`].
     #[serde(default)]
     pub grid: Option<Price>,
-    /// The same within the community.
+    /// Overrides [`Tariff::grid_community`].
     #[serde(default)]
     pub grid_community: Option<Price>,
 }
 
-/// Someone with a meter.
+/// A member of the community.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Member {
-    /// What to call him.
+    /// The member's unique name.
     pub name: String,
-    /// The ids of his meters as their files have them; his name if left out.
+    /// The meter ids as they appear in the files; defaults to the member's name.
     #[serde(default)]
     pub meters: Vec<String>,
-    /// The name of his tariff; the first if left out.
+    /// The tariff's name; defaults to the first tariff.
     #[serde(default)]
     pub tariff: Option<String>,
 }
 
-/// Agreements to be drawn at random.
+/// Parameters for randomly generated agreements.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RandomAgreements {
     /// How many.
     pub count: usize,
-    /// Of a kWh.
+    /// The price per kWh.
     pub price: Price,
     /// If given, each has a price from `price` to this.
     #[serde(default)]
     pub price_to: Option<Price>,
-    /// Most in a quarter-hour.
+    /// The cap per quarter-hour.
     #[serde(default)]
     pub at_most: Option<WattHours>,
-    /// Another one draws others.
+    /// The random seed.
     #[serde(default)]
     pub seed: u64,
 }
@@ -146,11 +147,11 @@ pub struct Agreement {
     pub seller: String,
     /// A member's name.
     pub buyer: String,
-    /// Of a kWh.
+    /// The price per kWh.
     pub price: Price,
-    /// Most in a quarter-hour.
+    /// The cap per quarter-hour.
     pub at_most: Option<WattHours>,
-    /// Whether the buyer takes only what he needs.
+    /// How the quantity is determined.
     pub delivery: Delivery,
 }
 
@@ -181,12 +182,12 @@ impl From<AgreementBlock> for Agreement {
     }
 }
 
-/// Watt-hours that a contract without an end of its own may deliver in a quarter-hour.
+/// The cap, in watt-hours per quarter-hour, of a contract without `at_most`.
 pub(crate) const NO_CAP: i64 = 1 << 40;
 
 impl Agreement {
-    /// Most watt-hours in a quarter-hour.
-    pub(crate) fn most(&self) -> i64 {
+    /// Returns the cap in watt-hours per quarter-hour.
+    pub(crate) fn cap(&self) -> i64 {
         self.at_most.map_or(NO_CAP, |amount| amount.0)
     }
 }
@@ -209,10 +210,10 @@ pub enum Delivery {
 #[serde(deny_unknown_fields)]
 pub struct Sharing {
     /// By which key.
-    pub key: Key,
+    pub key: SharingKey,
     /// What a kWh of it costs.
     pub price: SharingPrice,
-    /// For the fixed key: whose part is what.
+    /// Each member's share under a fixed key.
     #[serde(default)]
     pub shares: BTreeMap<String, Share>,
     /// Members who are served before the others, group by group: those of the house before those of the street.
@@ -223,37 +224,37 @@ pub struct Sharing {
 /// The key that surplus is shared by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Key {
-    /// Each gets a part that was agreed; what he doesn't need goes to the grid.
+pub enum SharingKey {
+    /// Each member gets an agreed share; the unused part goes to the grid.
     Fixed,
-    /// By what each needs in the quarter-hour.
+    /// In proportion to each member's need in the quarter-hour.
     Dynamic,
 }
 
 /// A price, or the rule that finds one for each quarter-hour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SharingPrice {
-    /// The same always.
+    /// A fixed price.
     Agreed(Price),
     /// A rule by its name.
-    Rule(crate::price::Rule),
+    Rule(PriceRule),
 }
 
 impl<'de> Deserialize<'de> for SharingPrice {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = match Written::deserialize(deserializer)? {
-            Written::Text(text) => text,
-            Written::Number(number) => {
+        let text = match TextOrNumber::deserialize(deserializer)? {
+            TextOrNumber::Text(text) => text,
+            TextOrNumber::Number(number) => {
                 let number = serde::de::value::F64Deserializer::<D::Error>::new(number);
                 return Price::deserialize(number).map(Self::Agreed);
             }
         };
-        if let Some(rule) = crate::price::Rule::named(&text) {
+        if let Some(rule) = PriceRule::named(&text) {
             return Ok(Self::Rule(rule));
         }
         let text = serde::de::value::StringDeserializer::<D::Error>::new(text);
         Price::deserialize(text).map(Self::Agreed).map_err(|error| {
-            let names = crate::price::Rule::all().map(crate::price::Rule::name);
+            let names = PriceRule::all().map(PriceRule::name);
             let names = names.collect::<Vec<_>>().join(", ");
             serde::de::Error::custom(format!("{error}, or one of {names}"))
         })
@@ -261,8 +262,8 @@ impl<'de> Deserialize<'de> for SharingPrice {
 }
 
 impl Community {
-    /// The place of a member.
-    pub(crate) fn place(&self, name: &str) -> Option<usize> {
+    /// Returns a member's index.
+    pub(crate) fn member_index(&self, name: &str) -> Option<usize> {
         self.member.iter().position(|member| member.name == name)
     }
 
@@ -276,33 +277,36 @@ impl Community {
         }
     }
 
-    /// Finds what the types can't: names that nothing has, and things said twice.
-    pub(crate) fn check(&self) -> Result<(), Mistake> {
-        let wrong = |word: &str, message: String| Err(Mistake::about(word, message));
+    /// Checks what the types can't, such as unknown and duplicate names.
+    pub(crate) fn check(&self) -> Result<(), CommunityError> {
+        let invalid = |word: &str, message: String| Err(CommunityError::about(word, message));
         let mut names = BTreeSet::new();
         let mut meters = BTreeSet::new();
         for member in &self.member {
             if !names.insert(&member.name) {
-                return wrong(
+                return invalid(
                     &member.name,
-                    format!("there are two members called {:?}", member.name),
+                    format!("duplicate member {:?}: names must be unique", member.name),
                 );
             }
             if let Some(meter) = member.meters.iter().find(|meter| !meters.insert(*meter)) {
-                return wrong(meter, format!("the meter {meter} belongs to two members"));
+                return invalid(meter, format!("the meter {meter} belongs to two members"));
             }
             if let Some(tariff) = &member.tariff
                 && !self.tariff.iter().any(|known| known.name == *tariff)
             {
                 let names: Vec<&str> = self.tariff.iter().map(|tariff| tariff.name.as_str()).collect();
-                return wrong(
+                return invalid(
                     tariff,
-                    format!("no tariff is called {tariff:?}; there is {}", names.join(", ")),
+                    format!("unknown tariff {tariff:?}; expected one of {}", names.join(", ")),
                 );
             }
         }
         if self.member.is_empty() || self.tariff.is_empty() {
-            return wrong("", "a community needs members and a tariff".to_owned());
+            return invalid(
+                "",
+                "a community needs at least one [[member]] and one [[tariff]]".to_owned(),
+            );
         }
         let sharing = self
             .sharing
@@ -310,23 +314,26 @@ impl Community {
             .flat_map(|sharing| sharing.shares.keys().chain(sharing.first.iter().flatten()));
         let parties = self.ppa.iter().flat_map(|ppa| [&ppa.seller, &ppa.buyer]);
         if let Some(name) = parties.chain(sharing).find(|name| !names.contains(name)) {
-            return wrong(
+            return invalid(
                 name,
-                format!("no member is called {name:?}{}", similar(name, &names)),
+                format!("unknown member {name:?}{}", suggestion(name, &names)),
             );
         }
         if let Some(ppa) = self.ppa.iter().find(|ppa| ppa.seller == ppa.buyer) {
-            return wrong(&ppa.seller, format!("{} sells to himself", ppa.seller));
+            return invalid(
+                &ppa.seller,
+                format!("{} is both seller and buyer of an agreement", ppa.seller),
+            );
         }
         if let Some(ppa) = self
             .ppa
             .iter()
             .find(|ppa| ppa.delivery == Delivery::Firm && ppa.at_most.is_none())
         {
-            return wrong(
+            return invalid(
                 &ppa.seller,
                 format!(
-                    "the firm agreement of {} with {} needs at_most, which it delivers",
+                    "the firm agreement of {} with {} needs `at_most`, the amount to deliver per quarter-hour",
                     ppa.seller, ppa.buyer
                 ),
             );
@@ -334,22 +341,22 @@ impl Community {
         if let Some(sharing) = &self.sharing {
             let total: u64 = sharing.shares.values().map(|share| u64::from(share.0)).sum();
             match sharing.key {
-                Key::Fixed if sharing.shares.is_empty() => {
-                    return wrong(
+                SharingKey::Fixed if sharing.shares.is_empty() => {
+                    return invalid(
                         "fixed",
                         "a fixed key needs shares, as in shares = { Huber = \"30 %\" }".to_owned(),
                     );
                 }
-                Key::Fixed if total > 1_000_000 => {
-                    return wrong(
+                SharingKey::Fixed if total > 1_000_000 => {
+                    return invalid(
                         "shares",
-                        format!("the shares come to {} %, more than all", total / 10_000),
+                        format!("the shares add up to {} %; the limit is 100 %", total / 10_000),
                     );
                 }
-                Key::Dynamic if !sharing.shares.is_empty() => {
-                    return wrong(
+                SharingKey::Dynamic if !sharing.shares.is_empty() => {
+                    return invalid(
                         "shares",
-                        "shares belong to key = \"fixed\"; a dynamic key goes by what each needs".to_owned(),
+                        "`shares` requires key = \"fixed\"; a dynamic key shares by need".to_owned(),
                     );
                 }
                 _ => {}
@@ -359,10 +366,10 @@ impl Community {
     }
 }
 
-/// Members that are named where none is called so.
+/// The most members that an error lists.
 const NAMED: usize = 8;
 
-fn similar(name: &str, names: &BTreeSet<&String>) -> String {
+fn suggestion(name: &str, names: &BTreeSet<&String>) -> String {
     let plain = |text: &str| text.to_lowercase().replace([' ', '-', '_'], "");
     let found = names
         .iter()
@@ -371,8 +378,8 @@ fn similar(name: &str, names: &BTreeSet<&String>) -> String {
         || {
             let some: Vec<&str> = names.iter().take(NAMED).map(|name| name.as_str()).collect();
             let others = if names.len() > NAMED { ", …" } else { "" };
-            format!("; there are {}{others}", some.join(", "))
+            format!("; expected one of {}{others}", some.join(", "))
         },
-        |known| format!("; is it {known:?}?"),
+        |known| format!("; did you mean {known:?}?"),
     )
 }

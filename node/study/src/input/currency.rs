@@ -1,9 +1,9 @@
-//! Checks that all prices are in the community's currency. A study knows no exchange rates.
+//! Checks that all prices are in the community's currency; a study does not convert currencies.
 
 use toml::{Table, Value};
 
-use crate::Mistake;
-use crate::quantity::money_unit;
+use crate::CommunityError;
+use crate::input::quantity::money_unit;
 
 /// Keys whose values are prices.
 const PRICES: [&str; 6] = ["buy", "sell", "grid", "grid_community", "price", "price_to"];
@@ -29,13 +29,13 @@ fn is_same(price: &str, currency: &str) -> bool {
 }
 
 /// Checks the prices in the file of one variant.
-pub(crate) fn check(file: &Table, currency: &str) -> Result<(), Mistake> {
+pub(crate) fn check(file: &Table, currency: &str) -> Result<(), CommunityError> {
     let priced = ["tariff", "ppa", "random_ppa", "sharing"];
     let mut priced = priced.iter().filter_map(|key| file.get_key_value(*key));
     priced.try_for_each(|(key, value)| check_value(key, value, currency))
 }
 
-fn check_value(key: &str, value: &Value, currency: &str) -> Result<(), Mistake> {
+fn check_value(key: &str, value: &Value, currency: &str) -> Result<(), CommunityError> {
     match value {
         Value::Array(list) => list
             .iter()
@@ -49,7 +49,7 @@ fn check_value(key: &str, value: &Value, currency: &str) -> Result<(), Mistake> 
                     "{text:?} is in {other}, but the community's currency is {currency}: convert the price (`ct` is a hundredth of \
                      any currency), or set currency = {other:?} if all prices are in it"
                 );
-                Err(Mistake::about(text, message))
+                Err(CommunityError::about(text, message))
             }
             _ => Ok(()),
         },

@@ -1,4 +1,4 @@
-//! What each meter counted, over all files: people download the same time twice, and it counts once.
+//! Merges each meter's values across files: duplicates count once, and conflicting values are an error.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -19,12 +19,12 @@ struct Series {
     pages: BTreeMap<u64, Box<[i32; PAGE]>>,
 }
 
-/// Two files that say different things of the same meter and time.
+/// Two files with different values for the same meter and epoch.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Contradiction {
+pub(crate) struct Conflict {
     pub(crate) meter: Arc<str>,
     pub(crate) epoch: u64,
-    /// The places of the two files.
+    /// The indexes of the two files.
     pub(crate) files: [usize; 2],
     pub(crate) values: [i64; 2],
 }
@@ -33,7 +33,7 @@ impl Series {
     /// The quarter-hours that have a value.
     fn values(&self) -> impl DoubleEndedIterator<Item = (u64, i32)> {
         let values = self.pages.iter().flat_map(|(number, page)| {
-            let epoch = move |(place, value): (usize, &i32)| (number * PAGE as u64 + place as u64, *value);
+            let epoch = move |(index, value): (usize, &i32)| (number * PAGE as u64 + index as u64, *value);
             page.iter().enumerate().map(epoch)
         });
         values.filter(|(_, value)| *value != MISSING)
@@ -50,16 +50,16 @@ impl Series {
     }
 }
 
-/// The values of one file, by channel; none of meters that nobody asked for.
+/// The values of one file, by channel; `None` for meters that belong to no member.
 #[derive(Default)]
-pub(crate) struct File {
+pub(crate) struct FileValues {
     channels: Channels,
     series: Vec<Option<Series>>,
     /// The first value above [`LARGEST`].
     pub(crate) too_large: Option<meters::Value>,
 }
 
-impl File {
+impl FileValues {
     pub(crate) fn add(&mut self, value: &meters::Value, is_wanted: impl Fn(&str) -> bool) {
         let channel = self.channels.record(value);
         if channel == self.series.len() {
@@ -86,18 +86,18 @@ struct Source {
 
 /// The channels of each meter, in the order of their files.
 #[derive(Default)]
-pub(crate) struct Readings {
+pub(crate) struct Deduplicator {
     meters: BTreeMap<Arc<str>, Vec<Source>>,
 }
 
-impl Readings {
-    pub(crate) fn take(&mut self, file: File, place: usize) {
+impl Deduplicator {
+    pub(crate) fn add_file(&mut self, file: FileValues, index: usize) {
         // Files begin at different moments and round from there, and portals round before they export.
         for (channel, series) in file.channels.finish(true).into_iter().zip(file.series) {
             if let Some(series) = series {
                 let sources = self.meters.entry(Arc::clone(&channel.meter)).or_default();
                 sources.push(Source {
-                    file: place,
+                    file: index,
                     channel,
                     series,
                 });
@@ -120,11 +120,7 @@ impl Readings {
     }
 
     /// Passes each amount of a meter to `count` once, however many files have it, and frees the meter's values.
-    pub(crate) fn drain(
-        &mut self,
-        meter: &str,
-        mut count: impl FnMut(u64, i64),
-    ) -> Result<(), Contradiction> {
+    pub(crate) fn drain(&mut self, meter: &str, mut count: impl FnMut(u64, i64)) -> Result<(), Conflict> {
         let mut sources = self.meters.remove(meter).unwrap_or_default();
         // A column of nothing but zeros is a direction that wasn't used, and contradicts nothing.
         sources.retain(|source| source.series.values().any(|(_, value)| value != 0));
@@ -150,10 +146,10 @@ impl Readings {
                     drawn: i64::from(*value),
                 }));
                 let file = values[0].1.file;
-                join(&mut known, &new).map_err(|(place, values)| Contradiction {
+                join(&mut known, &new).map_err(|(index, values)| Conflict {
                     meter: meter.into(),
                     epoch,
-                    files: [files[place], file],
+                    files: [files[index], file],
                     values,
                 })?;
                 files.resize(known.len(), file);
@@ -164,7 +160,7 @@ impl Readings {
     }
 }
 
-/// Appends those of a file's amounts that are new. Fails with the place of a known amount that the file contradicts, and both values.
+/// Appends a file's new amounts. On a conflict, returns the index of the known amount and both values.
 fn join<'a>(known: &mut Vec<Amount<'a>>, new: &[Amount<'a>]) -> Result<(), (usize, [i64; 2])> {
     if known.is_empty() {
         known.extend(new);
@@ -175,10 +171,10 @@ fn join<'a>(known: &mut Vec<Amount<'a>>, new: &[Amount<'a>]) -> Result<(), (usiz
         !new.iter()
             .any(|new| new.has_label_of(amount) && new.channel.is_reverse_of(amount.channel))
     };
-    let places: Vec<usize> = (0..known.len())
-        .filter(|place| relevant(&known[*place]))
+    let indexes: Vec<usize> = (0..known.len())
+        .filter(|index| relevant(&known[*index]))
         .collect();
-    let compared: Vec<Amount> = places.iter().map(|place| known[*place]).collect();
+    let compared: Vec<Amount> = indexes.iter().map(|index| known[*index]).collect();
     let comparison = compare(&compared, new);
     let with = |wanted: Verdict| {
         let amounts = new.iter().zip(&comparison.verdicts);
@@ -188,17 +184,17 @@ fn join<'a>(known: &mut Vec<Amount<'a>>, new: &[Amount<'a>]) -> Result<(), (usiz
     };
     let corrections: Vec<Amount> = with(Verdict::Correction).collect();
     if !corrections.is_empty() {
-        let is_corrected = |place: &usize| {
-            comparison.fates.contains(&(*place, Fate::Replaced))
+        let is_corrected = |index: &usize| {
+            comparison.fates.contains(&(*index, Fate::Replaced))
                 || corrections
                     .iter()
-                    .any(|amount| amount.has_label_of(&compared[*place]))
+                    .any(|amount| amount.has_label_of(&compared[*index]))
         };
         let corrected: Vec<usize> = (0..compared.len()).filter(is_corrected).collect();
-        let before = corrected.iter().map(|place| compared[*place].drawn).sum();
+        let before = corrected.iter().map(|index| compared[*index].drawn).sum();
         let after = corrections.iter().map(|amount| amount.drawn).sum();
         return Err((
-            corrected.first().map_or(0, |place| places[*place]),
+            corrected.first().map_or(0, |index| indexes[*index]),
             [before, after],
         ));
     }

@@ -1,20 +1,20 @@
-//! What is wrong in a community's file, and on which line.
+//! The error for an invalid community file, and how its line is found.
 
 use std::fmt;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-/// Something in a community's file that can't be.
+/// An error in a community file, with its file and line if known.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Mistake {
+pub struct CommunityError {
     file: PathBuf,
     line: Option<usize>,
     message: String,
-    /// What the file says there.
+    /// The offending text, which is searched for to find the line.
     word: String,
 }
 
-impl Mistake {
+impl CommunityError {
     pub(crate) fn new(message: impl Into<String>) -> Self {
         Self {
             message: message.into(),
@@ -22,7 +22,7 @@ impl Mistake {
         }
     }
 
-    /// A mistake about something that the file has literally.
+    /// Creates an error about text that occurs literally in the file.
     pub(crate) fn about(word: &str, message: impl Into<String>) -> Self {
         Self {
             word: word.to_owned(),
@@ -30,8 +30,8 @@ impl Mistake {
         }
     }
 
-    /// What the parser of `text` says.
-    pub(crate) fn of_toml(error: &toml::de::Error, text: &str) -> Self {
+    /// Converts a TOML error in `text`.
+    pub(crate) fn from_toml(error: &toml::de::Error, text: &str) -> Self {
         let span = error.span().unwrap_or_default();
         let word = text.get(span.clone()).unwrap_or_default();
         let is_short = !word.contains('\n');
@@ -48,14 +48,15 @@ impl Mistake {
         }
     }
 
-    /// The same in a text that was made of the file: its lines aren't the file's.
+    /// Prefixes the variant's name and drops the line, which refers to generated text.
     pub(crate) fn within(mut self, variant: &str) -> Self {
         self.line = None;
         self.message = format!("{variant}: {}", self.message);
         self
     }
 
-    /// With its line, which is that of its word in this part of the text; without one, that of the part's beginning.
+    /// Sets the line, unless known, to that of `word` within `part` of the text, or else to the start of a `part` that is not the
+    /// whole file.
     pub(crate) fn located(mut self, text: &str, part: Range<usize>) -> Self {
         let inner = text.get(part.clone()).unwrap_or_default();
         let is_name = |c: char| c.is_alphanumeric() || c == '_' || c == '-';
@@ -70,12 +71,12 @@ impl Mistake {
                 .find(stands_alone),
         };
         let begins = (part.start > 0).then_some(0);
-        let place = found.or(begins).map(|at| line_at(text, part.start + at));
-        self.line = self.line.or(place);
+        let index = found.or(begins).map(|at| line_at(text, part.start + at));
+        self.line = self.line.or(index);
         self
     }
 
-    pub(crate) fn of_file(self, file: &Path) -> Self {
+    pub(crate) fn in_file(self, file: &Path) -> Self {
         Self {
             file: file.to_owned(),
             ..self
@@ -83,13 +84,13 @@ impl Mistake {
     }
 }
 
-impl std::error::Error for Mistake {}
+impl std::error::Error for CommunityError {}
 
-fn line_at(text: &str, place: usize) -> usize {
-    text.bytes().take(place).filter(|byte| *byte == b'\n').count() + 1
+fn line_at(text: &str, index: usize) -> usize {
+    text.bytes().take(index).filter(|byte| *byte == b'\n').count() + 1
 }
 
-impl fmt::Display for Mistake {
+impl fmt::Display for CommunityError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.file.as_os_str().is_empty() {
             write!(f, "{}: ", self.file.display())?;

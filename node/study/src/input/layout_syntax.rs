@@ -1,4 +1,5 @@
-//! The reader names options of `gridseal import`. A study has them in a `layout`: `--stamp end` is `stamp = "end"`.
+//! Rewrites the `gridseal import` options in the meter reader's messages to `layout` syntax: `--stamp end` becomes `stamp =
+//! "end"`.
 
 use meters::Report;
 
@@ -6,7 +7,7 @@ use meters::Report;
 pub(crate) fn error(error: &meters::Error) -> String {
     match error {
         meters::Error::Ask { question, flag } => {
-            format!("{question}: say in the file's `layout` {}", options(flag))
+            format!("{question}: set in the file's `layout` {}", options(flag))
         }
         other => other.to_string(),
     }

@@ -1,4 +1,4 @@
-//! What the members' meters counted, a column a member.
+//! Reads the community's meter files into one column of values per member.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -7,12 +7,13 @@ use std::sync::Arc;
 
 use meters::{Clock, Covered};
 
-use crate::community::{Community, Member};
-use crate::readings::{Contradiction, File, Readings};
-use crate::{Error, Mistake, layout_syntax};
-use crate::{coverage, limits};
+use crate::input::community::{Community, Member};
+use crate::input::deduplication::{Conflict, Deduplicator, FileValues};
+use crate::input::layout_syntax;
+use crate::input::{common_period, limits};
+use crate::{CommunityError, Error};
 
-/// Ids of meters, or members with gaps, that are named one by one.
+/// The most meter ids, or members with gaps, that a message lists.
 const NAMED: usize = 20;
 
 /// Watt-hours of one member, a pair a quarter-hour.
@@ -23,17 +24,17 @@ struct Column {
     flows: Vec<(u32, u32)>,
 }
 
-/// The values of all members over the time that the files cover.
+/// All members' meter values over the period that the files cover.
 #[derive(Clone, Debug, Default)]
-pub struct Values {
+pub struct MeterValues {
     columns: Vec<Column>,
     /// The first epoch.
     pub first: u64,
-    /// The epoch behind the last.
+    /// The epoch after the last.
     pub end: u64,
-    /// What was read, and what is worth knowing of it.
+    /// Summaries of the files read, with what was skipped or assumed.
     pub notes: Vec<String>,
-    /// Whose values are missing, and when.
+    /// Descriptions of the gaps in the members' values.
     pub missing: Vec<String>,
 }
 
@@ -52,8 +53,8 @@ impl Column {
     }
 }
 
-impl Values {
-    /// What each member used and produced from an epoch on, in watt-hours.
+impl MeterValues {
+    /// Creates values from each member's (consumed, generated) watt-hours per epoch, starting at `first`.
     pub fn new(first: u64, members: Vec<Vec<(u32, u32)>>) -> Self {
         let longest = members.iter().map(Vec::len).max().unwrap_or(0);
         Self {
@@ -64,7 +65,7 @@ impl Values {
         }
     }
 
-    /// Reads the community's files, which lie beside its own.
+    /// Reads the community's meter files, whose paths are relative to `folder`.
     pub fn read(community: &Community, folder: &Path) -> Result<Self, Error> {
         let clock = Clock::of(community.time_zone.as_deref());
         let wanted: BTreeSet<&str> = community.member.iter().flat_map(meters_of).collect();
@@ -72,19 +73,19 @@ impl Values {
         let mut paths = Vec::new();
         for files in &community.files {
             paths.extend(
-                found(folder, &files.path)?
+                expand_glob(folder, &files.path)?
                     .into_iter()
                     .map(|path| (path, &files.layout)),
             );
         }
         let names = names(paths.iter().map(|(path, _)| path.as_path()), folder);
-        let (mut readings, mut covered) = (Readings::default(), Covered::default());
-        for (place, ((path, layout), name)) in paths.iter().zip(&names).enumerate() {
+        let (mut readings, mut covered) = (Deduplicator::default(), Covered::default());
+        for (index, ((path, layout), name)) in paths.iter().zip(&names).enumerate() {
             let mut layout = (*layout).clone();
             layout.usual_zone.clone_from(&community.time_zone);
-            readings.take(
+            readings.add_file(
                 values.read_file((path, name), &layout, &wanted, &mut covered)?,
-                place,
+                index,
             );
         }
         let ids: BTreeSet<Arc<str>> = covered.meters().cloned().collect();
@@ -93,20 +94,22 @@ impl Values {
             let mut time: Option<Range<u64>> = None;
             for meter in meters_of(member) {
                 if !taken.insert(meter) {
-                    return Err(
-                        Mistake::about(meter, format!("the meter {meter} belongs to two members")).into(),
-                    );
+                    return Err(CommunityError::about(
+                        meter,
+                        format!("the meter {meter} belongs to two members"),
+                    )
+                    .into());
                 }
                 let own = readings
                     .epochs(meter)
-                    .ok_or_else(|| unknown(member, meter, &ids, &wanted))?;
+                    .ok_or_else(|| unknown_meter(member, meter, &ids, &wanted))?;
                 time = Some(time.map_or(own.clone(), |time| {
                     time.start.min(own.start)..time.end.max(own.end)
                 }));
             }
             times.push((member.name.as_str(), time.unwrap_or_default()));
         }
-        coverage::together(&times, &clock)?;
+        common_period::check(&times, &clock)?;
         values.first = times.iter().map(|(_, time)| time.start).min().unwrap_or(0);
         values.end = times.iter().map(|(_, time)| time.end).max().unwrap_or(0);
         limits::check_span(&values.epochs(), times.len(), &clock)?;
@@ -115,23 +118,23 @@ impl Values {
             for meter in meters_of(member) {
                 readings
                     .drain(meter, |epoch, drawn| column.add(epoch, drawn))
-                    .map_err(|found| contradicted(&found, &names, &clock))?;
+                    .map_err(|found| conflict_error(&found, &names, &clock))?;
             }
             values.columns.push(column);
         }
-        let strangers: Vec<&str> = ids
+        let unassigned: Vec<&str> = ids
             .iter()
             .map(|id| &**id)
             .filter(|id| !wanted.contains(id))
             .collect();
-        if !strangers.is_empty() {
-            let belong = if strangers.len() == 1 {
+        if !unassigned.is_empty() {
+            let belong = if unassigned.len() == 1 {
                 "meter belongs"
             } else {
                 "meters belong"
             };
-            let ids = some(&strangers, 5);
-            let note = format!("{} {belong} to no member: {ids}", strangers.len());
+            let ids = abbreviate(&unassigned, 5);
+            let note = format!("{} {belong} to no member: {ids}", unassigned.len());
             values.notes.push(note);
         }
         values.find_gaps(&community.member, &covered, &clock);
@@ -166,9 +169,9 @@ impl Values {
         layout: &meters::Options,
         wanted: &BTreeSet<&str>,
         covered: &mut Covered,
-    ) -> Result<File, Error> {
+    ) -> Result<FileValues, Error> {
         let input = std::fs::File::open(path).map_err(|error| Error::File(path.to_owned(), error.into()))?;
-        let mut file = File::default();
+        let mut file = FileValues::default();
         let mut take = |value: meters::Value| file.add(&value, |meter| wanted.contains(meter));
         let summary = meters::read_report(&name_of(path), input, layout, &mut take)
             .map_err(|error| Error::File(path.to_owned(), error))?;
@@ -199,7 +202,7 @@ impl Values {
         lines.extend(layout_syntax::notes(&summary));
         if summary.began_anew > 0 {
             lines.push(format!(
-                "a counter restarted {} times, and what flowed then is unknown",
+                "a counter was reset {} times; the energy in those intervals is unknown",
                 summary.began_anew
             ));
         }
@@ -207,17 +210,17 @@ impl Values {
         Ok(file)
     }
 
-    /// The places of members who have something left in some quarter-hour.
+    /// Returns the indexes of the members that have a surplus in some epoch.
     pub(crate) fn sellers(&self) -> Vec<usize> {
         let sells = |column: &Column| column.flows.iter().any(|(used, made)| made > used);
         let columns = self.columns.iter().enumerate();
         columns
             .filter(|(_, column)| sells(column))
-            .map(|(place, _)| place)
+            .map(|(index, _)| index)
             .collect()
     }
 
-    /// The time of the values, epoch by epoch.
+    /// Returns the epochs that the values cover.
     pub fn epochs(&self) -> std::ops::Range<u64> {
         self.first..self.end
     }
@@ -232,14 +235,14 @@ impl Values {
             let before = usize::try_from(column.first.saturating_sub(first)).unwrap_or(usize::MAX);
             let from = usize::try_from(first.saturating_sub(column.first)).unwrap_or(usize::MAX);
             let flows = column.flows.get(from..).unwrap_or_default();
-            for (place, flow) in (before..count).zip(flows) {
-                rows[place * members + member] = *flow;
+            for (index, flow) in (before..count).zip(flows) {
+                rows[index * members + member] = *flow;
             }
         }
     }
 }
 
-/// A member's meters; one without any is called as its meter.
+/// Returns a member's meter ids, which default to the member's name.
 fn meters_of(member: &Member) -> impl Iterator<Item = &str> {
     let own = std::slice::from_ref(&member.name);
     let meters = if member.meters.is_empty() {
@@ -257,8 +260,8 @@ fn name_of(path: &Path) -> String {
         .into_owned()
 }
 
-/// The first few, and how many more there are.
-fn some(ids: &[&str], most: usize) -> String {
+/// Lists the first `most` ids and counts the rest.
+fn abbreviate(ids: &[&str], most: usize) -> String {
     let named = ids[..ids.len().min(most)].join(", ");
     match ids.len().saturating_sub(most) {
         0 => named,
@@ -266,21 +269,26 @@ fn some(ids: &[&str], most: usize) -> String {
     }
 }
 
-/// What helps when no file has a member's meter: the ids that it may be, those of nobody else first.
-fn unknown(member: &Member, meter: &str, ids: &BTreeSet<Arc<str>>, wanted: &BTreeSet<&str>) -> Mistake {
+/// Returns the error for a meter that is in no file. It lists the unassigned ids, or else all.
+fn unknown_meter(
+    member: &Member,
+    meter: &str,
+    ids: &BTreeSet<Arc<str>>,
+    wanted: &BTreeSet<&str>,
+) -> CommunityError {
     let (taken, free): (Vec<&str>, Vec<&str>) =
         ids.iter().map(|id| &**id).partition(|id| wanted.contains(id));
     let ids = if free.is_empty() { taken } else { free };
     let message = format!(
-        "no file has a value of {}'s meter {meter}: `meters` lists ids as the files have them, which are {}",
+        "no file has values for {}'s meter {meter}; `meters` must list ids from the files: {}",
         member.name,
-        some(&ids, NAMED)
+        abbreviate(&ids, NAMED)
     );
-    Mistake::about(meter, message)
+    CommunityError::about(meter, message)
 }
 
-fn contradicted(found: &Contradiction, names: &[String], clock: &Clock) -> Mistake {
-    let [one, other] = found.files.map(|place| &names[place]);
+fn conflict_error(found: &Conflict, names: &[String], clock: &Clock) -> CommunityError {
+    let [one, other] = found.files.map(|index| &names[index]);
     let [first, second] = match found.values.iter().any(|value| *value > 0) {
         true => found.values,
         false => found.values.map(i64::abs),
@@ -292,17 +300,17 @@ fn contradicted(found: &Contradiction, names: &[String], clock: &Clock) -> Mista
     };
     let remedy = match is_named_after(one) && is_named_after(other) {
         true => {
-            "The meter is named after the files. If they are of two meters, list each in `files` with layout = { meter = \"…\" }; \
+            "The meter is named after the files. If they are for different meters, list each in `files` with layout = { meter = \"…\" }; \
                  otherwise leave the wrong one out"
         }
-        false => "Which one is right? Leave the other out of `files`",
+        false => "Remove the incorrect file from `files`",
     };
     let message = format!(
-        "{one} and {other} differ: of meter {} at {} one has {first} Wh, the other {second}. {remedy}",
+        "{one} and {other} differ: for meter {} at {}, one has {first} Wh, the other {second}. {remedy}",
         found.meter,
         clock.moment(found.epoch)
     );
-    Mistake::about("files", message)
+    CommunityError::about("files", message)
 }
 
 /// What messages call each file: its name, or its path where another file has the same name.
@@ -318,15 +326,15 @@ fn names<'a>(paths: impl Iterator<Item = &'a Path> + Clone, folder: &Path) -> Ve
     paths.map(name).collect()
 }
 
-fn found(folder: &Path, path: &Path) -> Result<Vec<PathBuf>, Error> {
+fn expand_glob(folder: &Path, path: &Path) -> Result<Vec<PathBuf>, Error> {
     let pattern = Path::new(&glob::Pattern::escape(&folder.to_string_lossy())).join(path);
-    let wrong = |message: String| Mistake::about(&path.to_string_lossy(), message);
+    let invalid = |message: String| CommunityError::about(&path.to_string_lossy(), message);
     let paths = glob::glob(&pattern.to_string_lossy())
-        .map_err(|error| wrong(format!("{}: {error}", pattern.display())))?;
+        .map_err(|error| invalid(format!("{}: {error}", pattern.display())))?;
     let mut paths: Vec<PathBuf> = paths.filter_map(Result::ok).collect();
     paths.sort();
     if paths.is_empty() {
-        return Err(wrong(format!("there is no file {}", folder.join(path).display())).into());
+        return Err(invalid(format!("no file matches {}", folder.join(path).display())).into());
     }
     Ok(paths)
 }

@@ -1,15 +1,15 @@
-//! Rules that find a price for shared energy where nobody agreed on one, as the literature compares them.
+//! Rules from the literature that price shared energy (docs/studies.md, "Price rules").
 //!
-//! The manual has the formulas and their sources. A rule takes `buy` and `sell` from the buyer's tariff.
+//! A rule takes `buy` and `sell` from the buyer's tariff.
 
-use crate::quantity::Price;
+use crate::input::quantity::Price;
 
-/// A rule that finds the price of a quarter-hour.
+/// A rule that sets the price of shared energy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Rule {
-    /// Half-way between what the supplier asks and what he pays.
+pub enum PriceRule {
+    /// The mean of the supplier's `buy` and `sell` prices.
     MidMarket,
-    /// Between the two by how much is offered for what is needed: dear when it is scarce.
+    /// Between `sell` and `buy`, by the ratio of supply to demand: higher when energy is scarce.
     SupplyDemand,
     /// Shared energy is free, so the members share the supplier's bill and its payment within each quarter-hour.
     BillSharing,
@@ -17,7 +17,7 @@ pub enum Rule {
     BillSharingPeriod,
 }
 
-impl Rule {
+impl PriceRule {
     /// The rules that price each quarter-hour by itself.
     pub const ALL: [Self; 3] = [Self::MidMarket, Self::SupplyDemand, Self::BillSharing];
 
@@ -26,7 +26,7 @@ impl Rule {
         Self::ALL.into_iter().chain([Self::BillSharingPeriod])
     }
 
-    /// How files name it.
+    /// Returns the name used in community files.
     pub const fn name(self) -> &'static str {
         match self {
             Self::MidMarket => "mid-market",
@@ -41,7 +41,7 @@ impl Rule {
         Self::all().find(|rule| rule.name() == name)
     }
 
-    /// The price of a kWh when `offered` watt-hours meet a need of `needed`, and the supplier asks `buy` and pays `sell`.
+    /// Returns the price per kWh for a supply of `offered` and a demand of `needed` watt-hours.
     pub(crate) fn price(self, offered: i64, needed: i64, buy: Price, sell: Price) -> Price {
         match self {
             Self::MidMarket => Price((buy.0 + sell.0) / 2),
@@ -63,16 +63,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scarce_energy_costs_what_the_supplier_asks_and_plenty_what_he_pays() {
+    fn the_price_falls_from_buy_to_sell_as_supply_grows() {
         let price = |offered| {
-            Rule::SupplyDemand
+            PriceRule::SupplyDemand
                 .price(offered, 1_000, Price(300_000), Price(60_000))
                 .0
         };
         assert_eq!([price(0), price(1_000), price(5_000)], [300_000, 60_000, 60_000]);
         assert_eq!(price(500), 100_000);
         assert_eq!(
-            Rule::MidMarket.price(1, 1, Price(300_000), Price(60_000)),
+            PriceRule::MidMarket.price(1, 1, Price(300_000), Price(60_000)),
             Price(180_000)
         );
     }

@@ -1,4 +1,4 @@
-//! Prices, amounts and shares as people write them: `24.5 ct`, `2 kWh`, `30 %`.
+//! Parses prices, energy amounts, shares and CO2 intensities with units: `24.5 ct`, `2 kWh`, `30 %`.
 
 use serde::{Deserialize, Deserializer, de::Error as _};
 
@@ -19,7 +19,7 @@ pub struct Share(pub u32);
 pub struct Intensity(pub i64);
 
 /// `24,5 ct/kWh` is 24.5 and `ct/kwh`.
-fn parts(text: &str) -> Option<(f64, String)> {
+fn split_unit(text: &str) -> Option<(f64, String)> {
     let text = text.trim();
     let end = text
         .find(|c: char| !matches!(c, '0'..='9' | '.' | ',' | '-' | '+'))
@@ -34,13 +34,13 @@ fn parts(text: &str) -> Option<(f64, String)> {
 
 /// The money in the unit of a price: `eur` in `245 EUR/MWh`.
 pub(crate) fn money_unit(price: &str) -> Option<String> {
-    let (_, unit) = parts(price)?;
+    let (_, unit) = split_unit(price)?;
     unit.split('/').next().map(str::to_owned)
 }
 
 impl Price {
     fn parse(text: &str) -> Option<Self> {
-        let (number, unit) = parts(text)?;
+        let (number, unit) = split_unit(text)?;
         let (money, energy) = unit.split_once('/').unwrap_or((&unit, "kwh"));
         let millionths = match money {
             "ct" | "c" | "cent" | "cents" | "p" | "rp" => 10_000.0,
@@ -58,7 +58,7 @@ impl Price {
 
 impl WattHours {
     fn parse(text: &str) -> Option<Self> {
-        let (number, unit) = parts(text)?;
+        let (number, unit) = split_unit(text)?;
         let watt_hours = match unit.as_str() {
             "wh" => 1.0,
             "kwh" => 1_000.0,
@@ -73,7 +73,7 @@ impl Share {
     fn parse(text: &str) -> Option<Self> {
         let share = match text.split_once('/') {
             Some((part, whole)) => part.trim().parse::<f64>().ok()? / whole.trim().parse::<f64>().ok()?,
-            None => match parts(text)? {
+            None => match split_unit(text)? {
                 (number, unit) if unit == "%" => number / 100.0,
                 (number, unit) if unit.is_empty() => number,
                 _ => return None,
@@ -88,7 +88,7 @@ impl Share {
 
 impl Intensity {
     fn parse(text: &str) -> Option<Self> {
-        match parts(text)? {
+        match split_unit(text)? {
             (number, unit) if matches!(unit.as_str(), "g" | "g/kwh" | "kg/mwh") => whole(number).map(Self),
             _ => None,
         }
@@ -99,43 +99,47 @@ fn whole(number: f64) -> Option<i64> {
     (number.abs() < 1e15).then(|| number.round() as i64)
 }
 
-/// What stands in the file: some write a number where a text was meant.
+/// A TOML value; a bare number is accepted here so that the error can suggest a unit.
 #[derive(Deserialize)]
 #[serde(
     untagged,
-    expecting = "expected a text like \"24.5 ct\", \"2 kWh\" or \"30 %\""
+    expecting = "expected a string such as \"24.5 ct\", \"2 kWh\" or \"30 %\""
 )]
-pub(crate) enum Written {
+pub(crate) enum TextOrNumber {
     Text(String),
     Number(f64),
 }
 
-macro_rules! written {
+macro_rules! impl_deserialize {
     ($type:ty, $unit:literal, $example:literal) => {
         impl<'de> Deserialize<'de> for $type {
             fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                let text = match Written::deserialize(deserializer)? {
-                    Written::Text(text) => text,
-                    Written::Number(number) if Self::parse(&number.to_string()).is_none() => {
+                let text = match TextOrNumber::deserialize(deserializer)? {
+                    TextOrNumber::Text(text) => text,
+                    TextOrNumber::Number(number) if Self::parse(&number.to_string()).is_none() => {
                         let message = format!(
                             "{number} has no unit: write {:?}",
                             format!("{number} {}", $unit)
                         );
                         return Err(D::Error::custom(message));
                     }
-                    Written::Number(number) => number.to_string(),
+                    TextOrNumber::Number(number) => number.to_string(),
                 };
-                Self::parse(&text)
-                    .ok_or_else(|| D::Error::custom(format!("{text:?} should be like {}", $example)))
+                Self::parse(&text).ok_or_else(|| {
+                    D::Error::custom(format!(
+                        "{text:?} is invalid; expected a value such as {}",
+                        $example
+                    ))
+                })
             }
         }
     };
 }
 
-written!(Price, "ct", "\"24.5 ct\" or \"245 EUR/MWh\"");
-written!(WattHours, "kWh", "\"500 Wh\" or \"2 kWh\"");
-written!(Share, "%", "\"30 %\", \"1/3\" or 0.3");
-written!(Intensity, "g/kWh", "\"220 g/kWh\"");
+impl_deserialize!(Price, "ct", "\"24.5 ct\" or \"245 EUR/MWh\"");
+impl_deserialize!(WattHours, "kWh", "\"500 Wh\" or \"2 kWh\"");
+impl_deserialize!(Share, "%", "\"30 %\", \"1/3\" or 0.3");
+impl_deserialize!(Intensity, "g/kWh", "\"220 g/kWh\"");
 
 #[cfg(test)]
 mod tests {

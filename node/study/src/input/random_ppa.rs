@@ -1,15 +1,15 @@
-//! Agreements drawn at random: run with many seeds, they show what a result owes to who trades with whom.
+//! `[random_ppa]`: generates agreements from a seed. Sweeping the seed shows how much a result depends on who trades with whom.
 
-use crate::Mistake;
-use crate::community::{Agreement, Community, Delivery};
-use crate::quantity::Price;
+use crate::CommunityError;
+use crate::input::community::{Agreement, Community, Delivery};
+use crate::input::quantity::Price;
 
 /// Prices are drawn to a tenth of a cent.
 const STEP: u64 = 1_000;
 
 impl Community {
-    /// Puts the agreements that are drawn behind those that are listed. Those who have something to sell sell it to anyone else.
-    pub(crate) fn draw(&mut self, sellers: &[usize]) -> Result<(), Mistake> {
+    /// Appends the generated agreements to the listed ones. Any of `sellers` may sell to any other member.
+    pub(crate) fn add_random_agreements(&mut self, sellers: &[usize]) -> Result<(), CommunityError> {
         let Some(random) = self.random_ppa.take() else {
             return Ok(());
         };
@@ -30,11 +30,11 @@ impl Community {
             .collect();
         if random.count > pairs.len() {
             let message = format!(
-                "{} agreements can't be drawn: there are {} pairs of a member who feeds in and another without one",
+                "can't generate {} agreements: there are {} pairs of a seller and another member that have no agreement yet",
                 random.count,
                 pairs.len()
             );
-            return Err(Mistake::about("random_ppa", message));
+            return Err(CommunityError::about("random_ppa", message));
         }
         let mut state = random.seed;
         let mut below = |most: u64| {
@@ -46,8 +46,8 @@ impl Community {
             .map_or(0, |to| (to.0 - random.price.0).max(0).unsigned_abs() / STEP);
         let mut drawn = Vec::with_capacity(random.count);
         for _ in 0..random.count {
-            let place = usize::try_from(below(pairs.len() as u64)).unwrap_or(0);
-            let (seller, buyer) = pairs.swap_remove(place);
+            let index = usize::try_from(below(pairs.len() as u64)).unwrap_or(0);
+            let (seller, buyer) = pairs.swap_remove(index);
             drawn.push(Agreement {
                 seller: name(seller),
                 buyer: name(buyer),

@@ -1,9 +1,9 @@
-//! What a kWh costs and earns at each time of day.
+//! Resolves a tariff to its prices in each quarter-hour of the day.
 
 use jiff::civil::Time;
 
-use crate::Mistake;
-use crate::community::Tariff;
+use crate::CommunityError;
+use crate::input::community::Tariff;
 
 /// Prices of a quarter-hour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,10 +19,10 @@ pub(crate) struct Prices {
 }
 
 /// The prices of a day's 96 quarter-hours.
-pub(crate) struct Day(Vec<Prices>);
+pub(crate) struct DailyPrices(Vec<Prices>);
 
-impl Day {
-    pub(crate) fn new(tariff: &Tariff) -> Result<Self, Mistake> {
+impl DailyPrices {
+    pub(crate) fn new(tariff: &Tariff) -> Result<Self, CommunityError> {
         let mut quarters = Vec::with_capacity(96);
         let mut spans = Vec::new();
         for hours in &tariff.at {
@@ -60,12 +60,16 @@ impl Day {
     }
 }
 
-fn minute(text: &str) -> Result<i32, Mistake> {
+fn minute(text: &str) -> Result<i32, CommunityError> {
     if text == "24:00" {
         return Ok(24 * 60);
     }
-    let time = Time::strptime("%H:%M", text)
-        .map_err(|_| Mistake::about(text, format!("{text:?} should be a time like \"22:00\"")))?;
+    let time = Time::strptime("%H:%M", text).map_err(|_| {
+        CommunityError::about(
+            text,
+            format!("{text:?} is invalid; expected a time such as \"22:00\""),
+        )
+    })?;
     Ok(i32::from(time.hour()) * 60 + i32::from(time.minute()))
 }
 

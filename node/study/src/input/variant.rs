@@ -1,10 +1,12 @@
-//! Ways of trading to compare: the file as it is, what each variant changes in it, and what a sweep runs through.
+//! Expands a community file into its variants: the baseline, the file as written, each `[[variant]]` and their sweep
+//! combinations.
 
 use toml::{Table, Value};
 
-use crate::community::Community;
-use crate::sweep::Sweep;
-use crate::{Error, Mistake, currency, limits};
+use crate::input::community::Community;
+use crate::input::sweep::Sweep;
+use crate::input::{currency, limits};
+use crate::{CommunityError, Error};
 
 /// The community under one way of trading.
 #[derive(Clone, Debug)]
@@ -23,12 +25,12 @@ const AS_AGREED: &str = "as agreed";
 
 /// Reads a community's file: the baseline, the community as described, and its variants.
 pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
-    let parsed = |error: toml::de::Error| Mistake::of_toml(&error, text);
+    let parsed = |error: toml::de::Error| CommunityError::from_toml(&error, text);
     let mut file: Table = toml::from_str(text).map_err(parsed)?;
     let changes = take_list(&mut file, "variant")?;
     let sweep = file.remove("sweep").map(Sweep::parse).transpose()?;
     let sweep = sweep.unwrap_or_default();
-    // From the text itself, so that a mistake is shown with its line.
+    // Parsed from the text, so that an error has its line.
     let described: Community = toml::from_str(text).map_err(parsed)?;
     described.check()?;
     currency::check(&file, &described.currency)?;
@@ -44,35 +46,35 @@ pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
         files.push((AS_AGREED.to_owned(), file.clone()));
     }
     let blocks = blocks(text);
-    for (place, mut change) in changes.into_iter().enumerate() {
-        let block = || blocks.get(place).cloned().unwrap_or(0..text.len());
-        let wrong = |mistake: Mistake| mistake.located(text, block());
+    for (index, mut change) in changes.into_iter().enumerate() {
+        let block = || blocks.get(index).cloned().unwrap_or(0..text.len());
+        let invalid = |error: CommunityError| error.located(text, block());
         let name = match change.remove("name") {
             Some(Value::String(name)) => name,
             _ => {
-                return Err(wrong(Mistake::new(
+                return Err(invalid(CommunityError::new(
                     "each [[variant]] needs a name, as in name = \"dear\"",
                 ))
                 .into());
             }
         };
         if name == BASELINE || files.iter().any(|(other, _)| *other == name) {
-            let message = format!("there is another variant called {name:?}");
-            return Err(wrong(Mistake::about(&name, message)).into());
+            let message = format!("duplicate variant {name:?}: names must be unique");
+            return Err(invalid(CommunityError::about(&name, message)).into());
         }
-        same_meters(&described, &change).map_err(wrong)?;
+        same_meters(&described, &change).map_err(invalid)?;
         let mut changed = file.clone();
         merge(&mut changed, change);
-        community(&changed, &name, &described).map_err(wrong)?;
+        community(&changed, &name, &described).map_err(invalid)?;
         files.push((name, changed));
     }
     if files.is_empty() && !sweep.is_empty() {
         // Nobody trades, but tariffs can be compared all the same.
         files.push((AS_AGREED.to_owned(), file));
     }
-    let in_sweep = |mistake: Mistake| match text.find("[sweep]") {
-        Some(start) => mistake.located(text, start..text.len()),
-        None => mistake,
+    let in_sweep = |error: CommunityError| match text.find("[sweep]") {
+        Some(start) => error.located(text, start..text.len()),
+        None => error,
     };
     for base in sweep.plan(files).map_err(in_sweep)? {
         for number in 0..base.count() {
@@ -84,46 +86,44 @@ pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
     Ok(variants)
 }
 
-/// Values are read once: a variant can't have others.
-fn same_meters(described: &Community, change: &Table) -> Result<(), Mistake> {
+/// Refuses changes that would affect the meter values, which are read only once.
+fn same_meters(described: &Community, change: &Table) -> Result<(), CommunityError> {
     if let Some(key) = ["files", "time_zone", "currency"]
         .iter()
         .find(|key| change.contains_key(**key))
     {
-        return Err(Mistake::about(
+        return Err(CommunityError::about(
             key,
-            format!("`{key}` is the same in every variant: leave it out here"),
+            format!("`{key}` must be the same in every variant; remove it here"),
         ));
     }
     let members = change.get("member").and_then(Value::as_array);
     for member in members.into_iter().flatten() {
         let name = member.get("name").and_then(Value::as_str).unwrap_or_default();
-        if described.place(name).is_none() || member.get("meters").is_some() {
-            let message = format!(
-                "{name:?}: who belongs to the community, with which meters, is the same in every variant"
-            );
-            return Err(Mistake::about(name, message));
+        if described.member_index(name).is_none() || member.get("meters").is_some() {
+            let message = format!("{name:?}: the members and their meters must be the same in every variant");
+            return Err(CommunityError::about(name, message));
         }
     }
     Ok(())
 }
 
-fn community(file: &Table, name: &str, described: &Community) -> Result<Community, Mistake> {
-    let text = toml::to_string(file).map_err(|error| Mistake::new(error.to_string()))?;
+fn community(file: &Table, name: &str, described: &Community) -> Result<Community, CommunityError> {
+    let text = toml::to_string(file).map_err(|error| CommunityError::new(error.to_string()))?;
     let read: Result<Community, _> = toml::from_str(&text);
-    let read = read.map_err(|error| Mistake::of_toml(&error, &text).within(name))?;
-    read.check().map_err(|mistake| mistake.within(name))?;
-    currency::check(file, &read.currency).map_err(|mistake| mistake.within(name))?;
+    let read = read.map_err(|error| CommunityError::from_toml(&error, &text).within(name))?;
+    read.check().map_err(|error| error.within(name))?;
+    currency::check(file, &read.currency).map_err(|error| error.within(name))?;
     let [own, others] =
         [&read, described].map(|community| community.member.iter().map(|one| (&one.name, &one.meters)));
     if !own.eq(others) {
-        let message = "who belongs to the community, with which meters, is the same in every variant";
-        return Err(Mistake::about("member", message).within(name));
+        let message = "the members and their meters must be the same in every variant";
+        return Err(CommunityError::about("member", message).within(name));
     }
     Ok(read)
 }
 
-/// Where each `[[variant]]` stands.
+/// Returns the byte range of each `[[variant]]` block.
 fn blocks(text: &str) -> Vec<std::ops::Range<usize>> {
     let heads = text.match_indices("[[variant]]").map(|(at, _)| at);
     let heads: Vec<usize> = heads
@@ -139,21 +139,21 @@ fn blocks(text: &str) -> Vec<std::ops::Range<usize>> {
 }
 
 fn take_list(file: &mut Table, key: &str) -> Result<Vec<Table>, Error> {
-    let wrong = || -> Error {
-        let message = format!("[[{key}]] has two brackets on each side, one block for each");
-        Mistake::about(key, message).into()
+    let invalid = || -> Error {
+        let message = format!("`{key}` must be a list of blocks: start each with [[{key}]]");
+        CommunityError::about(key, message).into()
     };
     match file.remove(key) {
         None => Ok(Vec::new()),
         Some(Value::Array(list)) => list
             .into_iter()
-            .map(|one| one.try_into().map_err(|_| wrong()))
+            .map(|one| one.try_into().map_err(|_| invalid()))
             .collect(),
-        Some(_) => Err(wrong()),
+        Some(_) => Err(invalid()),
     }
 }
 
-/// Puts a change over a file: tables are merged, blocks with a name found by it, anything else replaced.
+/// Applies a change: tables are merged, named blocks are matched by name, and anything else is replaced.
 fn merge(file: &mut Table, change: Table) {
     for (key, new) in change {
         match (file.get_mut(&key), new) {

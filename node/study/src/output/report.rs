@@ -1,6 +1,6 @@
-//! The report: one page that works without a network, in print, and on a phone.
+//! Writes `report.html`, a self-contained page that works offline, in print and on a phone.
 //!
-//! Everything that users wrote goes into the page as JSON, and from there into text nodes.
+//! User-supplied text enters the page only as JSON, and from there only text nodes.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,19 +10,19 @@ use jiff::tz::TimeZone;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::figures::sum;
-use crate::{Assessment, Error, Figures, Outcome, Variant};
+use crate::indicators::sum;
+use crate::{Assessment, Error, Indicators, Outcome, Variant};
 
-const PAGE: &str = include_str!("../report/page.html");
-const STYLE: &str = include_str!("../report/style.css");
-const SCRIPT: &str = include_str!("../report/script.js");
+const PAGE: &str = include_str!("../../report/page.html");
+const STYLE: &str = include_str!("../../report/style.css");
+const SCRIPT: &str = include_str!("../../report/script.js");
 
-/// Members in a diagram of flows; the others are one.
-const DRAWN: usize = 20;
+/// Members shown individually in the flow diagram; the rest are merged.
+const FLOW_MEMBERS: usize = 20;
 
 /// Energy by time, in kWh.
 #[derive(Default, Serialize)]
-struct Course {
+struct TimeSeries {
     at: Vec<String>,
     own_use: Vec<f64>,
     traded: Vec<f64>,
@@ -64,26 +64,26 @@ fn data(assessment: &Assessment) -> Value {
         .variants
         .iter()
         .enumerate()
-        .map(|(place, (variant, outcome))| figures(variant, outcome, &assessment.total(place)))
+        .map(|(index, (variant, outcome))| totals(variant, outcome, &assessment.total(index)))
         .collect();
-    let chart = |(place, covered): (usize, &Vec<i64>)| {
-        let (variant, outcome) = &study.variants[place];
+    let chart = |(index, covered): (usize, &Vec<i64>)| {
+        let (variant, outcome) = &study.variants[index];
         let (mut by_day, mut by_time) = (BTreeMap::new(), BTreeMap::new());
         // Without trading, the grid covers all need and takes all surplus.
-        let alone = study.values.epochs().zip(&study.variants[0].1.quarters);
-        for ((epoch, alone), covered) in alone.zip(covered) {
+        let baseline = study.values.epochs().zip(&study.variants[0].1.quarters);
+        for ((epoch, baseline), covered) in baseline.zip(covered) {
             let at = day(epoch);
-            let own_use = alone.used - alone.from_grid;
+            let own_use = baseline.used - baseline.from_grid;
             let parts = [
                 1,
                 own_use,
                 *covered,
-                alone.from_grid - covered,
-                alone.to_grid - covered,
+                baseline.from_grid - covered,
+                baseline.to_grid - covered,
             ];
             let (date, time) = (at.date().to_string(), at.strftime("%H:%M").to_string());
-            for (course, key) in [(&mut by_day, date), (&mut by_time, time)] {
-                let sums: &mut [i64; 5] = course.entry(key).or_default();
+            for (series, key) in [(&mut by_day, date), (&mut by_time, time)] {
+                let sums: &mut [i64; 5] = series.entry(key).or_default();
                 for (sum, part) in sums.iter_mut().zip(parts) {
                     *sum += part;
                 }
@@ -91,15 +91,15 @@ fn data(assessment: &Assessment) -> Value {
         }
         let members = variant.community.member.iter().zip(&outcome.accounts);
         let members = members
-            .zip(assessment.members(place))
-            .map(|((member, account), figures)| {
+            .zip(assessment.members(index))
+            .map(|((member, account), indicators)| {
                 json!({
-                    "name": member.name, "bill": money(account.bill), "saving": money(figures.saving),
-                    "saving_by_trading": money(figures.saving_by_trading),
+                    "name": member.name, "bill": money(account.bill), "saving": money(indicators.saving),
+                    "saving_by_trading": money(indicators.saving_by_trading),
                 })
             });
         json!({
-            "flows": flows(variant, outcome), "days": course(by_day, false), "day": course(by_time, true),
+            "flows": flows(variant, outcome), "days": time_series(by_day, false), "day": time_series(by_time, true),
             "members": members.collect::<Vec<_>>(),
         })
     };
@@ -111,41 +111,41 @@ fn data(assessment: &Assessment) -> Value {
     })
 }
 
-fn figures(variant: &Variant, outcome: &Outcome, figures: &Figures) -> Value {
+fn totals(variant: &Variant, outcome: &Outcome, indicators: &Indicators) -> Value {
     let all = sum(&outcome.accounts);
     json!({
         "name": variant.name, "used": kwh(all.used), "produced": kwh(all.made), "own_use": kwh(all.own_use), "traded": kwh(all.bought),
         "from_grid": kwh(all.from_grid), "to_grid": kwh(all.to_grid), "co2_kg": variant.community.grid_co2.map(|_| all.co2 as f64 / 1e3),
-        "self_sufficiency": figures.self_sufficiency(), "self_consumption": figures.self_consumption(),
-        "bill": money(all.bill), "saving": money(figures.saving), "saving_by_trading": money(figures.saving_by_trading),
+        "self_sufficiency": indicators.self_sufficiency(), "self_consumption": indicators.self_consumption(),
+        "bill": money(all.bill), "saving": money(indicators.saving), "saving_by_trading": money(indicators.saving_by_trading),
     })
 }
 
-/// Sums by time, or their mean where several days fall together.
-fn course(sums: BTreeMap<String, [i64; 5]>, mean: bool) -> Course {
-    let mut course = Course::default();
+/// Converts sums by time to kWh; if `mean`, averages over the days.
+fn time_series(sums: BTreeMap<String, [i64; 5]>, mean: bool) -> TimeSeries {
+    let mut series = TimeSeries::default();
     for (at, [count, own_use, traded, from_grid, to_grid]) in sums {
         let part = |sum: i64| kwh(sum) / if mean { count as f64 } else { 1.0 };
-        course.at.push(at);
-        course.own_use.push(part(own_use));
-        course.traded.push(part(traded));
-        course.from_grid.push(part(from_grid));
-        course.to_grid.push(part(to_grid));
+        series.at.push(at);
+        series.own_use.push(part(own_use));
+        series.traded.push(part(traded));
+        series.from_grid.push(part(from_grid));
+        series.to_grid.push(part(to_grid));
     }
-    course
+    series
 }
 
-/// Who delivered to whom, as places of names: the members that moved most, and all others together.
+/// Returns the flow diagram: the members with the most energy individually, the rest as one node.
 fn flows(variant: &Variant, outcome: &Outcome) -> Value {
     let members = &variant.community.member;
     let mut largest: Vec<usize> = (0..members.len()).collect();
-    let moved = |place: usize| outcome.accounts[place].used + outcome.accounts[place].made;
-    largest.sort_by_key(|place| std::cmp::Reverse(moved(*place)));
-    let others = members.len().saturating_sub(DRAWN);
+    let moved = |index: usize| outcome.accounts[index].used + outcome.accounts[index].made;
+    largest.sort_by_key(|index| std::cmp::Reverse(moved(*index)));
+    let others = members.len().saturating_sub(FLOW_MEMBERS);
     let mut names = vec!["Grid".to_owned(), "Community".to_owned()];
-    let mut node = vec![2 + DRAWN; members.len()];
-    for (place, member) in largest.iter().take(DRAWN).enumerate() {
-        node[*member] = 2 + place;
+    let mut node = vec![2 + FLOW_MEMBERS; members.len()];
+    for (index, member) in largest.iter().take(FLOW_MEMBERS).enumerate() {
+        node[*member] = 2 + index;
         names.push(members[*member].name.clone());
     }
     if others > 0 {

@@ -1,10 +1,10 @@
-//! The tables of a study. A column that names the variant makes all of them comparable.
+//! Builds the result tables: `variants`, `members`, `quarters` and `flows`. Each has a `variant` column.
 
 use std::path::Path;
 
-use crate::figures::{gini, jain, sum};
+use crate::indicators::{gini, jain, sum};
 use crate::table::{self, Column, Columns};
-use crate::{Account, Assessment, Error, Figures, Outcome, Study, Variant};
+use crate::{Account, Assessment, Error, Indicators, Outcome, Study, Variant};
 
 /// Writes all tables.
 pub(crate) fn write(assessment: &Assessment, folder: &Path) -> Result<(), Error> {
@@ -21,12 +21,12 @@ pub(crate) fn write(assessment: &Assessment, folder: &Path) -> Result<(), Error>
     table::write(folder, "flows", &mut [flows(study)].into_iter())
 }
 
-/// Columns that variants and members have alike. `of` says whose variant each account is of.
-fn accounts(accounts: &[Account], figures: &[Figures], of: &[&Variant]) -> Columns {
-    let ratio = |of: fn(&Figures) -> Option<f64>| Column::Real(figures.iter().map(of).collect());
+/// Returns the columns that `variants` and `members` share. `of` has each account's variant.
+fn accounts(accounts: &[Account], indicators: &[Indicators], of: &[&Variant]) -> Columns {
+    let ratio = |of: fn(&Indicators) -> Option<f64>| Column::Real(indicators.iter().map(of).collect());
     let whole = |of: fn(&Account) -> i64| Column::Whole(accounts.iter().map(of).collect());
     let real = |of: fn(&Account) -> Option<f64>| Column::Real(accounts.iter().map(of).collect());
-    // Nobody knows it where nobody has said what the grid's energy carries.
+    // CO2 is unknown without `grid_co2`.
     let co2 = accounts
         .iter()
         .zip(of)
@@ -40,24 +40,26 @@ fn accounts(accounts: &[Account], figures: &[Figures], of: &[&Variant]) -> Colum
         ("from_grid_wh", whole(|account| account.from_grid)),
         ("to_grid_wh", whole(|account| account.to_grid)),
         ("co2_g", Column::Known(co2.collect())),
-        ("self_sufficiency", ratio(Figures::self_sufficiency)),
-        ("self_consumption", ratio(Figures::self_consumption)),
+        ("self_sufficiency", ratio(Indicators::self_sufficiency)),
+        ("self_consumption", ratio(Indicators::self_consumption)),
         ("bill", real(|account| money(account.bill))),
     ]
 }
 
 /// The last columns of both tables.
-fn trading(figures: &[Figures]) -> Columns {
-    let whole = |of: fn(&Figures) -> i64| Column::Whole(figures.iter().map(of).collect());
-    let savings = figures.iter().map(|figures| money(figures.saving_by_trading));
+fn trading(indicators: &[Indicators]) -> Columns {
+    let whole = |of: fn(&Indicators) -> i64| Column::Whole(indicators.iter().map(of).collect());
+    let savings = indicators
+        .iter()
+        .map(|indicators| money(indicators.saving_by_trading));
     vec![
         ("saving_by_trading", Column::Real(savings.collect())),
-        ("covered_by_members_wh", whole(|figures| figures.covered)),
-        ("used_by_members_wh", whole(|figures| figures.supplied)),
+        ("covered_by_members_wh", whole(|indicators| indicators.covered)),
+        ("used_by_members_wh", whole(|indicators| indicators.supplied)),
     ]
 }
 
-#[expect(clippy::unnecessary_wraps, reason = "columns of figures may lack some")]
+#[expect(clippy::unnecessary_wraps, reason = "columns of real numbers are nullable")]
 fn money(millionths: i64) -> Option<f64> {
     Some(millionths as f64 / 1e6)
 }
@@ -72,7 +74,7 @@ fn each<T>(study: &Study, of: impl Fn(&Variant, &Outcome) -> T) -> Vec<T> {
 
 fn variants(assessment: &Assessment) -> Columns {
     let study = assessment.study;
-    let figures: Vec<Figures> = (0..study.variants.len())
+    let indicators: Vec<Indicators> = (0..study.variants.len())
         .map(|variant| assessment.total(variant))
         .collect();
     let sums = each(study, |_, outcome| sum(&outcome.accounts));
@@ -90,7 +92,7 @@ fn variants(assessment: &Assessment) -> Columns {
         Column::Text(each(study, |variant, _| variant.name.clone())),
     )];
     let of: Vec<&Variant> = study.variants.iter().map(|(variant, _)| variant).collect();
-    columns.extend(accounts(&sums, &figures, &of));
+    columns.extend(accounts(&sums, &indicators, &of));
     columns.push(("peak_wh", Column::Whole(each(study, peak))));
     columns.push((
         "saving",
@@ -109,17 +111,17 @@ fn variants(assessment: &Assessment) -> Columns {
         "saving_jain",
         Column::Real(savings.iter().map(|savings| jain(savings)).collect()),
     ));
-    columns.extend(trading(&figures));
+    columns.extend(trading(&indicators));
     columns
 }
 
 fn members(assessment: &Assessment) -> Columns {
-    let (mut all, mut figures) = (Vec::new(), Vec::new());
+    let (mut all, mut indicators) = (Vec::new(), Vec::new());
     let (mut of, mut names) = (Vec::new(), Vec::new());
-    for (place, (variant, outcome)) in assessment.study.variants.iter().enumerate() {
+    for (index, (variant, outcome)) in assessment.study.variants.iter().enumerate() {
         of.extend(std::iter::repeat_n(variant, outcome.accounts.len()));
         names.extend(variant.community.member.iter().map(|member| member.name.clone()));
-        figures.extend_from_slice(assessment.members(place));
+        indicators.extend_from_slice(assessment.members(index));
         all.extend_from_slice(&outcome.accounts);
     }
     let mut columns = vec![
@@ -129,19 +131,19 @@ fn members(assessment: &Assessment) -> Columns {
         ),
         ("member", Column::Text(names)),
     ];
-    columns.extend(accounts(&all, &figures, &of));
+    columns.extend(accounts(&all, &indicators, &of));
     columns.push((
         "peak_wh",
         Column::Whole(all.iter().map(|account| account.peak).collect()),
     ));
-    let savings = figures.iter().map(|figures| money(figures.saving));
+    let savings = indicators.iter().map(|indicators| money(indicators.saving));
     columns.push(("saving", Column::Real(savings.collect())));
-    columns.extend(trading(&figures));
+    columns.extend(trading(&indicators));
     columns
 }
 
 fn quarters(study: &Study, variant: &Variant, outcome: &Outcome) -> Columns {
-    let whole = |of: fn(&crate::Quarter) -> i64| Column::Whole(outcome.quarters.iter().map(of).collect());
+    let whole = |of: fn(&crate::QuarterHour) -> i64| Column::Whole(outcome.quarters.iter().map(of).collect());
     let epochs = study.values.epochs().take(outcome.quarters.len());
     vec![
         (
@@ -157,7 +159,7 @@ fn quarters(study: &Study, variant: &Variant, outcome: &Outcome) -> Columns {
     ]
 }
 
-/// Who delivered to whom over the whole time.
+/// Energy and money between parties over the whole study.
 fn flows(study: &Study) -> Columns {
     const GRID: &str = "grid";
     const POOL: &str = "community";
@@ -173,7 +175,10 @@ fn flows(study: &Study) -> Columns {
                 traded.energy,
                 traded.value,
             ));
-            if let (Some(seller), Some(buyer)) = (community.place(&ppa.seller), community.place(&ppa.buyer)) {
+            if let (Some(seller), Some(buyer)) = (
+                community.member_index(&ppa.seller),
+                community.member_index(&ppa.buyer),
+            ) {
                 by_agreement[seller].0 += traded.energy;
                 by_agreement[seller].1 += traded.value;
                 by_agreement[buyer].2 += traded.energy;

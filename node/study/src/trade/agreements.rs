@@ -1,37 +1,36 @@
-//! What agreements between two members deliver in a quarter-hour, worked out by the deal that the ledger seals with.
+//! Computes what bilateral agreements deliver in a quarter-hour, using the ledger's allocation.
 
 use std::collections::BTreeMap;
 
 use deal::{Contract, Delivered, Direction, Flow, Network, ROOT, Terms};
 
-use crate::Mistake;
-use crate::community::{Agreement, Community, Delivery};
+use crate::CommunityError;
+use crate::input::community::{Agreement, Community, Delivery};
 
-/// The agreements of a community, made ready.
+/// A community's agreements, prepared for allocation.
 ///
-/// As on a smart meter, what a member draws and what he feeds in are apart: two assets. The community stands above them and gets
-/// what the agreements leave, so it plays no part here. Members without an agreement aren't in the network: a deal is that of
-/// connected assets alone.
+/// A member's consumption and feed-in are two assets, as on a smart meter. The community is above them and only receives what the
+/// agreements leave, so it is omitted, as are members without an agreement.
 pub(crate) struct Agreements {
     network: Network,
     caps: Vec<i64>,
-    /// The places of the members that have agreements.
+    /// The indexes of the members that have agreements.
     parties: Vec<usize>,
     /// For each agreement its seller, its buyer, and the price.
     pub(crate) sides: Vec<(usize, usize, i64)>,
 }
 
 impl Agreements {
-    /// `None` if there are none. Sellers with the same claim take turns by the agreements' `ages`.
-    pub(crate) fn new(community: &Community, ages: &[u64]) -> Result<Option<Self>, Mistake> {
+    /// Returns `None` if there are no agreements. Their `ages` break ties between sellers.
+    pub(crate) fn new(community: &Community, ages: &[u64]) -> Result<Option<Self>, CommunityError> {
         if community.ppa.is_empty() {
             return Ok(None);
         }
-        let place = |name: &str| community.place(name).expect("checked");
+        let index = |name: &str| community.member_index(name).expect("checked");
         let sides: Vec<(usize, usize, i64)> = community
             .ppa
             .iter()
-            .map(|ppa| (place(&ppa.seller), place(&ppa.buyer), ppa.price.0))
+            .map(|ppa| (index(&ppa.seller), index(&ppa.buyer), ppa.price.0))
             .collect();
         let mut numbers: BTreeMap<usize, u32> = sides
             .iter()
@@ -40,7 +39,7 @@ impl Agreements {
         for (next, number) in (0..).zip(numbers.values_mut()) {
             *number = next;
         }
-        let count = u32::try_from(numbers.len()).expect("communities are smaller");
+        let count = u32::try_from(numbers.len()).expect("fewer than 2^32 members");
         let contracts = ages
             .iter()
             .zip(community.ppa.iter().zip(&sides))
@@ -64,14 +63,14 @@ impl Agreements {
             contracts: contracts.collect(),
         };
         Ok(Some(Self {
-            network: Network::new(&terms).map_err(|fault| Mistake::new(fault.to_string()))?,
-            caps: community.ppa.iter().map(Agreement::most).collect(),
+            network: Network::new(&terms).map_err(|error| CommunityError::new(error.to_string()))?,
+            caps: community.ppa.iter().map(Agreement::cap).collect(),
             parties: numbers.into_keys().collect(),
             sides,
         }))
     }
 
-    /// Buffers for [`Self::deal`].
+    /// Buffers for [`Self::allocate`].
     pub(crate) fn values(&self) -> deal::Values {
         let flows = vec![Flow::default(); 2 * self.parties.len()];
         deal::Values {
@@ -82,23 +81,23 @@ impl Agreements {
         }
     }
 
-    /// What each delivers, of what members offer and need (with the grid's CO2 of that).
-    pub(crate) fn deal(
+    /// Returns what each agreement delivers, given the members' positions.
+    pub(crate) fn allocate(
         &self,
         values: &mut deal::Values,
         epoch: u64,
-        members: &[super::Standing],
+        members: &[super::Position],
     ) -> Vec<Delivered> {
         values.epoch = epoch;
         let count = self.parties.len();
-        for (place, member) in self.parties.iter().enumerate() {
+        for (index, member) in self.parties.iter().enumerate() {
             let standing = &members[*member];
-            values.made[count + place].energy = standing.offers;
-            values.used[place] = Flow {
+            values.made[count + index].energy = standing.offers;
+            values.used[index] = Flow {
                 energy: standing.needs,
                 co2: standing.co2,
             };
         }
-        deal::deal(&self.network, values).expect("the columns have the network's length")
+        deal::allocate(&self.network, values).expect("the columns have the network's length")
     }
 }

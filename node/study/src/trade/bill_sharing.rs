@@ -5,11 +5,11 @@
 
 use deal::apportion;
 
-use super::Standing;
-use crate::account::Account;
-use crate::community::{Community, Key, SharingPrice};
-use crate::price::Rule;
-use crate::tariff::{Prices, cost};
+use super::Position;
+use crate::input::community::{Community, SharingKey, SharingPrice};
+use crate::input::price_rule::PriceRule;
+use crate::input::tariff::{Prices, cost};
+use crate::trade::outcome::Account;
 
 /// One member's purchases, or sales, outside agreements.
 #[derive(Clone, Copy, Default)]
@@ -22,19 +22,20 @@ struct Side {
 
 /// The pooled bills, by member.
 #[derive(Clone)]
-pub(super) struct Period {
+pub(super) struct PooledBills {
     /// `None` for a member without a share under a fixed key, who buys from the supplier alone.
     buying: Vec<Option<Side>>,
     selling: Vec<Side>,
 }
 
-impl Period {
+impl PooledBills {
     /// `None` if the community has another price.
     pub(super) fn of(community: &Community) -> Option<Self> {
         let sharing = community.sharing.as_ref()?;
-        let takes_part = |name: &String| sharing.key == Key::Dynamic || sharing.shares.contains_key(name);
+        let takes_part =
+            |name: &String| sharing.key == SharingKey::Dynamic || sharing.shares.contains_key(name);
         let members = community.member.iter();
-        (sharing.price == SharingPrice::Rule(Rule::BillSharingPeriod)).then(|| Self {
+        (sharing.price == SharingPrice::Rule(PriceRule::BillSharingPeriod)).then(|| Self {
             selling: vec![Side::default(); members.len()],
             buying: members
                 .map(|member| takes_part(&member.name).then(Side::default))
@@ -43,13 +44,13 @@ impl Period {
     }
 
     /// Adds a member's quarter-hour. What a firm seller buys in order to deliver is not pooled.
-    pub(super) fn record(&mut self, place: usize, member: &Standing, prices: Prices) {
+    pub(super) fn record(&mut self, index: usize, member: &Position, prices: Prices) {
         let (from_grid, to_grid) = member.grid();
-        if let Some(side) = &mut self.buying[place] {
-            let energy = from_grid.min(member.lacks() - member.shared);
+        if let Some(side) = &mut self.buying[index] {
+            let energy = from_grid.min(member.unmet() - member.shared);
             side.add(energy + member.shared, cost(energy, prices.energy));
         }
-        self.selling[place].add(to_grid + member.given, cost(to_grid, prices.sell));
+        self.selling[index].add(to_grid + member.given, cost(to_grid, prices.sell));
     }
 
     /// Adds a later period.

@@ -1,23 +1,23 @@
-//! The part of the deliveries between members that one member produced and another used.
+//! Computes how much of the energy traded was really produced by one member and used by another.
 //!
 //! A firm agreement delivers energy that nobody produced, and an as-available one delivers energy that nobody needs. Neither counts
 //! towards self-sufficiency, self-consumption or CO2.
 
 use deal::apportion;
 
-use super::Standing;
+use super::Position;
 
 /// Buffers for one quarter-hour, by member.
 #[derive(Default)]
-pub(super) struct Cover {
+pub(super) struct CoverageBuffers {
     weights: Vec<i64>,
     parts: Vec<i64>,
 }
 
-impl Cover {
+impl CoverageBuffers {
     /// Sets `covered` and `supplied` of each member.
-    pub(super) fn apply(&mut self, epoch: u64, members: &mut [Standing]) {
-        let received = |member: &Standing| member.bought + member.shared - member.sold - member.given;
+    pub(super) fn apply(&mut self, epoch: u64, members: &mut [Position]) {
+        let received = |member: &Position| member.bought + member.shared - member.sold - member.given;
         let (mut useful, mut backed) = (0, 0);
         for member in &mut *members {
             member.covered = received(member).clamp(0, member.needs);
@@ -45,7 +45,7 @@ impl Cover {
 
 /// Watt-hours that one member produced and another used, over a period.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Covered {
+pub(crate) struct Coverage {
     /// By member: use that other members' production covered.
     pub(crate) covered: Vec<i64>,
     /// By member: production that other members used.
@@ -54,7 +54,7 @@ pub(crate) struct Covered {
     pub(crate) quarters: Vec<i64>,
 }
 
-impl Covered {
+impl Coverage {
     pub(super) fn new(members: usize) -> Self {
         Self {
             covered: vec![0; members],
@@ -64,7 +64,7 @@ impl Covered {
     }
 
     /// Adds a quarter-hour.
-    pub(super) fn record(&mut self, members: &[Standing]) {
+    pub(super) fn record(&mut self, members: &[Position]) {
         for ((member, covered), supplied) in members.iter().zip(&mut self.covered).zip(&mut self.supplied) {
             *covered += member.covered;
             *supplied += member.supplied;

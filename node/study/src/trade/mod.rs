@@ -1,39 +1,41 @@
-//! One way of trading over all quarter-hours: who delivers what to whom, and what it costs.
+//! Simulates one variant over all quarter-hours: the deliveries and what they cost.
 //!
-//! In each quarter-hour agreements come first, then the pools, then the grid. What they deliver is what the ledger would seal.
+//! In each quarter-hour agreements are served first, then the pools, then the grid. The quantities equal those the ledger would
+//! seal.
 
 mod agreements;
-mod cover;
-mod period;
+mod bill_sharing;
+mod coverage;
+pub(crate) mod outcome;
 mod pool;
 
 use std::ops::Range;
 
-use deal::figures::Mix;
+use deal::flows::EnergyCo2;
 
-use crate::account::{Account, Outcome, Quarter, Traded};
-use crate::community::{Community, SharingPrice};
-use crate::quantity::Price;
-use crate::tariff::{Day, cost};
-use crate::values::Values;
-use crate::{Error, Mistake};
+use crate::input::community::{Community, SharingPrice};
+use crate::input::meter_values::MeterValues;
+use crate::input::quantity::Price;
+use crate::input::tariff::{DailyPrices, cost};
+use crate::{CommunityError, Error};
 use agreements::Agreements;
-use cover::Cover;
-pub(crate) use cover::Covered;
-use period::Period;
+use bill_sharing::PooledBills;
+pub(crate) use coverage::Coverage;
+use coverage::CoverageBuffers;
+use outcome::{Account, Outcome, QuarterHour, Traded};
 use pool::Pool;
 
-/// Quarter-hours whose values are fetched at once: what one member's take fills two lines of a cache.
+/// Quarter-hours fetched at once; one member's values then fill two cache lines.
 const BLOCK: usize = 16;
 
-/// Where a member stands in a quarter-hour, in watt-hours.
+/// A member's position in a quarter-hour, in watt-hours.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Standing {
+pub(crate) struct Position {
     /// Produced and not used in the house.
     offers: i64,
     /// Used and not produced in the house.
     needs: i64,
-    /// Grams of CO2, if all he needs comes from the grid.
+    /// Grams of CO2 if the grid supplies all of `needs`.
     co2: i64,
     /// By agreements.
     bought: i64,
@@ -48,13 +50,13 @@ pub(crate) struct Standing {
     supplied: i64,
 }
 
-impl Standing {
-    /// What he still needs after the agreements.
-    fn lacks(&self) -> i64 {
+impl Position {
+    /// Returns the need that agreements leave unmet.
+    fn unmet(&self) -> i64 {
         (self.needs - self.bought).max(0)
     }
 
-    /// What he has left after them; who must sell more than he has gets it from the grid.
+    /// Returns the surplus after agreements. A firm seller's shortfall comes from the grid.
     fn left(&self) -> i64 {
         (self.offers - self.sold).max(0) + (self.bought - self.needs).max(0)
     }
@@ -72,27 +74,27 @@ impl Standing {
 }
 
 /// The result of consecutive quarter-hours.
-struct Part {
+struct ChunkResult {
     outcome: Outcome,
-    covered: Covered,
-    period: Option<Period>,
+    covered: Coverage,
+    period: Option<PooledBills>,
 }
 
 struct Market<'a> {
     community: &'a Community,
-    values: &'a Values,
+    values: &'a MeterValues,
     agreements: Option<Agreements>,
-    tariffs: Vec<Day>,
+    tariffs: Vec<DailyPrices>,
     tariff_of: Vec<usize>,
-    /// Grams in a kWh from the grid; 0 where nobody has said.
+    /// Grams of CO2 per kWh from the grid; 0 if not configured.
     grid_co2: i64,
 }
 
-/// Trades in some quarter-hours, each for itself; without regard to the time of day, so only quantities count. `ages` are those of the
-/// agreements.
+/// Simulates each epoch separately. The time of day is ignored, so only the quantities are meaningful. `ages` are the
+/// agreements'.
 pub(crate) fn each(
     community: &Community,
-    values: &Values,
+    values: &MeterValues,
     epochs: Range<u64>,
     ages: &[u64],
 ) -> Result<Vec<Outcome>, Error> {
@@ -100,13 +102,17 @@ pub(crate) fn each(
     Ok(epochs.map(|epoch| market.run(epoch, &[0]).outcome).collect())
 }
 
-/// Trades over all quarter-hours. `times` has the quarter of the day of each, by the community's clock.
-pub(crate) fn run(community: &Community, values: &Values, times: &[u8]) -> Result<(Outcome, Covered), Error> {
+/// Simulates all epochs in parallel. `times` has each epoch's local quarter-hour of the day.
+pub(crate) fn run(
+    community: &Community,
+    values: &MeterValues,
+    times: &[u8],
+) -> Result<(Outcome, Coverage), Error> {
     let ages: Vec<u64> = (0..).take(community.ppa.len()).collect();
     let market = Market::new(community, values, &ages)?;
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let length = times.len().div_ceil(threads).max(1);
-    let parts: Vec<Part> = std::thread::scope(|scope| {
+    let parts: Vec<ChunkResult> = std::thread::scope(|scope| {
         let parts: Vec<_> = (values.first..)
             .step_by(length)
             .zip(times.chunks(length))
@@ -117,11 +123,11 @@ pub(crate) fn run(community: &Community, values: &Values, times: &[u8]) -> Resul
             .collect();
         parts
             .into_iter()
-            .map(|part| part.join().expect("trading doesn't panic"))
+            .map(|part| part.join().expect("a simulation thread panicked"))
             .collect()
     });
     let mut outcome = Outcome::default();
-    let (mut covered, mut period) = (Covered::new(community.member.len()), Period::of(community));
+    let (mut covered, mut period) = (Coverage::new(community.member.len()), PooledBills::of(community));
     for part in parts {
         outcome.add(part.outcome);
         covered.add(&part.covered);
@@ -136,8 +142,8 @@ pub(crate) fn run(community: &Community, values: &Values, times: &[u8]) -> Resul
 }
 
 impl<'a> Market<'a> {
-    fn new(community: &'a Community, values: &'a Values, ages: &[u64]) -> Result<Self, Mistake> {
-        let tariff_of = |member: &crate::community::Member| {
+    fn new(community: &'a Community, values: &'a MeterValues, ages: &[u64]) -> Result<Self, CommunityError> {
+        let tariff_of = |member: &crate::input::community::Member| {
             let named = member
                 .tariff
                 .as_ref()
@@ -146,7 +152,11 @@ impl<'a> Market<'a> {
         };
         Ok(Self {
             agreements: Agreements::new(community, ages)?,
-            tariffs: community.tariff.iter().map(Day::new).collect::<Result<_, _>>()?,
+            tariffs: community
+                .tariff
+                .iter()
+                .map(DailyPrices::new)
+                .collect::<Result<_, _>>()?,
             tariff_of: community.member.iter().map(tariff_of).collect(),
             grid_co2: community.grid_co2.unwrap_or_default().0,
             community,
@@ -154,18 +164,18 @@ impl<'a> Market<'a> {
         })
     }
 
-    fn run(&self, first: u64, times: &[u8]) -> Part {
+    fn run(&self, first: u64, times: &[u8]) -> ChunkResult {
         let count = self.community.member.len();
         let mut outcome = Outcome {
             accounts: vec![Account::default(); count],
             quarters: Vec::with_capacity(times.len()),
             agreements: vec![Traded::default(); self.community.ppa.len()],
         };
-        let mut members = vec![Standing::default(); count];
+        let mut members = vec![Position::default(); count];
         let mut pools = Pool::all(self.community);
-        let mut dealt = self.agreements.as_ref().map(Agreements::values);
-        let (mut cover, mut covered) = (Cover::default(), Covered::new(count));
-        let mut period = Period::of(self.community);
+        let mut buffers = self.agreements.as_ref().map(Agreements::values);
+        let (mut cover, mut covered) = (CoverageBuffers::default(), Coverage::new(count));
+        let mut period = PooledBills::of(self.community);
         let mut block = Vec::new();
         for (first, times) in (first..).step_by(BLOCK).zip(times.chunks(BLOCK)) {
             self.values.block(first, times.len(), &mut block);
@@ -174,8 +184,8 @@ impl<'a> Market<'a> {
                 let mut quarter = self.meter(row, &mut members, &mut outcome.accounts);
                 let needed: i64 = members.iter().map(|member| member.needs).sum();
                 let offered: i64 = members.iter().map(|member| member.offers).sum();
-                if let (Some(agreements), Some(values)) = (&self.agreements, &mut dealt) {
-                    let delivered = agreements.deal(values, epoch, &members);
+                if let (Some(agreements), Some(values)) = (&self.agreements, &mut buffers) {
+                    let delivered = agreements.allocate(values, epoch, &members);
                     for ((side, delivered), total) in agreements
                         .sides
                         .iter()
@@ -205,24 +215,24 @@ impl<'a> Market<'a> {
                 cover.apply(epoch, &mut members);
                 covered.record(&members);
                 if let Some(period) = &mut period {
-                    for (place, (member, tariff)) in members.iter().zip(&self.tariff_of).enumerate() {
-                        period.record(place, member, self.tariffs[*tariff].at(time));
+                    for (index, (member, tariff)) in members.iter().zip(&self.tariff_of).enumerate() {
+                        period.record(index, member, self.tariffs[*tariff].at(time));
                     }
                 }
                 self.settle(time, &members, &mut outcome.accounts, &mut quarter);
                 outcome.quarters.push(quarter);
             }
         }
-        Part {
+        ChunkResult {
             outcome,
             covered,
             period,
         }
     }
 
-    /// What the meters say.
-    fn meter(&self, row: &[(u32, u32)], members: &mut [Standing], accounts: &mut [Account]) -> Quarter {
-        let mut quarter = Quarter::default();
+    /// Starts a quarter-hour from the meter values.
+    fn meter(&self, row: &[(u32, u32)], members: &mut [Position], accounts: &mut [Account]) -> QuarterHour {
+        let mut quarter = QuarterHour::default();
         for (((used, made), member), account) in row.iter().zip(members).zip(accounts) {
             let (used, made) = (i64::from(*used), i64::from(*made));
             let own_use = used.min(made);
@@ -231,27 +241,27 @@ impl<'a> Market<'a> {
             account.own_use += own_use;
             quarter.used += used;
             quarter.made += made;
-            *member = Standing {
+            *member = Position {
                 offers: made - own_use,
                 needs: used - own_use,
                 co2: cost(used - own_use, self.grid_co2),
-                ..Standing::default()
+                ..Position::default()
             };
         }
         quarter
     }
 
-    /// Shares what agreements have left. Each sells his part of what is taken.
+    /// Shares the surplus that agreements left. Sellers contribute and are paid in proportion to their surplus.
     fn share(
         &self,
         epoch: u64,
         time: usize,
         (offered, needed): (i64, i64),
         pools: &mut [Pool],
-        members: &mut [Standing],
+        members: &mut [Position],
         accounts: &mut [Account],
     ) {
-        let surplus = |member: &Standing| member.offers - member.sold + (member.bought - member.needs).max(0);
+        let surplus = |member: &Position| member.offers - member.sold + (member.bought - member.needs).max(0);
         let available = members.iter().map(surplus).sum::<i64>().max(0);
         let mut shared = 0;
         for pool in pools {
@@ -269,14 +279,14 @@ impl<'a> Market<'a> {
             }
         };
         let mut paid = 0;
-        for (place, (member, account)) in members.iter().zip(accounts.iter_mut()).enumerate() {
+        for (index, (member, account)) in members.iter().zip(accounts.iter_mut()).enumerate() {
             if member.shared > 0 {
-                let value = cost(member.shared, price(place));
+                let value = cost(member.shared, price(index));
                 account.pay(value);
                 paid += value;
             }
         }
-        let total: i64 = members.iter().map(Standing::left).sum();
+        let total: i64 = members.iter().map(Position::left).sum();
         let (mut sum, mut given, mut received) = (0, 0, 0);
         for (member, account) in members
             .iter_mut()
@@ -293,8 +303,8 @@ impl<'a> Market<'a> {
         }
     }
 
-    /// The grid takes and gives the rest.
-    fn settle(&self, time: usize, members: &[Standing], accounts: &mut [Account], quarter: &mut Quarter) {
+    /// Settles the remainder with the grid.
+    fn settle(&self, time: usize, members: &[Position], accounts: &mut [Account], quarter: &mut QuarterHour) {
         for ((member, account), tariff) in members.iter().zip(accounts).zip(&self.tariff_of) {
             let prices = self.tariffs[*tariff].at(time);
             let (bought, sold) = (member.bought + member.shared, member.sold + member.given);
@@ -342,5 +352,5 @@ fn part_of(co2: i64, part: i64, energy: i64) -> i64 {
     if part == energy {
         return co2;
     }
-    i64::try_from(Mix::new(energy, co2).of(part.into())).unwrap_or(i64::MAX)
+    i64::try_from(EnergyCo2::new(energy, co2).of(part.into())).unwrap_or(i64::MAX)
 }

@@ -1,4 +1,4 @@
-//! What a way of trading comes to: for each member, each quarter-hour and each agreement.
+//! The outcome of one variant: totals per member, per quarter-hour and per agreement.
 
 /// What one member's quarter-hours add up to. Energy in watt-hours, money in millionths of the currency.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -29,9 +29,9 @@ pub struct Account {
     pub received: i64,
 }
 
-/// What the community did in one quarter-hour, in watt-hours.
+/// The community's totals in one quarter-hour, in watt-hours.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Quarter {
+pub struct QuarterHour {
     /// Used by all.
     pub used: i64,
     /// Produced by all.
@@ -53,13 +53,13 @@ pub struct Traded {
     pub value: i64,
 }
 
-/// What a way of trading came to.
+/// The outcome of one variant.
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
     /// By member, as in the community.
     pub accounts: Vec<Account>,
     /// By quarter-hour, from the first on.
-    pub quarters: Vec<Quarter>,
+    pub quarters: Vec<QuarterHour>,
     /// By agreement, as in the community.
     pub agreements: Vec<Traded>,
 }

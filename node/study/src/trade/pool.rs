@@ -1,15 +1,15 @@
-//! What members share: those of a group together, one group after the other.
+//! Shares the surplus among members, one priority group after another.
 //!
-//! The same as what the ledger's deal gives shared contracts of a group to which all members deliver what they have left. There it is
-//! one case among many; here it is the only one, and made for millions of values.
+//! This is a fast special case of the ledger's allocation: the shared contracts of a group to which all members deliver their
+//! surplus.
 
 use deal::apportion;
 
-use super::Standing;
-use crate::community::{Community, Key};
+use super::Position;
+use crate::input::community::{Community, SharingKey};
 
 /// Shares are given in millionths.
-const WHOLE: i64 = 1_000_000;
+const FULL_SHARE: i64 = 1_000_000;
 
 /// Members who are served together.
 pub(crate) struct Pool {
@@ -27,18 +27,18 @@ impl Pool {
             return Vec::new();
         };
         let mut groups = vec![Vec::new(); sharing.first.len() + 1];
-        for (place, member) in community.member.iter().enumerate() {
+        for (index, member) in community.member.iter().enumerate() {
             let group = sharing
                 .first
                 .iter()
                 .position(|group| group.contains(&member.name));
             let share = sharing.shares.get(&member.name).map(|share| i64::from(share.0));
-            if sharing.key == Key::Dynamic || share.is_some() {
-                groups[group.unwrap_or(sharing.first.len())].push((place, share));
+            if sharing.key == SharingKey::Dynamic || share.is_some() {
+                groups[group.unwrap_or(sharing.first.len())].push((index, share));
             }
         }
         let pool = |group: Vec<(usize, Option<i64>)>| Self {
-            members: group.iter().map(|(place, _)| *place).collect(),
+            members: group.iter().map(|(index, _)| *index).collect(),
             shares: group.iter().filter_map(|(_, share)| *share).collect(),
             weights: Vec::new(),
             parts: Vec::new(),
@@ -50,15 +50,15 @@ impl Pool {
             .collect()
     }
 
-    /// Gives each member his part of what is available, and returns what was taken.
-    pub(crate) fn share(&mut self, available: i64, epoch: u64, members: &mut [Standing]) -> i64 {
-        let needs = |member: &usize| members[*member].lacks();
+    /// Gives each member its part of `available`, and returns the total taken.
+    pub(crate) fn share(&mut self, available: i64, epoch: u64, members: &mut [Position]) -> i64 {
+        let needs = |member: &usize| members[*member].unmet();
         let total = if self.shares.is_empty() {
             self.weights.clear();
             self.weights.extend(self.members.iter().map(needs));
             let needed = self.weights.iter().sum();
             if available >= needed {
-                // Nothing to apportion: everyone gets what he needs.
+                // Nothing to apportion: every need is met.
                 for (member, need) in self.members.iter().zip(&self.weights) {
                     members[*member].shared = *need;
                 }
@@ -68,19 +68,19 @@ impl Pool {
         } else {
             self.weights.clone_from(&self.shares);
             let sum: i64 = self.shares.iter().sum();
-            // Three times 0.333333 is everything.
-            let is_all = WHOLE - sum < i64::try_from(self.shares.len()).unwrap_or(WHOLE);
+            // Shares that miss 1 only by rounding, such as three times 0.333333, count as 1.
+            let is_all = FULL_SHARE - sum < i64::try_from(self.shares.len()).unwrap_or(FULL_SHARE);
             if is_all {
                 available
             } else {
-                available * sum / WHOLE
+                available * sum / FULL_SHARE
             }
         };
         apportion(total, &self.weights, epoch, &mut self.parts);
         let mut taken = 0;
         for (member, part) in self.members.iter().zip(&self.parts) {
             let member = &mut members[*member];
-            member.shared = member.lacks().min(*part);
+            member.shared = member.unmet().min(*part);
             taken += member.shared;
         }
         taken

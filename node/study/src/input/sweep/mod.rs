@@ -4,7 +4,8 @@ mod path;
 
 use toml::{Table, Value};
 
-use crate::{Mistake, limits};
+use crate::CommunityError;
+use crate::input::limits;
 
 /// Optional tables, with the keys that a sweep must set in order to add one to a variant.
 const OPTIONAL: [(&str, [&str; 2]); 2] = [("sharing", ["key", "price"]), ("random_ppa", ["count", "price"])];
@@ -29,10 +30,11 @@ pub(crate) struct Base<'a> {
 }
 
 impl Sweep {
-    pub(crate) fn parse(sweep: Value) -> Result<Self, Mistake> {
+    pub(crate) fn parse(sweep: Value) -> Result<Self, CommunityError> {
         let Value::Table(table) = sweep else {
-            let message = "[sweep] has lines like \"sharing.price\" = [\"8 ct\", \"12 ct\"]";
-            return Err(Mistake::about("sweep", message));
+            let message =
+                "[sweep] must be a table with lines such as \"sharing.price\" = [\"8 ct\", \"12 ct\"]";
+            return Err(CommunityError::about("sweep", message));
         };
         let mut sweep = Self::default();
         sweep.add("", table)?;
@@ -43,7 +45,7 @@ impl Sweep {
         self.axes.is_empty()
     }
 
-    fn add(&mut self, prefix: &str, table: Table) -> Result<(), Mistake> {
+    fn add(&mut self, prefix: &str, table: Table) -> Result<(), CommunityError> {
         for (key, value) in table {
             let path = format!("{prefix}{key}");
             let values = match value {
@@ -53,13 +55,13 @@ impl Sweep {
                     self.add(&format!("{path}."), inner)?;
                     continue;
                 }
-                Value::Table(range) => expand(&range).map_err(|reason| wrong(&path, &reason))?,
-                _ => return Err(wrong(&path, LIST_OR_RANGE)),
+                Value::Table(range) => expand(&range).map_err(|reason| invalid(&path, &reason))?,
+                _ => return Err(invalid(&path, LIST_OR_RANGE)),
             };
-            path::check(&path).map_err(|reason| wrong(&path, &reason))?;
+            path::check(&path).map_err(|reason| invalid(&path, &reason))?;
             if self.axes.len() == limits::SWEEP_PATHS {
                 let message = format!("a sweep has at most {} paths", limits::SWEEP_PATHS);
-                return Err(Mistake::about("sweep", message));
+                return Err(CommunityError::about("sweep", message));
             }
             self.axes.push(Axis { path, values });
         }
@@ -68,7 +70,7 @@ impl Sweep {
 
     /// Finds the axes that apply to each variant, and checks the size of the sweep before anything is expanded. A variant that lacks
     /// the block of a path is not swept along it; a path that applies to no variant is an error.
-    pub(crate) fn plan(&self, files: Vec<(String, Table)>) -> Result<Vec<Base<'_>>, Mistake> {
+    pub(crate) fn plan(&self, files: Vec<(String, Table)>) -> Result<Vec<Base<'_>>, CommunityError> {
         let mut bases = Vec::new();
         // For each axis: whether it matched, or else the first reason why not.
         let mut matched: Vec<Option<Result<(), String>>> = vec![None; self.axes.len()];
@@ -89,14 +91,17 @@ impl Sweep {
                     Err(path::Miss::Absent(reason)) => {
                         matched.get_or_insert(Err(reason));
                     }
-                    Err(path::Miss::Ambiguous(reason)) => return Err(wrong(&axis.path, &reason)),
+                    Err(path::Miss::Ambiguous(reason)) => return Err(invalid(&axis.path, &reason)),
                 }
             }
             bases.push(Base { name, file, axes });
         }
         for (axis, matched) in self.axes.iter().zip(matched) {
             if let Some(Err(reason)) = matched {
-                return Err(wrong(&axis.path, &format!("it matches nothing: {reason}")));
+                return Err(invalid(
+                    &axis.path,
+                    &format!("the path matches nothing: {reason}"),
+                ));
             }
         }
         limits::check_variants(bases.iter().map(Base::count).fold(0, usize::saturating_add))?;
@@ -112,13 +117,13 @@ impl Base<'_> {
     }
 
     /// The name and the file of one combination. The last axis changes fastest.
-    pub(crate) fn combination(&self, number: usize) -> Result<(String, Table), Mistake> {
+    pub(crate) fn combination(&self, number: usize) -> Result<(String, Table), CommunityError> {
         let (mut name, mut file) = (self.name.clone(), self.file.clone());
         let mut stride = self.count();
         for axis in &self.axes {
             stride /= axis.values.len();
             let value = &axis.values[number / stride % axis.values.len()];
-            path::set(&mut file, &axis.path, value).map_err(|miss| wrong(&axis.path, miss.reason()))?;
+            path::set(&mut file, &axis.path, value).map_err(|miss| invalid(&axis.path, miss.reason()))?;
             let shown = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
             name = format!("{name}, {} {shown}", self.label(axis));
         }
@@ -136,13 +141,14 @@ impl Base<'_> {
     }
 }
 
-const LIST_OR_RANGE: &str = "a list, or { from = 8, to = 20, step = 4, unit = \"ct\" }";
+const LIST_OR_RANGE: &str =
+    "expected a list, or a range such as { from = 8, to = 20, step = 4, unit = \"ct\" }";
 
-fn wrong(path: &str, reason: &str) -> Mistake {
+fn invalid(path: &str, reason: &str) -> CommunityError {
     const SHOWN: usize = 80;
     let shown: String = path.chars().take(SHOWN).collect();
     let cut = if shown.len() < path.len() { "…" } else { "" };
-    Mistake::about(path, format!("sweep {shown}{cut}: {reason}"))
+    CommunityError::about(path, format!("sweep {shown}{cut}: {reason}"))
 }
 
 fn is_nested(table: &Table) -> bool {
@@ -154,7 +160,7 @@ fn expand(range: &Table) -> Result<Vec<Value>, String> {
     let expected = || LIST_OR_RANGE.to_owned();
     let keys = ["from", "to", "step", "unit"];
     if let Some(key) = range.keys().find(|key| !keys.contains(&key.as_str())) {
-        return Err(format!("a range has no `{key}`; write {LIST_OR_RANGE}"));
+        return Err(format!("a range has no `{key}`; {LIST_OR_RANGE}"));
     }
     let number = |key: &str, default: Option<f64>| match range.get(key) {
         Some(Value::Integer(number)) => Ok(*number as f64),
@@ -187,8 +193,8 @@ fn expand(range: &Table) -> Result<Vec<Value>, String> {
             .map_or(0, |(_, digits)| digits.len())
     };
     let decimals = decimals(from).max(decimals(step));
-    let value = |place: i32| {
-        let exact = from + f64::from(place) * step;
+    let value = |index: i32| {
+        let exact = from + f64::from(index) * step;
         // Adding 0 turns -0 into 0.
         let number = format!("{exact:.decimals$}").parse().unwrap_or(exact) + 0.0;
         match unit {

@@ -1,4 +1,4 @@
-//! Paths into a community's file: `sharing.price`, `tariff.night.buy`, `ppa.*.price`.
+//! Sets values in a community file by dotted path: `sharing.price`, `tariff.night.buy`, `ppa.*.price`.
 
 use toml::{Table, Value};
 
@@ -38,10 +38,10 @@ pub(super) fn enters_block(path: &str) -> bool {
 /// Refuses paths to settings that all variants share, or that no result depends on.
 pub(super) fn check(path: &str) -> Result<(), String> {
     if !SWEPT.contains(&first(path)) {
-        return Err(format!("a path begins with one of {}", SWEPT.join(", ")));
+        return Err(format!("a path must start with one of {}", SWEPT.join(", ")));
     }
     if enters_block(path) && ["name", "meters"].contains(&last(path)) {
-        return Err(format!("`{}` is the same in every variant", last(path)));
+        return Err(format!("`{}` must be the same in every variant", last(path)));
     }
     Ok(())
 }

@@ -1,0 +1,16 @@
+//! A study's input: the community file with its variants and sweeps, and the members' meter values.
+
+mod common_period;
+pub(crate) mod community;
+mod currency;
+mod deduplication;
+pub(crate) mod error;
+pub(crate) mod layout_syntax;
+pub(crate) mod limits;
+pub(crate) mod meter_values;
+pub(crate) mod price_rule;
+pub(crate) mod quantity;
+mod random_ppa;
+mod sweep;
+pub(crate) mod tariff;
+pub(crate) mod variant;

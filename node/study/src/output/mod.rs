@@ -1,0 +1,4 @@
+//! A study's output: the result tables and the HTML report.
+
+pub(crate) mod report;
+pub(crate) mod tables;
