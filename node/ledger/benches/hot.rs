@@ -1,6 +1,4 @@
-//! The functions that a cluster's rate hangs on: `cargo bench -p gridseal-ledger`.
-//!
-//! Benchmarks, never tests: they say how long things take on the machine at hand, and compare with the run before.
+//! Benchmarks of the functions that limit a cluster's throughput: `cargo bench -p gridseal-ledger`.
 
 use std::cell::LazyCell;
 use std::hint::black_box;

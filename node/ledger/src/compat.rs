@@ -1,16 +1,18 @@
 //! The public names of release 0.1.0 that have since moved or changed. New code doesn't use them.
 
-#![allow(missing_docs, reason = "hidden aliases")]
+#![allow(missing_docs, clippy::needless_arbitrary_self_type, reason = "hidden aliases")]
+use std::sync::Arc;
+
+use crate::crypto::leaf_cache::LeafHashCache;
+use crate::state::archive::{ArchiveFile, ArchivedEpoch, EvictionPolicy, MemoryUsage};
+use crate::{Epoch, Ledger};
+
 pub use crate::base::canonical;
 pub use crate::base::chunks;
-pub use crate::base::multimap as lists;
-pub use crate::base::radix_map as paged;
-pub use crate::base::small_list as numbers;
 pub use crate::base::units;
 pub use crate::crypto::digest;
 pub use crate::crypto::jws;
 pub use crate::crypto::key;
-pub use crate::crypto::leaf_cache as leaves;
 pub use crate::crypto::merkle;
 pub use crate::log::action;
 pub use crate::log::block;
@@ -34,16 +36,81 @@ pub use crate::model::seal;
 pub use crate::model::settlement;
 pub use crate::model::statement;
 pub use crate::model::tariff;
-pub use crate::query::certificate;
 pub use crate::query::export;
 pub use crate::query::listing;
 pub use crate::query::overview;
 pub use crate::query::read;
 pub use crate::sealing::v1::correction;
 pub use crate::sealing::v1::epoch;
-pub use crate::state::archive as frozen;
 pub use crate::state::journal;
-pub use crate::state::ledger;
+pub use crate::state::ledger::{AttestationResult as AttestationAnswer, EnvelopeResult as Answer};
 pub use crate::state::nonce;
 pub use crate::state::rules_version as rules;
 pub use crate::state::snapshot;
+
+pub mod certificate {
+    pub use crate::query::certificate::VerifyError as Broken;
+    pub use crate::query::certificate::*;
+}
+
+pub mod frozen {
+    pub use crate::state::archive::*;
+    pub use crate::state::archive::{
+        ArchivedEpoch as FrozenEpoch, EvictionPolicy as FreezePolicy, MemoryUsage as Held,
+    };
+}
+
+pub mod leaves {
+    pub use crate::crypto::leaf_cache::LeafHashCache as Leaves;
+    pub use crate::crypto::leaf_cache::*;
+}
+
+pub mod ledger {
+    pub use crate::state::ledger::*;
+    pub use crate::state::ledger::{AttestationResult as AttestationAnswer, EnvelopeResult as Answer};
+}
+
+pub mod lists {
+    pub use crate::base::multimap::MultiMap as Lists;
+    pub use crate::base::multimap::*;
+}
+
+pub mod numbers {
+    pub use crate::base::small_list::*;
+    pub use crate::base::small_list::{SmallList as Numbers, Spilled as Many};
+}
+
+pub mod paged {
+    pub use crate::base::radix_map::RadixMap as Paged;
+    pub use crate::base::radix_map::*;
+}
+
+pub(crate) mod invariant_names {
+    pub use crate::invariant::InvariantChecker as Witness;
+}
+
+/// Defines hidden methods that forward to their successors.
+macro_rules! renamed {
+    ($type:ty { $($old:ident => $new:ident($($arg:ident: $arg_type:ty),*) -> $result:ty;)* }) => {
+        impl $type {
+            $(#[doc(hidden)] pub fn $old($($arg: $arg_type),*) -> $result { Self::$new($($arg),*) })*
+        }
+    };
+}
+
+renamed!(LeafHashCache { kept => enabled() -> Self; });
+renamed!(ArchivedEpoch { survey => scan(self: Self) -> Self; });
+renamed!(Ledger {
+    absent => uncached_files(self: &Self, epoch: Epoch) -> Option<&[ArchiveFile]>;
+    freezable => evictable(self: &Self, policy: &EvictionPolicy) -> Option<Epoch>;
+    freeze => evict(self: &mut Self, epoch: &ArchivedEpoch, files: Vec<ArchiveFile>) -> bool;
+    frozen => archived_epochs(self: &Self) -> impl Iterator<Item = (Epoch, &[ArchiveFile])>;
+    frozen_bytes => archived_bytes(self: &Self, epoch: Epoch) -> Option<u64>;
+    held => memory_usage(self: &Self) -> MemoryUsage;
+    share => snapshot_epoch(self: &Self, epoch: Epoch) -> Option<ArchivedEpoch>;
+    show => cache_archived(self: &mut Self, epoch: Arc<ArchivedEpoch>, files: &[ArchiveFile], most: usize) -> Vec<Arc<ArchivedEpoch>>;
+    shown => cached_epoch(self: &Self, epoch: Epoch) -> Option<Arc<ArchivedEpoch>>;
+    thaw => load(self: &mut Self, epoch: &ArchivedEpoch) -> bool;
+    unchanged => unchanged_files(self: &Self, epoch: Epoch) -> Option<Vec<ArchiveFile>>;
+    unfrozen_epochs => resident_epochs(self: &Self) -> impl DoubleEndedIterator<Item = Epoch>;
+});

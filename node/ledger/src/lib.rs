@@ -1,18 +1,23 @@
-//! The pure core of GridSeal: what every node computes.
+//! The pure core of GridSeal: the state machine that every node runs.
 //!
-//! Any two [`Ledger`]s that are given the same entries in the same order hold the same state and make the same
-//! seals, byte for byte. [`Ledger::apply`] is the one way to change anything; it is total (a refusal is an
-//! answer, garbage is a refusal), deterministic and never panics.
+//! Two [`Ledger`]s that apply the same entries in the same order have the same state and the same seals, byte for byte.
+//! [`Ledger::apply`] is the only mutation. It is total, deterministic and never panics; invalid input yields a refusal.
 //!
-//! Each word of the specification lives in the file of its name: [`units`], [`asset`], [`rule`],
-//! [`settlement`], [`roster`], [`contract`], [`merit_order`], [`statement`], [`journal`], [`balance`], [`seal`], [`epoch`],
-//! [`correction`], [`audit`], [`block`], [`certificate`], [`envelope`], [`nonce`], [`outcome`], [`refusal`],
-//! [`snapshot`], [`invariant`]. What an action does to the [`ledger`] lies likewise in [`apply`]. [`rules`] says which version of the rules an epoch follows and what differs. Under rules 2 terms belong to
-//! epochs ([`dated`]), contracts are dealt for an epoch as a whole ([`dealt`]), and what [`lines`] lack is booked by [`totals`] and by
-//! [`closing`] an asset. How bytes look is in [`canonical`] and nowhere else.
+//! Each folder uses only those below it:
 //!
-//! Absent on purpose: clocks (time is the stamp in the [`entry`]), randomness, I/O, threads, floating point,
-//! signing (only verification), HTTP and everything about Raft but the sets of voters it tells us.
+//! | folder | contents |
+//! | --- | --- |
+//! | [`invariant`] | checks for tests and the simulator |
+//! | [`apply`] | what each action does |
+//! | [`sealing`] | how seals are made under rules 1 and rules 2 |
+//! | [`query`] | reads and certificates |
+//! | [`state`] | the ledger, its journals, snapshots and archive |
+//! | [`log`] | entries, actions, outcomes, refusals and events |
+//! | [`model`] | the terms of `docs/rules.md`, a file each |
+//! | [`crypto`], [`base`] | digests and keys; units, encoding and collections |
+//!
+//! The crate has no clock (time is the entry's timestamp), randomness, I/O, threads, floating point or signing keys. Of Raft it
+//! knows only the sets of voters.
 
 mod apply;
 pub mod base;
@@ -41,7 +46,7 @@ pub use model::contract::ContractId;
 pub use model::roster::{RosterBatch, RosterId};
 pub use model::settlement::Settlement;
 pub use model::statement::{Label, Statement, StatementId};
-pub use state::ledger::{Answer, Applied, AttestationAnswer, Ledger};
+pub use state::ledger::{Applied, AttestationResult, EnvelopeResult, Ledger};
 
 #[doc(hidden)]
 pub use compat::*;

@@ -1,4 +1,4 @@
-//! A cluster begins with rules 1 and goes on to rules 2 in its log: what was sealed before stays as it is.
+//! A cluster starts with rules 1 and adopts rules 2; earlier seals are unchanged.
 
 use crate::common::{ADMIN, Cluster, key, node_key, script};
 use ledger::{Action, Body, Entry, Ledger, Outcome, Refusal, Timestamp};

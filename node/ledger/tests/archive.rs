@@ -1,10 +1,9 @@
-//! Whichever epochs are frozen, and whenever: answers, seals, digests, proofs and snapshots' meaning are those of a
-//! ledger that keeps everything in memory.
+//! Archiving any epoch at any time changes no outcome, seal, digest, proof or restored snapshot.
 
 use crate::common::{ADMIN, Cluster, attestation, key, node_key, script};
 use drawn::Archiving;
 use ledger::model::statement::Label;
-use ledger::state::archive::{ArchiveFile, FreezePolicy, FrozenEpoch, Row};
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch, EvictionPolicy, Row};
 use ledger::{
     Action, Body, Digest, Entry, Envelope, Epoch, Event, Ledger, ROOT, Refusal, Signature, Timestamp,
 };
@@ -72,13 +71,13 @@ fn compare(choices: &[(u8, u8, u8)], coins: &[u8]) -> Archiving {
         assert_eq!(plain.apply_raw(*index, bytes), archiving.apply(*index, bytes));
         assert_eq!(plain.state(), archiving.ledger.state());
         match coins.next().expect("a coin") % 8 {
-            0 => drop(archiving.freeze()),
-            1..=4 => while archiving.freeze() {},
+            0 => drop(archiving.evict()),
+            1..=4 => while archiving.evict() {},
             5 => archiving.restart().expect("the same"),
             _ => {}
         }
     }
-    while archiving.freeze() {}
+    while archiving.evict() {}
     assert!(plain.epochs().eq(archiving.ledger.epochs()));
     let assets: Vec<_> = plain.assets().map(|asset| asset.id.clone()).collect();
     for asset in &assets {
@@ -97,8 +96,8 @@ fn compare(choices: &[(u8, u8, u8)], coins: &[u8]) -> Archiving {
         archiving.ledger.late(None, None, 1000)
     );
     for epoch in plain.epochs().collect::<Vec<_>>() {
-        archiving.show(epoch);
-        assert_eq!(archiving.ledger.absent(epoch), None);
+        archiving.cache_archived(epoch);
+        assert_eq!(archiving.ledger.uncached_files(epoch), None);
         assert_eq!(plain.open_assets(epoch), archiving.ledger.open_assets(epoch));
         assert!(plain.statements(epoch).eq(archiving.ledger.statements(epoch)));
         for asset in &assets {
@@ -130,8 +129,8 @@ fn compare(choices: &[(u8, u8, u8)], coins: &[u8]) -> Archiving {
     }
     archiving.restart().expect("the same");
     for epoch in plain.epochs().collect::<Vec<_>>() {
-        if archiving.ledger.absent(epoch).is_some() {
-            archiving.thaw(epoch);
+        if archiving.ledger.uncached_files(epoch).is_some() {
+            archiving.load(epoch);
             let (own, thawed) = (plain.export(), archiving.ledger.export_epoch(epoch));
             let own = own.events().filter_map(|event| of_epoch(event, epoch));
             assert!(own.eq(thawed.events()));
@@ -160,7 +159,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 100, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn freezing_is_no_part_of_the_state(
+    fn archiving_is_not_part_of_the_state(
         choices in proptest::collection::vec(any::<(u8, u8, u8)>(), 1..90),
         coins in proptest::collection::vec(any::<u8>(), 1..40),
     ) {
@@ -168,9 +167,9 @@ proptest! {
     }
 }
 
-/// The property above is about something: in a fixed history epochs are frozen, thawed by late values, and frozen again.
+/// The property above is about something: in a fixed history epochs are archived, loaded by late values, and archived again.
 #[test]
-fn epochs_are_frozen_thawed_and_frozen_again() {
+fn epochs_are_evicted_loaded_and_evicted_again() {
     let mut frozen = 0;
     let mut thawed = 0;
     for seed in 0..40u32 {
@@ -201,10 +200,10 @@ fn certify(cluster: &mut Cluster) {
 }
 
 #[test]
-fn only_what_is_aged_sealed_and_certified_is_frozen() {
+fn only_what_is_aged_sealed_and_certified_is_evicted() {
     let mut cluster = Cluster::new();
     cluster.now = 900_000 * 100;
-    let policy = FreezePolicy {
+    let policy = EvictionPolicy {
         after_epochs: 2,
         keep_seals: 100,
         keep_statements: 100,
@@ -212,78 +211,82 @@ fn only_what_is_aged_sealed_and_certified_is_frozen() {
     for epoch in 1..=5 {
         act(&mut cluster, &format!("settle a {epoch} 5"));
     }
-    let freezable = |cluster: &Cluster, policy| cluster.ledger.freezable(policy).map(Epoch::get);
-    assert_eq!(freezable(&cluster, &policy), None, "nothing is sealed");
+    let evictable = |cluster: &Cluster, policy| cluster.ledger.evictable(policy).map(Epoch::get);
+    assert_eq!(evictable(&cluster, &policy), None, "nothing is sealed");
     act(&mut cluster, "epoch 1");
-    assert_eq!(freezable(&cluster, &policy), None, "it is not certified");
+    assert_eq!(evictable(&cluster, &policy), None, "it is not certified");
     certify(&mut cluster);
-    assert_eq!(freezable(&cluster, &policy), Some(1));
+    assert_eq!(evictable(&cluster, &policy), Some(1));
     act(&mut cluster, "settle a 1 7");
-    assert_eq!(freezable(&cluster, &policy), None, "it has a late value");
+    assert_eq!(evictable(&cluster, &policy), None, "it has a late value");
     act(&mut cluster, "correct a 1");
     act(&mut cluster, "epoch 3");
     certify(&mut cluster);
-    assert_eq!(freezable(&cluster, &policy), Some(1));
+    assert_eq!(evictable(&cluster, &policy), Some(1));
     let lent = lend(&cluster, 1);
     act(&mut cluster, "settle a 1 7");
     assert!(
-        !cluster.ledger.freeze(&lent, Vec::new()),
+        !cluster.ledger.evict(&lent, Vec::new()),
         "it has changed since it was lent"
     );
     act(&mut cluster, "correct a 1");
     certify(&mut cluster);
     assert!(
-        !cluster.ledger.freeze(&lent, Vec::new()),
+        !cluster.ledger.evict(&lent, Vec::new()),
         "it is closed again, and not what was lent"
     );
     let lent = lend(&cluster, 1);
-    assert!(cluster.ledger.freeze(&lent, Vec::new()));
-    assert_eq!(freezable(&cluster, &policy), None, "3 is within two epochs of 5");
-    let few = FreezePolicy {
+    assert!(cluster.ledger.evict(&lent, Vec::new()));
+    assert_eq!(evictable(&cluster, &policy), None, "3 is within two epochs of 5");
+    let few = EvictionPolicy {
         keep_seals: 0,
         ..policy
     };
     assert_eq!(
-        freezable(&cluster, &few),
+        evictable(&cluster, &few),
         Some(3),
         "but too many seals are in memory"
     );
-    let few = FreezePolicy {
+    let few = EvictionPolicy {
         keep_statements: 0,
         ..policy
     };
-    assert_eq!(freezable(&cluster, &few), Some(3), "or too many statements");
+    assert_eq!(evictable(&cluster, &few), Some(3), "or too many statements");
     // An epoch to come makes the others as old as the ledger's time does, not older.
     act(&mut cluster, "settle a 2000 1");
-    let old = FreezePolicy {
+    let old = EvictionPolicy {
         after_epochs: 96,
         ..policy
     };
-    assert_eq!(freezable(&cluster, &old), Some(3), "3 + 96 < 100");
-    let older = FreezePolicy {
+    assert_eq!(evictable(&cluster, &old), Some(3), "3 + 96 < 100");
+    let older = EvictionPolicy {
         after_epochs: 97,
         ..policy
     };
-    assert_eq!(freezable(&cluster, &older), None);
+    assert_eq!(evictable(&cluster, &older), None);
 }
 
 /// An epoch on its way into files.
-fn lend(cluster: &Cluster, epoch: u64) -> FrozenEpoch {
+fn lend(cluster: &Cluster, epoch: u64) -> ArchivedEpoch {
     let epoch = Epoch::new(epoch).expect("small");
-    let mut lent = cluster.ledger.share(epoch).expect("it can be frozen").survey();
+    let mut lent = cluster
+        .ledger
+        .snapshot_epoch(epoch)
+        .expect("it can be evicted")
+        .scan();
     cluster.ledger.add_leaves(&mut lent);
     lent
 }
 
-/// Freezes an epoch into a file of this name.
-fn freeze(cluster: &mut Cluster, epoch: u64, name: &str) -> (Arc<FrozenEpoch>, Vec<ArchiveFile>) {
+/// Evicts an epoch into a file of this name.
+fn evict(cluster: &mut Cluster, epoch: u64, name: &str) -> (Arc<ArchivedEpoch>, Vec<ArchiveFile>) {
     let lent = lend(cluster, epoch);
     let files = vec![ArchiveFile {
         name: name.to_owned(),
         bytes: 1,
         digest: Digest::ZERO,
     }];
-    assert!(cluster.ledger.freeze(&lent, files.clone()));
+    assert!(cluster.ledger.evict(&lent, files.clone()));
     (Arc::new(lent), files)
 }
 
@@ -293,7 +296,7 @@ fn an_envelope_that_nobody_signed_brings_no_epoch_back() {
     act(&mut cluster, "settle a 1 5");
     act(&mut cluster, "epoch 1");
     certify(&mut cluster);
-    freeze(&mut cluster, 1, "one");
+    evict(&mut cluster, 1, "one");
     let signed = cluster.envelope(script::parse("settle a 1 7").expect("an action"));
     let forged = Envelope {
         signature: Signature([0; 64]),
@@ -312,7 +315,7 @@ fn an_envelope_that_nobody_signed_brings_no_epoch_back() {
     // It is refused while the epoch is away.
     let outcome = cluster.submit(forged);
     assert_eq!(outcome.refusal(), Some(&Refusal::BadSignature {}));
-    assert!(cluster.ledger.absent(epoch).is_some());
+    assert!(cluster.ledger.uncached_files(epoch).is_some());
 }
 
 #[test]
@@ -328,17 +331,17 @@ fn what_can_not_leave_drives_out_nothing_younger() {
         act(&mut cluster, line);
     }
     certify(&mut cluster);
-    let policy = FreezePolicy {
+    let policy = EvictionPolicy {
         after_epochs: 100,
         keep_seals: 3,
         keep_statements: 100,
     };
-    assert!(cluster.ledger.held().exceeds(3, 100));
-    assert_eq!(cluster.ledger.freezable(&policy), None);
+    assert!(cluster.ledger.memory_usage().exceeds(3, 100));
+    assert_eq!(cluster.ledger.evictable(&policy), None);
     // Once it is corrected it is the oldest that leaves.
     act(&mut cluster, "correct a 1");
     certify(&mut cluster);
-    assert_eq!(cluster.ledger.freezable(&policy).map(Epoch::get), Some(1));
+    assert_eq!(cluster.ledger.evictable(&policy).map(Epoch::get), Some(1));
 }
 
 #[test]
@@ -362,7 +365,7 @@ fn an_archived_epoch_leaves_nothing_of_its_contracts_labels_and_leaves_in_memory
         snapshot.windows(10).any(|bytes| bytes == b"given-once")
     };
     assert!(booked(&cluster) && labelled(&cluster));
-    freeze(&mut cluster, 1, "one");
+    evict(&mut cluster, 1, "one");
     assert!(!booked(&cluster) && !labelled(&cluster));
     let block = cluster.ledger.head().expect("a block");
     assert!(block.seals.is_empty(), "the leaves are in the archive");
@@ -380,14 +383,30 @@ fn what_is_shown_to_readers_is_bounded_by_its_statements() {
     }
     certify(&mut cluster);
     let absent = |cluster: &Cluster| {
-        [1, 2].map(|epoch| cluster.ledger.absent(Epoch::new(epoch).expect("small")).is_some())
+        [1, 2].map(|epoch| {
+            cluster
+                .ledger
+                .uncached_files(Epoch::new(epoch).expect("small"))
+                .is_some()
+        })
     };
-    let (first, second) = (freeze(&mut cluster, 1, "one"), freeze(&mut cluster, 2, "two"));
-    assert!(cluster.ledger.show(Arc::clone(&first.0), &first.1, 5).is_empty());
+    let (first, second) = (evict(&mut cluster, 1, "one"), evict(&mut cluster, 2, "two"));
+    assert!(
+        cluster
+            .ledger
+            .cache_archived(Arc::clone(&first.0), &first.1, 5)
+            .is_empty()
+    );
     assert_eq!(absent(&cluster), [false, true], "one is always shown");
-    assert_eq!(cluster.ledger.show(Arc::clone(&second.0), &second.1, 5).len(), 1);
+    assert_eq!(
+        cluster
+            .ledger
+            .cache_archived(Arc::clone(&second.0), &second.1, 5)
+            .len(),
+        1
+    );
     assert_eq!(absent(&cluster), [true, false]);
-    assert!(cluster.ledger.show(first.0, &first.1, 6).is_empty());
+    assert!(cluster.ledger.cache_archived(first.0, &first.1, 6).is_empty());
     assert_eq!(absent(&cluster), [false, false]);
 }
 
@@ -397,15 +416,20 @@ fn a_copy_of_an_epoch_that_was_corrected_since_is_not_shown() {
     act(&mut cluster, "settle a 1 5");
     act(&mut cluster, "epoch 1");
     certify(&mut cluster);
-    let (old, its_files) = freeze(&mut cluster, 1, "old");
-    assert!(cluster.ledger.thaw(&old));
+    let (old, its_files) = evict(&mut cluster, 1, "old");
+    assert!(cluster.ledger.load(&old));
     act(&mut cluster, "settle a 1 7");
     act(&mut cluster, "correct a 1");
     certify(&mut cluster);
-    freeze(&mut cluster, 1, "new");
+    evict(&mut cluster, 1, "new");
     // A reader began to read it before, and comes with it now.
-    assert_eq!(cluster.ledger.show(old, &its_files, 100).len(), 1);
-    assert!(cluster.ledger.absent(Epoch::new(1).expect("small")).is_some());
+    assert_eq!(cluster.ledger.cache_archived(old, &its_files, 100).len(), 1);
+    assert!(
+        cluster
+            .ledger
+            .uncached_files(Epoch::new(1).expect("small"))
+            .is_some()
+    );
 }
 
 #[test]
@@ -419,7 +443,7 @@ fn metered_statements_come_back_with_a_label_and_no_others_do() {
     let labelled = |row: Row| (row, lent.label(&row).cloned());
     let restored = |rows: Vec<(Row, Option<Label>)>| {
         let (bounds, rest) = (cluster.ledger.bounds(), lent.rest());
-        FrozenEpoch::restore(bounds, lent.epoch(), rows.into_iter(), lent.seals(), &rest).map(drop)
+        ArchivedEpoch::restore(bounds, lent.epoch(), rows.into_iter(), lent.seals(), &rest).map(drop)
     };
     let whole: Vec<_> = lent.rows().map(labelled).collect();
     assert_eq!(restored(whole.clone()), Ok(()));
@@ -460,7 +484,7 @@ fn an_archived_epoch_is_read_by_the_rules_that_it_was_sealed_by() {
         ROOT.to_string(),
         "rules 2 would draw from the street, too"
     );
-    let (frozen, files) = freeze(&mut cluster, 1, "one");
-    assert!(cluster.ledger.show(frozen, &files, 5).is_empty());
+    let (frozen, files) = evict(&mut cluster, 1, "one");
+    assert!(cluster.ledger.cache_archived(frozen, &files, 5).is_empty());
     assert_eq!(upstreams(&cluster), before);
 }

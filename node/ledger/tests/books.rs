@@ -1,9 +1,8 @@
-//! What an epoch's books say follows from its values and terms alone: neither names decide, nor the order in which values and terms came, nor
-//! what was sealed in between.
+//! An epoch's result depends only on its values and terms: not on names, arrival order or intermediate seals.
 
 use crate::common::{Cluster, script};
 use drawn::dice::Dice;
-use ledger::invariant::Witness;
+use ledger::invariant::InvariantChecker;
 use ledger::model::statement::{Kind, MeterSide};
 use ledger::{Body, Ledger, Outcome, Statement};
 use std::collections::{BTreeMap, VecDeque};
@@ -184,7 +183,7 @@ const RESTART: &str = "restart";
 /// Plays a community: as it is written, or in another order with seals in between.
 fn play(community: &Community, names: &[String], dice: Option<&mut Dice>) -> (Lines, String) {
     let mut cluster = Cluster::with_rules(2);
-    let (mut said, mut witness) = (String::new(), Witness::new());
+    let (mut said, mut witness) = (String::new(), InvariantChecker::new());
     let mut act = |cluster: &mut Cluster, line: &str| {
         let line = names
             .iter()

@@ -1,10 +1,10 @@
-//! Certificates: the proof of a seal as JSON, every way to break it, and the RFCs' own examples.
+//! Certificates: a seal's proof as JSON, each way to invalidate it, and the test vectors of the RFCs.
 
 use crate::common::{Cluster, attestation, key, node_key, public, script};
 use ledger::base::units::Wh;
 use ledger::crypto::jws::{base64url, base64url_decode, protected, signing_input, thumbprint};
 use ledger::log::voters::Voter;
-use ledger::query::certificate::{Broken, Proof, verify};
+use ledger::query::certificate::{Proof, VerifyError, verify};
 use ledger::{AssetId, Body, Digest, Epoch, NodeId, PublicKey, Signature};
 
 fn trusted() -> Vec<(NodeId, PublicKey)> {
@@ -66,52 +66,61 @@ fn whatever_is_changed_breaks_its_part() {
     };
     assert!(matches!(
         broken(&|p| p.seal.position = Wh::new(71).expect("small")),
-        Broken::Path { .. }
+        VerifyError::Path { .. }
     ));
     let approve = |p: &mut Proof| p.seal.approvals.push(public(&key(1)));
-    assert!(matches!(broken(&approve), Broken::Path { .. }));
-    assert!(matches!(broken(&|p| p.path.leaf_index += 1), Broken::Path { .. }));
+    assert!(matches!(broken(&approve), VerifyError::Path { .. }));
+    assert!(matches!(
+        broken(&|p| p.path.leaf_index += 1),
+        VerifyError::Path { .. }
+    ));
     assert!(matches!(
         broken(&|p| p.path.hashes.push(Digest::ZERO)),
-        Broken::Path { .. }
+        VerifyError::Path { .. }
     ));
     assert!(matches!(
         broken(&|p| p.header.count += 1),
-        Broken::Path { .. } | Broken::Chain { .. }
+        VerifyError::Path { .. } | VerifyError::Chain { .. }
     ));
     assert!(matches!(
         broken(&|p| p.header.state = Digest::ZERO),
-        Broken::Chain { .. }
+        VerifyError::Chain { .. }
     ));
     assert!(matches!(
         broken(&|p| p.header.cluster = Digest::ZERO),
-        Broken::Cluster { .. }
+        VerifyError::Cluster { .. }
     ));
-    assert!(matches!(broken(&|p| p.chain.clear()), Broken::Payload { .. }));
+    assert!(matches!(
+        broken(&|p| p.chain.clear()),
+        VerifyError::Payload { .. }
+    ));
     assert!(matches!(
         broken(&|p| p.chain[0].previous = Digest::ZERO),
-        Broken::Chain { .. }
+        VerifyError::Chain { .. }
     ));
     assert!(matches!(
         broken(&|p| p.chain[0].root = Digest::ZERO),
-        Broken::Payload { .. }
+        VerifyError::Payload { .. }
     ));
     assert!(matches!(
         broken(&|p| p.certificate.payload.push('A')),
-        Broken::Payload { .. }
+        VerifyError::Payload { .. }
     ));
     assert!(matches!(
         broken(&|p| p.certificate.payload.push('=')),
-        Broken::Payload { .. }
+        VerifyError::Payload { .. }
     ));
     assert!(matches!(
         broken(&|p| p.voters.0[0].truncate(1)),
-        Broken::Voters { .. }
+        VerifyError::Voters { .. }
     ));
-    assert!(matches!(broken(&|p| p.voters.0.clear()), Broken::Voters { .. }));
+    assert!(matches!(
+        broken(&|p| p.voters.0.clear()),
+        VerifyError::Voters { .. }
+    ));
     assert!(matches!(
         broken(&|p| p.certificate.signatures.truncate(1)),
-        Broken::Quorum {
+        VerifyError::Quorum {
             signed: 1,
             voters: 3,
             needed: 2
@@ -119,15 +128,15 @@ fn whatever_is_changed_breaks_its_part() {
     ));
     assert!(matches!(
         broken(&|p| p.certificate.signatures.push(p.certificate.signatures[0].clone())),
-        Broken::Signature { .. }
+        VerifyError::Signature { .. }
     ));
     assert!(matches!(
         broken(&|p| p.certificate.signatures[0].signature = base64url(&[0; 64])),
-        Broken::Signature { place: 0, .. }
+        VerifyError::Signature { place: 0, .. }
     ));
     assert!(matches!(
         broken(&|p| p.certificate.signatures[1].signature.truncate(9)),
-        Broken::Signature { place: 1, .. }
+        VerifyError::Signature { place: 1, .. }
     ));
     // Another typ or alg, even if the signature fits it.
     let other =
@@ -135,10 +144,10 @@ fn whatever_is_changed_breaks_its_part() {
     let key = public(&node_key(1));
     assert!(matches!(
         other(&protected(&key, "gridseal-seal+jwt")),
-        Broken::Signature { place: 0, .. }
+        VerifyError::Signature { place: 0, .. }
     ));
     let none = protected(&key, "gridseal-block+jws").replace("EdDSA", "none");
-    assert!(matches!(other(&none), Broken::Signature { place: 0, .. }));
+    assert!(matches!(other(&none), VerifyError::Signature { place: 0, .. }));
 }
 
 #[test]
@@ -146,12 +155,15 @@ fn only_keys_on_the_verifiers_list_count() {
     let good = proof(&[1, 2, 3], false);
     let mut strangers = trusted();
     strangers[2].1 = public(&key(200));
-    assert_eq!(verify(&good, &strangers), Err(Broken::Untrusted { node: 3 }));
-    assert_eq!(verify(&good, &trusted()[..2]), Err(Broken::Untrusted { node: 3 }));
+    assert_eq!(verify(&good, &strangers), Err(VerifyError::Untrusted { node: 3 }));
+    assert_eq!(
+        verify(&good, &trusted()[..2]),
+        Err(VerifyError::Untrusted { node: 3 })
+    );
     // The list must be the very one of then: with a longer one, whoever is on it could vote alone.
     let mut more = trusted();
     more.push((9, public(&key(200))));
-    let listed = Broken::Listed {
+    let listed = VerifyError::Listed {
         index: good.header.index,
         voters: [1, 2, 3].into(),
         listed: [9].into(),
@@ -187,13 +199,13 @@ fn one_node_that_makes_up_who_votes_proves_nothing() {
         vec![vec![voter(1), voter(1), voter(2), voter(3)]],
     ] {
         let broken = verify(&made_up(alone, &[1]), &trusted()).expect_err("one signs");
-        assert!(matches!(broken, Broken::Listed { .. }), "{broken}");
+        assert!(matches!(broken, VerifyError::Listed { .. }), "{broken}");
     }
     // Of two configurations one must be the list; then that one's quorum is needed, whatever the other is.
     let joint = |signers| verify(&made_up(vec![vec![voter(1)], all()], signers), &trusted());
     assert!(matches!(
         joint(&[1]),
-        Err(Broken::Quorum {
+        Err(VerifyError::Quorum {
             signed: 1,
             voters: 3,
             needed: 2
@@ -211,7 +223,7 @@ fn a_voter_counts_only_with_the_key_that_it_has_in_the_list() {
     let all = || vec![voter(1, 1), voter(2, 2), voter(3, 3)];
     let refused = |voters, signers: &[NodeId]| {
         let broken = verify(&made_up(voters, signers), &trusted()).expect_err("no quorum of the list");
-        assert!(matches!(broken, Broken::Quorum { .. }), "{broken}");
+        assert!(matches!(broken, VerifyError::Quorum { .. }), "{broken}");
     };
     // A stranger gives the list's nodes keys of his own in the other configuration.
     refused(vec![all(), vec![voter(1, 7), voter(2, 8)]], &[7, 8]);
@@ -221,7 +233,7 @@ fn a_voter_counts_only_with_the_key_that_it_has_in_the_list() {
         &trusted(),
     );
     assert!(
-        matches!(twice, Err(Broken::Signature { place: 2, .. })),
+        matches!(twice, Err(VerifyError::Signature { place: 2, .. })),
         "{twice:?}"
     );
     // One of them is named again and again, without a key.
@@ -254,7 +266,10 @@ fn a_forged_quorum_of_other_keys_does_not_pass() {
         .collect();
     let their_list: Vec<_> = (1..).zip(keys.iter().map(public)).collect();
     assert!(verify(&forged, &their_list).is_ok(), "it is well made");
-    assert_eq!(verify(&forged, &trusted()), Err(Broken::Untrusted { node: 1 }));
+    assert_eq!(
+        verify(&forged, &trusted()),
+        Err(VerifyError::Untrusted { node: 1 })
+    );
 }
 
 #[test]

@@ -1,12 +1,12 @@
-//! The ledger as its callers see it.
+//! Integration tests of the ledger's public API.
 
 #![allow(unreachable_pub, reason = "a test is no API")]
 
 mod adoption;
+mod archive;
 mod books;
 mod certificates;
 mod common;
-mod frozen;
 mod generations;
 mod oracle;
 mod readings;

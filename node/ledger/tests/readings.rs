@@ -1,4 +1,4 @@
-//! Readings of a counter: what is booked between two of them is their difference, wherever the epochs between lie.
+//! The amounts booked between two meter readings add up to their difference, even across archived epochs.
 
 use crate::common::{Cluster, attestation, node_key, script};
 use drawn::Archiving;
@@ -155,8 +155,8 @@ fn archived_epochs_come_back_for_a_reading() {
     for (index, bytes) in &cluster.log[..before] {
         archiving.apply(*index, bytes);
     }
-    while archiving.freeze() {}
-    assert_eq!(archiving.ledger.frozen().count(), 9);
+    while archiving.evict() {}
+    assert_eq!(archiving.ledger.archived_epochs().count(), 9);
     // A node applies several entries at once: what the second needs follows from the first.
     let entries: Vec<Entry> = cluster.log[before..]
         .iter()

@@ -1,10 +1,10 @@
-//! Replay: a ledger restored from a snapshot and given the rest of the log is the ledger that saw all of it, retries
-//! included; exported events recreate what the live ones made; and no bytes whatever make `apply` panic.
+//! Replay: a snapshot plus the rest of the log equals the whole log, retries included; exported events rebuild the same state as
+//! live events; and no input makes `apply` panic.
 
 use crate::common::{Cluster, GATEWAY, attestation, key, node_key, script, sign};
 use ledger::base::canonical::Canonical;
 use ledger::crypto::merkle::Frontier;
-use ledger::invariant::Witness;
+use ledger::invariant::InvariantChecker;
 use ledger::model::balance::Balance;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::Contract;
@@ -251,7 +251,7 @@ proptest! {
         damage in proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>(), 0..4u8), 1..3),
     ) {
         let mut cluster = history(&choices);
-        let mut witness = Witness::new();
+        let mut witness = InvariantChecker::new();
         let (mut ledger, log) = (Ledger::new(), cluster.log.clone());
         for (index, bytes) in &log {
             let applied = ledger.apply_raw(*index, bytes);

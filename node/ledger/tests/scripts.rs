@@ -1,15 +1,14 @@
-//! Golden scripts: the ledger as a reader learns it. Each file in `scripts/` is a list of blocks: comments and commands, `---`, what they
-//! answer, an empty line. All blocks of a file act on one ledger. `UPDATE=1 cargo test -p gridseal-ledger scripts` writes
-//! the answers anew; read the diff.
+//! Golden scripts. Each file in `scripts/` is a list of blocks that act on one ledger: comments and commands, `---`, the expected
+//! output, an empty line. `UPDATE=1 cargo test -p gridseal-ledger scripts` rewrites the output; review the diff.
 //!
-//! Commands are those of `common/script.rs`, and here: `by NAME COMMAND` (another signer), `again` (the last envelope
-//! once more), `forge` (the same, its signature damaged), `ahead MS COMMAND` (good for so long), `replay COMMAND` (another action under the last nonce), `clock MS`, `sign NODE…` (nodes attest the newest block),
-//! `voters N…[/ N…]`, `proof ASSET EPOCH`, `late`, `journal ASSET EPOCH`, `orders ASSET`, `state` (the
-//! running digest: nodes of two versions agree only if it stays what it is), `restart` (from a snapshot).
+//! Besides the commands of `common/script.rs` there are: `by NAME COMMAND` (another signer), `again` (resend the last envelope),
+//! `forge` (resend it with a corrupt signature), `ahead MS COMMAND` (set the lifetime), `replay COMMAND` (another action with the last nonce),
+//! `clock MS`, `sign NODE…` (attest the newest block), `voters N…[/ N…]`, `proof ASSET EPOCH`, `late`, `journal ASSET EPOCH`, `orders ASSET`,
+//! `state` (the running digest, which must be equal across builds) and `restart` (from a snapshot).
 
 use crate::common::script::{self, Words};
 use crate::common::{Cluster, attestation, genesis, key, node_key, public};
-use ledger::invariant::Witness;
+use ledger::invariant::InvariantChecker;
 use ledger::query::certificate::verify;
 use ledger::query::read::JournalView;
 use ledger::{Action, Applied, Body, Envelope, Epoch, Ledger, Outcome};
@@ -120,7 +119,7 @@ fn play(text: &str) -> String {
 
 struct Stage {
     cluster: Cluster,
-    witness: Witness,
+    witness: InvariantChecker,
     last: Option<Envelope>,
 }
 
@@ -128,7 +127,7 @@ impl Stage {
     fn new() -> Stage {
         Stage {
             cluster: Cluster::new(),
-            witness: Witness::new(),
+            witness: InvariantChecker::new(),
             last: None,
         }
     }

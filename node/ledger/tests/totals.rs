@@ -1,4 +1,4 @@
-//! A batch of totals counts as a whole, or not at all.
+//! A batch of totals is atomic.
 
 use crate::common::{Cluster, script};
 use ledger::{Applied, Body, Refusal};

@@ -1,5 +1,4 @@
-//! The worked examples of the specification, step by step: statements in order, seals, refusals with their codes,
-//! what contracts booked.
+//! The worked examples of `docs/rules.md`: statements in order, seals, refusal codes and the amounts that contracts booked.
 
 use crate::common::Cluster;
 use checkers::oracle::book::Book;

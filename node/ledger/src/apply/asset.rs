@@ -1,4 +1,4 @@
-//! Assets are made and changed, with their rules.
+//! Creates and updates assets and their balancing rules.
 
 use crate::base::units::{EPOCHS, Epoch};
 use crate::log::event::Event;
@@ -6,14 +6,14 @@ use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, Handle, MAX_METADATA, ROOT};
 use crate::model::balancing_rule::Rule;
-use crate::state::ledger::{Ledger, Work};
+use crate::state::ledger::{ApplyContext, Ledger};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Ledger {
     /// Makes an asset or changes one: a given type or rule replaces, other fields are merged.
     pub(crate) fn upsert_asset(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         id: &AssetId,
         kind: Option<&String>,
         rule: Option<&Rule>,
@@ -106,7 +106,7 @@ impl Ledger {
     /// Gives an asset a rule that was checked, from an epoch on or for ever; its upstreams become assets.
     pub(crate) fn set_rule(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         handle: Handle,
         rule: &Rule,
         valid_from: Option<Epoch>,
@@ -117,7 +117,7 @@ impl Ledger {
             None => self.assets.link(handle, from, to),
             Some(valid_from) => self.assets.link_from(handle, from, to, valid_from),
         }
-        self.deals.forget();
+        self.allocations.forget();
         let asset = &mut self.assets.get_mut(handle).asset;
         asset.rule = rule.clone();
         let (asset, rule) = (asset.id.clone(), rule.clone());

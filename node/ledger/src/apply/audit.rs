@@ -1,4 +1,4 @@
-//! Auditors are named, and approve.
+//! Sets audit rules and records approvals.
 
 use crate::base::units::Epoch;
 use crate::crypto::key::PublicKey;
@@ -7,13 +7,13 @@ use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, ROOT};
 use crate::model::audit::AuditRule;
-use crate::state::ledger::{Ledger, Work};
+use crate::state::ledger::{ApplyContext, Ledger};
 
 impl Ledger {
     /// Replaces an asset's audit rule. It binds seals to come, whatever was approved or sealed before.
     pub(crate) fn set_audit_rule(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         asset: &AssetId,
         rule: AuditRule,
     ) -> Result<Outcome, Refusal> {
@@ -39,7 +39,7 @@ impl Ledger {
     /// Takes down that `auditor` approves the next seal of `(asset, epoch)`.
     pub(crate) fn approve(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         auditor: PublicKey,
         asset: &AssetId,
         epoch: Epoch,

@@ -1,7 +1,7 @@
-//! Roles: who may do what. **This is the one place where roles go.**
+//! Authorization: the only place that decides which key may perform which action.
 //!
-//! For now the admins and gateways of the genesis may do everything, except that a gateway changes keys and audit rules
-//! only in a development cluster; an auditor may approve. Operators and metering parties come later.
+//! Admins and gateways of the genesis may do everything, except that a gateway may change keys and audit rules only in a
+//! development cluster. An auditor may approve.
 
 use crate::crypto::key::PublicKey;
 use crate::log::action::Action;

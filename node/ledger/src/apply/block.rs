@@ -1,10 +1,10 @@
-//! Seals become blocks, and nodes sign those.
+//! Collects an entry's seals into a block, and records the nodes' signatures of blocks.
 
 use crate::crypto::digest::Digest;
 use crate::crypto::merkle;
 use crate::log::block::{Attestation, Block, Header};
 use crate::log::refusal::Refusal;
-use crate::state::ledger::{AttestationAnswer, Ledger};
+use crate::state::ledger::{AttestationResult, Ledger};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -34,7 +34,7 @@ impl Ledger {
     }
 
     /// Keeps a signature that counts.
-    pub(crate) fn attest(&mut self, attestation: &Attestation) -> AttestationAnswer {
+    pub(crate) fn attest(&mut self, attestation: &Attestation) -> AttestationResult {
         let result = self.check_attestation(attestation);
         let (node, index) = (attestation.node, attestation.index);
         if result.is_ok()
@@ -43,7 +43,7 @@ impl Ledger {
             block.signatures.insert(node, attestation.signature);
             self.chain.touched.insert(index);
         }
-        AttestationAnswer { node, index, result }
+        AttestationResult { node, index, result }
     }
 
     /// Whether applying this attestation now would keep its signature.

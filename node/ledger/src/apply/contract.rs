@@ -1,4 +1,4 @@
-//! Contracts are made and changed, and put in order.
+//! Adds and changes contracts, and sets their merit order.
 
 use crate::base::units::Epoch;
 use crate::log::event::Event;
@@ -6,7 +6,7 @@ use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, ROOT};
 use crate::model::contract::{Change, Contract, ContractId, Delivery, Record, Status, Terms, WHOLE_SHARE};
-use crate::state::ledger::{Ledger, Work};
+use crate::state::ledger::{ApplyContext, Ledger};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Ledger {
@@ -49,7 +49,7 @@ impl Ledger {
     /// Makes a contract; its parties become assets.
     pub(crate) fn add_contract(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         terms: &Terms,
         status: Status,
         priority: i64,
@@ -75,15 +75,20 @@ impl Ledger {
             owner,
             partner,
             booked: BTreeMap::new(),
-            course: None,
+            history: None,
         });
         self.assets.get_mut(owner).contracts.push(number);
         Ok(self.contract_set(work, contract, valid_from))
     }
 
     /// Reports a contract that was made or changed, from an epoch on or for ever.
-    fn contract_set(&mut self, work: &mut Work, contract: Contract, valid_from: Option<Epoch>) -> Outcome {
-        self.deals.forget();
+    fn contract_set(
+        &mut self,
+        work: &mut ApplyContext,
+        contract: Contract,
+        valid_from: Option<Epoch>,
+    ) -> Outcome {
+        self.allocations.forget();
         work.event(Event::contract_set(&contract, valid_from));
         let index = work.index;
         match valid_from {
@@ -99,7 +104,7 @@ impl Ledger {
     /// Confirms, suspends, activates or cancels a contract.
     pub(crate) fn change_contract(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         id: &ContractId,
         change: Change,
         given: Option<Epoch>,
@@ -131,7 +136,7 @@ impl Ledger {
     /// Gives the listed contracts of `asset` the priorities 1, 2, 3…; others keep theirs.
     pub(crate) fn set_merit_order(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         asset: &AssetId,
         listed: &[ContractId],
         given: Option<Epoch>,
@@ -169,7 +174,7 @@ impl Ledger {
             work.event(Event::contract_set(&contract, valid_from));
             contracts.push(contract);
         }
-        self.deals.forget();
+        self.allocations.forget();
         let index = work.index;
         Ok(match valid_from {
             None => Outcome::MeritOrder { index, contracts },

@@ -1,4 +1,4 @@
-//! Envelopes are let in, once each.
+//! Admits an envelope: checks its signature and expiry, and detects duplicate requests by their nonce.
 
 use crate::crypto::digest::Digest;
 use crate::log::envelope::{Envelope, EnvelopeRef, LIFETIME_MS};

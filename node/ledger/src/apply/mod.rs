@@ -1,7 +1,7 @@
-//! Applying entries: the one way to change a ledger, with a file for each kind of action.
+//! Applies log entries, the only way to change a ledger. Each kind of action has a file here.
 //!
-//! [`Ledger::apply`] takes entries in log order. It is total and deterministic, and never panics: a refusal is an
-//! outcome like any other, and bytes that are no entry are a refused entry ([`Ledger::apply_raw`]).
+//! [`Ledger::apply`] takes entries in log order. It is total and deterministic, and never panics: a refusal is an ordinary
+//! outcome, and so is an undecodable entry ([`Ledger::apply_raw`]).
 
 mod asset;
 mod audit;
@@ -28,8 +28,8 @@ use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
 use crate::log::voters::NodeId;
 use crate::model::audit::AuditRule;
-use crate::state::ledger::{Answer, Applied, Ledger, Work};
-use crate::state::nonce::Remembered;
+use crate::state::ledger::{Applied, ApplyContext, EnvelopeResult, Ledger};
+use crate::state::nonce::NonceEntry;
 use sha2::Digest as _;
 use std::collections::BTreeSet;
 
@@ -103,14 +103,14 @@ impl Ledger {
         self.begin(index, Timestamp::ZERO);
     }
 
-    fn begin(&mut self, index: u64, at: Timestamp) -> Option<Work> {
+    fn begin(&mut self, index: u64, at: Timestamp) -> Option<ApplyContext> {
         if self.applied.is_some_and(|applied| index <= applied) {
             return None;
         }
         self.applied = Some(index);
         self.now = self.now.max(at);
         self.nonces.forget_before(self.now);
-        Some(Work::new(index, self.now))
+        Some(ApplyContext::new(index, self.now))
     }
 
     fn nothing(&self, index: u64) -> Applied {
@@ -140,7 +140,7 @@ impl Ledger {
     }
 
     /// Admits, executes and answers one envelope.
-    fn answer(&mut self, work: &mut Work, envelope: &Envelope) {
+    fn answer(&mut self, work: &mut ApplyContext, envelope: &Envelope) {
         let id = envelope.id();
         let action = envelope.action_digest();
         let (outcome, duplicate, let_in) = match self.admit(envelope, action) {
@@ -148,7 +148,7 @@ impl Ledger {
             Ok(Some(first)) => (first, true, true),
             Ok(None) => {
                 let outcome = self.execute(work, envelope).unwrap_or_else(Outcome::from);
-                let remembered = Remembered {
+                let remembered = NonceEntry {
                     not_after: envelope.not_after,
                     action,
                     outcome: outcome.clone(),
@@ -163,7 +163,7 @@ impl Ledger {
             duplicate.encode(out);
             outcome.encode(out);
         });
-        work.applied.answers.push(Answer {
+        work.applied.answers.push(EnvelopeResult {
             envelope: id,
             action,
             let_in,
@@ -172,7 +172,7 @@ impl Ledger {
         });
     }
 
-    fn execute(&mut self, work: &mut Work, envelope: &Envelope) -> Result<Outcome, Refusal> {
+    fn execute(&mut self, work: &mut ApplyContext, envelope: &Envelope) -> Result<Outcome, Refusal> {
         self.authorize(&envelope.signer, &envelope.action)?;
         let index = work.index;
         match &envelope.action {
@@ -253,14 +253,14 @@ impl Ledger {
     }
 
     /// Ends an entry that has one outcome as a whole.
-    fn conclude_alone(&mut self, work: &mut Work, outcome: Outcome) {
+    fn conclude_alone(&mut self, work: &mut ApplyContext, outcome: Outcome) {
         work.record(8, |out| outcome.encode(out));
         work.applied.outcome = Some(outcome);
         self.fold(work);
     }
 
     /// Takes the transcript of an entry into the running digest.
-    fn fold(&mut self, work: &mut Work) {
+    fn fold(&mut self, work: &mut ApplyContext) {
         let mut hash = hasher("state");
         hash.update(self.state.0);
         hash.update(work.index.to_be_bytes());

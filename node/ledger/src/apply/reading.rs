@@ -1,4 +1,4 @@
-//! Counters are read.
+//! Applies cumulative meter readings.
 
 use crate::base::units::{GramsCo2, Timestamp, Wh};
 use crate::log::event::Event;
@@ -7,13 +7,13 @@ use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, ROOT};
 use crate::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
 use crate::model::settlement::beyond;
-use crate::state::ledger::{Ledger, Work};
+use crate::state::ledger::{ApplyContext, Ledger};
 
 impl Ledger {
     /// Takes down a reading, and books what has flowed since the one before. One that isn't newer, or is lower, changes nothing.
     pub(crate) fn update_reading(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         meter: &AssetId,
         time: Option<Timestamp>,
         reading: Wh,

@@ -1,4 +1,4 @@
-//! Starting a new generation.
+//! Starts a new generation after a recovery.
 
 use crate::base::units::Timestamp;
 use crate::log::generation::{GenerationProof, INDEX_GAP, Lineage, Recovery};

@@ -1,4 +1,4 @@
-//! A ledger becomes a snapshot, and a snapshot a ledger.
+//! Writes a ledger to a snapshot and restores it from one.
 
 use crate::base::canonical::{Canonical, Decoder, Encoder};
 use crate::base::units::Epoch;
@@ -8,13 +8,13 @@ use crate::log::block::{Block, Chain};
 use crate::log::envelope::EnvelopeRef;
 use crate::log::genesis::Genesis;
 use crate::model::asset::{Asset, Assets, Handle};
-use crate::model::contract::{Contract, Contracts, Course, Record};
+use crate::model::contract::{Contract, Contracts, Record, TermsHistory};
 use crate::model::roster::{Roster, roster_id};
 use crate::model::statement::Label;
-use crate::state::archive::Frozen;
+use crate::state::archive::Archive;
 use crate::state::journal::{Book, SealRecord};
 use crate::state::ledger::Ledger;
-use crate::state::nonce::Remembered;
+use crate::state::nonce::NonceEntry;
 use crate::state::snapshot::{
     BEFORE_GENERATIONS, BEFORE_READINGS, BEFORE_RULES, Bounds, Captured, OLDEST, SnapshotError, VERSION,
     decode_stored, inconsistent, restore_seals,
@@ -50,14 +50,14 @@ impl Ledger {
         self.membership.encode(&mut behind);
         self.chain.blocks.encode(&mut behind);
         self.chain.certified.encode(&mut behind);
-        self.frozen.encode(&mut behind);
+        self.archive.encode(&mut behind);
         if version > BEFORE_RULES {
             self.in_force.encode(&mut behind);
             self.assets.dated().encode(&mut behind);
-            let courses = (0u32..).zip(self.contracts.records().iter());
-            let courses =
-                courses.filter_map(|(number, record)| Some((number, record.course.as_deref()?.clone())));
-            courses.collect::<BTreeMap<_, _>>().encode(&mut behind);
+            let histories = (0u32..).zip(self.contracts.records().iter());
+            let histories =
+                histories.filter_map(|(number, record)| Some((number, record.history.as_deref()?.clone())));
+            histories.collect::<BTreeMap<_, _>>().encode(&mut behind);
         }
         if version > BEFORE_READINGS {
             self.readings.encode(&mut behind);
@@ -127,23 +127,23 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
         let book = decode_book(&ledger, bounds, epoch, old_labels.as_deref(), from)?;
         ledger.epochs.insert(epoch, Arc::new(book));
     }
-    for (id, remembered) in BTreeMap::<EnvelopeRef, Remembered>::decode(from)? {
+    for (id, remembered) in BTreeMap::<EnvelopeRef, NonceEntry>::decode(from)? {
         ledger.nonces.remember(id, remembered);
     }
     ledger.membership = Canonical::decode(from)?;
     let blocks: BTreeMap<u64, Block> = Canonical::decode(from)?;
     ledger.chain = Chain::restore(blocks, Canonical::decode(from)?).ok_or(inconsistent("blocks"))?;
-    ledger.frozen = Frozen::decode(from)?;
+    ledger.archive = Archive::decode(from)?;
     if version > BEFORE_RULES {
         ledger.in_force = Canonical::decode(from)?;
         if !ledger.assets.restore_dated(Canonical::decode(from)?) {
             return Err(inconsistent("upstreams by epoch"));
         }
-        for (number, course) in BTreeMap::<u32, Course>::decode(from)? {
+        for (number, history) in BTreeMap::<u32, TermsHistory>::decode(from)? {
             if number >= bounds.contracts {
                 return Err(inconsistent("contracts by epoch"));
             }
-            ledger.contracts.get_mut(number).course = Some(Box::new(course));
+            ledger.contracts.get_mut(number).history = Some(Box::new(history));
         }
     }
     if version > BEFORE_READINGS {
@@ -155,8 +155,8 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
     if version > BEFORE_GENERATIONS {
         ledger.generations = Canonical::decode(from)?;
     }
-    if ledger.epochs.keys().any(|epoch| ledger.frozen.contains(*epoch)) {
-        return Err(inconsistent("frozen epochs"));
+    if ledger.epochs.keys().any(|epoch| ledger.archive.contains(*epoch)) {
+        return Err(inconsistent("archived epochs"));
     }
     Ok(ledger)
 }
@@ -203,7 +203,7 @@ fn decode_contracts(ledger: &mut Ledger, from: &mut Decoder<'_>) -> Result<(), S
             owner,
             partner,
             booked,
-            course: None,
+            history: None,
         });
         ledger.assets.get_mut(owner).contracts.push(number);
     }

@@ -1,4 +1,4 @@
-//! Rosters are taken down, and their batches booked.
+//! Registers rosters and books their batches.
 
 use crate::base::canonical::Canonical;
 use crate::log::event::Event;
@@ -7,7 +7,7 @@ use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, ROOT};
 use crate::model::roster::{Roster, RosterBatch, UNNAMED, roster_id};
 use crate::model::settlement::beyond;
-use crate::state::ledger::{Ledger, Work};
+use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::stored::{Stored, Tag};
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ impl Ledger {
     /// Takes down a list of meters. Giving one again changes nothing.
     pub(crate) fn add_roster(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         meters: &Arc<[AssetId]>,
     ) -> Result<Outcome, Refusal> {
         if meters.contains(&ROOT) {
@@ -38,7 +38,11 @@ impl Ledger {
 
     /// Books a batch in order, all or none. The same as [`Ledger::settle`] in bulk: this runs for every settlement
     /// of a large operator.
-    pub(crate) fn settle_roster(&mut self, work: &mut Work, batch: &RosterBatch) -> Result<Outcome, Refusal> {
+    pub(crate) fn settle_roster(
+        &mut self,
+        work: &mut ApplyContext,
+        batch: &RosterBatch,
+    ) -> Result<Outcome, Refusal> {
         let out_of_range = |figure: &str| Refusal::OutOfRange {
             figure: figure.to_owned(),
         };
@@ -77,7 +81,7 @@ impl Ledger {
     }
 
     /// Makes assets of the batch's meters that are none yet.
-    fn name_meters(&mut self, work: &mut Work, batch: &RosterBatch) {
+    fn name_meters(&mut self, work: &mut ApplyContext, batch: &RosterBatch) {
         let Some(roster) = self
             .rosters
             .get_mut(&batch.roster)
@@ -101,12 +105,12 @@ impl Ledger {
         }
     }
 
-    fn book_rows(&mut self, work: &mut Work, batch: &RosterBatch) -> (i128, i128) {
+    fn book_rows(&mut self, work: &mut ApplyContext, batch: &RosterBatch) -> (i128, i128) {
         let mut sums = (0, 0);
         let Some(roster) = self.rosters.get(&batch.roster) else {
             return sums;
         };
-        self.frozen.assert_live(batch.epoch);
+        self.archive.assert_live(batch.epoch);
         let rules = self.rules_of(batch.epoch);
         let book = Arc::make_mut(self.epochs.entry(batch.epoch).or_default());
         let label = book.labels.number(&batch.label);
@@ -124,7 +128,7 @@ impl Ledger {
                 tag: Tag::Metered { meter: side, label },
                 back: false,
             };
-            self.deals.booked(batch.epoch, &stored);
+            self.allocations.booked(batch.epoch, &stored);
             book.push(
                 batch.epoch,
                 stored,

@@ -1,4 +1,4 @@
-//! Rules are adopted, and decide how an epoch is sealed.
+//! Adopts a version of the rules, and dispatches sealing to the version of the epoch.
 
 use crate::base::units::Epoch;
 use crate::crypto::key::PublicKey;
@@ -9,18 +9,19 @@ use crate::log::refusal::Refusal;
 use crate::log::voters::NodeId;
 use crate::model::asset::{AssetId, Handle, ROOT, ROOT_HANDLE};
 use crate::model::seal::SealRef;
-use crate::state::ledger::{Ledger, Work};
+use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::rules_version::Rules;
 
 impl Ledger {
     /// Founds the cluster with these rules in force. No voter is asked: a build that doesn't know them halts at this entry.
     pub(crate) fn begin_with_rules(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         genesis: &Genesis,
         rules: u32,
     ) -> Result<Outcome, Refusal> {
         let first = Rules::of(rules).ok_or_else(|| Refusal::GenesisInvalid {
+            // This text is stored and hashed, so it must never change.
             fault: format!("there are no rules {rules}"),
         })?;
         let began = self.begin_cluster(work.index, genesis)?;
@@ -32,7 +33,7 @@ impl Ledger {
     /// A node says which rules its build knows.
     pub(crate) fn know_rules(
         &mut self,
-        work: &Work,
+        work: &ApplyContext,
         signer: &PublicKey,
         node: NodeId,
         rules: u32,
@@ -47,7 +48,7 @@ impl Ledger {
     }
 
     /// Changes the rules for all epochs without a seal, once all voters' builds know them.
-    pub(crate) fn adopt_rules(&mut self, work: &mut Work, rules: u32) -> Result<Outcome, Refusal> {
+    pub(crate) fn adopt_rules(&mut self, work: &mut ApplyContext, rules: u32) -> Result<Outcome, Refusal> {
         let wanted = Rules::of(rules).ok_or_else(|| Refusal::OutOfRange {
             figure: "rules".to_owned(),
         })?;
@@ -60,13 +61,13 @@ impl Ledger {
                 return Err(Refusal::RulesUnknownTo { rules, nodes });
             }
             self.in_force.rules = wanted;
-            self.deals.forget();
+            self.allocations.forget();
             work.event(Event::RulesAdopted { rules });
         }
         Ok(self.rules_outcome(work))
     }
 
-    fn rules_outcome(&self, work: &Work) -> Outcome {
+    fn rules_outcome(&self, work: &ApplyContext) -> Outcome {
         Outcome::Rules {
             index: work.index,
             rules: self.rules(),
@@ -83,35 +84,35 @@ impl Ledger {
     /// Makes version 0 of `(asset, epoch)`.
     pub(crate) fn seal(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         asset: &AssetId,
         epoch: Epoch,
     ) -> Result<SealRef, Refusal> {
         let handle = self.sealable(asset)?;
         match self.rules_of(epoch) {
-            Rules::One => self.seal_first(work, handle, epoch),
-            Rules::Two => self.close_first(work, handle, epoch),
+            Rules::One => self.seal_v1(work, handle, epoch),
+            Rules::Two => self.seal_v2(work, handle, epoch),
         }
     }
 
     /// Makes the next version of `(asset, epoch)`.
     pub(crate) fn correct(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         asset: &AssetId,
         epoch: Epoch,
     ) -> Result<SealRef, Refusal> {
         let handle = self.sealable(asset)?;
         match self.rules_of(epoch) {
-            Rules::One => self.seal_next(work, handle, epoch),
-            Rules::Two => self.close_next(work, handle, epoch),
+            Rules::One => self.correct_v1(work, handle, epoch),
+            Rules::Two => self.correct_v2(work, handle, epoch),
         }
     }
 
     /// Seals all that `epoch` has open, or of that what is `under` an asset.
     pub(crate) fn seal_epoch(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         epoch: Epoch,
         under: Option<&AssetId>,
     ) -> Result<Outcome, Refusal> {
@@ -124,8 +125,8 @@ impl Ledger {
             },
         };
         let (seals, held) = match self.rules_of(epoch) {
-            Rules::One => self.seal_whole(work, epoch, scope.as_ref()),
-            Rules::Two => self.close_whole(work, epoch, scope.as_ref())?,
+            Rules::One => self.seal_epoch_v1(work, epoch, scope.as_ref()),
+            Rules::Two => self.seal_epoch_v2(work, epoch, scope.as_ref())?,
         };
         Ok(Outcome::EpochSealed {
             index: work.index,

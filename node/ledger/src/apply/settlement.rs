@@ -1,16 +1,20 @@
-//! Settlements are booked.
+//! Books settlements.
 
 use crate::log::event::Event;
 use crate::log::outcome::{Autoseal, Outcome};
 use crate::log::refusal::Refusal;
 use crate::model::asset::ROOT;
 use crate::model::settlement::Settlement;
-use crate::state::ledger::{Ledger, Work};
+use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::stored::{Stored, Tag};
 
 impl Ledger {
     /// Books a batch in order, all or none; then makes the seals that it asks for.
-    pub(crate) fn settle(&mut self, work: &mut Work, batch: &[Settlement]) -> Result<Outcome, Refusal> {
+    pub(crate) fn settle(
+        &mut self,
+        work: &mut ApplyContext,
+        batch: &[Settlement],
+    ) -> Result<Outcome, Refusal> {
         let first = work.next_position();
         for settlement in batch {
             if settlement.meter == *ROOT {
@@ -48,7 +52,7 @@ impl Ledger {
         })
     }
 
-    pub(crate) fn book_settlement(&mut self, work: &mut Work, settlement: &Settlement) {
+    pub(crate) fn book_settlement(&mut self, work: &mut ApplyContext, settlement: &Settlement) {
         let meter = self.named(work, &settlement.meter);
         let links = self.links_in(meter, settlement.epoch);
         let rules = self.rules_of(settlement.epoch);

@@ -1,4 +1,4 @@
-//! From when on a change of terms holds.
+//! Determines the epoch from which a change of terms takes effect.
 
 use crate::base::units::Epoch;
 use crate::model::asset::{Handle, ROOT_HANDLE};
@@ -33,13 +33,13 @@ impl Ledger {
             })
             .map(|(epoch, _)| *epoch)
             .next();
-        // In a frozen epoch all are sealed but the root, which never is.
+        // In an archived epoch all are sealed but the root, which never is.
         let booked = self.assets.links(asset).booked().filter(|_| asset != ROOT_HANDLE);
-        let frozen = booked.and_then(|_| {
-            self.frozen_epochs_of(asset, (Bound::Unbounded, Bound::Unbounded))
+        let archived = booked.and_then(|_| {
+            self.archived_epochs_of(asset, (Bound::Unbounded, Bound::Unbounded))
                 .next_back()
         });
-        sealed.max(frozen).map_or(Epoch::default(), after)
+        sealed.max(archived).map_or(Epoch::default(), after)
     }
 
     /// From when on a change of an asset holds: after the newest epoch in which it has any statement, and not before now if it has some of

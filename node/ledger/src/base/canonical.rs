@@ -1,25 +1,27 @@
-//! Canonical bytes: the one layout of everything that is hashed, signed, logged or stored.
+//! The canonical encoding of everything that is hashed, signed, logged or stored.
 //!
-//! | what | bytes |
+//! | value | bytes |
 //! | --- | --- |
-//! | string | its length in bytes as 2 bytes, big-endian, then UTF-8 |
+//! | string | length in bytes (2 bytes, big-endian), then UTF-8 |
 //! | integer | 8 bytes, big-endian, two's complement (sums in snapshots: 16) |
-//! | list | the number of elements as 4 bytes, big-endian, then the elements |
-//! | map | a list of its (key, value) pairs, keys strictly ascending |
+//! | list | number of elements (4 bytes, big-endian), then the elements |
+//! | map | a list of (key, value) pairs, keys strictly ascending |
 //! | optional | `00`, or `01` and the value |
-//! | yes or no | `00` or `01` |
-//! | digest, key (32), signature (64), nonce (16) | the bytes as they are |
-//! | one of several | 1 byte, the number of the variant where its type is declared, then its fields |
-//! | words of the domain (kind, reason, direction, delivery, status) | as a string, as JSON spells them |
-//! | record | its fields in the order in which its `canonical_struct!` line names them |
-//! | row of a roster's batch | 20 bytes, see [`crate::model::roster`] |
-//! | long text (an asset's `type`, names and JSON values of its metadata, a node's address) | as a string, but with a length of 4 bytes |
+//! | boolean | `00` or `01` |
+//! | digest, key (32), signature (64), nonce (16) | the raw bytes |
+//! | enum | the variant's tag (1 byte, given where the type is declared), then its fields |
+//! | string enum (kind, reason, direction, delivery, status) | a string, spelled as in JSON |
+//! | struct | its fields, in the order of its `canonical_struct!` |
+//! | row of a roster batch | 20 bytes, see [`crate::model::roster`] |
+//! | long text (an asset's `type`, metadata names and JSON values, a node's address) | a string with a 4-byte length |
 //!
-//! A value has exactly one encoding and a decoder accepts no other: presence bytes other than 0 and 1, numbers
-//! out of their unit's range, unsorted maps, invalid UTF-8 and trailing bytes are errors. No allocation is sized by a count that
-//! was merely read: memory grows with the bytes that are really there.
+//! A value has exactly one encoding, and the decoder rejects all others: presence bytes other than 0 and 1, numbers outside
+//! their unit's range, unsorted maps, invalid UTF-8 and trailing bytes. No allocation is sized by a length prefix, so memory
+//! grows only with the bytes actually present.
 //!
 //! Every digest is [`crate::crypto::digest::digest`]: SHA-256 over `gridseal/<kind>/v1\0` and these bytes.
+//!
+//! The text of a [`DecodeError`] is stored in the refusal of an undecodable entry and hashed, so it must never change.
 
 use crate::base::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};
 use std::collections::{BTreeMap, BTreeSet};
@@ -560,7 +562,7 @@ macro_rules! canonical_enum {
 pub(crate) use canonical_enum;
 
 /// A word of the domain: an enumeration without data, spelled in bytes, JSON and messages alike.
-macro_rules! words {
+macro_rules! string_enum {
     ($(#[$doc:meta])* $t:ident: $what:literal { $($(#[$vdoc:meta])* $variant:ident = $word:literal),* $(,)? }) => {
         $(#[$doc])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
@@ -600,4 +602,4 @@ macro_rules! words {
         }
     };
 }
-pub(crate) use words;
+pub(crate) use string_enum;

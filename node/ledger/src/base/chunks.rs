@@ -1,5 +1,4 @@
-//! A list that grows by pieces of a fixed size: without room for what may never come, without moving what is there, and a
-//! clone shares all pieces that neither of the two changes.
+//! A vector of fixed-size chunks. It never moves its elements, and clones share the chunks that neither has modified.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Names: validated once. Those of up to 23 bytes lie in place; cloning a longer one is counting a reference.
+//! Validated identifiers. Up to 23 bytes are stored inline; longer ones are reference-counted.
 
 use std::sync::LazyLock;
 
@@ -28,7 +28,7 @@ pub enum IdError {
         character: u32,
     },
     /// A label that starts with a dot.
-    #[error("{what} must not start with `.`: such labels are the ledger's own")]
+    #[error("{what} must not start with `.`: such labels are reserved")]
     Reserved {
         /// Which kind of name.
         what: &'static str,

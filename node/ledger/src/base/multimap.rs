@@ -1,15 +1,15 @@
-//! Lists of numbers by handle. Most hold one number and are many: those take four bytes; what belongs to a longer one, or to
-//! one about which there is more to say, lies elsewhere.
+//! A map from handles to lists of numbers. Most lists have one element and take four bytes; longer lists, and those with
+//! extra data, are stored out of line.
 
-use crate::base::radix_map::Paged;
+use crate::base::radix_map::RadixMap;
 
-/// A list that is one number takes the number; another takes its place among the [`Lists::full`] ones, with this bit.
+/// A list that is one number takes the number; another takes its place among the [`MultiMap::full`] ones, with this bit.
 const FULL: u32 = 1 << 31;
 
 /// Lists, or whatever `T` is, by handle.
 #[derive(Clone, Debug)]
-pub struct Lists<T> {
-    slots: Paged<u32>,
+pub struct MultiMap<T> {
+    slots: RadixMap<u32>,
     full: Vec<T>,
 }
 
@@ -30,16 +30,16 @@ impl<T> Clone for List<'_, T> {
 
 impl<T> Copy for List<'_, T> {}
 
-impl<T> Default for Lists<T> {
+impl<T> Default for MultiMap<T> {
     fn default() -> Self {
-        Lists {
-            slots: Paged::default(),
+        MultiMap {
+            slots: RadixMap::default(),
             full: Vec::new(),
         }
     }
 }
 
-impl<T> Lists<T> {
+impl<T> MultiMap<T> {
     /// Whether there is a list.
     pub fn contains(&self, handle: u32) -> bool {
         self.slots.contains(handle)
@@ -101,7 +101,7 @@ impl<T> Lists<T> {
     }
 }
 
-impl<T: Default> Lists<T> {
+impl<T: Default> MultiMap<T> {
     /// Takes a list out, as a full one.
     pub fn remove(&mut self, handle: u32, make: impl FnOnce(Option<u32>) -> T) -> Option<T> {
         let slot = self.slots.remove(handle)?;
@@ -112,6 +112,9 @@ impl<T: Default> Lists<T> {
         })
     }
 }
+
+#[doc(hidden)]
+pub use self::MultiMap as Lists; // TEMP
 
 #[cfg(test)]
 mod tests {
@@ -133,7 +136,7 @@ mod tests {
     proptest! {
         #[test]
         fn they_are_a_map_of_lists(steps in prop::collection::vec((0u32..200, 0u32..1000, 0u8..10), 0..300)) {
-            let (mut lists, mut map) = (Lists::default(), BTreeMap::<u32, Vec<u32>>::new());
+            let (mut lists, mut map) = (MultiMap::default(), BTreeMap::<u32, Vec<u32>>::new());
             for (handle, number, what) in steps {
                 match what {
                     0 => prop_assert_eq!(lists.remove(handle, make), map.remove(&handle)),

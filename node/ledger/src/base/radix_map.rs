@@ -1,14 +1,14 @@
-//! Maps from handles: numbers that are given in order, so that they lie densely, to small values.
+//! A map from handles (densely assigned integers) to small values, iterated in key order.
 //!
-//! A tree of fixed shape: a look-up is three loads and compares nothing, neighbours lie side by side, and an epoch in
-//! which only few assets have anything costs a few kilobytes. In the order of handles, as a `BTreeMap` would be.
+//! It is a radix tree of fixed depth: a lookup is three loads with no comparison, neighbouring keys are adjacent in memory,
+//! and a sparse map costs a few kilobytes.
 
 /// Values, middle nodes and bits of one level.
 const FAN: usize = 64;
 
 /// A map from handles.
 #[derive(Clone, Debug)]
-pub struct Paged<T> {
+pub struct RadixMap<T> {
     top: Vec<Option<Box<Middle<T>>>>,
     len: usize,
 }
@@ -29,16 +29,16 @@ fn places(handle: u32) -> (usize, usize, usize) {
     (handle / (FAN * FAN), handle / FAN % FAN, handle % FAN)
 }
 
-impl<T> Default for Paged<T> {
+impl<T> Default for RadixMap<T> {
     fn default() -> Self {
-        Paged {
+        RadixMap {
             top: Vec::new(),
             len: 0,
         }
     }
 }
 
-impl<T: Default> Paged<T> {
+impl<T: Default> RadixMap<T> {
     /// How many values there are.
     pub fn len(&self) -> usize {
         self.len
@@ -132,6 +132,9 @@ impl<T: Default> Paged<T> {
     }
 }
 
+#[doc(hidden)]
+pub use self::RadixMap as Paged; // TEMP
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -141,7 +144,7 @@ mod tests {
     proptest! {
         #[test]
         fn it_is_a_map(steps in prop::collection::vec((prop::bool::weighted(0.7), 0u32..20_000, any::<u16>()), 0..300)) {
-            let (mut paged, mut map) = (Paged::default(), BTreeMap::new());
+            let (mut paged, mut map) = (RadixMap::default(), BTreeMap::new());
             for (put, handle, value) in steps {
                 if put {
                     *paged.entry(handle) = value;
@@ -159,7 +162,7 @@ mod tests {
 
     #[test]
     fn a_value_that_was_taken_out_comes_back_as_new() {
-        let mut paged = Paged::default();
+        let mut paged = RadixMap::default();
         *paged.entry(7) = 1;
         assert_eq!(paged.remove(7), Some(1));
         assert_eq!(*paged.entry(7), 0);

@@ -1,7 +1,6 @@
-//! Short lists of numbers that take sixteen bytes, with a tally once they are long.
+//! A list of numbers in sixteen bytes, which spills to the heap and caches a tally once it is long.
 //!
-//! Most journals hold a few statements, and there are nearly as many journals as statements; a few hold thousands, and what
-//! they sum to must not be summed anew each time someone asks.
+//! Most journals hold a few statements. A few hold thousands, and their sums must not be recomputed on every read.
 
 /// How many numbers a list holds in place.
 const FEW: usize = 3;
@@ -10,7 +9,7 @@ const LONG: usize = 16;
 
 /// A list of numbers; a long one keeps a tally of some kind beside it.
 #[derive(Clone, Debug)]
-pub enum Numbers<T> {
+pub enum SmallList<T> {
     /// In place, without a tally.
     Few {
         /// How many.
@@ -19,32 +18,32 @@ pub enum Numbers<T> {
         numbers: [u32; FEW],
     },
     /// Elsewhere.
-    Many(Box<Many<T>>),
+    Many(Box<Spilled<T>>),
 }
 
 /// A list that doesn't fit in place.
 #[derive(Clone, Debug)]
-pub struct Many<T> {
+pub struct Spilled<T> {
     numbers: Vec<u32>,
     /// Of a long one.
     tally: Option<Box<T>>,
 }
 
-impl<T> Default for Numbers<T> {
+impl<T> Default for SmallList<T> {
     fn default() -> Self {
-        Numbers::Few {
+        SmallList::Few {
             len: 0,
             numbers: [0; FEW],
         }
     }
 }
 
-impl<T> Numbers<T> {
+impl<T> SmallList<T> {
     /// All of them, in order.
     pub fn as_slice(&self) -> &[u32] {
         match self {
-            Numbers::Few { len, numbers } => &numbers[..usize::from(*len)],
-            Numbers::Many(many) => &many.numbers,
+            SmallList::Few { len, numbers } => &numbers[..usize::from(*len)],
+            SmallList::Many(many) => &many.numbers,
         }
     }
 
@@ -56,20 +55,20 @@ impl<T> Numbers<T> {
     /// Appends a number: to a long list's tally it is added, a list that becomes long with it is tallied.
     pub fn push(&mut self, number: u32, add: impl FnOnce(&mut T), tally: impl FnOnce(&[u32]) -> T) {
         match self {
-            Numbers::Few { len, numbers } if usize::from(*len) < FEW => {
+            SmallList::Few { len, numbers } if usize::from(*len) < FEW => {
                 numbers[usize::from(*len)] = number;
                 *len += 1;
             }
-            Numbers::Few { numbers, .. } => {
+            SmallList::Few { numbers, .. } => {
                 let mut many = Vec::with_capacity(2 * FEW);
                 many.extend_from_slice(numbers);
                 many.push(number);
-                *self = Numbers::Many(Box::new(Many {
+                *self = SmallList::Many(Box::new(Spilled {
                     numbers: many,
                     tally: None,
                 }));
             }
-            Numbers::Many(many) => {
+            SmallList::Many(many) => {
                 many.numbers.push(number);
                 match &mut many.tally {
                     Some(tally) => add(tally),
@@ -83,16 +82,16 @@ impl<T> Numbers<T> {
     /// The tally of a long list.
     pub fn tally(&self) -> Option<&T> {
         match self {
-            Numbers::Few { .. } => None,
-            Numbers::Many(many) => many.tally.as_deref(),
+            SmallList::Few { .. } => None,
+            SmallList::Many(many) => many.tally.as_deref(),
         }
     }
 
     /// A long list with its tally, to be changed.
     pub fn tally_mut(&mut self) -> Option<(&[u32], &mut T)> {
         match self {
-            Numbers::Few { .. } => None,
-            Numbers::Many(many) => Some((&many.numbers, many.tally.as_deref_mut()?)),
+            SmallList::Few { .. } => None,
+            SmallList::Many(many) => Some((&many.numbers, many.tally.as_deref_mut()?)),
         }
     }
 
@@ -104,13 +103,16 @@ impl<T> Numbers<T> {
     }
 }
 
+#[doc(hidden)]
+pub use self::{SmallList as Numbers, Spilled as Many}; // TEMP
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn lists_grow_in_place_then_elsewhere_and_keep_their_tally() {
-        let mut list: Numbers<u64> = Numbers::default();
+        let mut list: SmallList<u64> = SmallList::default();
         let sum = |numbers: &[u32]| numbers.iter().map(|n| u64::from(*n)).sum::<u64>();
         for number in (0..).take(2 * LONG) {
             assert_eq!(list.as_slice(), Vec::from_iter(0..number));
@@ -123,6 +125,6 @@ mod tests {
         list.set_tally(|_| 0);
         list.push(7, |tally| *tally += 7, sum);
         assert_eq!(list.tally(), Some(&7));
-        assert_eq!(size_of::<Numbers<[i128; 8]>>(), 16);
+        assert_eq!(size_of::<SmallList<[i128; 8]>>(), 16);
     }
 }

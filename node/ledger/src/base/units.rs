@@ -1,7 +1,7 @@
-//! Units: integers with names, bounded where the specification bounds them.
+//! Units: integer newtypes with the bounds of `docs/rules.md`.
 //!
-//! There is no floating point between the edge and a digest. A fraction is rounded once, at the edge, by
-//! [`round_decimal`]; products are rounded by [`round_div`]. Both round halves away from zero.
+//! No floating point is used between the API and a digest. [`round_decimal`] rounds an input once, and [`round_div`] rounds
+//! products. Both round halves away from zero.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -15,7 +15,7 @@ pub const EPOCHS: u64 = 1 << 40;
 
 /// A number beyond the bounds of its unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{value} is out of range: {unit} go from {min} to {max}")]
+#[error("{value} is out of range: {unit} must be from {min} to {max}")]
 pub struct OutOfRange {
     /// What was asked for.
     pub value: i128,
@@ -302,7 +302,7 @@ pub fn round_decimal(text: &str) -> Result<i64, DecimalError> {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecimalError {
     /// It is not written as a decimal number.
-    #[error("`{text}` is no decimal number")]
+    #[error("`{text}` is not a decimal number")]
     Malformed {
         /// Its first characters.
         text: String,

@@ -1,4 +1,4 @@
-//! Digests: SHA-256 with a domain prefix, so that the bytes of one thing never pass for another's.
+//! SHA-256 digests with a domain prefix, so that values of different kinds never share a digest.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use sha2::block_api::compress256;

@@ -1,18 +1,18 @@
-//! Hashes of an epoch's statements as leaves of journals' Merkle trees. Each statement stands in two journals: while the whole epoch is closed,
-//! its hash is kept for the second of them.
+//! A cache of the Merkle leaf hashes of an epoch's statements. Each statement is in two journals, so sealing a whole epoch
+//! would otherwise hash it twice.
 
-use crate::base::radix_map::Paged;
+use crate::base::radix_map::RadixMap;
 use crate::crypto::digest::Digest;
 use crate::crypto::merkle;
 
-/// Hashes by the statements' numbers, if they are kept.
+/// Hashes by statement number. The default caches nothing.
 #[derive(Clone, Debug, Default)]
-pub struct Leaves(Option<Paged<Digest>>);
+pub struct LeafHashCache(Option<RadixMap<Digest>>);
 
-impl Leaves {
-    /// Keeps those of one epoch.
-    pub fn kept() -> Leaves {
-        Leaves(Some(Paged::default()))
+impl LeafHashCache {
+    /// An empty cache for one epoch.
+    pub fn enabled() -> LeafHashCache {
+        LeafHashCache(Some(RadixMap::default()))
     }
 
     /// The hash of a statement, whose digest is only made if it is needed.
@@ -28,3 +28,6 @@ impl Leaves {
         hash
     }
 }
+
+#[doc(hidden)]
+pub use self::LeafHashCache as Leaves; // TEMP

@@ -1,7 +1,7 @@
 //! Merkle trees as in RFC 6962: leaf `SHA-256(0x00 ‖ digest)`, node `SHA-256(0x01 ‖ left ‖ right)`.
 //!
-//! A [`Frontier`] is the tree of an append-only list in logarithmic space: a journal's root at its next watermark
-//! costs only what came since the last.
+//! A [`Frontier`] represents the tree of an append-only list in logarithmic space, so a journal's next root costs only the
+//! statements appended since the last.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::crypto::digest::{Digest, hash_padded};

@@ -1,14 +1,13 @@
-//! I5: a contract never books more than `min(energy, load_max)` in an epoch nor more than `energy_total` in its life; no booking is below
-//! `load_min`; and within one seal a contract is served only after every better-placed one took, at its turn, all that it could,
-//! or had a reason not to.
+//! I5: a contract books at most `min(energy, load_max)` in an epoch and `energy_total` in its lifetime, and never less than
+//! `load_min`. Within a seal, it is served only after every higher-ranked contract took all it could or had a reason not to.
 
-use super::Witness;
+use super::InvariantChecker;
 use crate::base::units::Epoch;
 use crate::log::event::{Event, Sealed};
 use crate::model::contract::{Contract, ContractId, Delivery, Direction};
 use crate::model::merit_order::{PartnerView, Reason};
 
-impl Witness {
+impl InvariantChecker {
     pub(super) fn caps(&mut self, events: &[Event]) -> Result<(), String> {
         for event in events {
             match event {
@@ -39,7 +38,7 @@ impl Witness {
         for served in &sealed.seal.contracts {
             let total = served.total.unwrap_or_default().wide();
             let known = self.contracts.get(&served.contract);
-            let terms = &known.ok_or("a contract that was never made")?.terms;
+            let terms = &known.ok_or("an unknown contract")?.terms;
             let most = terms
                 .load_max
                 .map_or(terms.energy, |max| max.min(terms.energy))
@@ -72,7 +71,10 @@ impl Witness {
         due.sort_by_key(|contract| (contract.priority, contract.terms.id.as_str()));
         let walked: Vec<&ContractId> = sealed.turns.iter().map(|turn| &turn.contract).collect();
         if walked != due.iter().map(|contract| &contract.terms.id).collect::<Vec<_>>() {
-            return Err(format!("{} walked {walked:?}", sealed.seal.id()));
+            return Err(format!(
+                "{} served contracts in the order {walked:?}",
+                sealed.seal.id()
+            ));
         }
         let listed: Vec<_> = sealed
             .seal
@@ -96,7 +98,7 @@ impl Witness {
             let expected = self.expected(contract, epoch, left, turn.partner);
             if (taken, turn.reason) != expected {
                 return Err(format!(
-                    "{} took {:?} at its turn, {expected:?} was right",
+                    "{} took {:?} at its turn, expected {expected:?}",
                     turn.contract,
                     (taken, turn.reason)
                 ));

@@ -1,5 +1,5 @@
-//! I3, closure: after a seal, what passed through in equals what passed through out over the whole watermark, in energy and in
-//! CO2; under rules 2 in energy only.
+//! I3, closure: after a seal, pass-through in equals pass-through out up to the watermark. Rules 1 require this for energy
+//! and CO2, rules 2 for energy only.
 
 use crate::model::seal::Seal;
 use crate::model::statement::KindName;
@@ -46,7 +46,7 @@ pub(super) fn check(ledger: &Ledger, seal: &Seal) -> Result<(), String> {
         Ok(())
     } else {
         Err(format!(
-            "{} says {said:?}, its statements {:?}",
+            "{} records {said:?}, but its statements sum to {:?}",
             seal.id(),
             (figures_in, figures_out)
         ))

@@ -1,5 +1,4 @@
-//! I1, conservation: every statement stands in exactly two journals, and what flows out of every asset of an epoch
-//! flows into another.
+//! I1, conservation: every statement is in exactly two journals, and an epoch's flows sum to zero.
 
 use crate::base::units::Epoch;
 use crate::model::asset::AssetId;
@@ -24,7 +23,7 @@ pub(super) fn check(ledger: &Ledger, epoch: Epoch) -> Result<(), String> {
             }
             if (statement.from == asset.id) == (statement.to == asset.id) {
                 return Err(format!(
-                    "{} stands in the journal of {}, which is not one of its sides",
+                    "{} is in the journal of {}, which is not one of its sides",
                     statement.id, asset.id
                 ));
             }
@@ -37,14 +36,16 @@ pub(super) fn check(ledger: &Ledger, epoch: Epoch) -> Result<(), String> {
         }
     }
     if net != 0 {
-        return Err(format!("in epoch {epoch}, {net} Wh came from nowhere"));
+        return Err(format!(
+            "in epoch {epoch}, the flows sum to {net} Wh instead of 0"
+        ));
     }
     let mut booked = 0;
     for statement in ledger.statements(epoch) {
         booked += 1;
         let journals = standing.get(&statement.id).map_or(0, Vec::len);
         if journals != 2 {
-            return Err(format!("{} stands in {journals} journals", statement.id));
+            return Err(format!("{} is in {journals} journals", statement.id));
         }
     }
     if booked == standing.len() {

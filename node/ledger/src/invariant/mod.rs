@@ -1,8 +1,8 @@
-//! Invariants I1–I6, for tests and the simulator: one file each, on public reads and events alone, with none of the
-//! sealing's own arithmetic.
+//! Checks of the invariants I1–I6 for tests and the simulator, one file each. They use only public reads and events, and
+//! none of the sealing arithmetic.
 //!
-//! A [`Witness`] sees every entry's [`Applied`] in order and remembers what must never change. It costs what the
-//! touched epochs hold, so it is no part of a running node.
+//! An [`InvariantChecker`] observes every entry's [`Applied`] in order. Its cost grows with the size of the touched epochs, so
+//! a running node doesn't use it.
 
 mod caps;
 mod closure;
@@ -10,6 +10,9 @@ mod conservation;
 mod prefix;
 mod unique;
 mod upstream;
+
+#[doc(hidden)]
+pub use crate::compat::invariant_names::*;
 
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
@@ -35,7 +38,7 @@ pub struct Violation {
 
 /// What was seen so far.
 #[derive(Debug, Default)]
-pub struct Witness {
+pub struct InvariantChecker {
     /// Each journal's sealed prefix.
     prefixes: BTreeMap<(AssetId, Epoch), Vec<Statement>>,
     /// Each seal's digest.
@@ -54,10 +57,10 @@ pub struct Witness {
     upstreams: u64,
 }
 
-impl Witness {
+impl InvariantChecker {
     /// One that has seen nothing.
-    pub fn new() -> Witness {
-        Witness::default()
+    pub fn new() -> InvariantChecker {
+        InvariantChecker::default()
     }
 
     /// All seals seen so far: I6 asks that they be equal on all nodes.
@@ -110,7 +113,7 @@ impl Witness {
             conservation::check(ledger, *epoch).map_err(named("I1 (conservation)"))?;
             if !sealed.is_empty() && self.rules_stood_in(ledger, *epoch) {
                 self.upstreams +=
-                    upstream::check(ledger, *epoch).map_err(named("I4 (nobody's upstream moves)"))?;
+                    upstream::check(ledger, *epoch).map_err(named("I4 (upstreams unchanged)"))?;
             }
         }
         for event in &sealed {

@@ -1,13 +1,13 @@
 //! I2: a sealed prefix never changes; versions are dense, and each names its predecessor's digest.
 
-use super::Witness;
+use super::InvariantChecker;
 use crate::base::units::Epoch;
 use crate::crypto::merkle;
 use crate::log::event::Sealed;
 use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
-impl Witness {
+impl InvariantChecker {
     pub(super) fn prefixes(
         &mut self,
         ledger: &Ledger,
@@ -30,7 +30,7 @@ impl Witness {
             let mut previous = crate::Digest::ZERO;
             for (record, version) in ledger.seals(asset, epoch).iter().zip(0u32..) {
                 if record.seal.version != version || record.seal.previous != previous {
-                    return Err(format!("{} is out of line", record.seal.id()));
+                    return Err(format!("{} is out of sequence", record.seal.id()));
                 }
                 previous = record.digest;
             }
@@ -50,7 +50,7 @@ impl Witness {
                 let leaves: Vec<_> = prefix.iter().map(|statement| statement.digest()).collect();
                 if merkle::root(&leaves) != event.seal.root {
                     return Err(format!(
-                        "{} has another root than its statements",
+                        "{} has a root that doesn't match its statements",
                         event.seal.id()
                     ));
                 }

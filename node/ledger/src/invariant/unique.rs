@@ -1,11 +1,11 @@
-//! I6: there is exactly one seal for each `(asset, epoch, version)`, with one digest, and it stands in the block of its entry.
+//! I6: each `(asset, epoch, version)` has exactly one seal with one digest, and the seal is in its entry's block.
 
-use super::Witness;
+use super::InvariantChecker;
 use crate::crypto::merkle;
 use crate::log::event::Sealed;
 use crate::state::ledger::{Applied, Ledger};
 
-impl Witness {
+impl InvariantChecker {
     pub(super) fn unique(
         &mut self,
         ledger: &Ledger,
@@ -15,11 +15,11 @@ impl Witness {
         for event in sealed {
             let id = event.seal.id();
             if event.seal.digest() != event.digest {
-                return Err(format!("{id} has another digest than its content"));
+                return Err(format!("{id} has a digest that doesn't match its content"));
             }
             let record = ledger.seal_record(&id.asset, id.epoch, Some(id.version));
             if record.map(|record| (record.digest, record.index)) != Some((event.digest, applied.index)) {
-                return Err(format!("{id} is not what the ledger keeps"));
+                return Err(format!("{id} differs from the stored seal"));
             }
             if self.seals.insert(id.clone(), event.digest).is_some() {
                 return Err(format!("{id} was made twice"));

@@ -1,6 +1,6 @@
-//! I4: contracts move nobody's upstream. For an asset B whose descendants all have both upstreams within B's subtree, once they are
-//! sealed with nothing late: what flowed into B from downstream, net, in metered, residual and counter statements, is the metered net of
-//! the descendants, plus contract energy they bought from anyone else (B included), less what they sold to such.
+//! I4: contracts don't change any asset's upstream. Take an asset B whose descendants have both upstreams within B's subtree
+//! and are sealed with no late statements. The net inflow to B from downstream (metered, residual and counter statements) equals the
+//! descendants' metered net, plus the contract energy they bought from other assets (B included), minus what they sold to them.
 
 use crate::base::units::Epoch;
 use crate::model::asset::{Asset, AssetId};
@@ -49,7 +49,7 @@ pub(super) fn check(ledger: &Ledger, epoch: Epoch) -> Result<u64, String> {
         checked += 1;
         if arrived != due {
             return Err(format!(
-                "{arrived} Wh arrived at {} in epoch {epoch}, {due} are due",
+                "{arrived} Wh arrived at {} in epoch {epoch}, expected {due}",
                 top.id
             ));
         }

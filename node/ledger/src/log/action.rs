@@ -1,4 +1,4 @@
-//! An action: what a client asks the ledger to do, as it stands in an envelope.
+//! Actions: the operations that a client can submit in an envelope.
 
 use crate::base::canonical::canonical_enum;
 use crate::base::units::{Epoch, Timestamp, Wh};
@@ -181,7 +181,7 @@ pub enum Action {
         /// The newest rules that it knows.
         rules: u32,
     },
-    /// From here on epochs are dealt and sealed by these rules, except those that have a seal.
+    /// From here on epochs are allocated and sealed by these rules, except those that have a seal.
     AdoptRules {
         /// Which.
         rules: u32,

@@ -1,4 +1,4 @@
-//! Seal blocks: what nodes sign. One log entry that makes seals makes one block, and blocks form a hash chain.
+//! Seal blocks, which nodes sign. Each log entry that produces seals produces one block, and blocks form a hash chain.
 
 use crate::base::canonical::canonical_struct;
 use crate::crypto::digest::{ClusterId, Digest, digest};

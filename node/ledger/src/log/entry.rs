@@ -1,4 +1,4 @@
-//! A log entry: what Raft orders. Its bytes are stored, replicated and hashed as they are.
+//! Log entries, the unit that Raft orders. Their bytes are stored, replicated and hashed unchanged.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_enum};
 use crate::base::units::Timestamp;

@@ -1,4 +1,4 @@
-//! An envelope: an action with who asks, once, until when, signed.
+//! Envelopes: an action with its signer, nonce, expiry and signature.
 
 use crate::base::canonical::{Canonical, Encoder, canonical_struct};
 use crate::base::units::Timestamp;

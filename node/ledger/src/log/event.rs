@@ -1,5 +1,5 @@
-//! Events: what an entry changed, in exact execution order, complete enough for the balancing actors to keep their
-//! own journals and never read the ledger's.
+//! Events: the changes that an entry made, in execution order. The balancing actors rebuild their own journals from them
+//! and never read the ledger's.
 
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;

@@ -1,4 +1,6 @@
-//! Genesis: the first entry of a log. Its digest is the cluster's id.
+//! The genesis, the first entry of a log. Its digest is the cluster's id.
+//!
+//! The texts of [`Genesis::fault`] are stored in refusals and hashed, so they must never change.
 
 use crate::base::canonical::{Canonical, canonical_struct};
 use crate::base::id::NodeId;

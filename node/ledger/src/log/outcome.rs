@@ -1,5 +1,5 @@
-//! Outcomes: what an action answered. Compact, because a retry must get the same one for as long as it may come:
-//! seals and statements are immutable, so an outcome only names them.
+//! Outcomes: the results of actions. They are stored for retries, so they are compact: an outcome refers to seals and
+//! statements, which are immutable, and doesn't copy them.
 
 use crate::base::canonical::{canonical_enum, canonical_struct};
 use crate::base::units::Epoch;

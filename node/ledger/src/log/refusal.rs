@@ -1,4 +1,4 @@
-//! Refusals: answers that say no, one variant each. A refusal changes nothing.
+//! Refusals: the reasons for which an action is rejected, one variant each. A refused action changes nothing.
 
 use crate::base::canonical::canonical_enum;
 use crate::base::id::NodeId;
@@ -36,16 +36,16 @@ pub enum Refusal {
     #[error("the root has no balancing rule")]
     RootHasNoRule {},
     /// The root reports no settlements.
-    #[error("the root is no meter")]
+    #[error("the root can't be a meter")]
     RootIsNoMeter {},
     /// The root trades with nobody.
-    #[error("the root is no party to contracts")]
+    #[error("the root can't be a party to a contract")]
     RootIsNoParty {},
     /// The root is never sealed.
     #[error("the root can't be sealed")]
     RootNotSealable {},
     /// There is such a contract already.
-    #[error("contract `{contract}` exists already")]
+    #[error("contract `{contract}` already exists")]
     ContractExists {
         /// Which.
         contract: ContractId,
@@ -65,7 +65,7 @@ pub enum Refusal {
         status: Status,
     },
     /// The contract belongs to another asset.
-    #[error("contract `{contract}` is not one of `{asset}`'s own")]
+    #[error("contract `{contract}` does not belong to `{asset}`")]
     ForeignContract {
         /// Which.
         contract: ContractId,
@@ -93,7 +93,7 @@ pub enum Refusal {
         epoch: Epoch,
     },
     /// There is a seal already.
-    #[error("{seal} exists already, digest {digest}")]
+    #[error("{seal} already exists, digest {digest}")]
     AlreadySealed {
         /// The newest.
         seal: SealRef,
@@ -145,7 +145,7 @@ pub enum Refusal {
         bytes: u64,
     },
     /// An audit rule wants more approvals than it names auditors.
-    #[error("an audit rule can't want {approvals} approvals of {auditors} auditors")]
+    #[error("an audit rule can't require {approvals} approvals from {auditors} auditors")]
     AuditRuleUnsatisfiable {
         /// How many.
         approvals: u32,
@@ -153,7 +153,7 @@ pub enum Refusal {
         auditors: u32,
     },
     /// The signer audits nothing here.
-    #[error("the signer is no auditor of `{asset}`")]
+    #[error("the signer is not an auditor of `{asset}`")]
     NotAuditor {
         /// Whose seal was to be approved.
         asset: AssetId,
@@ -165,7 +165,7 @@ pub enum Refusal {
         node: NodeId,
     },
     /// A key was revoked or belongs to another node.
-    #[error("the key is not free: it is or was another's, or was revoked")]
+    #[error("the key can't be used: it is or was registered to another party, or was revoked")]
     KeyTaken {},
     /// Only an admin may do this.
     #[error("only an admin may do this")]
@@ -174,10 +174,10 @@ pub enum Refusal {
     #[error("the signer is unknown to this cluster")]
     UnknownSigner {},
     /// The signature is not the signer's over this envelope.
-    #[error("the signature does not fit")]
+    #[error("the signature is invalid")]
     BadSignature {},
     /// The envelope came too late.
-    #[error("the envelope expired at {not_after}; it is {now}")]
+    #[error("the envelope expired at {not_after}; the ledger time is {now}")]
     Expired {
         /// Its last moment.
         not_after: Timestamp,
@@ -196,10 +196,10 @@ pub enum Refusal {
     #[error("the nonce was used for another action")]
     NonceReused {},
     /// The log has its genesis already.
-    #[error("the ledger has its genesis already")]
+    #[error("the ledger already has a genesis")]
     GenesisExists {},
     /// The genesis contradicts itself.
-    #[error("the genesis is not valid: {fault}")]
+    #[error("the genesis is invalid: {fault}")]
     GenesisInvalid {
         /// How.
         fault: String,
@@ -208,13 +208,13 @@ pub enum Refusal {
     #[error("the ledger has no genesis yet")]
     NoGenesis {},
     /// The bytes are no entry.
-    #[error("the entry can't be decoded: {fault}")]
+    #[error("undecodable log entry: {fault}")]
     Undecodable {
         /// Why.
         fault: String,
     },
     /// An attestation of a block that isn't there.
-    #[error("entry {index} made no block")]
+    #[error("entry {index} produced no block")]
     UnknownBlock {
         /// Which index.
         index: u64,
@@ -232,7 +232,7 @@ pub enum Refusal {
         header: Digest,
     },
     /// An attestation by a node that did not vote then, or had no key.
-    #[error("node {node} was no voter with a key at entry {index}")]
+    #[error("node {node} was not a voter with a registered key at entry {index}")]
     NotAVoter {
         /// Who.
         node: NodeId,
@@ -246,7 +246,7 @@ pub enum Refusal {
         node: NodeId,
     },
     /// A second attestation by one node.
-    #[error("node {node} has attested entry {index} already")]
+    #[error("node {node} has already attested entry {index}")]
     AlreadyAttested {
         /// Who.
         node: NodeId,
@@ -254,26 +254,26 @@ pub enum Refusal {
         index: u64,
     },
     /// A node that was removed can't come back under its id.
-    #[error("node {node} was removed; an id belongs to one disk, so a new one is needed")]
+    #[error("node {node} was removed; a node id belongs to one disk, so use a new id")]
     NodeRemoved {
         /// Which.
         node: NodeId,
     },
     /// No such roster.
-    #[error("roster {roster} is unknown; give its list of meters first")]
+    #[error("roster {roster} is unknown; register its list of meters first")]
     UnknownRoster {
         /// Which.
         roster: RosterId,
     },
     /// Rules are never taken back.
-    #[error("rules {rules} are in force; they only go forward")]
+    #[error("rules {rules} are in force; older rules can't be adopted")]
     RulesGoForward {
         /// Which are in force.
         rules: u32,
     },
     /// Not every voter's build knows the rules.
     #[error(
-        "nodes {} haven't said that they know rules {rules}; upgrade them first",
+        "nodes {} have not announced support for rules {rules}; upgrade them first",
         numbers(nodes)
     )]
     RulesUnknownTo {
@@ -288,8 +288,8 @@ pub enum Refusal {
         /// Which.
         needed: u32,
     },
-    /// The deal rejected the epoch's terms. No accepted action leads there, so the ledger is damaged and nodes raise an alarm.
-    #[error("the deal of epoch {epoch} failed, so nothing was sealed: {fault}")]
+    /// The allocation rejected the epoch's terms. No accepted action leads there, so the ledger is damaged and nodes raise an alarm.
+    #[error("the allocation of epoch {epoch} failed, so nothing was sealed: {fault}")]
     DealFailed {
         /// Which epoch.
         epoch: Epoch,

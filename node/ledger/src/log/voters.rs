@@ -1,7 +1,7 @@
-//! Voters: which nodes' signatures certify a block, and how many it takes.
+//! Voters: the nodes whose signatures certify a block, and the quorum.
 //!
-//! Raft says who votes ([`crate::Ledger::apply_membership`]); the ledger knows their keys. While the membership
-//! changes there are two configurations, and each must have its own quorum.
+//! Raft supplies the voters ([`crate::Ledger::apply_membership`]) and the ledger their keys. During a membership change there
+//! are two configurations, and each needs its own quorum.
 
 use crate::base::canonical::{Canonical, canonical_struct};
 use crate::crypto::digest::{Digest, digest};

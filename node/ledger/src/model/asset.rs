@@ -1,6 +1,6 @@
-//! Assets: anything that energy is booked to. Made by being named, never removed.
+//! Assets: anything that energy is booked to. An asset is created when it is first named, and is never removed.
 //!
-//! Inside the ledger an asset is a number (a handle), given in the order in which assets were first named; the root is 0.
+//! Internally an asset is a handle, an integer assigned in order of creation. The root is 0.
 
 use crate::base::canonical::canonical_struct;
 use crate::base::chunks::Chunks;
@@ -153,7 +153,7 @@ pub(crate) struct Assets {
     /// The same for look-ups, which every settlement makes.
     #[expect(
         clippy::disallowed_types,
-        reason = "it is only asked for single names, so its order can't leak"
+        reason = "used only for lookups, so its order can't leak"
     )]
     index: std::collections::HashMap<AssetId, Handle>,
 }

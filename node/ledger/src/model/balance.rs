@@ -1,7 +1,6 @@
-//! A balance: one asset's side of statements, summed in 128 bits.
+//! Balances: the 128-bit sums of one asset's side of its statements.
 //!
-//! The asset's **own** metered statements are production and consumption; everything else that comes in or goes
-//! out passes through.
+//! The asset's own metered statements are production and consumption. All other flows are pass-through.
 
 use crate::base::canonical::canonical_struct;
 use crate::model::asset::AssetId;

@@ -1,7 +1,6 @@
-//! The balancing rule: where an asset draws a deficit from and delivers a surplus to.
+//! The balancing rule: the upstreams from which an asset draws a deficit and to which it delivers a surplus.
 //!
-//! The relation `a → rule.from`, `a → rule.to` is a directed acyclic graph that ends at the root. What holds
-//! always: no chain of rules leads back to where it started.
+//! The edges `a → rule.from` and `a → rule.to` form a directed acyclic graph that ends at the root.
 
 use crate::base::canonical::canonical_struct;
 use crate::base::id::{AssetId, ROOT};

@@ -1,4 +1,4 @@
-//! Terms by epoch: an asset's rule, a contract's status and its priority each have a value for every epoch.
+//! Values that vary by epoch: an asset's rule, and a contract's status and priority.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::units::{EPOCHS, Epoch};

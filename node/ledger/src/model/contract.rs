@@ -1,8 +1,8 @@
-//! A contract (PPA): a trade between an asset and a partner that no meter sees.
+//! Contracts (PPAs): trades between an asset and a partner that no meter records.
 //!
-//! What was agreed ([`Terms`]) never changes; status, priority and the energy booked so far do.
+//! The [`Terms`] are immutable. Status, priority and the booked energy change.
 
-use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct, words};
+use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct, string_enum};
 use crate::base::chunks::Chunks;
 use crate::base::id::name;
 use crate::base::units::{EPOCHS, Epoch, MicroCurrency, Wh};
@@ -15,7 +15,7 @@ name!(
     ContractId, "a contract id", reserved: false
 );
 
-words!(
+string_enum!(
     /// Which way the energy goes, seen from the owner.
     Direction: "direction" {
         /// The owner sells to the partner.
@@ -94,7 +94,7 @@ impl Canonical for Delivery {
     }
 }
 
-words!(
+string_enum!(
     /// Where a contract stands.
     Status: "status" {
         /// Awaits the partner's confirmation.
@@ -206,7 +206,7 @@ impl Contract {
     }
 }
 
-words!(
+string_enum!(
     /// What a party can do to a contract.
     Change: "change of a contract" {
         /// Proposed becomes active.
@@ -243,7 +243,7 @@ pub struct Record {
     /// What it booked in each epoch, in watt-hours.
     pub(crate) booked: BTreeMap<Epoch, i128>,
     /// Its status and priority, if they aren't the same in all epochs.
-    pub(crate) course: Option<Box<Course>>,
+    pub(crate) history: Option<Box<TermsHistory>>,
 }
 
 impl AsRef<Contract> for Record {
@@ -254,14 +254,14 @@ impl AsRef<Contract> for Record {
 
 /// What differs between epochs of a contract.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Course {
+pub(crate) struct TermsHistory {
     pub(crate) status: ByEpoch<Status>,
     /// From here on it is cancelled. Only another cancellation moves that.
     pub(crate) end: Option<Epoch>,
     pub(crate) priority: ByEpoch<i64>,
 }
 
-canonical_struct!(Course {
+canonical_struct!(TermsHistory {
     status,
     end,
     priority
@@ -270,18 +270,18 @@ canonical_struct!(Course {
 impl Record {
     /// Its status in an epoch.
     pub fn status_in(&self, epoch: Epoch) -> Status {
-        match &self.course {
+        match &self.history {
             None => self.contract.status,
-            Some(course) if course.end.is_some_and(|end| end <= epoch) => Status::Cancelled,
-            Some(course) => *course.status.at(epoch),
+            Some(history) if history.end.is_some_and(|end| end <= epoch) => Status::Cancelled,
+            Some(history) => *history.status.at(epoch),
         }
     }
 
     /// Its priority in an epoch.
     pub(crate) fn priority_in(&self, epoch: Epoch) -> i64 {
-        match &self.course {
+        match &self.history {
             None => self.contract.priority,
-            Some(course) => *course.priority.at(epoch),
+            Some(history) => *history.priority.at(epoch),
         }
     }
 
@@ -310,11 +310,11 @@ impl Record {
         }
     }
 
-    fn course(&mut self) -> &mut Course {
+    fn history(&mut self) -> &mut TermsHistory {
         let Contract { status, priority, .. } = self.contract;
-        self.course.get_or_insert_with(|| {
+        self.history.get_or_insert_with(|| {
             let cancelled = status == Status::Cancelled;
-            Box::new(Course {
+            Box::new(TermsHistory {
                 // Should its end ever be moved, it isn't served before that either.
                 status: ByEpoch::always(if cancelled { Status::Suspended } else { status }),
                 end: cancelled.then(Epoch::default),
@@ -325,17 +325,17 @@ impl Record {
 
     /// Gives it a status from an epoch on.
     pub(crate) fn set_status(&mut self, status: Status, valid_from: Epoch) {
-        let course = self.course();
+        let history = self.history();
         match status {
-            Status::Cancelled => course.end = Some(valid_from),
-            _ => course.status.set(valid_from, status),
+            Status::Cancelled => history.end = Some(valid_from),
+            _ => history.status.set(valid_from, status),
         }
         self.contract.status = self.status_in(last());
     }
 
     /// Gives it a priority from an epoch on.
     pub(crate) fn set_priority(&mut self, priority: i64, valid_from: Epoch) {
-        self.course().priority.set(valid_from, priority);
+        self.history().priority.set(valid_from, priority);
         self.contract.priority = priority;
     }
 }

@@ -1,14 +1,13 @@
-//! The merit order: an asset's contracts in the order they are served, and what each takes at its turn.
+//! The merit order: the order in which an asset's contracts are served, and how much each takes under rules 1.
 //!
-//! Pure functions on plain numbers, used by the ledger when it seals and by the balancing actors when they
-//! recompute the seal on their own memory.
+//! These are pure functions, shared by the ledger and the balancing actors.
 
-use crate::base::canonical::{canonical_enum, words};
+use crate::base::canonical::{canonical_enum, string_enum};
 use crate::base::units::round_div;
 use crate::model::balance::Flow;
 use crate::model::contract::{Contract, ContractId, Delivery, Direction, Terms};
 
-words!(
+string_enum!(
     /// Why a contract that was walked booked nothing.
     Reason: "reason" {
         /// The partner's epoch was sealed before.

@@ -1,6 +1,5 @@
-//! Readings of a counter. The first of a meter is taken down; a later one books what has flowed since, spread evenly over the time between.
-//!
-//! What always holds: what is booked in all epochs adds up to the difference of the readings, to the watt-hour.
+//! Cumulative meter readings. A meter's first reading is only recorded. Each later one books the difference, spread evenly
+//! over the epochs in between, and the amounts add up to that difference exactly.
 
 use crate::base::canonical::canonical_struct;
 use crate::base::units::{Epoch, GramsCo2, Timestamp, Wh};

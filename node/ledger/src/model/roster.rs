@@ -1,15 +1,14 @@
-//! Rosters: a metering party's list of meters, given once, so that a batch of settlements names each meter by its place in the
-//! list instead of spelling it.
+//! Rosters: registered lists of meters, so that a batch of settlements can refer to each meter by its position.
 //!
-//! A roster is named by the digest of its list (`SHA-256("gridseal/roster/v1\0" ‖ list of meters)`): whoever signs a batch vouches
-//! for the very meters that it means, whichever node told him about the roster. Rosters never change; another list is
-//! another roster. Giving a roster makes no assets: a meter becomes one with its first settlement, as ever.
+//! A roster's id is the digest of its list (`SHA-256("gridseal/roster/v1\0" ‖ list of meters)`), so the signature of a batch
+//! covers the exact meters, whichever node the client learned the roster from. Rosters are immutable. Registering one creates no
+//! assets; a meter becomes an asset with its first settlement.
 //!
 //! # Layout of a batch
 //!
-//! `roster` (32 bytes), `epoch` (8), `label` (string), then the rows: their number (4 bytes) and 20 bytes for each:
-//! the meter's place in the roster from 0 (4), `consumption` in Wh (8) and `co2eq` in g (8), big-endian, two's complement.
-//! A batch means exactly what the same settlements mean one by one ([`crate::model::settlement`]), all or none.
+//! `roster` (32 bytes), `epoch` (8), `label` (string), the number of rows (4), and 20 bytes per row: the meter's zero-based position
+//! (4), `consumption` in Wh (8) and `co2eq` in g (8), big-endian, two's complement. A batch is atomic, and equivalent to the
+//! same settlements one by one ([`crate::model::settlement`]).
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct};
 use crate::base::units::Epoch;

@@ -1,7 +1,7 @@
-//! A seal: an immutable balance of `(asset, epoch)` over a prefix of its journal, and how it is made.
+//! Seals: the immutable balance of `(asset, epoch)` over a prefix of its journal.
 //!
-//! [`close`] is the six steps of sealing as a pure function. The ledger seals with it; the balancing actors recompute with it on their
-//! own memory. It books nothing: it returns the statements that must be booked.
+//! [`close`] implements the six steps of sealing under rules 1 as a pure function that returns the statements to book. The
+//! ledger and the balancing actors each call it on their own state.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct};
 use crate::base::units::{Epoch, GramsCo2, MicroCurrency, OutOfRange, Wh};

@@ -1,6 +1,6 @@
-//! A statement: one booking `from → to` of energy in an epoch. Nothing ever changes or removes one.
+//! Statements: immutable bookings of energy `from → to` in an epoch.
 
-use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct, words};
+use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct, string_enum};
 use crate::base::id::name;
 use crate::base::units::{Epoch, GramsCo2, MicroCurrency, Wh};
 use crate::crypto::digest::{Digest, digest_of};
@@ -43,7 +43,7 @@ impl std::fmt::Display for StatementId {
     }
 }
 
-words!(
+string_enum!(
     /// On which side of a metered statement its meter stands.
     MeterSide: "side" {
         /// The meter delivered.
@@ -63,7 +63,7 @@ impl MeterSide {
     }
 }
 
-words!(
+string_enum!(
     /// The four kinds, without what belongs to them.
     KindName: "kind" {
         /// Measured.
@@ -211,8 +211,8 @@ impl Statement {
         }
     }
 
-    fn parts(&self) -> Parts<'_> {
-        Parts {
+    fn parts(&self) -> StatementFields<'_> {
+        StatementFields {
             id: self.id,
             from: &self.from,
             to: &self.to,
@@ -229,8 +229,8 @@ impl Statement {
     }
 }
 
-/// A statement's fields, wherever they lie: whoever keeps statements otherwise hashes them without making them first.
-struct Parts<'a> {
+/// A statement's fields by reference, so that a compact statement can be hashed without building a [`Statement`].
+struct StatementFields<'a> {
     id: StatementId,
     from: &'a AssetId,
     to: &'a AssetId,
@@ -246,7 +246,7 @@ struct Parts<'a> {
     value: Option<MicroCurrency>,
 }
 
-impl Parts<'_> {
+impl StatementFields<'_> {
     /// `index, position, from, to, epoch, energy, co2eq, kind, label, meter?, contract?, value?`; `back ` stands before the kind of a
     /// statement that takes back.
     fn encode(&self, out: &mut Encoder) {
@@ -312,7 +312,7 @@ impl Metered<'_> {
 
     /// What [`Statement::digest`] of the same statement is.
     pub fn digest(&self) -> Digest {
-        let parts = Parts {
+        let parts = StatementFields {
             id: self.id,
             from: self.from,
             to: self.to,

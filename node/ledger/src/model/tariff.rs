@@ -1,7 +1,6 @@
-//! The tariff by which readings are split: the day from 06:00 to 22:00 UTC, and the night.
+//! The fixed tariff that splits readings into day (06:00 to 22:00 UTC) and night. EAF fetches a tariff signal instead.
 //!
-//! EAF asks a tariff signal on the internet. Here it is a fixed one. Energy is spread evenly over the time between two moments; its CO2 is
-//! 380 g/kWh, about the average of the European grid.
+//! Energy is spread evenly between two readings. Its CO2 is 380 g/kWh, about the average of the European grid.
 
 use crate::base::units::round_div;
 

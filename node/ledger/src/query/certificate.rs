@@ -1,8 +1,8 @@
-//! Certificates: what convinces a stranger that a seal is final, offline.
+//! Certificates: offline proofs that a seal is final.
 //!
-//! A [`Proof`] carries the seal's content, its path to the root of its block, the block's header, the headers from
-//! there to the first one that has a quorum of its own (none, if that is the block itself), the signatures as a JWS, and the
-//! voters. [`verify`] needs nothing else but the verifier's own list of node keys.
+//! A [`Proof`] contains the seal, its Merkle path to its block's root, the block's header, the following headers up to the first
+//! one with a quorum (none if the block has one), the signatures as a JWS, and the voters. [`verify`] needs only that and the
+//! verifier's own list of node keys.
 //!
 //! # Recomputing the seal's digest from its JSON
 //!
@@ -11,14 +11,13 @@
 //! digests and keys as their bytes, ids as strings, numbers as integers, `contracts` as a list of `contract, energy,
 //! reason?`, `approvals` as a list of keys. SHA-256 over `gridseal/seal/v1\0` and these bytes is the leaf.
 //!
-//! # What counts
+//! # Which signatures count
 //!
-//! Only signatures with exactly the protected header of [`crate::crypto::jws::protected`], by a key that the verifier lists, of a node
-//! that votes at the certified header's index with that very key. In each configuration those count that have the signer's key
-//! there: a made-up one may give the same nodes others. The voters must hash to the header's `voters`, and the verifier's list
-//! must be theirs, no more and no less (in a joint configuration, those of one of the two): who may sign is said by the
-//! header itself, so a list that may hold more than the voters would let any one of its nodes make up a header in which it
-//! votes alone. Whoever verifies what was sealed under another membership needs the list of then.
+//! A signature counts if it has exactly the protected header of [`crate::crypto::jws::protected`], the verifier lists its key, and
+//! its node votes with that key at the certified header's index. This is checked per configuration, because a forged
+//! configuration could give the same nodes other keys. The voters must hash to the header's `voters`, and the verifier's list must
+//! equal them exactly (in a joint configuration, one of the two sets). The header itself names the voters, so accepting a superset
+//! would let any listed node forge a header in which it is the only voter. Verifying an old seal therefore needs the list of its time.
 
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
@@ -84,7 +83,7 @@ pub struct Verdict {
 
 /// Which part of a proof fails.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Broken {
+pub enum VerifyError {
     /// The path doesn't lead from the seal to the header's root.
     #[error("the path does not lead from the seal's content (digest {digest}) to the block's root {root}")]
     Path {
@@ -94,7 +93,7 @@ pub enum Broken {
         root: Digest,
     },
     /// Seal and header belong to different clusters.
-    #[error("the header at {index} is of another cluster than the seal")]
+    #[error("the header at {index} belongs to a different cluster than the seal")]
     Cluster {
         /// Which header.
         index: u64,
@@ -125,8 +124,8 @@ pub enum Broken {
     },
     /// The verifier lists nodes that don't vote.
     #[error(
-        "at {index} the nodes {voters:?} vote, each once, and your list has {listed:?} as well: it must be exactly the \
-         list that was in force then, or any one of its nodes could vote alone"
+        "the voters at {index} are {voters:?}, but your list also has {listed:?}: it must be exactly the list that \
+         was in force then, or one of its nodes could forge a certificate alone"
     )]
     Listed {
         /// At the index of which header.
@@ -137,7 +136,7 @@ pub enum Broken {
         listed: BTreeSet<NodeId>,
     },
     /// A signature is not what it claims to be.
-    #[error("signature {place} (from 0) is not valid: {fault}")]
+    #[error("signature {place} (from 0) is invalid: {fault}")]
     Signature {
         /// Which.
         place: usize,
@@ -146,7 +145,7 @@ pub enum Broken {
     },
     /// Too few sign.
     #[error(
-        "{signed} of {voters} voters signed; {needed} are needed. Right after sealing some may still sign: fetch the proof again"
+        "{signed} of {voters} voters signed; {needed} are needed. Signatures arrive shortly after sealing: fetch the proof again"
     )]
     Quorum {
         /// How many signatures count.
@@ -161,15 +160,15 @@ pub enum Broken {
 /// Verifies a proof against the verifier's own list of node keys: pure, offline.
 ///
 /// # Errors
-/// [`Broken`] says which part fails, the first in the order content, path, chain, payload, voters, signatures, quorum.
-pub fn verify(proof: &Proof, trusted: &[(NodeId, PublicKey)]) -> Result<Verdict, Broken> {
+/// [`VerifyError`] says which part fails, the first in the order content, path, chain, payload, voters, signatures, quorum.
+pub fn verify(proof: &Proof, trusted: &[(NodeId, PublicKey)]) -> Result<Verdict, VerifyError> {
     let digest = proof.seal.digest();
     let root = proof.header.root;
     if proof.path.root(&digest, u64::from(proof.header.count)) != Some(root) {
-        return Err(Broken::Path { digest, root });
+        return Err(VerifyError::Path { digest, root });
     }
     if proof.header.cluster != proof.seal.cluster {
-        return Err(Broken::Cluster {
+        return Err(VerifyError::Cluster {
             index: proof.header.index,
         });
     }
@@ -177,20 +176,20 @@ pub fn verify(proof: &Proof, trusted: &[(NodeId, PublicKey)]) -> Result<Verdict,
     for next in &proof.chain {
         let index = next.index;
         if next.cluster != signed.cluster {
-            return Err(Broken::Cluster { index });
+            return Err(VerifyError::Cluster { index });
         }
         if next.previous != signed.digest() || index <= signed.index {
-            return Err(Broken::Chain { index });
+            return Err(VerifyError::Chain { index });
         }
         signed = next;
     }
     let index = signed.index;
     let payload = signed.to_json();
     if jws::base64url_decode(&proof.certificate.payload).as_deref() != Some(payload.as_bytes()) {
-        return Err(Broken::Payload { index });
+        return Err(VerifyError::Payload { index });
     }
     if proof.voters.digest() != signed.voters {
-        return Err(Broken::Voters { index });
+        return Err(VerifyError::Voters { index });
     }
     check_list(index, &proof.voters, trusted)?;
     let signers = signers(proof, &payload)?;
@@ -205,7 +204,7 @@ pub fn verify(proof: &Proof, trusted: &[(NodeId, PublicKey)]) -> Result<Verdict,
         )
     };
     if proof.voters.0.is_empty() {
-        return Err(Broken::Quorum {
+        return Err(VerifyError::Quorum {
             signed: 0,
             voters: 0,
             needed: 1,
@@ -213,7 +212,7 @@ pub fn verify(proof: &Proof, trusted: &[(NodeId, PublicKey)]) -> Result<Verdict,
     }
     for (signed, voters, needed) in proof.voters.0.iter().map(count) {
         if signed < needed {
-            return Err(Broken::Quorum {
+            return Err(VerifyError::Quorum {
                 signed,
                 voters,
                 needed,
@@ -235,7 +234,7 @@ pub fn verify(proof: &Proof, trusted: &[(NodeId, PublicKey)]) -> Result<Verdict,
 }
 
 /// Whether the verifier's list is that of the voters, or of one of their two configurations.
-fn check_list(index: u64, voters: &Voters, trusted: &[(NodeId, PublicKey)]) -> Result<(), Broken> {
+fn check_list(index: u64, voters: &Voters, trusted: &[(NodeId, PublicKey)]) -> Result<(), VerifyError> {
     let trusted: BTreeSet<(NodeId, PublicKey)> = trusted.iter().copied().collect();
     // In the order in which they are given: a voter that is named twice must not count twice.
     let keyed = |config: &[Voter]| -> Vec<(NodeId, PublicKey)> {
@@ -250,9 +249,9 @@ fn check_list(index: u64, voters: &Voters, trusted: &[(NodeId, PublicKey)]) -> R
     }
     let all: Vec<(NodeId, PublicKey)> = voters.0.iter().flat_map(|config| keyed(config)).collect();
     if let Some((node, _)) = all.iter().find(|voter| !trusted.contains(voter)) {
-        return Err(Broken::Untrusted { node: *node });
+        return Err(VerifyError::Untrusted { node: *node });
     }
-    Err(Broken::Listed {
+    Err(VerifyError::Listed {
         index,
         voters: all.iter().map(|(node, _)| *node).collect(),
         listed: trusted
@@ -264,10 +263,10 @@ fn check_list(index: u64, voters: &Voters, trusted: &[(NodeId, PublicKey)]) -> R
 }
 
 /// The voters who really signed, and with which key.
-fn signers(proof: &Proof, payload: &str) -> Result<BTreeMap<NodeId, PublicKey>, Broken> {
+fn signers(proof: &Proof, payload: &str) -> Result<BTreeMap<NodeId, PublicKey>, VerifyError> {
     let mut signers = BTreeMap::new();
     for (place, signature) in proof.certificate.signatures.iter().enumerate() {
-        let broken = |fault| Broken::Signature { place, fault };
+        let broken = |fault| VerifyError::Signature { place, fault };
         let voter = proof.voters.0.iter().flatten().find_map(|voter| {
             let key = voter.key?;
             let expected = jws::base64url(jws::protected(&key, jws::TYP_BLOCK).as_bytes());
@@ -276,10 +275,10 @@ fn signers(proof: &Proof, payload: &str) -> Result<BTreeMap<NodeId, PublicKey>, 
         let (node, key) = voter
             .ok_or_else(|| broken("its protected header names no voter's key, or another alg or typ"))?;
         let bytes = jws::base64url_decode(&signature.signature).and_then(|bytes| bytes.try_into().ok());
-        let bytes: [u8; 64] = bytes.ok_or_else(|| broken("it has not 64 bytes"))?;
+        let bytes: [u8; 64] = bytes.ok_or_else(|| broken("it is not 64 bytes long"))?;
         let input = jws::signing_input(&key, payload.as_bytes());
         if !key.verify(input.as_bytes(), &Signature(bytes)) {
-            return Err(broken("it is not the key's over this header"));
+            return Err(broken("it does not match the key and this header"));
         }
         if signers.insert(node, key).is_some() {
             return Err(broken("its node signed twice"));
@@ -345,3 +344,6 @@ pub fn certificate(block: &crate::log::block::Block) -> Certificate {
         signatures: block.signatures.iter().filter_map(signature).collect(),
     }
 }
+
+#[doc(hidden)]
+pub use self::VerifyError as Broken; // TEMP

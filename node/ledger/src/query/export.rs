@@ -1,8 +1,7 @@
-//! Exports: what recreates the balancing actors' memories, as events.
+//! Exports: the state as a stream of events, from which the balancing actors rebuild their shadow ledger.
 //!
-//! What always holds: a fresh set of actors that takes an export's events remembers what it would had it seen all events so far.
-//! An export is the state of one moment, shared with the ledger and not copied, so that its events may be made a few at a time
-//! while the ledger goes on: all at once, those of ten million open statements would take gigabytes.
+//! Actors that start from an export have the same state as actors that saw every event. An export shares its data with the
+//! ledger and yields events lazily, because the events of ten million open statements would take gigabytes.
 
 use crate::base::chunks::Chunks;
 use crate::base::units::Epoch;
@@ -15,7 +14,7 @@ use crate::model::roster::RosterId;
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Rules;
-use crate::state::symbols::Words;
+use crate::state::symbols::SymbolTable;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -50,7 +49,7 @@ impl Ledger {
         }
     }
 
-    /// What recreates the memory of one epoch, such as one that was thawed: what contracts booked in it, its journals, and
+    /// What recreates the memory of one epoch, such as one that was loaded: what contracts booked in it, its journals, and
     /// approvals.
     pub fn export_epoch(&self, epoch: Epoch) -> Export {
         let book = self.epochs.get(&epoch);
@@ -144,12 +143,12 @@ impl Export {
         let set = self.only.is_none().then(|| Event::ContractSet {
             contract: record.contract.clone(),
         });
-        let course = record.course.as_ref().filter(|_| self.only.is_none());
-        let course = course.map(|course| Event::CourseRestored {
+        let history = record.history.as_ref().filter(|_| self.only.is_none());
+        let history = history.map(|history| Event::CourseRestored {
             contract: record.contract.terms.id.clone(),
-            status: course.status.clone(),
-            end: course.end,
-            priority: course.priority.clone(),
+            status: history.status.clone(),
+            end: history.end,
+            priority: history.priority.clone(),
         });
         let booked = record.booked.iter();
         let booked: Vec<(Epoch, i128)> = booked
@@ -160,11 +159,11 @@ impl Export {
             contract: record.contract.terms.id.clone(),
             booked,
         });
-        set.into_iter().chain(course).chain(restored)
+        set.into_iter().chain(history).chain(restored)
     }
 
     fn book<'a>(&'a self, epoch: Epoch, book: &'a Book) -> impl Iterator<Item = Event> + 'a {
-        let words = Words {
+        let symbols = SymbolTable {
             assets: &self.assets,
             contracts: &self.contracts,
             labels: book.labels.all(),
@@ -173,7 +172,7 @@ impl Export {
         let images = own.filter_map(move |(asset, journal)| {
             let newest = journal.seals().last()?;
             Some(Event::JournalRestored(Box::new(JournalImage {
-                asset: words.asset(asset).clone(),
+                asset: symbols.asset(asset).clone(),
                 epoch,
                 newest: (Arc::clone(&newest.seal), newest.digest),
                 sealed: journal.sealed(),
@@ -182,7 +181,7 @@ impl Export {
         });
         let approvals = book.approvals.iter().flat_map(move |(asset, auditors)| {
             auditors.iter().map(move |auditor| Event::Approved {
-                asset: words.asset(*asset).clone(),
+                asset: symbols.asset(*asset).clone(),
                 epoch,
                 auditor: *auditor,
             })
@@ -198,7 +197,7 @@ impl Export {
         let open = statements.filter_map(move |(number, stored)| {
             let open = [stored.from, stored.to].map(|asset| is_open(book, asset, number));
             (looks_back || open.contains(&true)).then(|| Event::OpenRestored {
-                statement: words.statement(epoch, &stored),
+                statement: symbols.statement(epoch, &stored),
                 open,
             })
         });

@@ -1,6 +1,4 @@
-//! Assets and contracts as they stand at one moment, for whoever goes through many of them: the ledger goes on meanwhile.
-//!
-//! A listing shares what it lists with the ledger. What changes while it is held, the ledger changes in a copy.
+//! Copy-on-write snapshots of the assets and contracts, for long listings that must not block the ledger.
 
 use crate::base::chunks::Chunks;
 use crate::model::asset::{self, AssetId};

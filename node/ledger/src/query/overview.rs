@@ -1,9 +1,8 @@
-//! An epoch at a glance: how far it is sealed, and who delivered to whom.
+//! The overview of an epoch: how much of it is sealed, and who delivered to whom.
 //!
-//! What is returned is bounded, however many assets there are: the largest are named, the others are one. To look closer, one asks
-//! for a group below.
+//! The result is bounded: the largest assets are named and the rest are aggregated. A client drills down by naming a group.
 
-use crate::base::radix_map::Paged;
+use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
 use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
@@ -100,7 +99,7 @@ impl Ledger {
             certified: book.sealed > 0 && self.certified() >= Some(book.newest_block),
         });
         // One in which nothing was booked lies nowhere.
-        let none = (!self.frozen.contains(epoch)).then(EpochFigures::default);
+        let none = (!self.archive.contains(epoch)).then(EpochFigures::default);
         EpochState {
             epoch,
             figures: figures.or(none),
@@ -154,7 +153,7 @@ impl Ledger {
         let Some((handle, (book, journal))) = journal else {
             return (0, 0);
         };
-        let mut nets = Paged::<i128>::default();
+        let mut nets = RadixMap::<i128>::default();
         for number in journal.entries() {
             let stored = book.statements.get(*number);
             match stored.to == handle {
@@ -186,16 +185,16 @@ impl Ledger {
         };
         // No asset has this number.
         let outside = u32::try_from(self.assets.records().len()).unwrap_or(Handle::MAX);
-        let mut heads = Heads {
+        let mut heads = SubgroupIndex {
             ledger: self,
             epoch,
             group,
             outside,
-            known: Paged::default(),
+            known: RadixMap::default(),
         };
         // What flowed between two, from the lesser handle to the greater.
         let mut pairs: Vec<((Handle, Handle), i128)> = Vec::new();
-        let mut moved = Paged::<i128>::default();
+        let mut moved = RadixMap::<i128>::default();
         for stored in book.statements.iter() {
             let (from, to) = (heads.of(stored.from), heads.of(stored.to));
             // What takes back flows back.
@@ -223,7 +222,7 @@ impl Ledger {
             .collect();
         parties.sort_unstable();
         let others = parties.len().saturating_sub(limit);
-        let mut places = Paged::<usize>::default();
+        let mut places = RadixMap::<usize>::default();
         for (place, (.., handle)) in parties.iter().enumerate() {
             *places.entry(*handle) = place.min(limit);
         }
@@ -261,16 +260,16 @@ impl Ledger {
 }
 
 /// Finds for each asset the one directly below a group that it belongs to.
-struct Heads<'a> {
+struct SubgroupIndex<'a> {
     ledger: &'a Ledger,
     epoch: Epoch,
     group: Handle,
     /// Stands for whatever isn't below the group.
     outside: Handle,
-    known: Paged<Handle>,
+    known: RadixMap<Handle>,
 }
 
-impl Heads<'_> {
+impl SubgroupIndex<'_> {
     fn of(&mut self, asset: Handle) -> Handle {
         if let Some(head) = self.known.get(asset) {
             return *head;

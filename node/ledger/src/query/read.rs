@@ -1,4 +1,4 @@
-//! Reads: what the API asks of the ledger. They change nothing, and none of them scans what it isn't asked about.
+//! The reads that the API uses. None of them scans data that was not requested.
 
 use crate::base::units::Epoch;
 use crate::log::block::Block;
@@ -133,7 +133,7 @@ impl Ledger {
         number
             .and_then(|n| {
                 let booked = self.contracts.get(n).booked.get(&epoch).copied();
-                booked.or_else(|| self.shown_booked(n, epoch))
+                booked.or_else(|| self.cached_booked(n, epoch))
             })
             .unwrap_or_default()
     }
@@ -234,14 +234,14 @@ impl Ledger {
 
     /// The epochs in which anything was booked, ascending.
     pub fn epochs(&self) -> impl DoubleEndedIterator<Item = Epoch> {
-        let mut all: Vec<Epoch> = self.unfrozen_epochs().collect();
-        all.extend(self.frozen().map(|(epoch, _)| epoch));
+        let mut all: Vec<Epoch> = self.resident_epochs().collect();
+        all.extend(self.archived_epochs().map(|(epoch, _)| epoch));
         all.sort();
         all.into_iter()
     }
 
     /// Those of them that lie in memory.
-    pub fn unfrozen_epochs(&self) -> impl DoubleEndedIterator<Item = Epoch> {
+    pub fn resident_epochs(&self) -> impl DoubleEndedIterator<Item = Epoch> {
         self.epochs
             .iter()
             .filter(|(_, book)| !book.statements.is_empty())
@@ -258,10 +258,10 @@ impl Ledger {
         let live = self.epochs.range(range).rev();
         let live = live.filter(|(_, book)| book.journals.contains(handle));
         let mut live = live.map(|(epoch, _)| *epoch).peekable();
-        let mut frozen = self.frozen_epochs_of(handle, range).rev().peekable();
-        let newest_first = std::iter::from_fn(|| match (live.peek(), frozen.peek()) {
-            (Some(live_epoch), Some(frozen_epoch)) if live_epoch < frozen_epoch => frozen.next(),
-            (None, _) => frozen.next(),
+        let mut archived = self.archived_epochs_of(handle, range).rev().peekable();
+        let newest_first = std::iter::from_fn(|| match (live.peek(), archived.peek()) {
+            (Some(live_epoch), Some(archived_epoch)) if live_epoch < archived_epoch => archived.next(),
+            (None, _) => archived.next(),
             _ => live.next(),
         });
         newest_first.take(limit).collect()
@@ -373,7 +373,7 @@ impl Ledger {
 
     /// The assets whose journals of `epoch` have an unsealed part, in id order, the root among them.
     pub fn open_assets(&self, epoch: Epoch) -> Vec<AssetId> {
-        if self.frozen_root_open(epoch) {
+        if self.archived_root_open(epoch) {
             return vec![crate::ROOT.clone()];
         }
         let open = self.epochs.get(&epoch).map(|book| &book.open);

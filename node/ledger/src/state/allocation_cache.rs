@@ -1,6 +1,6 @@
-//! The deal of an epoch: the ledger's terms and values as the numbers of [`gridseal_deal`], and what comes back by contract.
+//! Caches the allocation of an epoch: the amount that each contract delivers, as computed by [`gridseal_deal`].
 
-use crate::base::radix_map::Paged;
+use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
 use crate::model::asset::Handle;
 use crate::model::merit_order::Reason;
@@ -11,17 +11,17 @@ use gridseal_deal::{Delivered, Flow, Parts};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What the contracts that are valid in an epoch deliver.
+/// The deliveries of the contracts that are valid in an epoch.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Deal {
+pub(crate) struct EpochAllocation {
     /// The contracts' numbers, ascending, and their owners.
     pub(crate) contracts: Vec<(u32, Handle)>,
     pub(crate) parts: Parts,
     /// The assets' places in the columns.
-    pub(crate) places: Paged<u32>,
+    pub(crate) places: RadixMap<u32>,
 }
 
-impl Deal {
+impl EpochAllocation {
     fn place(&self, number: u32) -> Option<usize> {
         // Mostly all are valid.
         match self.contracts.get(number as usize) {
@@ -33,7 +33,7 @@ impl Deal {
         }
     }
 
-    /// What a contract delivers; nothing is said of one that isn't valid.
+    /// A contract's delivery; `None` if it isn't valid in the epoch.
     pub(crate) fn get(&self, number: u32) -> Option<&Delivered> {
         self.parts.delivered().get(self.place(number)?)
     }
@@ -50,19 +50,19 @@ impl Deal {
     }
 }
 
-/// What is known of deals. All of it follows from the rest of the ledger, so a snapshot has nothing of it.
+/// Cached allocations. They are derived data, so snapshots omit them.
 #[derive(Debug, Default)]
-pub(crate) struct Deals {
-    /// The one that was worked out last: kept while its values change, and forgotten when a term does.
-    pub(crate) newest: Option<(Epoch, Arc<Deal>)>,
-    /// What contracts delivered when their owners were last closed, in epochs in which nobody lacked anything then.
+pub(crate) struct AllocationCache {
+    /// The last one computed. It is updated when values change, and dropped when terms do.
+    pub(crate) newest: Option<(Epoch, Arc<EpochAllocation>)>,
+    /// Each contract's delivery at its owner's last seal, for epochs that needed no further adjustment then.
     pub(crate) settled: BTreeMap<Epoch, Vec<(u32, Delivered)>>,
 }
 
-impl Deals {
+impl AllocationCache {
     /// A term changed.
     pub(crate) fn forget(&mut self) {
-        *self = Deals::default();
+        *self = AllocationCache::default();
     }
 
     /// A contract spent some of what it may deliver in all epochs together: others may have less left.
@@ -71,27 +71,27 @@ impl Deals {
     }
 
     /// An epoch left memory.
-    pub(crate) fn frozen(&mut self, epoch: Epoch) {
+    pub(crate) fn evicted(&mut self, epoch: Epoch) {
         self.newest.take_if(|(known, _)| *known == epoch);
         self.settled.remove(&epoch);
     }
 
     /// A statement was booked in an epoch: only what was metered matters.
     pub(crate) fn booked(&mut self, epoch: Epoch, stored: &Stored) {
-        let Some((_, deal)) = self.newest.as_mut().filter(|(known, _)| *known == epoch) else {
+        let Some((_, allocation)) = self.newest.as_mut().filter(|(known, _)| *known == epoch) else {
             return;
         };
         let Some((asset, made, used)) = metered(stored) else {
             return;
         };
-        match deal.places.get(asset).copied() {
-            Some(place) => Arc::make_mut(deal).parts.meter(place, made, used),
+        match allocation.places.get(asset).copied() {
+            Some(place) => Arc::make_mut(allocation).parts.meter(place, made, used),
             // It may stand below others.
             None => self.newest = None,
         }
     }
 
-    /// An asset was closed: its contracts have what they should.
+    /// An asset was sealed, so its contracts are at their targets.
     pub(crate) fn closed(&mut self, epoch: Epoch, contracts: &[(u32, Delivered)]) {
         let Some(settled) = self.settled.get_mut(&epoch) else {
             return;
@@ -103,16 +103,16 @@ impl Deals {
         }
     }
 
-    /// Nobody lacks anything in an epoch.
-    pub(crate) fn settle(&mut self, epoch: Epoch, deal: &Deal) {
-        self.settled.insert(epoch, deal.delivered().collect());
+    /// No asset needs an adjustment in this epoch.
+    pub(crate) fn settle(&mut self, epoch: Epoch, allocation: &EpochAllocation) {
+        self.settled.insert(epoch, allocation.delivered().collect());
     }
 
-    /// The owners whose contracts deliver something else than when they were closed. Of all others only those can lack something to whom
-    /// something was booked. `None` where that isn't known.
-    pub(crate) fn unsettled(&self, epoch: Epoch, deal: &Deal) -> Option<BTreeSet<Handle>> {
+    /// The owners whose deliveries have changed since their last seal. Any other asset needs an adjustment only if
+    /// something was booked to it. `None` if that is unknown.
+    pub(crate) fn unsettled(&self, epoch: Epoch, allocation: &EpochAllocation) -> Option<BTreeSet<Handle>> {
         let settled = self.settled.get(&epoch)?;
-        let now = deal.delivered().zip(deal.owners());
+        let now = allocation.delivered().zip(allocation.owners());
         let other = now.zip(settled).filter(|((now, _), then)| now != *then);
         Some(other.map(|((_, owner), _)| owner).collect())
     }

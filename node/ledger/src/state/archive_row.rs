@@ -1,4 +1,4 @@
-//! What files hold of an epoch, row by row.
+//! The rows of archive files: statements and seals.
 
 use crate::base::units::MAX_FIGURE;
 use crate::crypto::merkle::Frontier;

@@ -1,17 +1,16 @@
 //! Journals: the statements of `(asset, epoch)` in booking order.
 //!
-//! A statement is stored once, in the book of its epoch ([`crate::state::stored`]); the journals of its two sides hold its number there. What always holds:
-//! statements are only appended, each stands in exactly the two journals of its sides, and a journal's sealed
-//! prefix (its watermark) only grows.
+//! A statement is stored once, in its epoch's book ([`crate::state::stored`]), and the journals of its two sides refer to it by
+//! number. Journals are append-only. The sealed prefix (the watermark) only grows, and statements beyond it are *late*.
 
 use crate::base::chunks::Chunks;
-use crate::base::multimap::{List, Lists};
-use crate::base::radix_map::Paged;
-use crate::base::small_list::Numbers;
+use crate::base::multimap::{List, MultiMap};
+use crate::base::radix_map::RadixMap;
+use crate::base::small_list::SmallList;
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
-use crate::crypto::leaf_cache::Leaves;
+use crate::crypto::leaf_cache::LeafHashCache;
 use crate::crypto::merkle::Frontier;
 use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::model::balance::Balance;
@@ -19,7 +18,7 @@ use crate::model::seal::Seal;
 use crate::model::{asset, contract};
 use crate::state::rules_version::Rules;
 use crate::state::stored::{Statements, Stored};
-use crate::state::symbols::{Labels, Words};
+use crate::state::symbols::{Labels, SymbolTable};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -50,7 +49,7 @@ crate::base::canonical::canonical_struct!(SealRecord {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Journal {
     /// The numbers of its statements in the epoch's book.
-    entries: Numbers<Tally>,
+    entries: SmallList<Tally>,
     /// What the newest seal covers, once there is one.
     prefix: Option<Box<Prefix>>,
 }
@@ -223,9 +222,9 @@ pub(crate) struct Book {
     pub(crate) statements: Statements,
     /// Of its metered statements.
     pub(crate) labels: Labels,
-    pub(crate) journals: Lists<Journal>,
+    pub(crate) journals: MultiMap<Journal>,
     /// Whose journals have an unsealed part.
-    pub(crate) open: Paged<()>,
+    pub(crate) open: RadixMap<()>,
     /// Approvals for the next seals.
     pub(crate) approvals: BTreeMap<Handle, BTreeSet<PublicKey>>,
     /// How many seals it has, all versions.
@@ -246,16 +245,16 @@ impl Book {
         stored: Stored,
         assets: &Chunks<asset::Record>,
         contracts: &Chunks<contract::Record>,
-        leaves: &mut Leaves,
+        leaves: &mut LeafHashCache,
     ) {
         let new = self.put(stored);
-        let words = Words {
+        let symbols = SymbolTable {
             assets,
             contracts,
             labels: self.labels.all(),
         };
         let statements = &self.statements;
-        let mut hash = |number| leaves.of(number, || words.digest(epoch, &statements.get(number)));
+        let mut hash = |number| leaves.of(number, || symbols.digest(epoch, &statements.get(number)));
         // Made for the first side that needs it.
         let mut made = None;
         let mut leaf = |number| match number == new {
@@ -301,14 +300,14 @@ impl Book {
         asset: Handle,
         assets: &Chunks<asset::Record>,
         contracts: &Chunks<contract::Record>,
-        leaves: &mut Leaves,
+        leaves: &mut LeafHashCache,
     ) -> Frontier {
-        let words = Words {
+        let symbols = SymbolTable {
             assets,
             contracts,
             labels: self.labels.all(),
         };
-        let leaf = |number| leaves.of(number, || words.digest(epoch, &self.statements.get(number)));
+        let leaf = |number| leaves.of(number, || symbols.digest(epoch, &self.statements.get(number)));
         let journal = self.journals.get(asset);
         journal
             .map(|journal| journal.whole_frontier(leaf))

@@ -1,9 +1,8 @@
-//! Exactly once: what was answered to whom, for as long as a retry may come.
+//! Duplicate detection: the outcome of each request, stored for as long as a retry can arrive.
 //!
-//! A retry with the same `(signer, nonce)` and the same action gets the first outcome and does nothing; with another action it is refused.
-//! An entry is forgotten once its `not_after` has passed, from when on the envelope is refused as expired. A retry
-//! signed anew with a later `not_after` extends the memory to that, so it can't outlive it. Time that a [`crate::Body::Jump`]
-//! skips doesn't count: nobody could retry while the cluster was down.
+//! A retry with the same `(signer, nonce)` and action returns the first outcome and has no effect; with another action it is
+//! refused. An entry expires with its `not_after`, after which the envelope itself is refused. A retry signed with a later
+//! `not_after` extends the entry. Time skipped by a [`crate::Body::Jump`] doesn't count, because no client could retry during the outage.
 
 use crate::base::canonical::canonical_struct;
 use crate::base::units::Timestamp;
@@ -13,15 +12,15 @@ use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What is remembered of an envelope.
+/// The stored outcome of an envelope.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Remembered {
+pub(crate) struct NonceEntry {
     pub(crate) not_after: Timestamp,
     pub(crate) action: Digest,
     pub(crate) outcome: Outcome,
 }
 
-canonical_struct!(Remembered {
+canonical_struct!(NonceEntry {
     not_after,
     action,
     outcome
@@ -30,12 +29,12 @@ canonical_struct!(Remembered {
 /// The table, and its order of forgetting.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct NonceTable {
-    entries: BTreeMap<EnvelopeRef, Remembered>,
+    entries: BTreeMap<EnvelopeRef, NonceEntry>,
     by_time: BTreeSet<(Timestamp, EnvelopeRef)>,
 }
 
 impl NonceTable {
-    pub(crate) fn remember(&mut self, id: EnvelopeRef, remembered: Remembered) {
+    pub(crate) fn remember(&mut self, id: EnvelopeRef, remembered: NonceEntry) {
         self.by_time.insert((remembered.not_after, id));
         self.entries.insert(id, remembered);
     }
@@ -73,7 +72,7 @@ impl NonceTable {
         Ok(Some(known.outcome.clone()))
     }
 
-    pub(crate) fn entries(&self) -> &BTreeMap<EnvelopeRef, Remembered> {
+    pub(crate) fn entries(&self) -> &BTreeMap<EnvelopeRef, NonceEntry> {
         &self.entries
     }
 }

@@ -1,8 +1,8 @@
-//! The versions of the rules, and what differs between them. Nothing else asks for the version, but what picks the way of sealing by it
-//! (`apply/rules.rs`) and what says which actions and terms there are (`ledger/terms.rs`).
+//! The versions of the rules and their differences. Only `apply/rules_version.rs` (which sealing to use) and
+//! `state/ledger/terms.rs` (which actions and terms exist) also depend on the version.
 //!
-//! A cluster begins with the rules of its first entry, rules 1 if that names none. From its adoption on a later version holds for every epoch that has no seal yet; an epoch keeps the rules
-//! of its first seal. So old logs replay to the same bytes.
+//! A cluster starts with the rules named in its first entry, by default rules 1. An adopted version applies to every epoch
+//! without a seal. An epoch keeps the rules of its first seal, so old logs replay to the same bytes.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::units::Epoch;
@@ -23,7 +23,7 @@ pub(crate) enum Rules {
     /// What contracts deliver is found asset by asset, as each is sealed. Terms hold for all epochs.
     #[default]
     One,
-    /// What contracts deliver is dealt for the epoch as a whole; closing an asset books what its lines lack. Terms belong to epochs.
+    /// Deliveries are allocated for the epoch as a whole; sealing an asset books its adjustments. Terms belong to epochs.
     Two,
 }
 

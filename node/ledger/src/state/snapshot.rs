@@ -1,23 +1,24 @@
 //! Snapshots: the whole state at one log index, as bytes.
 //!
-//! What always holds: a ledger restored from a snapshot answers, seals and digests exactly as the one that made it, retries included;
-//! so replaying a log from a snapshot's index gives what replaying all of it gives.
+//! A restored ledger behaves exactly like the original, retries included, so a snapshot plus the rest of the log equals the whole log.
 //!
 //! # Layout
 //!
-//! A version byte, [`crate::base::canonical`] fields, and SHA-256 (domain `snapshot`) of all that. Statements are written as they are stored: index
-//! (8 bytes), position, from, to (4 each, assets by number), energy, co2 (8 each), a byte for the kind (0 metered, meter delivers; 1 metered,
-//! meter draws; 2 residual; 3 contract; 4 counter) and 4 bytes for the label's or contract's number. Everything that
-//! follows from other fields (journals' entries and balances, indexes) is derived again and not written, except Merkle
-//! frontiers, which would cost hashing every sealed statement.
+//! A version byte, [`crate::base::canonical`] fields, and their SHA-256 (domain `snapshot`). A statement is: index (8 bytes),
+//! position, from, to (4 each, assets by handle), energy, co2 (8 each), kind (1 byte: 0 metered feed-in, 1 metered draw, 2 residual,
+//! 3 contract, 4 counter) and the number of its label or contract (4). Derived data (journal entries, balances, indexes) is rebuilt,
+//! except Merkle frontiers, which would require hashing every sealed statement. Archived epochs ([`crate::state::archive`]) are
+//! referred to by their files. Compression and encryption are left to the storage layer.
 //!
-//! Frozen epochs ([`crate::state::archive`]) are not written but referred to: which files they lie in.
+//! | version | difference |
+//! | --- | --- |
+//! | 2 | read only; one label table for all epochs, before the rosters |
+//! | 3 | each book starts with its own labels |
+//! | 4 | appends the data of rules 2: the rules in force and known to nodes; upstreams, contract status and priority by epoch |
+//! | 5 | appends each meter's last reading |
+//! | 6 | appends the generations |
 //!
-//! Version 4 has at its end what came with rules 2: the rules in force and those that nodes know, upstreams by epoch, and the status and
-//! priority of contracts by epoch; version 5 adds the last reading of each counter, version 6 the generations. A ledger is written
-//! in the oldest of the versions 3 to 6 that can hold it. Version 2 is still read. It had the labels of all epochs together, before the rosters; now each book begins with its own.
-//!
-//! Absent on purpose: compression and encryption, which are the storage's business.
+//! A ledger is written in the oldest of versions 3 to 6 that can represent it.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::chunks::Chunks;
@@ -57,13 +58,13 @@ pub enum SnapshotError {
         found: u8,
     },
     /// Damaged.
-    #[error("the snapshot is damaged: its checksum does not fit")]
+    #[error("the snapshot is corrupt: checksum mismatch")]
     Checksum,
     /// The checksum fits, but the fields don't decode.
     #[error("the snapshot can't be decoded: {0}")]
     Decode(#[from] DecodeError),
     /// The fields contradict each other.
-    #[error("the snapshot contradicts itself: {what}")]
+    #[error("the snapshot is inconsistent: {what}")]
     Inconsistent {
         /// Where.
         what: &'static str,
@@ -86,7 +87,7 @@ pub struct Captured {
 impl Captured {
     /// Gives the bytes of the snapshot, piece by piece.
     pub fn encode(self, give: &mut dyn FnMut(Vec<u8>)) {
-        let mut out = Pieces::new(give);
+        let mut out = ChunkedEncoder::new(give);
         out.append(self.out.into_bytes());
         let (assets, links) = self.assets;
         out.next().count(assets.len());
@@ -119,17 +120,17 @@ impl Captured {
 /// Bytes of a piece, about.
 const PIECE: usize = 1 << 20;
 
-/// Canonical bytes in pieces, none of which is moved once it is large: whoever encodes a snapshot gives way to all others,
-/// and an allocator that moves tens of megabytes holds a lock meanwhile for which those would wait.
-struct Pieces<'a> {
+/// Encodes into chunks that are never reallocated once they are large. Snapshots are encoded at low priority, and an
+/// allocator that moves tens of megabytes holds a lock that other threads would wait for.
+struct ChunkedEncoder<'a> {
     give: &'a mut dyn FnMut(Vec<u8>),
     hash: Sha256,
     open: Encoder,
 }
 
-impl<'a> Pieces<'a> {
-    fn new(give: &'a mut dyn FnMut(Vec<u8>)) -> Pieces<'a> {
-        Pieces {
+impl<'a> ChunkedEncoder<'a> {
+    fn new(give: &'a mut dyn FnMut(Vec<u8>)) -> ChunkedEncoder<'a> {
+        ChunkedEncoder {
             give,
             hash: hasher("snapshot"),
             open: Encoder::new(),
@@ -173,7 +174,7 @@ pub(crate) fn inconsistent(what: &'static str) -> SnapshotError {
     SnapshotError::Inconsistent { what }
 }
 
-fn encode_book(book: &Book, out: &mut Pieces<'_>) {
+fn encode_book(book: &Book, out: &mut ChunkedEncoder<'_>) {
     out.next().count(book.labels.all().len());
     for label in book.labels.all() {
         label.encode(out.next());
@@ -266,7 +267,7 @@ mod tests {
     fn pieces_are_the_bytes_in_order_and_none_outgrows_its_room() {
         let (mut encoded, mut whole) = (Vec::new(), Encoder::new());
         let mut give = |piece| encoded.push(piece);
-        let mut pieces = Pieces::new(&mut give);
+        let mut pieces = ChunkedEncoder::new(&mut give);
         for n in 0..400_000 {
             pieces.next().uint(n);
             whole.uint(n);

@@ -1,6 +1,6 @@
-//! Statements as they are stored, by number: names as numbers, the epoch and a contract's value left to be derived.
+//! The compact form of statements, 32 bytes each. Names are numbers, and the epoch and a contract's value are derived.
 //!
-//! A statement takes 32 bytes. The index of its entry is kept once for all that the entry booked in a row.
+//! The log index is stored once per run of statements from the same entry.
 
 use crate::base::chunks::Chunks;
 use crate::model::asset::Handle;

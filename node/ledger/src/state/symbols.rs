@@ -1,4 +1,4 @@
-//! What the numbers in stored statements mean: names of assets, contracts and labels.
+//! Maps the numbers in stored statements back to the names of assets, contracts and labels.
 
 use crate::base::chunks::Chunks;
 use crate::base::units::{Epoch, GramsCo2, MAX_FIGURE, MicroCurrency, Wh};
@@ -44,15 +44,15 @@ impl Labels {
     }
 }
 
-/// What the numbers in stored statements mean.
+/// Resolves the numbers in stored statements to names.
 #[derive(Clone, Copy)]
-pub(crate) struct Words<'a> {
+pub(crate) struct SymbolTable<'a> {
     pub(crate) assets: &'a Chunks<asset::Record>,
     pub(crate) contracts: &'a Chunks<contract::Record>,
     pub(crate) labels: &'a [Label],
 }
 
-impl<'a> Words<'a> {
+impl<'a> SymbolTable<'a> {
     pub(crate) fn asset(&self, handle: Handle) -> &'a AssetId {
         &self.assets.at(handle as usize).asset.id
     }

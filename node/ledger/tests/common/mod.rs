@@ -1,4 +1,4 @@
-//! What tests act through: a ledger with keys that fit it, and the words of scripts.
+//! Test support: a ledger with matching keys, and the script language.
 
 pub mod script;
 

@@ -1,5 +1,4 @@
-//! Scripts: actions as lines that a reader can learn the ledger from, and results as lines likewise. Failing random
-//! histories are printed as such scripts.
+//! A line-based script language for actions and their results. Failing random histories are printed in it.
 
 use super::{Cluster, key, public};
 use ledger::base::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};

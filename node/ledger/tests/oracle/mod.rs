@@ -1,12 +1,12 @@
-//! Random histories against an independent oracle: after every action the ledger must have answered, booked and sealed what
-//! the oracle did, and I1–I6 must hold. A failing seed prints its history as a script.
+//! Random histories against an independent oracle: after every action, outcomes, statements and seals must match, and I1–I6
+//! must hold. A failing seed prints its history as a script.
 
 use crate::common::{Cluster, public, script};
-use checkers::oracle::answer::Answer;
+use checkers::oracle::answer::EnvelopeResult;
 use checkers::oracle::book::{self, Book};
 use checkers::oracle::model::{self, Oracle, Seal, Served, Statement};
 use drawn::{Dice, Style};
-use ledger::invariant::Witness;
+use ledger::invariant::InvariantChecker;
 use ledger::model::roster::{Row, roster_id};
 use ledger::{Action, Applied, AssetId, Body, Event, Ledger, Outcome, Refusal, RosterBatch};
 use std::collections::BTreeMap;
@@ -25,21 +25,21 @@ impl Seen {
             .or_default() += times;
     }
 
-    fn answer(&mut self, answer: &Answer) {
+    fn answer(&mut self, answer: &EnvelopeResult) {
         self.count("actions", 1);
         match answer {
-            Answer::Refused(code) => self.count(code, 1),
-            Answer::Settled(autoseals) => autoseals.iter().for_each(|seal| match seal {
+            EnvelopeResult::Refused(code) => self.count(code, 1),
+            EnvelopeResult::Settled(autoseals) => autoseals.iter().for_each(|seal| match seal {
                 Ok(seal) => self.seal(seal),
                 Err(code) => self.count(code, 1),
             }),
-            Answer::Sealed(seal) => self.seal(seal),
-            Answer::Epoch(seals, held) => {
+            EnvelopeResult::Sealed(seal) => self.seal(seal),
+            EnvelopeResult::Epoch(seals, held) => {
                 seals.iter().for_each(|seal| self.seal(seal));
                 held.iter()
                     .for_each(|(_, code)| self.count(&format!("held_{code}"), 1));
             }
-            Answer::Totals { booked, late, .. } => {
+            EnvelopeResult::Totals { booked, late, .. } => {
                 self.count("totals", *booked);
                 self.count("late_totals", *late);
             }
@@ -73,7 +73,7 @@ fn run(seed: u64, seen: &mut Seen) {
     let mut style = Style::draw(&mut dice, auditors.iter().map(public).collect());
     let adopts = dice.pick(&[None, Some(0), Some(ACTIONS / 3)]);
     let mut cluster = Cluster::new();
-    let (mut book, mut read, mut witness) = (Book::default(), 0, Witness::new());
+    let (mut book, mut read, mut witness) = (Book::default(), 0, InvariantChecker::new());
     let mut lines: Vec<String> = Vec::new();
     for number in 0..ACTIONS {
         if adopts == Some(number) {
@@ -187,7 +187,7 @@ fn code(refusal: &Refusal) -> String {
 }
 
 /// What the ledger answers, in the oracle's words.
-fn found(ledger: &Ledger, applied: &Applied) -> Answer {
+fn found(ledger: &Ledger, applied: &Applied) -> EnvelopeResult {
     let sealed = |id: &ledger::model::seal::SealRef| {
         let record = ledger
             .seal_record(&id.asset, id.epoch, Some(id.version))
@@ -198,32 +198,32 @@ fn found(ledger: &Ledger, applied: &Applied) -> Answer {
         }
     };
     match &applied.answers[0].outcome {
-        Outcome::Refused { refusal } => Answer::Refused(code(refusal)),
-        Outcome::Settled { autoseals, .. } => Answer::Settled(
+        Outcome::Refused { refusal } => EnvelopeResult::Refused(code(refusal)),
+        Outcome::Settled { autoseals, .. } => EnvelopeResult::Settled(
             autoseals
                 .iter()
                 .map(|a| a.result.as_ref().map(&sealed).map_err(code))
                 .collect(),
         ),
-        Outcome::Sealed { seal, .. } => Answer::Sealed(sealed(seal).into()),
-        Outcome::EpochSealed { seals, held, .. } => Answer::Epoch(
+        Outcome::Sealed { seal, .. } => EnvelopeResult::Sealed(sealed(seal).into()),
+        Outcome::EpochSealed { seals, held, .. } => EnvelopeResult::Epoch(
             seals.iter().map(sealed).collect(),
             held.iter()
                 .map(|h| (h.asset.to_string(), code(&h.refusal)))
                 .collect(),
         ),
-        Outcome::Approved { approvals, .. } => Answer::Approved(*approvals as usize),
+        Outcome::Approved { approvals, .. } => EnvelopeResult::Approved(*approvals as usize),
         Outcome::AssetFrom { valid_from, .. }
         | Outcome::ContractFrom { valid_from, .. }
-        | Outcome::MeritOrderFrom { valid_from, .. } => Answer::From(valid_from.get()),
+        | Outcome::MeritOrderFrom { valid_from, .. } => EnvelopeResult::From(valid_from.get()),
         Outcome::Totals {
             count, booked, late, ..
-        } => Answer::Totals {
+        } => EnvelopeResult::Totals {
             statements: (*count).into(),
             booked: (*booked).into(),
             late: (*late).into(),
         },
-        _ => Answer::Done,
+        _ => EnvelopeResult::Done,
     }
 }
 

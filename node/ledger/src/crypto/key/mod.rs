@@ -1,4 +1,4 @@
-//! Public keys and signatures (Ed25519), verification only: nothing here can sign.
+//! Ed25519 public keys and signatures. This crate verifies and never signs.
 
 mod verified;
 

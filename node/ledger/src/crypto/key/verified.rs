@@ -1,10 +1,8 @@
-//! Signatures that were found good, remembered for a while: an envelope is checked where it comes in and again where it
-//! is applied, and a header's signature once more with every proof that rests on it. A hash is a hundredth of a curve operation.
+//! A cache of valid signatures. An envelope is verified on arrival and again when it is applied, and a header's signature
+//! with every proof; a hash costs a hundredth of a verification.
 //!
-//! What always holds: verification is a function of its arguments, and this changes only how long it takes. What is
-//! remembered is a digest of key, signature and message together, so nothing passes that would not pass without.
-//!
-//! Absent on purpose: what was found bad. Whoever sends rubbish pays for it each time, and pushes nothing out.
+//! The cache holds digests of key, signature and message together, so it changes no result. Invalid signatures are not
+//! cached, so they can't evict valid ones.
 
 use super::{PublicKey, Signature};
 use crate::crypto::digest::{Digest, finish, hasher};

@@ -1,16 +1,16 @@
-//! Corrections: the next version of a seal, over what came late. Nothing already booked is undone.
+//! Corrections under rules 1: the next version of a seal, which covers the late statements and reverses no booking.
 
 use crate::base::units::Epoch;
 use crate::log::refusal::Refusal;
 use crate::model::asset::Handle;
 use crate::model::seal::SealRef;
-use crate::state::ledger::{Ledger, Work};
+use crate::state::ledger::{ApplyContext, Ledger};
 
 impl Ledger {
     /// Makes version n + 1 of `(asset, epoch)` over its late statements, under rules 1.
-    pub(crate) fn seal_next(
+    pub(crate) fn correct_v1(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         handle: Handle,
         epoch: Epoch,
     ) -> Result<SealRef, Refusal> {

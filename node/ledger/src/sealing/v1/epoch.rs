@@ -1,23 +1,23 @@
-//! Sealing a whole epoch: everything it has open, downstream before upstream, owners before their partners.
+//! Seals a whole epoch under rules 1: downstream before upstream, and contract owners before their partners.
 //!
-//! Passes are made until one makes no seal. A pass costs what its members, their upstreams, downstreams and contracts
-//! count, times the logarithm of the members; assets that have nothing to do with the epoch are never looked at.
+//! Passes repeat until one produces no seal. A pass is O(n log n) in the epoch's assets with their upstreams, downstreams and
+//! contracts; other assets are never visited.
 
-use crate::base::radix_map::Paged;
+use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
 use crate::log::outcome::Held;
 use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::model::seal::SealRef;
-use crate::state::ledger::{Ledger, Work};
+use crate::state::ledger::{ApplyContext, Ledger};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};
 use std::ops::Range;
 
 impl Ledger {
     /// Seals all that `epoch` has open within a scope, under rules 1.
-    pub(crate) fn seal_whole(
+    pub(crate) fn seal_epoch_v1(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         epoch: Epoch,
         scope: Option<&BTreeSet<Handle>>,
     ) -> (Vec<SealRef>, Vec<Held>) {
@@ -46,7 +46,7 @@ impl Ledger {
 
     /// Step 1: what is open, and whatever sealing it can reach.
     fn concerned(&self, epoch: Epoch, scope: Option<&BTreeSet<Handle>>) -> Vec<Handle> {
-        let (mut members, mut seen) = (Vec::new(), Paged::<()>::default());
+        let (mut members, mut seen) = (Vec::new(), RadixMap::<()>::default());
         let mut stack: Vec<Handle> = self
             .epochs
             .get(&epoch)
@@ -76,7 +76,7 @@ impl Ledger {
     }
 
     /// Steps 2 and 3: every member once, sealed or passed.
-    fn pass(&mut self, work: &mut Work, epoch: Epoch, scope: Option<&BTreeSet<Handle>>) -> Pass {
+    fn pass(&mut self, work: &mut ApplyContext, epoch: Epoch, scope: Option<&BTreeSet<Handle>>) -> Pass {
         let members = self.concerned(epoch, scope);
         let mut queue = Queue::new(self, epoch, &members, |owner| self.partners(owner, epoch));
         let mut pass = Pass::default();
@@ -147,7 +147,7 @@ impl Queue {
         order.sort_unstable_by(|(a_begins, a), (b_begins, b)| {
             a_begins.cmp(b_begins).then_with(|| id(*a).cmp(id(*b)))
         });
-        let mut ranks: Paged<Rank> = Paged::default();
+        let mut ranks: RadixMap<Rank> = RadixMap::default();
         for ((_, handle), rank) in order.iter().zip(0..) {
             *ranks.entry(*handle) = rank;
         }

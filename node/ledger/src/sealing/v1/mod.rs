@@ -1,6 +1,6 @@
-//! How the ledger seals: it checks, opens [`crate::model::seal::close`] on its own journals, and books what that returns.
+//! Seals one asset under rules 1: checks the preconditions, calls [`crate::model::seal::close`] and books its result.
 //!
-//! A refused sealing changes nothing: [`crate::model::seal::close`] only drafts.
+//! That function is pure, so a refused seal changes nothing.
 
 pub mod correction;
 pub mod epoch;
@@ -16,7 +16,7 @@ use crate::model::merit_order::PartnerView;
 use crate::model::seal::{Closed, Opening, Partners, SealRef, close};
 use crate::model::statement::{Kind, Statement, StatementId};
 use crate::state::journal::{Journal, SealRecord};
-use crate::state::ledger::{Ledger, Work};
+use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::rules_version::Rules;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,9 +26,9 @@ const LISTED: usize = 16;
 
 impl Ledger {
     /// Makes version 0 of `(asset, epoch)` under rules 1.
-    pub(crate) fn seal_first(
+    pub(crate) fn seal_v1(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         handle: Handle,
         epoch: Epoch,
     ) -> Result<SealRef, Refusal> {
@@ -50,7 +50,7 @@ impl Ledger {
     /// Makes the next version over the unsealed part of the journal, which is not empty.
     pub(crate) fn make_seal(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         asset: Handle,
         epoch: Epoch,
     ) -> Result<SealRef, Refusal> {
@@ -66,7 +66,7 @@ impl Ledger {
                 epoch,
             });
         };
-        let mut partners = Others {
+        let mut partners = LedgerPartners {
             ledger: self,
             epoch,
             moved: (!opening.contracts.is_empty()).then(BTreeMap::new),
@@ -180,7 +180,7 @@ impl Ledger {
     /// Books what a sealing drafted and moves the watermark.
     fn commit(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         asset: Handle,
         epoch: Epoch,
         first: StatementId,
@@ -206,7 +206,7 @@ impl Ledger {
                 && let Some(number) = self.own_contract(asset, contract)
             {
                 // Of an `energy_total` less is left for other epochs.
-                self.deals.spent(epoch);
+                self.allocations.spent(epoch);
                 let record = self.contracts.get_mut(number);
                 record.contract.balanced += statement.energy.wide();
                 *record.booked.entry(epoch).or_default() += statement.energy.wide();
@@ -253,14 +253,14 @@ impl Ledger {
 }
 
 /// The other parties as the ledger knows them, and what this sealing has moved on them so far.
-struct Others<'a> {
+struct LedgerPartners<'a> {
     ledger: &'a Ledger,
     epoch: Epoch,
     /// Nobody looks where there is no contract.
     moved: Option<BTreeMap<AssetId, Flow>>,
 }
 
-impl Others<'_> {
+impl LedgerPartners<'_> {
     fn shift(&mut self, asset: &AssetId, energy: i128, co2: i128) {
         if let Some(moved) = &mut self.moved {
             let flow = moved.entry(asset.clone()).or_default();
@@ -270,7 +270,7 @@ impl Others<'_> {
     }
 }
 
-impl Partners for Others<'_> {
+impl Partners for LedgerPartners<'_> {
     fn booked(&mut self, statement: &Statement) {
         let (energy, co2) = (statement.energy.wide(), statement.co2eq.wide());
         self.shift(&statement.from, -energy, -co2);

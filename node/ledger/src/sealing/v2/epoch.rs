@@ -1,17 +1,17 @@
-//! Closing a whole epoch: all trades are booked first, then everything that is due is closed from the bottom to the top, each asset once.
+//! Seals a whole epoch under rules 2: books all trades first, then seals each due asset once, from the leaves to the root.
 
 use super::Part;
-use crate::base::radix_map::Paged;
+use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
-use crate::crypto::leaf_cache::Leaves;
+use crate::crypto::leaf_cache::LeafHashCache;
 use crate::log::event::Event;
 use crate::log::outcome::Held;
 use crate::log::refusal::Refusal;
 use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::model::seal::SealRef;
 use crate::sealing::v1::epoch::Queue;
-use crate::state::allocation_cache::Deal;
-use crate::state::ledger::{Ledger, Work};
+use crate::state::allocation_cache::EpochAllocation;
+use crate::state::ledger::{ApplyContext, Ledger};
 use std::collections::BTreeSet;
 
 type Scope<'a> = Option<&'a BTreeSet<Handle>>;
@@ -22,17 +22,17 @@ fn within(scope: Scope<'_>, asset: Handle) -> bool {
 
 impl Ledger {
     /// Seals all that is due in an epoch within a scope, under rules 2.
-    pub(crate) fn close_whole(
+    pub(crate) fn seal_epoch_v2(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         epoch: Epoch,
         scope: Scope<'_>,
     ) -> Result<(Vec<SealRef>, Vec<Held>), Refusal> {
-        let deal = self.deal_of(epoch)?;
-        self.leaves = Leaves::kept();
-        let unsettled = self.deals.unsettled(epoch, &deal);
-        self.book_trades(work, &deal, epoch, scope, unsettled.as_ref());
-        let mut due = self.due(&deal, epoch, scope, unsettled);
+        let allocation = self.allocation_of(epoch)?;
+        self.leaves = LeafHashCache::enabled();
+        let unsettled = self.allocations.unsettled(epoch, &allocation);
+        self.book_trades(work, &allocation, epoch, scope, unsettled.as_ref());
+        let mut due = self.due(&allocation, epoch, scope, unsettled);
         let mut seals = Vec::new();
         loop {
             let (mut held, mut again) = (Vec::new(), BTreeSet::new());
@@ -57,14 +57,14 @@ impl Ledger {
             }
             if seals.len() == before {
                 if held.is_empty() && scope.is_none() {
-                    self.deals.settle(epoch, &deal);
+                    self.allocations.settle(epoch, &allocation);
                 }
                 held.sort_by(|a, b| a.asset.cmp(&b.asset));
-                self.leaves = Leaves::default();
+                self.leaves = LeafHashCache::default();
                 return Ok((seals, held));
             }
             // Whoever was closed has what it should, until something more is booked to it.
-            due = self.due(&deal, epoch, scope, Some(again));
+            due = self.due(&allocation, epoch, scope, Some(again));
         }
     }
 
@@ -72,8 +72,8 @@ impl Ledger {
     /// something, only they are looked at.
     fn book_trades(
         &mut self,
-        work: &mut Work,
-        deal: &Deal,
+        work: &mut ApplyContext,
+        allocation: &EpochAllocation,
         epoch: Epoch,
         scope: Scope<'_>,
         unsettled: Option<&BTreeSet<Handle>>,
@@ -94,16 +94,16 @@ impl Ledger {
         owners.retain(|owner| within(scope, *owner));
         work.make_room(2 * owners.len());
         for owner in owners {
-            let Ok(closing) = self.closing(deal, owner, epoch, Part::Trades) else {
+            let Ok(plan) = self.plan(allocation, owner, epoch, Part::Trades) else {
                 continue; // It is held when it is closed.
             };
-            if closing.drafts.is_empty() || self.check_approvals(owner, epoch).is_err() {
+            if plan.drafts.is_empty() || self.check_approvals(owner, epoch).is_err() {
                 continue;
             }
-            for statement in self.book_drafts(work, epoch, &closing.drafts) {
+            for statement in self.book_drafts(work, epoch, &plan.drafts) {
                 work.event(Event::Booked { statement });
             }
-            self.spend(epoch, &closing.drafts);
+            self.spend(epoch, &plan.drafts);
         }
     }
 
@@ -111,7 +111,7 @@ impl Ledger {
     /// looked at.
     fn due(
         &self,
-        deal: &Deal,
+        allocation: &EpochAllocation,
         epoch: Epoch,
         scope: Scope<'_>,
         unsettled: Option<BTreeSet<Handle>>,
@@ -120,11 +120,14 @@ impl Ledger {
         let suspects = unsettled.unwrap_or_else(|| {
             let booked = book.into_iter().flat_map(|book| book.journals.iter());
             // An owner whose trades could not be booked need not have a journal.
-            booked.map(|(asset, _)| asset).chain(deal.owners()).collect()
+            booked
+                .map(|(asset, _)| asset)
+                .chain(allocation.owners())
+                .collect()
         });
         let lacks = |asset: &Handle| {
-            let closing = || self.closing(deal, *asset, epoch, Part::All);
-            !self.has_open(*asset, epoch) && closing().map_or(true, |closing| !closing.drafts.is_empty())
+            let plan = || self.plan(allocation, *asset, epoch, Part::All);
+            !self.has_open(*asset, epoch) && plan().map_or(true, |plan| !plan.drafts.is_empty())
         };
         let open = book.into_iter().flat_map(|book| book.open.handles());
         let lacking = suspects
@@ -138,7 +141,7 @@ impl Ledger {
 
     /// These and everything above them, each once.
     fn with_upstreams(&self, due: Vec<Handle>, epoch: Epoch, scope: Scope<'_>) -> Vec<Handle> {
-        let (mut members, mut seen, mut stack) = (Vec::new(), Paged::<()>::default(), due);
+        let (mut members, mut seen, mut stack) = (Vec::new(), RadixMap::<()>::default(), due);
         while let Some(asset) = stack.pop() {
             if within(scope, asset) && !seen.contains(asset) {
                 seen.entry(asset);

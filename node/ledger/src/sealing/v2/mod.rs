@@ -1,4 +1,4 @@
-//! Closing under rules 2: everything that an asset's lines should have is worked out first, then what they lack is booked and sealed.
+//! Seals one asset under rules 2: computes the targets of its postings, books the adjustments and makes the seal.
 
 mod epoch;
 pub(crate) mod postings;
@@ -14,10 +14,10 @@ use crate::model::contract::Direction;
 use crate::model::merit_order::Reason;
 use crate::model::seal::{Seal, SealRef, Served};
 use crate::model::statement::{MeterSide, Statement, StatementId};
-use crate::sealing::v2::postings::{Account, Draft, Line, Lines, Subject};
-use crate::state::allocation_cache::{Deal, reason};
+use crate::sealing::v2::postings::{Account, Draft, Posting, Postings, Subject};
+use crate::state::allocation_cache::{EpochAllocation, reason};
 use crate::state::journal::{Book, Journal, SealRecord};
-use crate::state::ledger::{Ledger, Work};
+use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::rules_version::Rules;
 use crate::state::stored::{Stored, Tag};
 use gridseal_deal::Delivered;
@@ -25,15 +25,15 @@ use gridseal_deal::figures::Mix;
 use smallvec::SmallVec;
 use std::sync::Arc;
 
-/// What a closing would book.
-struct Closing {
+/// The statements that a seal would book.
+struct SealPlan {
     account: Account,
     /// The asset's valid contracts with what they deliver, in merit order.
     contracts: SmallVec<[(u32, Delivered); 4]>,
     drafts: SmallVec<[Draft; 4]>,
 }
 
-/// Which of an asset's lines are looked at.
+/// Which of an asset's postings are looked at.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Part {
     All,
@@ -49,9 +49,9 @@ fn out_of_range(_: OutOfRange) -> Refusal {
 
 impl Ledger {
     /// Makes version 0 of `(asset, epoch)` under rules 2.
-    pub(crate) fn close_first(
+    pub(crate) fn seal_v2(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         asset: Handle,
         epoch: Epoch,
     ) -> Result<SealRef, Refusal> {
@@ -72,9 +72,9 @@ impl Ledger {
     }
 
     /// Makes the next version of `(asset, epoch)` under rules 2.
-    pub(crate) fn close_next(
+    pub(crate) fn correct_v2(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         asset: Handle,
         epoch: Epoch,
     ) -> Result<SealRef, Refusal> {
@@ -92,27 +92,33 @@ impl Ledger {
     /// Closes an asset; `None` if nothing is due.
     fn close_due(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         asset: Handle,
         epoch: Epoch,
     ) -> Result<Option<SealRef>, Refusal> {
-        let deal = self.deal_of(epoch)?;
-        let closing = self.closing(&deal, asset, epoch, Part::All);
-        if !self.has_open(asset, epoch) && closing.as_ref().is_ok_and(|closing| closing.drafts.is_empty()) {
+        let allocation = self.allocation_of(epoch)?;
+        let plan = self.plan(&allocation, asset, epoch, Part::All);
+        if !self.has_open(asset, epoch) && plan.as_ref().is_ok_and(|plan| plan.drafts.is_empty()) {
             return Ok(None);
         }
         self.check_downstream(asset, epoch)?;
         let approvals = self.check_approvals(asset, epoch)?;
-        let closing = closing.map_err(out_of_range)?;
-        let (seal, balance) = self.draft_seal(asset, epoch, &closing).map_err(out_of_range)?;
+        let plan = plan.map_err(out_of_range)?;
+        let (seal, balance) = self.draft_seal(asset, epoch, &plan).map_err(out_of_range)?;
         let seal = Seal { approvals, ..seal };
-        let sealed = self.commit_closing(work, asset, epoch, &closing.drafts, seal, balance);
-        self.deals.closed(epoch, &closing.contracts);
+        let sealed = self.commit_closing(work, asset, epoch, &plan.drafts, seal, balance);
+        self.allocations.closed(epoch, &plan.contracts);
         Ok(Some(sealed))
     }
 
-    /// What an asset's lines lack: those first that should no longer be there, then the others in the order of the rules.
-    fn closing(&self, deal: &Deal, asset: Handle, epoch: Epoch, part: Part) -> Result<Closing, OutOfRange> {
+    /// Computes an asset's adjustments: obsolete postings first, then the others in the order of the rules.
+    fn plan(
+        &self,
+        allocation: &EpochAllocation,
+        asset: Handle,
+        epoch: Epoch,
+        part: Part,
+    ) -> Result<SealPlan, OutOfRange> {
         let traded = |number: &u32| self.contracts.get(*number).booked.contains_key(&epoch);
         // Most have no trade yet when all trades are booked.
         let is_empty = part == Part::Trades && !self.assets.get(asset).contracts.iter().any(traded);
@@ -122,14 +128,14 @@ impl Ledger {
             self.account(asset, epoch)
         };
         let [upstream_from, upstream_to] = Rules::Two.upstreams(self.links_in(asset, epoch));
-        let mut should = Lines::default();
+        let mut target = Postings::default();
         if part == Part::All {
-            self.metered(asset, &account, [upstream_from, upstream_to], &mut should);
+            self.metered(asset, &account, [upstream_from, upstream_to], &mut target);
             let residual = account.figures.close();
             let mut hand_on = |from: Handle, to: Handle, net: bool, mix: Mix| {
                 if mix.energy != 0 {
                     let subject = Subject::Residual { net };
-                    should.add(Line { from, to, subject }, mix);
+                    target.add(Posting { from, to, subject }, mix);
                 }
             };
             hand_on(asset, upstream_from, true, residual.net_out);
@@ -137,7 +143,7 @@ impl Ledger {
             hand_on(upstream_to, asset, true, residual.net_in);
             hand_on(upstream_from, asset, false, residual.end_in);
         }
-        let contracts = self.valid_contracts(deal, asset, epoch);
+        let contracts = self.valid_contracts(allocation, asset, epoch);
         for (number, dealt) in contracts.iter().filter(|(_, dealt)| dealt.energy != 0) {
             let record = self.contracts.get(*number);
             let partner = record.partner;
@@ -146,65 +152,75 @@ impl Ledger {
                 Direction::From => [(partner, asset), (asset, upstream_from)],
             };
             let contract = *number;
-            let trade = Line {
+            let trade = Posting {
                 from,
                 to,
                 subject: Subject::Contract { contract },
             };
-            let counter = Line {
+            let counter = Posting {
                 from: counter_from,
                 to: counter_to,
                 subject: Subject::Counter { contract },
             };
-            should.add(trade, Mix::new(dealt.energy, dealt.co2));
-            should.add(counter, Mix::new(dealt.energy, dealt.counter_co2));
+            target.add(trade, Mix::new(dealt.energy, dealt.co2));
+            target.add(counter, Mix::new(dealt.energy, dealt.counter_co2));
         }
 
-        let gone = account.lines.iter().filter(|(line, _)| {
+        let gone = account.postings.iter().filter(|(posting, _)| {
             let looked_at = part == Part::All
-                || matches!(line.subject, Subject::Contract { .. } | Subject::Counter { .. });
-            looked_at && should.has(line).is_none()
+                || matches!(
+                    posting.subject,
+                    Subject::Contract { .. } | Subject::Counter { .. }
+                );
+            looked_at && target.has(posting).is_none()
         });
-        let gone = gone.map(|(line, _)| (*line, Mix::default()));
+        let gone = gone.map(|(posting, _)| (*posting, Mix::default()));
         let mut drafts = SmallVec::new();
-        for (line, should) in gone.chain(should.iter().copied()) {
-            let terms = match line.subject {
+        for (posting, target) in gone.chain(target.iter().copied()) {
+            let terms = match posting.subject {
                 Subject::Contract { contract } => Some(&self.contracts.get(contract).contract.terms),
                 _ => None,
             };
-            drafts.extend(account.lines.lack(asset, &line, should, terms)?);
+            drafts.extend(account.postings.adjustment(asset, &posting, target, terms)?);
         }
-        Ok(Closing {
+        Ok(SealPlan {
             account,
             contracts,
             drafts,
         })
     }
 
-    /// Metered lines have what they should, but with the upstream of the epoch.
-    fn metered(&self, asset: Handle, account: &Account, upstreams: [Handle; 2], should: &mut Lines) {
+    /// Metered postings keep their amounts, but move to the epoch's upstream.
+    fn metered(&self, asset: Handle, account: &Account, upstreams: [Handle; 2], target: &mut Postings) {
         let [upstream_from, upstream_to] = upstreams;
-        let lines = account.lines.iter();
-        for (line, has) in lines.filter(|(line, _)| matches!(line.subject, Subject::Metered { .. })) {
-            let right = match line.from == asset {
-                true => Line {
+        let postings = account.postings.iter();
+        for (posting, has) in
+            postings.filter(|(posting, _)| matches!(posting.subject, Subject::Metered { .. }))
+        {
+            let right = match posting.from == asset {
+                true => Posting {
                     to: upstream_to,
-                    ..*line
+                    ..*posting
                 },
-                false => Line {
+                false => Posting {
                     from: upstream_from,
-                    ..*line
+                    ..*posting
                 },
             };
-            should.add(right, *has);
+            target.add(right, *has);
         }
     }
 
     /// An asset's valid contracts: purchases before sales, then by priority, then by age.
-    fn valid_contracts(&self, deal: &Deal, asset: Handle, epoch: Epoch) -> SmallVec<[(u32, Delivered); 4]> {
+    fn valid_contracts(
+        &self,
+        allocation: &EpochAllocation,
+        asset: Handle,
+        epoch: Epoch,
+    ) -> SmallVec<[(u32, Delivered); 4]> {
         let own = self.assets.get(asset).contracts.iter();
         let mut valid: SmallVec<_> = own
-            .filter_map(|number| Some((*number, *deal.get(*number)?)))
+            .filter_map(|number| Some((*number, *allocation.get(*number)?)))
             .collect();
         valid.sort_by_key(|(number, _)| {
             let record = self.contracts.get(*number);
@@ -219,21 +235,21 @@ impl Ledger {
         &self,
         asset: Handle,
         epoch: Epoch,
-        closing: &Closing,
+        plan: &SealPlan,
     ) -> Result<(Seal, Balance), OutOfRange> {
-        let (account, found) = (&closing.account, self.journal_of(asset, epoch));
+        let (account, found) = (&plan.account, self.journal_of(asset, epoch));
         let newest = found.and_then(|(_, journal)| journal.seals().last());
         let mut balance = found.map_or_else(Balance::default, |(book, journal)| {
             let mut balance = journal.sealed();
             balance.merge(&book.open_balance(asset, journal));
             balance
         });
-        let drafts = closing.drafts.iter();
+        let drafts = plan.drafts.iter();
         drafts.for_each(|draft| draft.add_to(&mut balance, asset));
         let (all_in, all_out) = (balance.total_in(), balance.total_out());
-        let mut booked = closing.booked();
-        let mut contracts = Vec::with_capacity(closing.contracts.len());
-        for (number, dealt) in &closing.contracts {
+        let mut booked = plan.booked();
+        let mut contracts = Vec::with_capacity(plan.contracts.len());
+        for (number, dealt) in &plan.contracts {
             let known = booked.binary_search_by_key(number, |(contract, _)| *contract);
             let energy = known.map_or(0, |place| std::mem::take(&mut booked[place].1));
             contracts.push(Served {
@@ -287,12 +303,17 @@ impl Ledger {
             _ => false,
         };
         if drafts.iter().any(is_limited) {
-            self.deals.spent(epoch);
+            self.allocations.spent(epoch);
         }
     }
 
     /// Books drafts, in order.
-    pub(crate) fn book_drafts(&mut self, work: &mut Work, epoch: Epoch, drafts: &[Draft]) -> Vec<Statement> {
+    pub(crate) fn book_drafts(
+        &mut self,
+        work: &mut ApplyContext,
+        epoch: Epoch,
+        drafts: &[Draft],
+    ) -> Vec<Statement> {
         let mut booked = Vec::with_capacity(drafts.len());
         for draft in drafts {
             let stored = Stored {
@@ -316,7 +337,7 @@ impl Ledger {
 
     fn commit_closing(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         asset: Handle,
         epoch: Epoch,
         drafts: &[Draft],
@@ -327,10 +348,10 @@ impl Ledger {
             index: work.index,
             position: work.next_position(),
         };
-        // What is metered is only moved, so the deal stays.
-        let deals = std::mem::take(&mut self.deals);
-        let lines = self.book_drafts(work, epoch, drafts);
-        self.deals = deals;
+        // What is metered is only moved, so the allocation stays.
+        let allocations = std::mem::take(&mut self.allocations);
+        let postings = self.book_drafts(work, epoch, drafts);
+        self.allocations = allocations;
         self.spend(epoch, drafts);
         let (assets, contracts) = (self.assets.records(), self.contracts.records());
         let hashed = |book: &Arc<Book>| book.frontier(epoch, asset, assets, contracts, &mut self.leaves);
@@ -352,7 +373,7 @@ impl Ledger {
             digest,
             index: work.index,
             leaf,
-            booked: u32::try_from(lines.len()).unwrap_or(u32::MAX),
+            booked: u32::try_from(postings.len()).unwrap_or(u32::MAX),
         };
         book.journals
             .filled(asset, Journal::of)
@@ -363,13 +384,13 @@ impl Ledger {
             first,
             residual: None,
             turns: Vec::new(),
-            lines,
+            lines: postings,
         })));
         id
     }
 }
 
-impl Closing {
+impl SealPlan {
     /// What each contract has booked since the last seal, this closing included, by ascending number.
     fn booked(&self) -> SmallVec<[(u32, i128); 4]> {
         let drafted = self.drafts.iter().filter_map(|draft| match draft.tag {

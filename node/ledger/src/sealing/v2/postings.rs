@@ -1,7 +1,7 @@
-//! Lines: what one side delivers to the other in an epoch, under one label or contract, booked by one asset.
+//! Postings: the net delivery from one asset to another in an epoch, under one label or contract, booked by one asset.
 //!
-//! Under rules 2 a line has what its statements add up to, those that take back subtracted. It should have what the rules say; [`Lines::lack`]
-//! is the statement that makes up for the difference.
+//! A posting's amount is the sum of its statements, less reversals. The rules define its target, and
+//! [`Postings::adjustment`] returns the statement that books the difference.
 
 use crate::base::units::{Epoch, GramsCo2, MicroCurrency, OutOfRange, Wh};
 use crate::model::asset::Handle;
@@ -14,7 +14,7 @@ use gridseal_deal::figures::{Figures, Mix};
 use smallvec::SmallVec;
 use std::collections::BTreeMap;
 
-/// What a line is about.
+/// What a posting is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Subject {
     /// A meter's values under a label.
@@ -33,29 +33,29 @@ pub(crate) enum Subject {
     },
 }
 
-/// Which line of an asset's.
+/// The key of a posting within one asset's account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Line {
+pub(crate) struct Posting {
     pub(crate) from: Handle,
     pub(crate) to: Handle,
     pub(crate) subject: Subject,
 }
 
-/// Lines with what they have, or should have, in the order in which they were first named.
+/// Postings with their booked or target amounts, in order of first use.
 #[derive(Debug, Default)]
-pub(crate) struct Lines {
-    all: SmallVec<[(Line, Mix); 4]>,
+pub(crate) struct Postings {
+    all: SmallVec<[(Posting, Mix); 4]>,
     /// Their places, once there are many.
-    places: BTreeMap<Line, usize>,
+    places: BTreeMap<Posting, usize>,
 }
 
-/// So many lines are looked through.
+/// So many postings are looked through.
 const FEW: usize = 16;
 
-/// What an asset's journal says.
+/// The summary of an asset's journal.
 #[derive(Debug, Default)]
 pub(crate) struct Account {
-    pub(crate) lines: Lines,
+    pub(crate) postings: Postings,
     /// Without the asset's own residual, contracts and counters.
     pub(crate) figures: Figures,
     /// The same, past the watermark.
@@ -64,7 +64,7 @@ pub(crate) struct Account {
     pub(crate) traded: SmallVec<[(u32, i128); 4]>,
 }
 
-/// A statement in the making.
+/// A statement that is not booked yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Draft {
     pub(crate) from: Handle,
@@ -85,11 +85,13 @@ impl Ledger {
         for (place, number) in journal.entries().iter().enumerate() {
             let stored = book.statements.get(*number);
             let open = place >= journal.watermark();
-            match self.own_line(asset, &stored) {
-                Some(line) => {
+            match self.own_posting(asset, &stored) {
+                Some(posting) => {
                     let mix = Mix::new(stored.energy, stored.co2);
-                    account.lines.add(line, if stored.back { -mix } else { mix });
-                    match line.subject {
+                    account
+                        .postings
+                        .add(posting, if stored.back { -mix } else { mix });
+                    match posting.subject {
                         Subject::Contract { contract } if open => {
                             account.traded.push((contract, stored.signed()));
                         }
@@ -103,8 +105,8 @@ impl Ledger {
         account
     }
 
-    /// The line that a statement belongs to, if it is one of the asset's.
-    fn own_line(&self, asset: Handle, stored: &Stored) -> Option<Line> {
+    /// The posting that a statement belongs to, if it is one of the asset's.
+    fn own_posting(&self, asset: Handle, stored: &Stored) -> Option<Posting> {
         let at = |side: MeterSide| match side {
             MeterSide::From => stored.from == asset,
             MeterSide::To => stored.to == asset,
@@ -123,7 +125,7 @@ impl Ledger {
         } else {
             (stored.from, stored.to)
         };
-        own.then_some(Line { from, to, subject })
+        own.then_some(Posting { from, to, subject })
     }
 }
 
@@ -156,68 +158,69 @@ impl Account {
     }
 }
 
-impl Lines {
-    fn place(&self, line: &Line) -> Option<usize> {
+impl Postings {
+    fn place(&self, posting: &Posting) -> Option<usize> {
         match self.all.len() <= FEW {
-            true => self.all.iter().position(|(known, _)| known == line),
-            false => self.places.get(line).copied(),
+            true => self.all.iter().position(|(known, _)| known == posting),
+            false => self.places.get(posting).copied(),
         }
     }
 
-    /// Adds to a line.
-    pub(crate) fn add(&mut self, line: Line, mix: Mix) {
-        if let Some(place) = self.place(&line) {
+    /// Adds to a posting.
+    pub(crate) fn add(&mut self, posting: Posting, mix: Mix) {
+        if let Some(place) = self.place(&posting) {
             self.all[place].1 += mix;
             return;
         }
-        self.all.push((line, mix));
+        self.all.push((posting, mix));
         if self.all.len() > FEW {
             let new = self.all.iter().enumerate().skip(self.places.len());
-            self.places.extend(new.map(|(place, (line, _))| (*line, place)));
+            self.places
+                .extend(new.map(|(place, (posting, _))| (*posting, place)));
         }
     }
 
-    /// What a line has; nothing if there is none.
-    pub(crate) fn has(&self, line: &Line) -> Option<Mix> {
-        self.place(line).map(|place| self.all[place].1)
+    /// A posting's amount, if it exists.
+    pub(crate) fn has(&self, posting: &Posting) -> Option<Mix> {
+        self.place(posting).map(|place| self.all[place].1)
     }
 
     /// All of them.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &(Line, Mix)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &(Posting, Mix)> {
         self.all.iter()
     }
 
-    /// The statement that a line lacks so that it has what it should, if it lacks one. `terms` are those of its contract.
-    pub(crate) fn lack(
+    /// Returns the adjusting statement (target minus booked), or `None` if they are equal. `terms` are those of its contract.
+    pub(crate) fn adjustment(
         &self,
         asset: Handle,
-        line: &Line,
-        should: Mix,
+        posting: &Posting,
+        target: Mix,
         terms: Option<&Terms>,
     ) -> Result<Option<Draft>, OutOfRange> {
-        let has = self.has(line).unwrap_or_default();
-        let more = should - has;
+        let has = self.has(posting).unwrap_or_default();
+        let more = target - has;
         if more == Mix::default() {
             return Ok(None);
         }
         let back = more.energy < 0;
         let (from, to) = if back {
-            (line.to, line.from)
+            (posting.to, posting.from)
         } else {
-            (line.from, line.to)
+            (posting.from, posting.to)
         };
         let by = if from == asset {
             MeterSide::From
         } else {
             MeterSide::To
         };
-        let tag = match line.subject {
+        let tag = match posting.subject {
             Subject::Metered { label } => Tag::Metered { meter: by, label },
             Subject::Residual { net } => Tag::Closing { by, net },
             Subject::Counter { contract } => Tag::Counter { contract },
             Subject::Contract { contract } => {
                 let value = |energy: i128| terms.map_or(0, |terms| value(terms, energy));
-                let worth = value(should.energy) - value(has.energy);
+                let worth = value(target.energy) - value(has.energy);
                 MicroCurrency::new(worth)?;
                 // Both are rounded, so it is one at most.
                 let odd = i8::try_from(worth - value(more.energy)).unwrap_or(0);
@@ -236,8 +239,8 @@ impl Lines {
     }
 }
 
-impl Line {
-    /// A statement of nothing: that a meter reports nothing is information.
+impl Posting {
+    /// A zero statement, which records that the meter reported zero.
     pub(crate) fn nothing(&self, meter: Handle) -> Draft {
         let label = match self.subject {
             Subject::Metered { label } => label,

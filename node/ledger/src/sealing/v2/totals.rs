@@ -1,5 +1,5 @@
-//! Totals: what a meter drew under a label in an epoch. The ledger books what that is more or less than what is there, so a file that is sent
-//! twice counts once, and a better value corrects the old one.
+//! Totals: a meter's amount under a label in an epoch. The ledger books only the difference from the previous total, so a
+//! file sent twice counts once, and a new value corrects the old one.
 
 use crate::base::units::{Epoch, GramsCo2, MAX_FIGURE, MAX_SETTLEMENT, OutOfRange, Wh};
 use crate::log::event::Event;
@@ -9,8 +9,8 @@ use crate::model::asset::{AssetId, Handle, ROOT};
 use crate::model::roster::RosterBatch;
 use crate::model::settlement::Settlement;
 use crate::model::statement::{MeterSide, StatementId};
-use crate::sealing::v2::postings::{Draft, Line, Subject};
-use crate::state::ledger::{Ledger, Work};
+use crate::sealing::v2::postings::{Draft, Posting, Subject};
+use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::rules_version::Rules;
 use crate::state::stored::{Stored, Tag};
 use gridseal_deal::figures::Mix;
@@ -28,7 +28,11 @@ fn out_of_range(figure: &str) -> Refusal {
 
 impl Ledger {
     /// Takes in totals in order, all or none.
-    pub(crate) fn set_totals(&mut self, work: &mut Work, totals: &[Settlement]) -> Result<Outcome, Refusal> {
+    pub(crate) fn set_totals(
+        &mut self,
+        work: &mut ApplyContext,
+        totals: &[Settlement],
+    ) -> Result<Outcome, Refusal> {
         for total in totals {
             if total.meter == *ROOT {
                 return Err(Refusal::RootIsNoMeter {});
@@ -63,7 +67,7 @@ impl Ledger {
     /// Takes in totals by their meters' places in a roster.
     pub(crate) fn set_roster_totals(
         &mut self,
-        work: &mut Work,
+        work: &mut ApplyContext,
         batch: &RosterBatch,
     ) -> Result<Outcome, Refusal> {
         let known = self.roster(&batch.roster);
@@ -86,7 +90,7 @@ impl Ledger {
         self.set_totals(work, &totals)
     }
 
-    /// Whether what each total lacks fits into statements. A line can have more than that only if thousands of statements are in it.
+    /// Whether what each total lacks fits into statements. A posting can have more than that only if thousands of statements are in it.
     fn check_lines(&self, totals: &[Settlement]) -> Result<(), OutOfRange> {
         let mut seen = BTreeSet::new();
         for total in totals {
@@ -97,7 +101,7 @@ impl Ledger {
             let Some((book, _)) = journal.filter(|(_, journal)| journal.entries().len() as u64 > FEW) else {
                 continue;
             };
-            // After the first total a line has no more than a total may be.
+            // After the first total a posting has no more than a total may be.
             if let Some(label) = book.labels.known(&total.label)
                 && seen.insert((meter, total.epoch, label))
             {
@@ -107,33 +111,33 @@ impl Ledger {
         Ok(())
     }
 
-    /// What a meter's lines under a label lack.
+    /// The adjustments of a meter's postings under a label.
     fn lacks(&self, meter: Handle, label: u32, total: &Settlement) -> Result<Vec<Draft>, OutOfRange> {
         let (epoch, drawn) = (total.epoch, total.consumption.get());
         let subject = Subject::Metered { label };
         let (_, from, to) = Rules::Two.flow(self.links_in(meter, epoch), meter, drawn < 0);
-        let line = Line { from, to, subject };
-        let lines = self.account(meter, epoch).lines;
+        let posting = Posting { from, to, subject };
+        let postings = self.account(meter, epoch).postings;
         let known = || {
-            lines
+            postings
                 .iter()
                 .map(|(known, _)| known)
                 .filter(|known| known.subject == subject)
         };
         let mut drafts = Vec::new();
-        for other in known().filter(|known| **known != line) {
-            drafts.extend(lines.lack(meter, other, Mix::default(), None)?);
+        for other in known().filter(|known| **known != posting) {
+            drafts.extend(postings.adjustment(meter, other, Mix::default(), None)?);
         }
-        let should = Mix::new(drawn.abs(), total.co2eq.get());
-        drafts.extend(lines.lack(meter, &line, should, None)?);
-        if known().next().is_none() && should == Mix::default() {
-            drafts.push(line.nothing(meter));
+        let target = Mix::new(drawn.abs(), total.co2eq.get());
+        drafts.extend(postings.adjustment(meter, &posting, target, None)?);
+        if known().next().is_none() && target == Mix::default() {
+            drafts.push(posting.nothing(meter));
         }
         Ok(drafts)
     }
 
     /// Books what one total lacks; says whether a side is sealed already.
-    fn set_total(&mut self, work: &mut Work, total: &Settlement) -> Result<bool, OutOfRange> {
+    fn set_total(&mut self, work: &mut ApplyContext, total: &Settlement) -> Result<bool, OutOfRange> {
         let epoch = total.epoch;
         let meter = self.named(work, &total.meter);
         let label = self.book_mut(epoch).labels.number(&total.label);

@@ -1,4 +1,4 @@
-//! Which assets have a journal in a frozen epoch.
+//! A bitmap of the assets that have a journal in an archived epoch.
 
 use crate::base::canonical::{Decoder, Encoder};
 use crate::model::asset::Handle;
@@ -7,21 +7,21 @@ use std::sync::Arc;
 
 /// A bit for each asset, in pages that epochs share where they are alike.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Present {
+pub(crate) struct AssetBitmap {
     pages: Vec<Option<Arc<Page>>>,
 }
 
 const WORDS: usize = 64;
 type Page = [u64; WORDS];
 
-impl Present {
+impl AssetBitmap {
     fn place(handle: Handle) -> (usize, usize, u64) {
         let handle = handle as usize;
         (handle / (WORDS * 64), handle / 64 % WORDS, 1 << (handle % 64))
     }
 
     pub(crate) fn add(&mut self, handle: Handle) {
-        let (page, word, bit) = Present::place(handle);
+        let (page, word, bit) = AssetBitmap::place(handle);
         if self.pages.len() <= page {
             self.pages.resize(page + 1, None);
         }
@@ -30,12 +30,12 @@ impl Present {
     }
 
     pub(crate) fn contains(&self, handle: Handle) -> bool {
-        let (page, word, bit) = Present::place(handle);
+        let (page, word, bit) = AssetBitmap::place(handle);
         matches!(self.pages.get(page), Some(Some(page)) if page[word] & bit != 0)
     }
 
     /// Takes over the pages of another that are the same.
-    pub(crate) fn share(&mut self, other: &Present) {
+    pub(crate) fn share(&mut self, other: &AssetBitmap) {
         for (page, theirs) in self.pages.iter_mut().zip(&other.pages) {
             if page == theirs {
                 page.clone_from(theirs);
@@ -43,7 +43,7 @@ impl Present {
         }
     }
 
-    pub(crate) fn encode(&self, before: Option<&Present>, out: &mut Encoder) {
+    pub(crate) fn encode(&self, before: Option<&AssetBitmap>, out: &mut Encoder) {
         out.count(self.pages.len());
         for (place, page) in self.pages.iter().enumerate() {
             match page {
@@ -57,14 +57,17 @@ impl Present {
         }
     }
 
-    pub(crate) fn decode(before: Option<&Present>, from: &mut Decoder<'_>) -> Result<Present, SnapshotError> {
+    pub(crate) fn decode(
+        before: Option<&AssetBitmap>,
+        from: &mut Decoder<'_>,
+    ) -> Result<AssetBitmap, SnapshotError> {
         let mut pages = Vec::new();
         for place in 0..from.count()? {
             pages.push(match from.byte()? {
                 0 => None,
                 1 => match before.and_then(|before| before.pages.get(place)) {
                     Some(page) => page.clone(),
-                    None => return Err(inconsistent("pages of a frozen epoch")),
+                    None => return Err(inconsistent("pages of an archived epoch")),
                 },
                 2 => {
                     let mut page = [0; WORDS];
@@ -73,10 +76,10 @@ impl Present {
                     }
                     Some(Arc::new(page))
                 }
-                _ => return Err(inconsistent("pages of a frozen epoch")),
+                _ => return Err(inconsistent("pages of an archived epoch")),
             });
         }
-        Ok(Present { pages })
+        Ok(AssetBitmap { pages })
     }
 }
 
@@ -86,8 +89,8 @@ mod tests {
 
     #[test]
     fn pages_that_are_like_those_of_the_epoch_before_are_these() {
-        let mut first = Present::default();
-        let mut second = Present::default();
+        let mut first = AssetBitmap::default();
+        let mut second = AssetBitmap::default();
         for handle in [1, 5_000, 9_000] {
             first.add(handle);
             second.add(handle);
@@ -98,10 +101,10 @@ mod tests {
         second.encode(Some(&first), &mut out);
         let bytes = out.into_bytes();
         let mut from = Decoder::new(&bytes);
-        let back = Present::decode(None, &mut from).expect("our own bytes");
+        let back = AssetBitmap::decode(None, &mut from).expect("our own bytes");
         assert_eq!(back, first);
         assert_eq!(
-            Present::decode(Some(&back), &mut from).expect("our own bytes"),
+            AssetBitmap::decode(Some(&back), &mut from).expect("our own bytes"),
             second
         );
     }

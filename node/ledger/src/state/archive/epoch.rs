@@ -1,6 +1,6 @@
-//! An epoch outside of the ledger: lent, on its way into files, or read from there.
+//! An epoch's data outside the ledger, while it is written to files or after it was read from them.
 
-use super::asset_bitmap::Present;
+use super::asset_bitmap::AssetBitmap;
 use crate::base::canonical::{Canonical, Decoder, Encoder};
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
@@ -16,24 +16,24 @@ use std::sync::Arc;
 
 /// An epoch's book outside of the ledger.
 #[derive(Clone, Debug)]
-pub struct FrozenEpoch {
+pub struct ArchivedEpoch {
     pub(crate) epoch: Epoch,
     pub(crate) book: Arc<Book>,
     /// The blocks in which it has seals: how many, and all leaves of each.
     pub(crate) blocks: BTreeMap<u64, (u32, Vec<Digest>)>,
     /// What contracts booked.
     pub(crate) booked: BTreeMap<u32, i128>,
-    pub(crate) present: Present,
+    pub(crate) bitmap: AssetBitmap,
 }
 
-impl FrozenEpoch {
-    pub(crate) fn new(epoch: Epoch, book: Arc<Book>) -> FrozenEpoch {
-        FrozenEpoch {
+impl ArchivedEpoch {
+    pub(crate) fn new(epoch: Epoch, book: Arc<Book>) -> ArchivedEpoch {
+        ArchivedEpoch {
             epoch,
             book,
             blocks: BTreeMap::new(),
             booked: BTreeMap::new(),
-            present: Present::default(),
+            bitmap: AssetBitmap::default(),
         }
     }
 
@@ -54,14 +54,14 @@ impl FrozenEpoch {
 
     /// Finds out what letting go of it takes. Costs the length of the book.
     #[must_use]
-    pub fn survey(mut self) -> FrozenEpoch {
+    pub fn scan(mut self) -> ArchivedEpoch {
         for stored in self.book.statements.iter() {
             if let Tag::Contract { contract, .. } = stored.tag {
                 *self.booked.entry(contract).or_default() += stored.signed();
             }
         }
         for (handle, journal) in self.book.journals.iter() {
-            self.present.add(handle);
+            self.bitmap.add(handle);
             for record in journal.seals() {
                 self.blocks.entry(record.index).or_default().0 += 1;
             }
@@ -127,7 +127,7 @@ impl FrozenEpoch {
         rows: impl Iterator<Item = (Row, Option<Label>)>,
         seals: impl Iterator<Item = SealRow>,
         rest: &[u8],
-    ) -> Result<FrozenEpoch, SnapshotError> {
+    ) -> Result<ArchivedEpoch, SnapshotError> {
         let mut book = Book::default();
         for (mut row, label) in rows {
             if label.is_some() != row.is_metered() {
@@ -160,7 +160,7 @@ impl FrozenEpoch {
             }
         }
         if !versions.is_empty() {
-            return Err(inconsistent("seals without a newest"));
+            return Err(inconsistent("seals without a newest version"));
         }
         let mut from = Decoder::new(rest);
         book.approvals = BTreeMap::<Handle, BTreeSet<PublicKey>>::decode(&mut from)?;
@@ -172,8 +172,8 @@ impl FrozenEpoch {
             mixed.insert(u64::decode(&mut from)?, Vec::<Digest>::decode(&mut from)?);
         }
         from.finish()?;
-        let mut frozen = FrozenEpoch::new(epoch, Arc::new(book)).survey();
-        for (index, (_, leaves)) in &mut frozen.blocks {
+        let mut archived = ArchivedEpoch::new(epoch, Arc::new(book)).scan();
+        for (index, (_, leaves)) in &mut archived.blocks {
             let own = own.remove(index).unwrap_or_default();
             *leaves = match mixed.remove(index) {
                 Some(all) => all,
@@ -182,6 +182,6 @@ impl FrozenEpoch {
                 None => return Err(inconsistent("leaves of a block")),
             };
         }
-        Ok(frozen)
+        Ok(archived)
     }
 }

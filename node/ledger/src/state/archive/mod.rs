@@ -1,26 +1,24 @@
-//! Frozen epochs: books that lie in files instead of memory.
+//! Archived epochs, which are stored in files and evicted from memory.
 //!
-//! Where a book lies is a matter of this node alone. What always holds: answers, seals, digests and proofs are the same
-//! whichever epochs are frozen, on the condition that an entry is applied only when none of the epochs that it
-//! [needs](crate::Ledger::needs) is. A frozen epoch has nothing open but the root's side, and all its seals are certified.
+//! Archiving is local to a node. Outcomes, seals, digests and proofs don't depend on it, provided that the epochs an entry
+//! [needs](crate::Ledger::needs) are loaded before it is applied. An epoch can be archived when only the root is open and all its
+//! seals are certified.
 //!
-//! The way out has three steps, so that the ledger is never held for long: [`crate::Ledger::share`] lends the book,
-//! [`FrozenEpoch::survey`] goes through it without the ledger, and once it lies in files, [`crate::Ledger::freeze`] lets go of it
-//! if it is still the same book. The way back is [`crate::Ledger::thaw`]; for reading only, [`crate::Ledger::show`].
+//! Eviction has three steps, so that the ledger is never locked for long: [`crate::Ledger::snapshot_epoch`] shares the epoch,
+//! [`ArchivedEpoch::scan`] indexes it without the ledger, and once the files are written, [`crate::Ledger::evict`] drops it if it is
+//! unchanged. [`crate::Ledger::load`] brings it back for writing, [`crate::Ledger::cache_archived`] for reading only.
 //!
-//! In memory remain of a frozen epoch: which assets have a journal in it (a bit each, shared with other epochs where 4096 in
-//! a row are alike), and the names of its files. The Merkle leaves of a block go with the last epoch that has seals in it;
-//! headers and signatures stay.
-//!
-//! Absent on purpose: files, and any notion of their format.
+//! Memory then holds the names of the files and a bitmap of the assets with a journal (pages of 4096 bits, shared between epochs).
+//! A block's Merkle leaves are dropped with the last epoch that has seals in it; headers and signatures stay. The server owns the
+//! files and their format.
 
 mod asset_bitmap;
 mod epoch;
 
 pub use crate::state::archive_row::{Row, SealRow};
-pub use epoch::FrozenEpoch;
+pub use epoch::ArchivedEpoch;
 
-use self::asset_bitmap::Present;
+use self::asset_bitmap::AssetBitmap;
 use crate::base::canonical::{Canonical, Decoder, Encoder, canonical_struct};
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
@@ -29,7 +27,7 @@ use crate::state::snapshot::{SnapshotError, inconsistent};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
-/// A file in which a part of a frozen epoch lies.
+/// One file of an archived epoch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ArchiveFile {
     /// Its name.
@@ -42,9 +40,9 @@ pub struct ArchiveFile {
 
 canonical_struct!(ArchiveFile { name, bytes, digest });
 
-/// Which epochs leave memory.
+/// Selects the epochs to evict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FreezePolicy {
+pub struct EvictionPolicy {
     /// Those that are older than so many epochs. Age is counted from the newest epoch in which anything is booked, but
     /// never from one after the ledger's now.
     pub after_epochs: u64,
@@ -54,101 +52,104 @@ pub struct FreezePolicy {
     pub keep_statements: usize,
 }
 
-/// What epochs with seals take of memory.
+/// The size of the epochs with seals that are in memory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Held {
+pub struct MemoryUsage {
     /// Their seals.
     pub seals: usize,
     /// Their statements.
     pub statements: usize,
 }
 
-impl Held {
-    pub(crate) fn of(book: &Book) -> Held {
+impl MemoryUsage {
+    pub(crate) fn of(book: &Book) -> MemoryUsage {
         match book.sealed {
-            0 => Held::default(),
-            seals => Held {
+            0 => MemoryUsage::default(),
+            seals => MemoryUsage {
                 seals,
                 statements: book.statements.len(),
             },
         }
     }
 
-    /// Whether it is more than so many seals, or more than so many statements.
+    /// Whether either limit is exceeded.
     pub fn exceeds(self, seals: usize, statements: usize) -> bool {
         self.seals > seals || self.statements > statements
     }
 }
 
-/// A frozen epoch as the ledger knows it.
+/// What stays in memory of an archived epoch.
 #[derive(Debug)]
-pub(crate) struct Away {
+pub(crate) struct ArchivedEpochRef {
     pub(crate) files: Vec<ArchiveFile>,
-    pub(crate) present: Present,
-    /// In memory to be read.
-    pub(crate) shown: Option<Arc<FrozenEpoch>>,
+    pub(crate) bitmap: AssetBitmap,
+    /// Its data, while it is cached for reading.
+    pub(crate) cached: Option<Arc<ArchivedEpoch>>,
 }
 
-/// All frozen epochs.
+/// All archived epochs.
 #[derive(Debug, Default)]
-pub(crate) struct Frozen {
-    pub(crate) away: BTreeMap<Epoch, Away>,
-    /// The shown, by the time of their coming.
-    pub(crate) shown: Vec<Epoch>,
-    /// Books that were thawed and haven't changed since: they lie in these files already.
+pub(crate) struct Archive {
+    pub(crate) epochs: BTreeMap<Epoch, ArchivedEpochRef>,
+    /// The cached epochs, oldest entry first.
+    pub(crate) cached: Vec<Epoch>,
+    /// Books that were loaded and haven't changed since, with their files.
     pub(crate) clean: BTreeMap<Epoch, (Weak<Book>, Vec<ArchiveFile>)>,
-    /// How many seals of each block are in frozen epochs; its leaves are away where all are.
+    /// How many seals of each block are in archived epochs; its leaves are dropped once all are.
     pub(crate) leaves: BTreeMap<u64, u32>,
 }
 
-impl Frozen {
-    pub(crate) fn shown(&self, epoch: Epoch) -> Option<&Arc<FrozenEpoch>> {
-        self.away.get(&epoch)?.shown.as_ref()
+impl Archive {
+    pub(crate) fn cached(&self, epoch: Epoch) -> Option<&Arc<ArchivedEpoch>> {
+        self.epochs.get(&epoch)?.cached.as_ref()
     }
 
     pub(crate) fn contains(&self, epoch: Epoch) -> bool {
-        self.away.contains_key(&epoch)
+        self.epochs.contains_key(&epoch)
     }
 
-    /// Stops a program that books in an epoch that it has not thawed: a second book of it would be a false one.
+    /// Panics if the epoch is archived: booking into it without loading it would create a second, wrong book.
     pub(crate) fn assert_live(&self, epoch: Epoch) {
         assert!(
             !self.contains(epoch),
-            "epoch {epoch} is frozen and was not thawed"
+            "epoch {epoch} is archived and was not loaded"
         );
     }
 
     pub(crate) fn encode(&self, out: &mut Encoder) {
-        out.count(self.away.len());
+        out.count(self.epochs.len());
         let mut before = None;
-        for (epoch, away) in &self.away {
+        for (epoch, reference) in &self.epochs {
             epoch.encode(out);
-            away.files.encode(out);
-            away.present.encode(before.replace(&away.present), out);
+            reference.files.encode(out);
+            reference.bitmap.encode(before.replace(&reference.bitmap), out);
         }
         self.leaves.encode(out);
     }
 
-    pub(crate) fn decode(from: &mut Decoder<'_>) -> Result<Frozen, SnapshotError> {
-        let mut frozen = Frozen::default();
+    pub(crate) fn decode(from: &mut Decoder<'_>) -> Result<Archive, SnapshotError> {
+        let mut archive = Archive::default();
         for _ in 0..from.count()? {
             let epoch = Epoch::decode(from)?;
             let files = Canonical::decode(from)?;
-            let newest = frozen.away.last_key_value();
+            let newest = archive.epochs.last_key_value();
             if newest.is_some_and(|(newest, _)| *newest >= epoch) {
-                return Err(inconsistent("order of frozen epochs"));
+                return Err(inconsistent("order of archived epochs"));
             }
-            let before = newest.map(|(_, away)| away.present.clone());
-            let mut present = Present::decode(before.as_ref(), from)?;
-            before.iter().for_each(|before| present.share(before));
-            let away = Away {
+            let before = newest.map(|(_, reference)| reference.bitmap.clone());
+            let mut bitmap = AssetBitmap::decode(before.as_ref(), from)?;
+            before.iter().for_each(|before| bitmap.share(before));
+            let reference = ArchivedEpochRef {
                 files,
-                present,
-                shown: None,
+                bitmap,
+                cached: None,
             };
-            frozen.away.insert(epoch, away);
+            archive.epochs.insert(epoch, reference);
         }
-        frozen.leaves = Canonical::decode(from)?;
-        Ok(frozen)
+        archive.leaves = Canonical::decode(from)?;
+        Ok(archive)
     }
 }
+
+#[doc(hidden)]
+pub use self::{ArchivedEpoch as FrozenEpoch, EvictionPolicy as FreezePolicy, MemoryUsage as Held}; // TEMP

@@ -1,13 +1,13 @@
-//! Works out the deal of an epoch: the ledger's terms and values as the numbers of [`gridseal_deal`].
+//! Computes an epoch's allocation by converting the ledger's terms and values into the input of [`gridseal_deal`].
 
-use crate::base::radix_map::Paged;
+use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
 use crate::log::refusal::Refusal;
 use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::model::contract;
 use crate::model::contract::{Delivery, Direction};
 use crate::model::merit_order::cap;
-use crate::state::allocation_cache::{Deal, metered};
+use crate::state::allocation_cache::{EpochAllocation, metered};
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Rules;
 use crate::state::stored::Stored;
@@ -17,26 +17,30 @@ use std::sync::Arc;
 
 impl Ledger {
     /// What contracts deliver in an epoch.
-    pub(crate) fn deal_of(&mut self, epoch: Epoch) -> Result<Arc<Deal>, Refusal> {
-        let known = self.deals.newest.take().filter(|(known, _)| *known == epoch);
-        let mut deal = match known {
-            Some((_, deal)) => deal,
+    pub(crate) fn allocation_of(&mut self, epoch: Epoch) -> Result<Arc<EpochAllocation>, Refusal> {
+        let known = self
+            .allocations
+            .newest
+            .take()
+            .filter(|(known, _)| *known == epoch);
+        let mut allocation = match known {
+            Some((_, allocation)) => allocation,
             None => Arc::new(self.work_out(epoch)?),
         };
-        if !deal.parts.is_settled() {
-            Arc::make_mut(&mut deal).parts.settle();
+        if !allocation.parts.is_settled() {
+            Arc::make_mut(&mut allocation).parts.settle();
         }
-        self.deals.newest = Some((epoch, Arc::clone(&deal)));
-        Ok(deal)
+        self.allocations.newest = Some((epoch, Arc::clone(&allocation)));
+        Ok(allocation)
     }
 
-    fn work_out(&self, epoch: Epoch) -> Result<Deal, Refusal> {
+    fn work_out(&self, epoch: Epoch) -> Result<EpochAllocation, Refusal> {
         let valid = |(_, record): &(u32, &contract::Record)| record.served_in(epoch);
         let contracts: Vec<_> = (0..).zip(self.contracts.records().iter()).filter(valid).collect();
         if contracts.is_empty() {
-            return Ok(Deal::default());
+            return Ok(EpochAllocation::default());
         }
-        let mut numbers = Numbers::default();
+        let mut numbers = AllocationInput::default();
         let mut owners = Vec::with_capacity(contracts.len());
         for (number, record) in &contracts {
             let terms = &record.contract.terms;
@@ -62,7 +66,7 @@ impl Ledger {
             };
             numbers.terms.contracts.push(contract);
             let here = record.booked.get(&epoch).copied().unwrap_or(0);
-            // What it booked here counts for nothing: the deal is worked out as if all had been known from the start.
+            // What it booked here counts for nothing: the allocation is worked out as if all had been known from the start.
             let cap = cap(terms, 0, record.contract.balanced - here);
             numbers.values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));
         }
@@ -76,7 +80,7 @@ impl Ledger {
             epoch,
             fault: fault.to_string(),
         })?;
-        Ok(Deal {
+        Ok(EpochAllocation {
             contracts: owners,
             parts,
             places,
@@ -86,14 +90,14 @@ impl Ledger {
 
 /// Assets as places in columns.
 #[derive(Default)]
-struct Numbers {
+struct AllocationInput {
     assets: Vec<Handle>,
-    places: Paged<u32>,
+    places: RadixMap<u32>,
     terms: numbers::Terms,
     values: Values,
 }
 
-impl Numbers {
+impl AllocationInput {
     fn place(&mut self, asset: Handle) -> u32 {
         if asset == ROOT_HANDLE {
             return ROOT;
@@ -123,7 +127,10 @@ impl Numbers {
     }
 
     /// Adds everything above.
-    fn finish(mut self, upstreams: impl Fn(Handle) -> [Handle; 2]) -> (numbers::Terms, Values, Paged<u32>) {
+    fn finish(
+        mut self,
+        upstreams: impl Fn(Handle) -> [Handle; 2],
+    ) -> (numbers::Terms, Values, RadixMap<u32>) {
         let mut place = 0;
         while let Some(asset) = self.assets.get(place) {
             let [from, to] = upstreams(*asset).map(|upstream| self.place(upstream));
@@ -141,7 +148,7 @@ mod tests {
     use crate::log::refusal::Refusal;
     use crate::model::asset::AssetId;
     use crate::model::contract::{Delivery, Direction, Status, Terms};
-    use crate::state::ledger::{Ledger, Work};
+    use crate::state::ledger::{ApplyContext, Ledger};
     use crate::state::rules_version::Rules;
 
     #[test]
@@ -163,7 +170,7 @@ mod tests {
             valid_until: None,
             price: MicroCurrency::ZERO,
         };
-        let mut work = Work::new(1, Timestamp::ZERO);
+        let mut work = ApplyContext::new(1, Timestamp::ZERO);
         ledger
             .add_contract(&mut work, &terms, Status::Active, 1)
             .expect("a contract");
@@ -172,7 +179,7 @@ mod tests {
         ledger.assets.link(roof, Some(flat), None);
         ledger.assets.link(flat, Some(roof), None);
 
-        let mut work = Work::new(2, Timestamp::ZERO);
+        let mut work = ApplyContext::new(2, Timestamp::ZERO);
         let one = ledger.seal(&mut work, &name("roof"), epoch).map(drop);
         let all = ledger.seal_epoch(&mut work, epoch, None).map(drop);
         for result in [one, all] {

@@ -1,4 +1,4 @@
-//! How epochs leave memory and come back: see [`crate::state::archive`].
+//! Evicts epochs from memory and loads them again; see [`crate::state::archive`].
 
 use crate::base::units::{Epoch, Timestamp};
 use crate::log::action::Action;
@@ -6,158 +6,158 @@ use crate::log::entry::{Body, Entry};
 use crate::log::envelope::Envelope;
 use crate::model::asset::{AssetId, ROOT_HANDLE};
 use crate::model::contract::Terms;
-use crate::state::archive::{ArchiveFile, Away, FreezePolicy, FrozenEpoch, Held};
+use crate::state::archive::{ArchiveFile, ArchivedEpoch, ArchivedEpochRef, EvictionPolicy, MemoryUsage};
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 impl Ledger {
-    /// The oldest epoch that should leave memory and can.
-    pub fn freezable(&self, policy: &FreezePolicy) -> Option<Epoch> {
+    /// The oldest epoch that the policy selects for eviction and that can be evicted.
+    pub fn evictable(&self, policy: &EvictionPolicy) -> Option<Epoch> {
         let newest = self.epochs.last_key_value()?.0.get();
         let now = self.now.get().checked_div(self.epoch_ms()?)?;
         let reference = newest.min(now);
-        let mut held = self.held();
+        let mut held = self.memory_usage();
         for (epoch, book) in &self.epochs {
             let aged = epoch.get().saturating_add(policy.after_epochs) < reference;
             if !aged && !held.exceeds(policy.keep_seals, policy.keep_statements) {
                 return None;
             }
-            if self.can_freeze(book) {
+            if self.can_evict(book) {
                 return Some(*epoch);
             }
-            // What can't go doesn't drive out younger ones.
-            let stays = Held::of(book);
+            // An epoch that can't be evicted must not force out newer ones.
+            let stays = MemoryUsage::of(book);
             held.seals -= stays.seals;
             held.statements -= stays.statements;
         }
         None
     }
 
-    /// The newest epoch in memory, by whose age others leave it.
+    /// The newest epoch in memory, from which the age of others is measured.
     pub fn newest_epoch(&self) -> Option<Epoch> {
         self.epochs.last_key_value().map(|(epoch, _)| *epoch)
     }
 
-    /// What is in memory of epochs with seals, whether they can be frozen or not.
-    pub fn held(&self) -> Held {
-        let mut held = Held::default();
-        for more in self.epochs.values().map(|book| Held::of(book)) {
+    /// The size of the epochs in memory that have seals, evictable or not.
+    pub fn memory_usage(&self) -> MemoryUsage {
+        let mut held = MemoryUsage::default();
+        for more in self.epochs.values().map(|book| MemoryUsage::of(book)) {
             held.seals += more.seals;
             held.statements += more.statements;
         }
         held
     }
 
-    fn can_freeze(&self, book: &Book) -> bool {
+    fn can_evict(&self, book: &Book) -> bool {
         let closed = book.open.handles().all(|handle| handle == ROOT_HANDLE);
         let certified = Some(book.newest_block) <= self.chain.certified;
         book.sealed > 0 && closed && certified
     }
 
-    /// Lends the book of an epoch that can be frozen. To be surveyed before anything else.
-    pub fn share(&self, epoch: Epoch) -> Option<FrozenEpoch> {
+    /// Shares the data of an evictable epoch. Call [`ArchivedEpoch::scan`] on it first.
+    pub fn snapshot_epoch(&self, epoch: Epoch) -> Option<ArchivedEpoch> {
         let book = self.epochs.get(&epoch)?;
-        self.can_freeze(book)
-            .then(|| FrozenEpoch::new(epoch, Arc::clone(book)))
+        self.can_evict(book)
+            .then(|| ArchivedEpoch::new(epoch, Arc::clone(book)))
     }
 
-    /// Gives a surveyed epoch the leaves of its blocks, which must not be away.
-    pub fn add_leaves(&self, frozen: &mut FrozenEpoch) {
-        for (index, (_, leaves)) in &mut frozen.blocks {
+    /// Adds the Merkle leaves of a scanned epoch's blocks, which must be in memory.
+    pub fn add_leaves(&self, archived: &mut ArchivedEpoch) {
+        for (index, (_, leaves)) in &mut archived.blocks {
             if let Some(block) = self.chain.blocks.get(index) {
                 leaves.clone_from(&block.seals);
             }
         }
     }
 
-    /// The files in which a book lies already, since it was thawed and hasn't changed.
-    pub fn unchanged(&self, epoch: Epoch) -> Option<Vec<ArchiveFile>> {
-        let (book, files) = self.frozen.clean.get(&epoch)?;
+    /// The existing files of an epoch that was loaded and hasn't changed since.
+    pub fn unchanged_files(&self, epoch: Epoch) -> Option<Vec<ArchiveFile>> {
+        let (book, files) = self.archive.clean.get(&epoch)?;
         let same = std::ptr::eq(book.as_ptr(), Arc::as_ptr(self.epochs.get(&epoch)?));
         same.then(|| files.clone())
     }
 
-    /// Lets go of a book that lies in these files; `false` if it has changed meanwhile or must stay. What it takes is dropped
-    /// with `frozen`.
-    pub fn freeze(&mut self, frozen: &FrozenEpoch, files: Vec<ArchiveFile>) -> bool {
-        let epoch = frozen.epoch;
+    /// Evicts an epoch that is stored in these files; `false` if it has changed or must stay. Its memory is freed
+    /// with `archived`.
+    pub fn evict(&mut self, archived: &ArchivedEpoch, files: Vec<ArchiveFile>) -> bool {
+        let epoch = archived.epoch;
         let fits = self
             .epochs
             .get(&epoch)
-            .is_some_and(|book| Arc::ptr_eq(book, &frozen.book) && self.can_freeze(book));
+            .is_some_and(|book| Arc::ptr_eq(book, &archived.book) && self.can_evict(book));
         if !fits {
             return false;
         }
         self.epochs.remove(&epoch);
-        self.deals.frozen(epoch);
-        self.frozen.clean.remove(&epoch);
-        for contract in frozen.booked.keys() {
+        self.allocations.evicted(epoch);
+        self.archive.clean.remove(&epoch);
+        for contract in archived.booked.keys() {
             self.contracts.get_mut(*contract).booked.remove(&epoch);
         }
-        for (index, (own, _)) in &frozen.blocks {
-            let away = self.frozen.leaves.entry(*index).or_default();
-            *away = away.saturating_add(*own);
+        for (index, (own, _)) in &archived.blocks {
+            let count = self.archive.leaves.entry(*index).or_default();
+            *count = count.saturating_add(*own);
             if let Some(block) = self.chain.blocks.get_mut(index)
-                && block.header.count == *away
+                && block.header.count == *count
             {
                 block.seals = Vec::new();
             }
         }
-        let mut present = frozen.present.clone();
-        let beside = self.frozen.away.range(..epoch).next_back();
+        let mut bitmap = archived.bitmap.clone();
+        let beside = self.archive.epochs.range(..epoch).next_back();
         if let Some((_, beside)) = beside {
-            present.share(&beside.present);
+            bitmap.share(&beside.bitmap);
         }
-        let away = Away {
+        let reference = ArchivedEpochRef {
             files,
-            present,
-            shown: None,
+            bitmap,
+            cached: None,
         };
-        self.frozen.away.insert(epoch, away);
+        self.archive.epochs.insert(epoch, reference);
         true
     }
 
-    /// Puts a book back, as it was. `false` if that epoch isn't frozen.
-    pub fn thaw(&mut self, frozen: &FrozenEpoch) -> bool {
-        let epoch = frozen.epoch;
-        let Some(away) = self.frozen.away.remove(&epoch) else {
+    /// Loads an epoch back into memory. `false` if that epoch isn't archived.
+    pub fn load(&mut self, archived: &ArchivedEpoch) -> bool {
+        let epoch = archived.epoch;
+        let Some(reference) = self.archive.epochs.remove(&epoch) else {
             return false;
         };
-        self.frozen.shown.retain(|shown| *shown != epoch);
-        let clean = (Arc::downgrade(&frozen.book), away.files);
-        self.frozen.clean.insert(epoch, clean);
-        for (contract, energy) in &frozen.booked {
+        self.archive.cached.retain(|cached| *cached != epoch);
+        let clean = (Arc::downgrade(&archived.book), reference.files);
+        self.archive.clean.insert(epoch, clean);
+        for (contract, energy) in &archived.booked {
             self.contracts.get_mut(*contract).booked.insert(epoch, *energy);
         }
-        for (index, (own, leaves)) in &frozen.blocks {
+        for (index, (own, leaves)) in &archived.blocks {
             if let Some(block) = self.chain.blocks.get_mut(index)
                 && block.seals.is_empty()
             {
                 block.seals.clone_from(leaves);
             }
-            if let Some(away) = self.frozen.leaves.get_mut(index) {
-                *away = away.saturating_sub(*own);
-                if *away == 0 {
-                    self.frozen.leaves.remove(index);
+            if let Some(count) = self.archive.leaves.get_mut(index) {
+                *count = count.saturating_sub(*own);
+                if *count == 0 {
+                    self.archive.leaves.remove(index);
                 }
             }
         }
-        self.epochs.insert(epoch, Arc::clone(&frozen.book));
+        self.epochs.insert(epoch, Arc::clone(&archived.book));
         true
     }
 
-    /// The frozen epochs that an entry touches, so that they must be thawed before it is applied.
+    /// The archived epochs that must be loaded before an entry is applied.
     pub fn needs(&self, entry: &Entry) -> BTreeSet<Epoch> {
         self.needs_of_all([entry])
     }
 
-    /// The same of several entries, to be applied one after the other.
+    /// The same for consecutive entries.
     pub fn needs_of_all<'a>(&self, entries: impl IntoIterator<Item = &'a Entry>) -> BTreeSet<Epoch> {
         let mut needed = BTreeSet::new();
-        // While nothing is frozen, nothing can be needed.
-        if self.frozen.away.is_empty() {
+        // While nothing is archived, nothing can be needed.
+        if self.archive.epochs.is_empty() {
             return needed;
         }
         // The first readings among them: later ones of the same meters book from there on.
@@ -187,26 +187,26 @@ impl Ledger {
                 let earliest = first.entry(meter).or_insert(time);
                 *earliest = time.min(*earliest);
                 let from = self.last_reading(meter).map_or(*earliest, |last| last.time);
-                touched.extend(self.frozen_between(from, time));
+                touched.extend(self.archived_between(from, time));
             }
-            // A bad signature stays one. What else speaks against an envelope may be gone when its turn comes.
+            // Only an invalid signature is certain to be refused; other refusals depend on the state at that point.
             if !touched.is_empty() && envelope.verify(self.cluster) {
                 needed.append(&mut touched);
             }
         }
     }
 
-    /// The frozen epochs of the time between two moments.
-    fn frozen_between(&self, from: Timestamp, to: Timestamp) -> impl Iterator<Item = Epoch> {
+    /// The archived epochs between two timestamps.
+    fn archived_between(&self, from: Timestamp, to: Timestamp) -> impl Iterator<Item = Epoch> {
         let epoch = |time: u64| Epoch::new(time.checked_div(self.epoch_ms()?)?).ok();
         // Nothing flows in an epoch that only begins.
         let last = to.get().checked_sub(1).and_then(epoch);
         let range = epoch(from.get()).zip(last).filter(|(from, last)| from <= last);
-        let away = range.map(|(from, to)| self.frozen.away.range(from..=to));
-        away.into_iter().flatten().map(|(epoch, _)| *epoch)
+        let epochs = range.map(|(from, to)| self.archive.epochs.range(from..=to));
+        epochs.into_iter().flatten().map(|(epoch, _)| *epoch)
     }
 
-    /// The frozen epochs that an action touches.
+    /// The archived epochs that an action touches.
     pub fn needs_of(&self, action: &Action) -> BTreeSet<Epoch> {
         let mut needed = BTreeSet::new();
         self.add_needs(action, &mut needed);
@@ -214,12 +214,12 @@ impl Ledger {
     }
 
     fn add_needs(&self, action: &Action, needed: &mut BTreeSet<Epoch>) {
-        // While nothing is frozen, nothing can be needed.
-        if self.frozen.away.is_empty() {
+        // While nothing is archived, nothing can be needed.
+        if self.archive.epochs.is_empty() {
             return;
         }
         let mut touch = |epoch: Epoch| {
-            if self.frozen.contains(epoch) {
+            if self.archive.contains(epoch) {
                 needed.insert(epoch);
             }
         };
@@ -227,7 +227,7 @@ impl Ledger {
             Action::SetTotals { totals } => totals.iter().map(|total| total.epoch).for_each(touch),
             Action::UpdateReading { meter, time, .. } => {
                 if let Some(last) = self.last_reading(meter) {
-                    needed.extend(self.frozen_between(last.time, time.unwrap_or(self.now)));
+                    needed.extend(self.archived_between(last.time, time.unwrap_or(self.now)));
                 }
             }
             Action::Settle { settlements } => {
@@ -261,71 +261,71 @@ impl Ledger {
         }
     }
 
-    /// How many bytes the files of a frozen epoch have; `None` if it isn't frozen.
-    pub fn frozen_bytes(&self, epoch: Epoch) -> Option<u64> {
-        let away = self.frozen.away.get(&epoch)?;
-        Some(away.files.iter().map(|file| file.bytes).sum())
+    /// The size of an archived epoch's files; `None` if it isn't archived.
+    pub fn archived_bytes(&self, epoch: Epoch) -> Option<u64> {
+        let reference = self.archive.epochs.get(&epoch)?;
+        Some(reference.files.iter().map(|file| file.bytes).sum())
     }
 
-    /// Where an epoch lies that can't be read at this moment; `None` if it can be.
-    pub fn absent(&self, epoch: Epoch) -> Option<&[ArchiveFile]> {
-        let away = self.frozen.away.get(&epoch)?;
-        away.shown.is_none().then_some(&*away.files)
+    /// The files of an archived epoch that is not cached; `None` if the epoch is readable.
+    pub fn uncached_files(&self, epoch: Epoch) -> Option<&[ArchiveFile]> {
+        let reference = self.archive.epochs.get(&epoch)?;
+        reference.cached.is_none().then_some(&*reference.files)
     }
 
-    /// A frozen epoch that is shown.
-    pub fn shown(&self, epoch: Epoch) -> Option<Arc<FrozenEpoch>> {
-        self.frozen.shown(epoch).cloned()
+    /// An archived epoch that is cached.
+    pub fn cached_epoch(&self, epoch: Epoch) -> Option<Arc<ArchivedEpoch>> {
+        self.archive.cached(epoch).cloned()
     }
 
-    /// Makes a frozen epoch that was read from these files readable, until others are shown that have more than `most`
-    /// statements together. Returns what ceased to be, or was not needed; to drop that takes a while.
-    pub fn show(
+    /// Caches an epoch that was read from these files, and drops the oldest cached epochs while the cache has more than `most`
+    /// statements. Returns the dropped epochs, because freeing them is slow.
+    pub fn cache_archived(
         &mut self,
-        frozen: Arc<FrozenEpoch>,
+        archived: Arc<ArchivedEpoch>,
         files: &[ArchiveFile],
         most: usize,
-    ) -> Vec<Arc<FrozenEpoch>> {
-        let epoch = frozen.epoch;
-        let away = self.frozen.away.get_mut(&epoch);
-        let Some(away) = away.filter(|away| away.files == files) else {
-            return vec![frozen];
+    ) -> Vec<Arc<ArchivedEpoch>> {
+        let epoch = archived.epoch;
+        let reference = self.archive.epochs.get_mut(&epoch);
+        let Some(reference) = reference.filter(|reference| reference.files == files) else {
+            return vec![archived];
         };
-        let mut gone: Vec<Arc<FrozenEpoch>> = away.shown.replace(frozen).into_iter().collect();
-        self.frozen.shown.retain(|shown| *shown != epoch);
-        self.frozen.shown.push(epoch);
+        let mut gone: Vec<Arc<ArchivedEpoch>> = reference.cached.replace(archived).into_iter().collect();
+        self.archive.cached.retain(|cached| *cached != epoch);
+        self.archive.cached.push(epoch);
         loop {
             let sizes = self
-                .frozen
-                .shown
+                .archive
+                .cached
                 .iter()
-                .filter_map(|epoch| self.frozen.shown(*epoch));
-            if self.frozen.shown.len() < 2 || sizes.map(|frozen| frozen.len()).sum::<usize>() <= most {
+                .filter_map(|epoch| self.archive.cached(*epoch));
+            if self.archive.cached.len() < 2 || sizes.map(|archived| archived.len()).sum::<usize>() <= most {
                 return gone;
             }
-            let oldest = self.frozen.shown.remove(0);
+            let oldest = self.archive.cached.remove(0);
             gone.extend(
-                self.frozen
-                    .away
+                self.archive
+                    .epochs
                     .get_mut(&oldest)
-                    .and_then(|away| away.shown.take()),
+                    .and_then(|reference| reference.cached.take()),
             );
         }
     }
 
-    /// All frozen epochs with their files.
-    pub fn frozen(&self) -> impl Iterator<Item = (Epoch, &[ArchiveFile])> {
-        self.frozen
-            .away
+    /// All archived epochs with their files.
+    pub fn archived_epochs(&self) -> impl Iterator<Item = (Epoch, &[ArchiveFile])> {
+        self.archive
+            .epochs
             .iter()
-            .map(|(epoch, away)| (*epoch, &*away.files))
+            .map(|(epoch, reference)| (*epoch, &*reference.files))
     }
 
-    /// The files that the state refers to, those of unchanged thawed epochs included.
+    /// The files that the state refers to, those of unchanged loaded epochs included.
     pub fn files(&self) -> impl Iterator<Item = &ArchiveFile> {
-        let away = self.frozen.away.values().map(|away| &away.files);
-        let clean = self.frozen.clean.values().map(|(_, files)| files);
-        away.chain(clean).flatten()
+        let archived = self.archive.epochs.values().map(|reference| &reference.files);
+        let clean = self.archive.clean.values().map(|(_, files)| files);
+        archived.chain(clean).flatten()
     }
 
     /// The asset of this number.

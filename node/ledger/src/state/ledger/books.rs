@@ -1,4 +1,4 @@
-//! The books of epochs, wherever they lie. Whoever reads or writes one comes here.
+//! Access to an epoch's book, whether it is in memory or cached from the archive.
 
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
@@ -8,15 +8,15 @@ use crate::model::asset::{AssetId, Handle, ROOT_HANDLE, Record};
 use crate::model::contract::ContractId;
 use crate::model::statement::{Kind, Statement};
 use crate::state::journal::{Book, JournalRef};
-use crate::state::ledger::{Ledger, Work};
+use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::stored::{Stored, Tag};
-use crate::state::symbols::Words;
+use crate::state::symbols::SymbolTable;
 use std::ops::Bound;
 use std::sync::Arc;
 
 impl Ledger {
     /// The asset of this name, made if there is none yet.
-    pub(crate) fn named(&mut self, work: &mut Work, id: &AssetId) -> Handle {
+    pub(crate) fn named(&mut self, work: &mut ApplyContext, id: &AssetId) -> Handle {
         if let Some(handle) = self.assets.handle(id.as_str()) {
             return handle;
         }
@@ -29,19 +29,19 @@ impl Ledger {
     pub(crate) fn book(&self, epoch: Epoch) -> Option<&Book> {
         match self.epochs.get(&epoch) {
             Some(book) => Some(book),
-            None => self.frozen.shown(epoch).map(|frozen| &*frozen.book),
+            None => self.archive.cached(epoch).map(|archived| &*archived.book),
         }
     }
 
     /// The book of an epoch, to be changed.
     pub(crate) fn book_mut(&mut self, epoch: Epoch) -> &mut Book {
-        self.frozen.assert_live(epoch);
+        self.archive.assert_live(epoch);
         Arc::make_mut(self.epochs.entry(epoch).or_default())
     }
 
     /// What the numbers in a book's statements mean.
-    pub(crate) fn words<'a>(&'a self, book: &'a Book) -> Words<'a> {
-        Words {
+    pub(crate) fn symbols<'a>(&'a self, book: &'a Book) -> SymbolTable<'a> {
+        SymbolTable {
             assets: self.assets.records(),
             contracts: self.contracts.records(),
             labels: book.labels.all(),
@@ -50,21 +50,21 @@ impl Ledger {
 
     /// The Merkle frontier over a whole journal.
     pub(crate) fn whole_frontier(&self, epoch: Epoch, book: &Book, journal: JournalRef<'_>) -> Frontier {
-        let words = self.words(book);
-        journal.whole_frontier(|number| merkle::leaf(&words.digest(epoch, &book.statements.get(number))))
+        let symbols = self.symbols(book);
+        journal.whole_frontier(|number| merkle::leaf(&symbols.digest(epoch, &book.statements.get(number))))
     }
 
     /// Books a statement: into its epoch's book and both journals. It is late for a side that is sealed. Returns what its
     /// numbers mean.
-    pub(crate) fn append(&mut self, epoch: Epoch, stored: Stored) -> Words<'_> {
-        self.frozen.assert_live(epoch);
-        self.deals.booked(epoch, &stored);
+    pub(crate) fn append(&mut self, epoch: Epoch, stored: Stored) -> SymbolTable<'_> {
+        self.archive.assert_live(epoch);
+        self.allocations.booked(epoch, &stored);
         self.assets.booked(stored.from, stored.id.index);
         self.assets.booked(stored.to, stored.id.index);
         let book = Arc::make_mut(self.epochs.entry(epoch).or_default());
         let (assets, contracts) = (self.assets.records(), self.contracts.records());
         book.push(epoch, stored, assets, contracts, &mut self.leaves);
-        Words {
+        SymbolTable {
             assets,
             contracts,
             labels: book.labels.all(),
@@ -73,7 +73,7 @@ impl Ledger {
 
     /// A book's statement with its names.
     pub(crate) fn statement_of(&self, epoch: Epoch, book: &Book, stored: &Stored) -> Statement {
-        self.words(book).statement(epoch, stored)
+        self.symbols(book).statement(epoch, stored)
     }
 
     /// A statement of [`crate::model::seal::close`], which has `asset` on one side, as it is stored; all its names are known.
@@ -144,9 +144,9 @@ impl Ledger {
             .is_some_and(|book| book.open.contains(asset))
     }
 
-    /// What a contract booked in a frozen epoch that is shown.
-    pub(crate) fn shown_booked(&self, contract: u32, epoch: Epoch) -> Option<i128> {
-        self.frozen.shown(epoch)?.booked.get(&contract).copied()
+    /// What a contract booked in an archived epoch that is cached.
+    pub(crate) fn cached_booked(&self, contract: u32, epoch: Epoch) -> Option<i128> {
+        self.archive.cached(epoch)?.booked.get(&contract).copied()
     }
 
     /// The leaves of a block, for a seal of `epoch`.
@@ -154,24 +154,25 @@ impl Ledger {
         let block = self.chain.blocks.get(&index)?;
         match block.seals.is_empty() {
             false => Some(&block.seals),
-            true => Some(&self.frozen.shown(epoch)?.blocks.get(&index)?.1),
+            true => Some(&self.archive.cached(epoch)?.blocks.get(&index)?.1),
         }
     }
 
-    /// The frozen epochs in which an asset has a journal, ascending.
-    pub(crate) fn frozen_epochs_of(
+    /// The archived epochs in which an asset has a journal, ascending.
+    pub(crate) fn archived_epochs_of(
         &self,
         asset: Handle,
         range: (Bound<Epoch>, Bound<Epoch>),
     ) -> impl DoubleEndedIterator<Item = Epoch> {
-        let away = self.frozen.away.range(range);
-        away.filter(move |(_, away)| away.present.contains(asset))
+        let epochs = self.archive.epochs.range(range);
+        epochs
+            .filter(move |(_, reference)| reference.bitmap.contains(asset))
             .map(|(epoch, _)| *epoch)
     }
 
-    /// Whether the root has a journal in a frozen epoch: all that is open in it.
-    pub(crate) fn frozen_root_open(&self, epoch: Epoch) -> bool {
-        let away = self.frozen.away.get(&epoch);
-        away.is_some_and(|away| away.present.contains(ROOT_HANDLE))
+    /// Whether the root has a journal in an archived epoch: all that is open in it.
+    pub(crate) fn archived_root_open(&self, epoch: Epoch) -> bool {
+        let reference = self.archive.epochs.get(&epoch);
+        reference.is_some_and(|reference| reference.bitmap.contains(ROOT_HANDLE))
     }
 }

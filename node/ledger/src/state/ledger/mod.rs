@@ -1,19 +1,23 @@
-//! The ledger: one state, which [`Ledger::apply`] alone changes, and what an entry does to it.
+//! The [`Ledger`], which only [`Ledger::apply`] changes, and the result of applying an entry.
 //!
 //! # The running digest
 //!
-//! `state` is a chain: `state' = SHA-256("gridseal/state/v1\0" ‖ state ‖ index ‖ now ‖ SHA-256(transcript))`.
-//! The transcript of an entry is, in execution
-//! order, for each event a byte and its canonical bytes: `01` an asset added (its id), `02` a rule set (asset, rule),
-//! `03` a contract set (the contract), `04` an audit rule set (asset, rule), `05` an approval (asset, epoch, auditor),
-//! `06` a settlement booked (the statement), `07` a seal made (its statements as a list, then its digest), `09` a roster's
-//! batch booked (epoch, label, how many rows in 4 bytes, then for each 24 bytes: from and to as numbers of 4 bytes in the order in which
-//! assets were first named, energy, co2eq), `0a` a roster added (its name), under rules 2 `0b` a rule set
-//! from an epoch on (asset, rule, epoch), `0c` a contract set from an epoch on (the contract, epoch), `0d` rules adopted (their number), `0e` a counter read (meter, reading); and
-//! for each outcome `00`, who asked for what (signer, nonce, digest of the action), whether it is a retry, and the outcome. A genesis and an undecodable
-//! entry are their outcome alone, after `08`. Attestations, ticks and memberships leave `state` as it is.
+//! `state` is a hash chain: `state' = SHA-256("gridseal/state/v1\0" ‖ state ‖ index ‖ now ‖ SHA-256(transcript))`, where
+//! `now = max(now, entry.at)`. The transcript lists an entry's events and outcomes in execution order, each as a tag and canonical bytes:
 //!
-//! Absent on purpose: clocks, randomness, I/O. Time is `now = max(now, entry.at)`.
+//! | tag | record |
+//! | --- | --- |
+//! | `00` | outcome: signer, nonce, digest of the action, whether it is a retry, the outcome |
+//! | `01` | asset added: its id |
+//! | `02`, `0b` | rule set: asset, rule; `0b` (rules 2) adds the first epoch |
+//! | `03`, `0c` | contract set: the contract; `0c` (rules 2) adds the first epoch |
+//! | `04`, `05` | audit rule set: asset, rule; approval: asset, epoch, auditor |
+//! | `06`, `07` | settlement booked: the statement; seal made: the list of its statements, its digest |
+//! | `08` | the outcome of a genesis or an undecodable entry |
+//! | `09` | roster batch: epoch, label, row count (4 bytes), and per row from and to (handles, 4 bytes each), energy, co2eq |
+//! | `0a`, `0d`, `0e` | roster added: its id; rules adopted: their number; reading: meter, reading |
+//!
+//! Attestations, ticks and membership changes leave `state` unchanged.
 
 mod allocation;
 mod archiving;
@@ -24,7 +28,7 @@ use crate::base::canonical::{Canonical, Encoder};
 use crate::base::units::{Epoch, Timestamp};
 use crate::crypto::digest::{ClusterId, Digest};
 use crate::crypto::key::PublicKey;
-use crate::crypto::leaf_cache::Leaves;
+use crate::crypto::leaf_cache::LeafHashCache;
 use crate::log::block::{Chain, Header};
 use crate::log::envelope::EnvelopeRef;
 use crate::log::event::Event;
@@ -38,8 +42,8 @@ use crate::model::contract::Contracts;
 use crate::model::reading::Reading;
 use crate::model::roster::{RosterId, Rosters};
 use crate::model::statement::StatementId;
-use crate::state::allocation_cache::Deals;
-use crate::state::archive::Frozen;
+use crate::state::allocation_cache::AllocationCache;
+use crate::state::archive::Archive;
 use crate::state::archive_row::Bounds;
 use crate::state::journal::Book;
 use crate::state::nonce::NonceTable;
@@ -61,7 +65,7 @@ pub struct Ledger {
     pub(crate) rosters: Rosters,
     /// Shared with snapshots and archives in the making: a book is cloned if it changes before they are through.
     pub(crate) epochs: BTreeMap<Epoch, Arc<Book>>,
-    pub(crate) frozen: Frozen,
+    pub(crate) archive: Archive,
     pub(crate) nonces: NonceTable,
     pub(crate) membership: Membership,
     pub(crate) chain: Chain,
@@ -70,9 +74,9 @@ pub struct Ledger {
     /// The last of each meter.
     pub(crate) readings: BTreeMap<Handle, Reading>,
     /// What contracts deliver, worked out last: it follows from the rest.
-    pub(crate) deals: Deals,
+    pub(crate) allocations: AllocationCache,
     /// Of the epoch that is being closed.
-    pub(crate) leaves: Leaves,
+    pub(crate) leaves: LeafHashCache,
 }
 
 /// What an entry did.
@@ -85,9 +89,9 @@ pub struct Applied {
     /// For a genesis and for an entry that could not be taken at all: what became of it.
     pub outcome: Option<Outcome>,
     /// One a envelope, in order.
-    pub answers: Vec<Answer>,
+    pub answers: Vec<EnvelopeResult>,
     /// One an attestation, in order.
-    pub attestations: Vec<AttestationAnswer>,
+    pub attestations: Vec<AttestationResult>,
     /// What changed, in exact execution order.
     pub events: Vec<Event>,
     /// The block it made, if it made seals.
@@ -98,7 +102,7 @@ pub struct Applied {
 
 /// What an envelope got.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct EnvelopeResult {
     /// Which envelope.
     pub envelope: EnvelopeRef,
     /// The digest of what it asked for.
@@ -113,7 +117,7 @@ pub struct Answer {
 
 /// What an attestation got.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AttestationAnswer {
+pub struct AttestationResult {
     /// Who signed.
     pub node: NodeId,
     /// Which block.
@@ -141,15 +145,15 @@ impl Ledger {
             contracts: Contracts::default(),
             rosters: Rosters::new(),
             epochs: BTreeMap::new(),
-            frozen: Frozen::default(),
+            archive: Archive::default(),
             nonces: NonceTable::default(),
             membership: Membership::default(),
             chain: Chain::default(),
             generations: Generations::default(),
             in_force: InForce::default(),
             readings: BTreeMap::new(),
-            deals: Deals::default(),
-            leaves: Leaves::default(),
+            allocations: AllocationCache::default(),
+            leaves: LeafHashCache::default(),
         }
     }
 
@@ -235,9 +239,9 @@ impl Ledger {
     }
 }
 
-/// An entry in the making.
+/// The working state while one entry is applied.
 #[derive(Debug)]
-pub(crate) struct Work {
+pub(crate) struct ApplyContext {
     pub(crate) index: u64,
     pub(crate) applied: Applied,
     /// The digests of the seals it made.
@@ -247,9 +251,9 @@ pub(crate) struct Work {
     buffer: Encoder,
 }
 
-impl Work {
-    pub(crate) fn new(index: u64, now: Timestamp) -> Work {
-        Work {
+impl ApplyContext {
+    pub(crate) fn new(index: u64, now: Timestamp) -> ApplyContext {
+        ApplyContext {
             index,
             applied: Applied {
                 index,
@@ -349,3 +353,6 @@ impl Work {
         self.transcript.update(self.buffer.as_bytes());
     }
 }
+
+#[doc(hidden)]
+pub use self::{AttestationResult as AttestationAnswer, EnvelopeResult as Answer}; // TEMP

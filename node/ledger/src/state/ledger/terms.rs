@@ -1,4 +1,4 @@
-//! What holds in an epoch: its rules, upstreams, and contracts.
+//! The rules version, upstreams and contracts that apply in an epoch.
 
 use crate::base::units::Epoch;
 use crate::log::action::Action;
@@ -34,7 +34,7 @@ impl Ledger {
         unaware
     }
 
-    /// The rules that an epoch follows. Of a frozen one that is known only while it is shown.
+    /// The rules that an epoch follows. For an archived epoch they are known only while it is cached.
     pub(crate) fn rules_of(&self, epoch: Epoch) -> Rules {
         let sealed = self.book(epoch).and_then(|book| book.rules);
         sealed.unwrap_or(self.in_force.rules)
