@@ -5,12 +5,14 @@
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use openraft_rt::deterministic_rng::DeterministicRng;
 use openraft_rt_tokio::TokioRuntime;
+use parking_lot::Mutex;
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -20,7 +22,7 @@ use crate::fatal::FatalReporter;
 /// Spawns tasks, each with its own seed. Clones share one seed sequence, so on a single thread the assignment is reproducible.
 #[derive(Clone)]
 pub(crate) struct SeededSpawner {
-    next: Arc<AtomicU64>,
+    rng: Arc<Mutex<SplitMix64>>,
     tasks: TaskTracker,
     stop: CancellationToken,
     faults: FatalReporter,
@@ -29,19 +31,16 @@ pub(crate) struct SeededSpawner {
 impl SeededSpawner {
     pub(crate) fn new(seed: u64, faults: FatalReporter) -> Self {
         SeededSpawner {
-            next: Arc::new(AtomicU64::new(seed)),
+            rng: Arc::new(Mutex::new(SplitMix64::seed_from_u64(seed))),
             tasks: TaskTracker::new(),
             stop: CancellationToken::new(),
             faults,
         }
     }
 
-    /// A number that no one else gets: the next of a Weyl sequence, mixed (SplitMix64).
+    /// Returns the next number of the seeded SplitMix64 stream, which all clones share.
     pub(crate) fn draw(&self) -> u64 {
-        let z = self.next.fetch_add(0x9E37_79B9_7F4A_7C15, Ordering::Relaxed);
-        let z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        let z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        z ^ (z >> 31)
+        self.rng.lock().next_u64()
     }
 
     /// Runs a future with randomness for openraft to draw from.

@@ -19,7 +19,7 @@ use crate::tools::bench::{self, BenchArgs};
 use crate::tools::explore::{self, ExploreArgs};
 use crate::tools::shrink::ShrinkArgs;
 use crate::tools::{html, text_report};
-use server::say;
+use server::outln;
 
 /// Arguments that select a seeded run.
 #[derive(Args, Clone, Debug)]
@@ -135,8 +135,8 @@ fn run_case(case: &Case, awaited: &[&str], output: &OutputArgs, html: Option<&Pa
 /// Prints a report and returns whether all checks passed.
 fn print(report: &Report, json: bool) -> bool {
     match json {
-        true => say!("{}", json!(report)),
-        false => say!("{}", report.to_text()),
+        true => outln!("{}", json!(report)),
+        false => outln!("{}", report.to_text()),
     }
     report.ok
 }
@@ -185,11 +185,11 @@ pub fn disaster(args: &DisasterArgs) -> io::Result<bool> {
 pub fn mutants(args: &mutants::Options) -> io::Result<bool> {
     let outcome = mutants::run(args, |verdict| match args.json {
         true => eprintln!("{verdict}"),
-        false => say!("{verdict}"),
+        false => outln!("{verdict}"),
     })?;
     match args.json {
-        true => say!("{}", json!(outcome.verdicts)),
-        false => say!("{outcome}"),
+        true => outln!("{}", json!(outcome.verdicts)),
+        false => outln!("{outcome}"),
     }
     Ok(outcome.ok())
 }
@@ -209,8 +209,8 @@ pub fn explore(args: &ExploreArgs) -> io::Result<bool> {
         },
     )?;
     match args.json {
-        true => say!("{}", json!(found)),
-        false => say!("{found}"),
+        true => outln!("{}", json!(found)),
+        false => outln!("{found}"),
     }
     Ok(found.ok)
 }
@@ -218,12 +218,12 @@ pub fn explore(args: &ExploreArgs) -> io::Result<bool> {
 /// `sim shrink`: fails if it does what it is for, as the promise is still broken.
 pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
     let Some((small, out)) = args.run()? else {
-        say!("all checks passed: nothing to shrink (a scenario's expectations are ignored)");
+        outln!("all checks passed: nothing to shrink (a scenario's expectations are ignored)");
         return Ok(true);
     };
     let report = OutputArgs::default().run(small.seed, || small.run())?;
-    say!("{}", text_report::render(&small, &report));
-    say!(
+    outln!("{}", text_report::render(&small, &report));
+    outln!(
         "\nwritten to {0}; run it again with `sim replay {0}`",
         out.display()
     );
@@ -241,9 +241,9 @@ pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
         let mut report = json!(report);
         report["ok"] = json!(ok);
         report["unmet"] = json!(unmet);
-        say!("{report}");
+        outln!("{report}");
     } else {
-        say!("{}", text_report::render(&case, &report));
+        outln!("{}", text_report::render(&case, &report));
     }
     Ok(ok)
 }
@@ -278,8 +278,8 @@ pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
     }
     if !args.json {
         match failed.len() {
-            0 => say!("all {} scenarios passed", args.files.len()),
-            n => say!(
+            0 => outln!("all {} scenarios passed", args.files.len()),
+            n => outln!(
                 "{n} of {} scenarios FAILED: {}",
                 args.files.len(),
                 failed.join(", ")
@@ -299,13 +299,13 @@ fn one_scenario(file: &Path, case: &Case, args: &ScenarioArgs) -> io::Result<boo
             .map(|(what, met)| json!({"what": what, "met": met.is_ok(), "why": met.as_ref().err()}))
             .collect();
         let (title, file) = (&case.title, file.display().to_string());
-        say!(
+        outln!(
             "{}",
             json!({"file": file, "title": title, "ok": ok, "expectations": expectations, "report": report})
         );
         return Ok(ok);
     }
-    say!(
+    outln!(
         "{}: {} ({:.1} virtual seconds in {:.1} s)",
         file.display(),
         case.title,
@@ -314,12 +314,12 @@ fn one_scenario(file: &Path, case: &Case, args: &ScenarioArgs) -> io::Result<boo
     );
     for (what, met) in &verdicts {
         match met {
-            Ok(()) => say!("  ✓ {what}"),
-            Err(why) => say!("  ✗ {what}: {why}"),
+            Ok(()) => outln!("  ✓ {what}"),
+            Err(why) => outln!("  ✗ {what}: {why}"),
         }
     }
     if !ok {
-        say!("\n{}", text_report::render(case, &report));
+        outln!("\n{}", text_report::render(case, &report));
     }
     Ok(ok)
 }
@@ -330,12 +330,12 @@ pub fn bench(args: &BenchArgs) -> io::Result<bool> {
     for clients in &args.clients {
         let speed = bench::run(args, *clients)?;
         if !args.json {
-            say!("{speed}");
+            outln!("{speed}");
         }
         speeds.push(speed);
     }
     if args.json {
-        say!("{}", json!(speeds));
+        outln!("{}", json!(speeds));
     }
     Ok(speeds.iter().all(|speed| speed.ok))
 }

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use criterion::measurement::{Measurement as _, WallTime};
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use drawn::cluster::{GATEWAY, genesis, key, node_key, sign};
 use ed25519_dalek::SigningKey;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
@@ -15,6 +14,7 @@ use ledger::{
     Action, AssetId, Body, ContractId, Entry, Epoch, GramsCo2, Label, Ledger, MicroCurrency, RosterBatch,
     Settlement, Timestamp, Wh,
 };
+use loggen::cluster::{GATEWAY, genesis, key, node_key, sign};
 
 /// The time of every entry.
 const NOW: u64 = 1_000;

@@ -1,12 +1,12 @@
 //! Archiving any epoch at any time changes no outcome, seal, digest, proof or restored snapshot.
 
 use crate::common::{ADMIN, Cluster, attestation, key, node_key, script};
-use drawn::Archiving;
 use ledger::model::statement::Label;
 use ledger::state::archive::{ArchiveFile, ArchivedEpoch, EvictionPolicy, Row};
 use ledger::{
     Action, Body, Digest, Entry, Envelope, Epoch, Event, Ledger, ROOT, Refusal, Signature, Timestamp,
 };
+use loggen::Archiving;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,10 +1,10 @@
 //! An epoch's result depends only on its values and terms: not on names, arrival order or intermediate seals.
 
 use crate::common::{Cluster, script};
-use drawn::dice::Dice;
 use ledger::invariant::InvariantChecker;
 use ledger::model::statement::{Kind, MeterSide};
 use ledger::{Body, Ledger, Outcome, Statement};
+use loggen::Rng;
 use std::collections::{BTreeMap, VecDeque};
 
 const EPOCHS: u64 = 4;
@@ -19,25 +19,25 @@ struct Community {
 }
 
 /// Lines as scripts have them; assets are `@0`, `@1`, …
-fn community(dice: &mut Dice) -> Community {
-    let assets = 2 + dice.below(8);
-    let since = |dice: &mut Dice| if dice.chance(60) { 0 } else { dice.below(EPOCHS) };
+fn community(rng: &mut Rng) -> Community {
+    let assets = 2 + rng.below(8);
+    let since = |rng: &mut Rng| if rng.chance(60) { 0 } else { rng.below(EPOCHS) };
     let mut things = Vec::new();
     for asset in 0..assets - 1 {
         // Upstreams have higher numbers, so no order closes a cycle.
-        let up = |dice: &mut Dice| asset + 1 + dice.below(assets - asset - 1);
+        let up = |rng: &mut Rng| asset + 1 + rng.below(assets - asset - 1);
         let mut rules = VecDeque::new();
-        for _ in 0..=dice.below(3) {
-            let rule = match dice.below(4) {
-                0 => format!("from=@{}", up(dice)),
-                1 => format!("to=@{}", up(dice)),
-                2 => format!("from=@{} to=@{}", up(dice), up(dice)),
+        for _ in 0..=rng.below(3) {
+            let rule = match rng.below(4) {
+                0 => format!("from=@{}", up(rng)),
+                1 => format!("to=@{}", up(rng)),
+                2 => format!("from=@{} to=@{}", up(rng), up(rng)),
                 _ => {
-                    let both = up(dice);
+                    let both = up(rng);
                     format!("from=@{both} to=@{both}")
                 }
             };
-            rules.push_back(format!("rule @{asset} {rule} since={}", since(dice)));
+            rules.push_back(format!("rule @{asset} {rule} since={}", since(rng)));
         }
         things.push((false, rules));
     }
@@ -46,9 +46,9 @@ fn community(dice: &mut Dice) -> Community {
             for label in ["day", "night"] {
                 let mut totals = VecDeque::new();
                 // The last one is right.
-                for _ in 0..dice.below(3) {
-                    let (drawn, co2) = (dice.below(300), dice.below(200));
-                    let sign = dice.pick(&["", "-"]);
+                for _ in 0..rng.below(3) {
+                    let (drawn, co2) = (rng.below(300), rng.below(200));
+                    let sign = rng.pick(&["", "-"]);
                     totals.push_back(format!(
                         "total @{asset} {epoch} {sign}{drawn} co2={co2} label={label}"
                     ));
@@ -58,10 +58,10 @@ fn community(dice: &mut Dice) -> Community {
         }
     }
     let mut contracts = Vec::new();
-    for number in 0..dice.below(7) {
-        let (owner, other) = (dice.below(assets), dice.below(assets - 1));
+    for number in 0..rng.below(7) {
+        let (owner, other) = (rng.below(assets), rng.below(assets - 1));
         let partner = (owner + 1 + other) % assets;
-        let delivery = dice.pick(&[
+        let delivery = rng.pick(&[
             "matched",
             "as_available",
             "firm",
@@ -70,22 +70,22 @@ fn community(dice: &mut Dice) -> Community {
             "shared share=500000",
         ]);
         let (arrow, energy, minimum) = (
-            dice.pick(&["->", "<-"]),
-            20 + dice.below(300),
-            dice.pick(&[0, 0, 30]),
+            rng.pick(&["->", "<-"]),
+            20 + rng.below(300),
+            rng.pick(&[0, 0, 30]),
         );
-        let (from, until) = (since(dice), EPOCHS - dice.below(2));
-        let (price, priority) = (dice.below(3) * 1_234, dice.below(3));
+        let (from, until) = (since(rng), EPOCHS - rng.below(2));
+        let (price, priority) = (rng.below(3) * 1_234, rng.below(3));
         contracts.push(format!(
             "contract k{number} @{owner}{arrow}@{partner} {energy} {delivery} min={minimum} from={from} until={until} price={price} prio={priority}"
         ));
         let mut changes = VecDeque::new();
-        for _ in 0..dice.below(3) {
-            let change = dice.pick(&["suspend", "activate", "cancel"]);
-            changes.push_back(format!("{change} k{number} since={}", since(dice)));
+        for _ in 0..rng.below(3) {
+            let change = rng.pick(&["suspend", "activate", "cancel"]);
+            changes.push_back(format!("{change} k{number} since={}", since(rng)));
         }
-        if dice.chance(20) {
-            changes.push_back(format!("order @{owner} k{number} since={}", since(dice)));
+        if rng.chance(20) {
+            changes.push_back(format!("order @{owner} k{number} since={}", since(rng)));
         }
         things.push((true, changes));
     }
@@ -147,7 +147,7 @@ fn batches(lines: Vec<String>) -> Vec<String> {
 }
 
 /// A community's words in another order, with seals in between.
-fn shuffled(community: &Community, dice: &mut Dice) -> Vec<String> {
+fn shuffled(community: &Community, rng: &mut Rng) -> Vec<String> {
     let mut contracts: VecDeque<String> = community.contracts.iter().cloned().collect();
     let mut things = community.things.clone();
     let mut lines = Vec::new();
@@ -159,14 +159,14 @@ fn shuffled(community: &Community, dice: &mut Dice) -> Vec<String> {
         if open.is_empty() && contracts.is_empty() {
             return lines;
         }
-        let add_contract = !contracts.is_empty() && (open.is_empty() || dice.chance(15));
+        let add_contract = !contracts.is_empty() && (open.is_empty() || rng.chance(15));
         lines.extend(match add_contract {
             true => contracts.pop_front(),
-            false => things[dice.pick(&open)].1.pop_front(),
+            false => things[rng.pick(&open)].1.pop_front(),
         });
-        if dice.chance(12) {
-            let (asset, epoch) = (dice.below(community.assets), dice.below(EPOCHS));
-            lines.push(match dice.below(6) {
+        if rng.chance(12) {
+            let (asset, epoch) = (rng.below(community.assets), rng.below(EPOCHS));
+            lines.push(match rng.below(6) {
                 0 => format!("seal @{asset} {epoch}"),
                 1 => format!("correct @{asset} {epoch}"),
                 2 => format!("epoch {epoch} under=@{asset}"),
@@ -181,7 +181,7 @@ fn shuffled(community: &Community, dice: &mut Dice) -> Vec<String> {
 const RESTART: &str = "restart";
 
 /// Plays a community: as it is written, or in another order with seals in between.
-fn play(community: &Community, names: &[String], dice: Option<&mut Dice>) -> (Lines, String) {
+fn play(community: &Community, names: &[String], rng: Option<&mut Rng>) -> (Lines, String) {
     let mut cluster = Cluster::with_rules(2);
     let (mut said, mut witness) = (String::new(), InvariantChecker::new());
     let mut act = |cluster: &mut Cluster, line: &str| {
@@ -201,8 +201,8 @@ fn play(community: &Community, names: &[String], dice: Option<&mut Dice>) -> (Li
         }
         applied.answers.pop().expect("an answer").outcome
     };
-    let lines = match dice {
-        Some(dice) => shuffled(community, dice),
+    let lines = match rng {
+        Some(rng) => shuffled(community, rng),
         None => {
             let things = community.things.iter().flat_map(|(_, words)| words);
             community.contracts.iter().chain(things).cloned().collect()
@@ -230,11 +230,11 @@ fn play(community: &Community, names: &[String], dice: Option<&mut Dice>) -> (Li
     (lines, said)
 }
 
-fn names(assets: u64, dice: Option<&mut Dice>) -> Vec<String> {
+fn names(assets: u64, rng: Option<&mut Rng>) -> Vec<String> {
     let mut names: Vec<String> = (0..assets).map(|asset| format!("n{asset}")).collect();
-    if let Some(dice) = dice {
+    if let Some(rng) = rng {
         for place in 1..names.len() {
-            let other = usize::try_from(dice.below(place as u64 + 1)).expect("small");
+            let other = usize::try_from(rng.below(place as u64 + 1)).expect("small");
             names.swap(place, other);
         }
     }
@@ -243,14 +243,14 @@ fn names(assets: u64, dice: Option<&mut Dice>) -> Vec<String> {
 
 fn check(seeds: std::ops::Range<u64>) {
     for seed in seeds {
-        let mut dice = Dice(seed);
-        let community = community(&mut dice);
+        let mut rng = Rng(seed);
+        let community = community(&mut rng);
         let plain = names(community.assets, None);
         let (lines, said) = play(&community, &plain, None);
-        let renamed = names(community.assets, Some(&mut dice));
+        let renamed = names(community.assets, Some(&mut rng));
         let (others, other) = play(&community, &renamed, None);
         assert_eq!(lines, others, "seed {seed}: names decide\n{said}\n\n{other}");
-        let (others, other) = play(&community, &renamed, Some(&mut dice));
+        let (others, other) = play(&community, &renamed, Some(&mut rng));
         assert_eq!(lines, others, "seed {seed}: the order decides\n{said}\n\n{other}");
     }
 }

@@ -1,9 +1,9 @@
 //! The amounts booked between two meter readings add up to their difference, even across archived epochs.
 
 use crate::common::{Cluster, attestation, node_key, script};
-use drawn::Archiving;
 use ledger::model::reading::Reading;
 use ledger::{Body, Entry, Ledger, Outcome, Statement};
+use loggen::Archiving;
 
 const QUARTER: u64 = 900_000;
 const DAY: u64 = 96 * QUARTER;

@@ -81,7 +81,7 @@ impl Machine {
                 applied
             }
             // Sealing an epoch takes as long as there are assets; heartbeats must not wait behind it.
-            _ if seals_epoch(&entry) => raft::aside(|| ledger.apply(index, &entry)),
+            _ if seals_epoch(&entry) => raft::block_in_place(|| ledger.apply(index, &entry)),
             _ => ledger.apply(index, &entry),
         };
         self.status_cell.update(ledger);
@@ -201,7 +201,7 @@ impl StateMachine for Machine {
         let ledger = shared.read();
         self.archive.hold_still();
         // While nothing is in the archive, nothing can be needed.
-        ledger.frozen().next()?;
+        ledger.archived_epochs().next()?;
         for committed in batch {
             if let Payload::App(bytes) = &committed.payload
                 && let Ok(entry) = Entry::decode(bytes)
@@ -212,7 +212,7 @@ impl StateMachine for Machine {
         let needed = ledger.needs_of_all(self.decoded.iter().map(|(_, entry)| entry));
         let archive = Arc::clone(&self.archive);
         (!needed.is_empty())
-            .then(|| -> BoxFuture<'static, _> { Box::pin(async move { archive.thaw(needed).await }) })
+            .then(|| -> BoxFuture<'static, _> { Box::pin(async move { archive.load(needed).await }) })
     }
 
     fn apply(&mut self, batch: Vec<Committed>) {
@@ -295,7 +295,7 @@ impl StateMachine for Machine {
 /// A ledger's state and the archive files it refers to, for a snapshot.
 pub(crate) fn capture(ledger: &Ledger) -> Capture {
     let captured = ledger.capture();
-    let files = ledger.frozen().flat_map(|(_, files)| files);
+    let files = ledger.archived_epochs().flat_map(|(_, files)| files);
     Capture {
         encode: Box::new(move |give| captured.encode(&mut |piece| give(Bytes::from(piece)))),
         attachments: files.map(attachment).collect(),

@@ -19,10 +19,10 @@ use super::support::program_name::{as_called, quoted};
 use super::support::{client, cluster_file};
 use super::{ClusterPaths, Failure};
 use server::base::seams::{Clock as _, SystemClock};
+use server::cluster::recovery;
+use server::errln;
 use server::keys::identity;
-use server::note;
-use server::recovery;
-use server::say;
+use server::outln;
 
 /// How long the node may take to have on its disk what the cluster had committed when the backup began.
 const CATCH_UP: Duration = Duration::from_secs(10);
@@ -73,7 +73,7 @@ impl Backup {
             .await
             .inspect_err(|_: &Failure| drop(fs::remove_dir_all(&partial)))?;
         if committed.is_none() {
-            note!(
+            errln!(
                 "No node of {} has a leader, so other nodes may have newer entries than node {node}.",
                 cluster.source
             );
@@ -83,7 +83,7 @@ impl Backup {
         }
         let to = self.to.display().to_string();
         let restore = as_called(&format!("gridseal recover --from {}", quoted(&to)));
-        say!(
+        outln!(
             "Backup of node {node}, up to log entry {}, is in {to}.\n\
              It has no secret keys; to restore it you also need admin.key and the other key files of {}.\n\
              To restore it: {restore}",

@@ -8,9 +8,9 @@ use serde_json::json;
 
 use super::Failure;
 use super::support::client;
-use server::client::{Ask, Client};
-use server::fault_injection::{Broken, Harm, Order};
-use server::say;
+use server::client::{ApiRequest, Client};
+use server::fault_injection::{FaultCommand, FaultKind, FaultState};
+use server::outln;
 
 /// How long all nodes together may take to answer.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -23,7 +23,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 pub(super) struct Break {
     /// The fault to inject, or mend to clear faults.
     #[arg(requires = "node")]
-    what: Option<Harm>,
+    what: Option<FaultKind>,
     /// The node's id.
     node: Option<u64>,
     /// A second node's id: cut, deaf, mute and mend then apply only to the link between the two.
@@ -44,13 +44,13 @@ impl Break {
         let ask = match (self.what, self.node) {
             (Some(harm), Some(node)) => {
                 let other = self.other;
-                Ask::new("/api/break", &json!(Order { node, harm, other }))
+                ApiRequest::new("/api/break", &json!(FaultCommand { node, harm, other }))
             }
-            _ => Ask::get("/api/break"),
+            _ => ApiRequest::get("/api/break"),
         };
         // A node that is to be killed can't answer any more; the next one says the same.
         let answer = client.call(0, &ask).await?.ok("break")?;
-        let broken: Broken = serde_json::from_value(answer).map_err(|error| {
+        let broken: FaultState = serde_json::from_value(answer).map_err(|error| {
             Failure::Broken(format!(
                 "break: undecodable response, probably from another build: {error}"
             ))
@@ -59,17 +59,19 @@ impl Break {
             return client::print(&json!(broken), false);
         }
         for line in lines(&broken) {
-            say!("{line}");
+            outln!("{line}");
         }
-        let nodes = client.call(0, &Ask::new("cluster.nodes", &json!({}))).await?;
+        let nodes = client
+            .call(0, &ApiRequest::new("cluster.nodes", &json!({})))
+            .await?;
         let nodes = nodes.ok("cluster.nodes")?;
-        say!("{}", nodes["agreement"].as_str().unwrap_or_default());
+        outln!("{}", nodes["agreement"].as_str().unwrap_or_default());
         Ok(())
     }
 }
 
 /// What is broken, in words.
-fn lines(broken: &Broken) -> Vec<String> {
+fn lines(broken: &FaultState) -> Vec<String> {
     let harms = broken.nodes.iter().map(|(node, harms)| {
         let harms: Vec<String> = harms
             .iter()
@@ -97,8 +99,8 @@ mod tests {
 
     #[test]
     fn a_line_says_what_each_node_and_link_suffers() {
-        let broken = Broken {
-            nodes: [(2, [Harm::Cut, Harm::Slow].into())].into(),
+        let broken = FaultState {
+            nodes: [(2, [FaultKind::Cut, FaultKind::Slow].into())].into(),
             links: [(1, 2), (2, 1), (3, 1)].into(),
         };
         assert_eq!(
@@ -109,6 +111,6 @@ mod tests {
                 "Node 1 receives nothing from node 3.",
             ]
         );
-        assert_eq!(lines(&Broken::default()), ["No faults are injected."]);
+        assert_eq!(lines(&FaultState::default()), ["No faults are injected."]);
     }
 }

@@ -13,7 +13,7 @@ use super::Failure;
 use super::support::client::check_listening;
 pub(super) use super::support::client::{addresses, print, random_key};
 use server::api;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 /// Seconds to go on trying.
 const PATIENCE: u64 = 20;
@@ -70,7 +70,7 @@ impl Call {
             Some(key) => Some(key),
             None => Some(random_key()?),
         };
-        let ask = Ask {
+        let ask = ApiRequest {
             action: self.action,
             body: Some(body),
             content_type,

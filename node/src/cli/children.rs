@@ -19,8 +19,8 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::Failure;
-use super::ward::{Process, Ward};
-use server::note;
+use super::fault_controller::{FaultController, Process};
+use server::errln;
 
 pub(super) use local_cluster::NodeSpec as Recipe;
 
@@ -45,7 +45,7 @@ pub(super) struct Children {
 
 impl Children {
     /// Starts them all.
-    pub(super) fn start(specs: Vec<NodeSpec>, ward: &Ward) -> Result<Self, Failure> {
+    pub(super) fn start(specs: Vec<NodeSpec>, faults: &FaultController) -> Result<Self, Failure> {
         let (stop, stopped) = watch::channel(false);
         let (report, crash_loops) = mpsc::unbounded_channel();
         let mut watchers = JoinSet::new();
@@ -55,7 +55,7 @@ impl Children {
             watchers.spawn(keep_running(
                 spec,
                 running,
-                ward.clone(),
+                faults.clone(),
                 stopped.clone(),
                 report.clone(),
             ));
@@ -108,7 +108,7 @@ pub(super) fn rotate_log(log: &Path) -> io::Result<()> {
 async fn keep_running(
     spec: NodeSpec,
     mut running: NodeProcess,
-    ward: Ward,
+    faults: FaultController,
     mut stop: watch::Receiver<bool>,
     crash_loops: mpsc::UnboundedSender<String>,
 ) {
@@ -117,7 +117,7 @@ async fn keep_running(
     let mut begun = Process::Runs;
     loop {
         let started = Instant::now();
-        let attending = ward.attend(
+        let attending = faults.attend(
             running
                 .stdin
                 .take()
@@ -129,7 +129,7 @@ async fn keep_running(
                     drop(attending);
                     return terminate(&spec, running).await;
                 }
-                wanted = ward.other_than(spec.id, begun) => {
+                wanted = faults.other_than(spec.id, begun) => {
                     drop(attending);
                     match wanted {
                         Process::Killed => running.kill().await,
@@ -140,7 +140,7 @@ async fn keep_running(
                 ended = running.wait() => break Some(ended.map_or_else(|error| error.to_string(), describe_exit)),
                 () = sleep_until(started + STARTUP), if exits > 0 => {
                     if exits >= CRASH_LOOP {
-                        note!("node {} is running again", spec.id);
+                        errln!("node {} is running again", spec.id);
                     }
                     exits = 0;
                 }
@@ -159,7 +159,7 @@ async fn keep_running(
             }
             begun = tokio::select! {
                 () = stop_requested(&mut stop) => return,
-                process = ward.to_run(spec.id) => process,
+                process = faults.to_run(spec.id) => process,
             };
             let mut next = spec.clone();
             if begun == Process::RunsWrongly {
@@ -187,13 +187,13 @@ fn report_exit(
     let NodeSpec { id, log, .. } = spec;
     let last = last_line(log);
     if exits == 1 {
-        note!("node {id} stopped ({ended}): {last}; restarting it");
+        errln!("node {id} stopped ({ended}): {last}; restarting it");
     } else if exits == CRASH_LOOP {
         let why = format!(
             "node {id} keeps stopping ({ended}): {last}; see {}",
             log.display()
         );
-        note!(
+        errln!(
             "{why}. The others go on without it; it is restarted at growing intervals of up to {} s.",
             MAX_BACKOFF.as_secs()
         );
@@ -220,15 +220,15 @@ async fn terminate(spec: &NodeSpec, mut child: NodeProcess) {
     child.signal(Signal::TERM);
     match timeout(GRACE, child.wait()).await {
         Ok(Ok(ended)) if ended.success() => {}
-        Ok(Ok(ended)) => note!(
+        Ok(Ok(ended)) => errln!(
             "node {} failed while stopping ({}); see {}",
             spec.id,
             describe_exit(ended),
             spec.log.display()
         ),
-        Ok(Err(error)) => note!("node {}: {error}", spec.id),
+        Ok(Err(error)) => errln!("node {}: {error}", spec.id),
         Err(_) => {
-            note!(
+            errln!(
                 "node {} did not stop within {} s and was killed",
                 spec.id,
                 GRACE.as_secs()

@@ -13,11 +13,11 @@ use serde_json::json;
 use super::rules::FirstRules;
 use super::support::{client, cluster_file};
 use super::{ClusterPaths, Failure, table, verify};
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
+use server::errln;
 use server::keys::identity::{self, key_x, os_entropy};
 use server::keys::jwks::{self, jwk};
-use server::note;
-use server::say;
+use server::outln;
 
 /// How long the nodes may take to answer.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -102,7 +102,7 @@ impl Keys {
                 let data = init.place.data;
                 let genesis = init.rules.init(&data, &cluster)?;
                 init.rules.check(&data, genesis.rules().unwrap_or(1))?;
-                say!("cluster {} in {}", genesis.cluster(), data.display());
+                outln!("cluster {} in {}", genesis.cluster(), data.display());
                 Ok(())
             }
             Action::Show(show) => show.run(),
@@ -129,10 +129,10 @@ impl Voters {
         }
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         client::check_listening(&nodes).await?;
-        let ask = Ask::new("cluster.voters", &body);
+        let ask = ApiRequest::new("cluster.voters", &body);
         let answer = Client::new(nodes, PATIENCE).call(0, &ask).await?;
         client::print(&answer.ok(&ask.action)?, false)?;
-        note!("A verifier must get this list from a trusted source, not from the sender of the proof.");
+        errln!("A verifier must get this list from a trusted source, not from the sender of the proof.");
         Ok(())
     }
 }
@@ -143,7 +143,7 @@ impl New {
         if self.json {
             return client::print(&jwk(Some(self.id), &public), true);
         }
-        say!(
+        outln!(
             "node {}  x {}  kid {}",
             self.id,
             key_x(&public),
@@ -174,8 +174,8 @@ impl Show {
             .collect();
         rows.extend(genesis.gateways.iter().map(|key| row("gateways".to_owned(), key)));
         rows.extend(genesis.admins.iter().map(|key| row("admin".to_owned(), key)));
-        say!("cluster {}", genesis.cluster());
-        say!(
+        outln!("cluster {}", genesis.cluster());
+        outln!(
             "{}",
             table::render(&["who", "x (public key)", "kid (thumbprint)"], &[], &rows)
         );

@@ -18,10 +18,10 @@ use super::support::{admin, client};
 use super::{Failure, table};
 use server::backend::ChangeRefusal;
 use server::base::config::check_address;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 use server::keys::identity::{self, parse_key_x};
-use server::runtime::admin_command::{self, Order, Task};
-use server::say;
+use server::outln;
+use server::runtime::admin_command::{self, AdminCommand, AdminTask};
 
 /// How long a change may take.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -122,11 +122,11 @@ impl Member {
             Action::List => return list(&client, self.options.json).await,
             Action::Lead { id } => return lead(&client, &self.options.data, id, self.options.json).await,
             Action::Snapshot { id } => {
-                let answer = order(&client, &self.options.data, id, Task::Snapshot {}).await?;
+                let answer = order(&client, &self.options.data, id, AdminTask::Snapshot {}).await?;
                 if self.options.json {
                     return client::print(&answer, false);
                 }
-                say!("node {id} has a snapshot up to entry {}", answer["snapshot"]);
+                outln!("node {id} has a snapshot up to entry {}", answer["snapshot"]);
                 return Ok(());
             }
             Action::Key { id, key } => {
@@ -165,7 +165,7 @@ impl Member {
         if self.options.json {
             return client::print(&answer, false);
         }
-        say!("node {id} {done}");
+        outln!("node {id} {done}");
         Ok(())
     }
 }
@@ -215,28 +215,28 @@ async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), F
     let leader = leader.ok_or_else(|| Failure::Unavailable("the cluster has no leader".to_owned()))?;
     let answer = match leader == id {
         true => json!({ "leader": id }),
-        false => order(client, data, leader, Task::Transfer { to: id }).await?,
+        false => order(client, data, leader, AdminTask::Transfer { to: id }).await?,
     };
     if json {
         return client::print(&answer, false);
     }
-    say!("node {} leads", answer["leader"]);
+    outln!("node {} leads", answer["leader"]);
     Ok(())
 }
 
 /// Signs an order and gives it to the node that it is for.
-async fn order(client: &Client, data: &Path, id: u64, task: Task) -> Result<Value, Failure> {
+async fn order(client: &Client, data: &Path, id: u64, task: AdminTask) -> Result<Value, Failure> {
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
-    let ask = Ask::new("cluster.status", &json!({}));
-    for (place, answer) in client.ask_all(&ask).await?.into_iter().enumerate() {
+    let ask = ApiRequest::new("cluster.status", &json!({}));
+    for (place, answer) in client.request_all(&ask).await?.into_iter().enumerate() {
         let Ok(answer) = answer else { continue };
         let Some(now) = answer.now.filter(|_| answer.body["node"] == json!(id)) else {
             continue;
         };
         let mut nonce = [0; 16];
         identity::os_entropy(&mut nonce).map_err(|error| Failure::Broken(error.to_string()))?;
-        let order = Order {
+        let order = AdminCommand {
             cluster: genesis.cluster(),
             node: id,
             order: task,
@@ -245,8 +245,8 @@ async fn order(client: &Client, data: &Path, id: u64, task: Task) -> Result<Valu
         };
         let sign = |message: &[u8]| ledger::Signature(key.sign(message).to_bytes());
         let token = admin_command::issue(&order, &identity::public(&key), sign);
-        let ask = Ask::new("cluster.order", &json!({ "order": token }));
-        return match client.ask(place, &ask).await? {
+        let ask = ApiRequest::new("cluster.order", &json!({ "order": token }));
+        return match client.request(place, &ask).await? {
             Ok(answer) => Ok(answer.ok("cluster.order")?),
             Err(why) => Err(Failure::Unavailable(format!("node {id}: {why}"))),
         };
@@ -274,9 +274,9 @@ async fn wait(client: &Client, id: u64, place: Membership) -> Result<(), Failure
 
 /// The newest status of all that answer: each node says what it knows, and one that was removed learns no more.
 async fn newest(client: &Client) -> Result<Value, Failure> {
-    let ask = Ask::new("cluster.status", &json!({}));
+    let ask = ApiRequest::new("cluster.status", &json!({}));
     let mut newest = None;
-    for answer in client.ask_all(&ask).await? {
+    for answer in client.request_all(&ask).await? {
         if let Ok(answer) = answer
             && answer.is_ok()
         {
@@ -315,13 +315,13 @@ async fn list(client: &Client, json: bool) -> Result<(), Failure> {
             rows.push(vec![id.to_string(), role.to_owned(), leads.to_owned()]);
         }
     }
-    say!("{}", table::render(&["node", "role", ""], &[true], &rows));
+    outln!("{}", table::render(&["node", "role", ""], &[true], &rows));
     if status["majority"] == false {
         let missing = status["missing"].as_array().into_iter().flatten();
         let node = &status["node"];
         missing
             .filter_map(Value::as_str)
-            .for_each(|why| say!("Node {node} isn't ready: {why}."));
+            .for_each(|why| outln!("Node {node} isn't ready: {why}."));
     }
     Ok(())
 }

@@ -9,6 +9,7 @@ mod r#break;
 mod call;
 mod children;
 mod demo;
+mod fault_controller;
 mod import;
 mod keys;
 mod member;
@@ -24,7 +25,6 @@ mod text;
 mod totals;
 mod up;
 mod verify;
-mod ward;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -165,7 +165,7 @@ pub fn main() -> ExitCode {
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            server::note!(
+            server::errln!(
                 "gridseal: {}",
                 support::program_name::as_called(&failure.to_string())
             );
@@ -183,10 +183,10 @@ fn print(help: &clap::Error) -> ExitCode {
         help.exit()
     }
     if help.use_stderr() {
-        server::note!("{}", text.trim_end());
+        server::errln!("{}", text.trim_end());
         return ExitCode::from(2);
     }
-    match server::base::output::text(text) {
+    match server::base::output::print_text(text) {
         Ok(()) => ExitCode::SUCCESS,
         Err(_) => ExitCode::from(4),
     }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::table::thousands;
-use server::note;
+use server::errln;
 
 /// Progress towards a known total. Shared by the tasks that make it.
 #[derive(Debug)]
@@ -46,7 +46,7 @@ impl Progress {
             None => {
                 if let Some(tenths) = tenth_passed(before, before + more, self.total) {
                     let done = thousands(i128::from(before + more));
-                    note!(
+                    errln!(
                         "  {}0 %: {done} of {} {}",
                         tenths,
                         thousands(i128::from(self.total)),

@@ -13,10 +13,10 @@ use super::Failure;
 use super::support::{admin, client};
 use server::base::config::Cluster;
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
+use server::errln;
 use server::keys::identity::{self, os_entropy};
-use server::note;
-use server::say;
+use server::outln;
 
 /// How long the change may take.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -89,7 +89,7 @@ impl FirstRules {
         if let Some(asked) = self.rules {
             let known = known(client).await?;
             if known["in_force"] != asked {
-                note!(
+                errln!(
                     "--rules {asked} is for a new cluster; this one keeps rules {}.{}",
                     known["in_force"],
                     hint(&known)
@@ -113,7 +113,7 @@ impl Rules {
                 if self.options.json {
                     return client::print(&rules, false);
                 }
-                say!("Rules {} are in force.{}", rules["in_force"], hint(&rules));
+                outln!("Rules {} are in force.{}", rules["in_force"], hint(&rules));
             }
             Action::Adopt { rules } => {
                 let known = known(&client).await?;
@@ -128,7 +128,7 @@ impl Rules {
                 if self.options.json {
                     return client::print(&answer, false);
                 }
-                say!("Rules {} are in force.", answer["rules"]);
+                outln!("Rules {} are in force.", answer["rules"]);
             }
         }
         Ok(())
@@ -141,7 +141,9 @@ async fn adopt(client: &Client, data: &Path, rules: u32) -> Result<Value, Failur
 
 /// What a node says of the rules.
 async fn known(client: &Client) -> Result<Value, Failure> {
-    let answer = client.call(0, &Ask::new("cluster.status", &json!({}))).await?;
+    let answer = client
+        .call(0, &ApiRequest::new("cluster.status", &json!({})))
+        .await?;
     Ok(answer.ok("cluster.status")?["rules"].clone())
 }
 

@@ -28,7 +28,7 @@ pub(in crate::cli) fn printable(text: &str) -> Cow<'_, str> {
 
 /// Prints a line to standard error.
 pub(in crate::cli) fn note(line: &str) {
-    server::note!("{}", printable(line));
+    server::errln!("{}", printable(line));
 }
 
 /// The same failure with a printable message, which keeps its line breaks.

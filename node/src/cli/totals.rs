@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::Failure;
 use super::support::client;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 /// How long to wait for an answer.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -18,7 +18,7 @@ pub(in crate::cli) const BATCH: usize = 4_000;
 pub(in crate::cli) async fn connect(nodes: Vec<String>) -> Result<Client, Failure> {
     client::check_listening(&nodes).await?;
     let client = Client::new(nodes, PATIENCE);
-    let ask = Ask::new("cluster.genesis", &json!({}));
+    let ask = ApiRequest::new("cluster.genesis", &json!({}));
     let genesis = client.call(0, &ask).await?.ok(&ask.action)?;
     match genesis["epoch_ms"].as_i64() {
         Some(length) if length != EPOCH_SECONDS * 1_000 => Err(Failure::Refused(format!(
@@ -31,7 +31,7 @@ pub(in crate::cli) async fn connect(nodes: Vec<String>) -> Result<Client, Failur
 
 /// Says what meters drew: all of these or none.
 pub(in crate::cli) async fn set(client: &Client, totals: Vec<Value>) -> Result<Value, Failure> {
-    let ask = Ask::once("balancing.setSettlements", &totals.into(), client::random_key()?);
+    let ask = ApiRequest::once("balancing.setSettlements", &totals.into(), client::random_key()?);
     // Under rules 1 the refusal names the command that adopts rules 2.
     Ok(client.call(0, &ask).await?.ok(&ask.action)?)
 }
@@ -42,7 +42,7 @@ pub(in crate::cli) async fn seal(client: &Client, epoch: u64, under: Option<&str
     if let Some(asset) = under {
         body["under"] = asset.into();
     }
-    let ask = Ask::once("balancing.sealEpoch", &body, client::random_key()?);
+    let ask = ApiRequest::once("balancing.sealEpoch", &body, client::random_key()?);
     let answer = client.call(0, &ask).await?.ok(&ask.action)?;
     match answer["held"].as_array() {
         Some(held) if !held.is_empty() => Err(Failure::Refused(format!(

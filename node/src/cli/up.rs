@@ -12,17 +12,17 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep};
 
 use super::children::{Children, Recipe};
+use super::fault_controller::FaultController;
 use super::support::program_name::{as_called, quoted};
 use super::support::wait_notice::WaitNotice;
 use super::support::{cluster_file, local_nodes};
-use super::ward::Ward;
 use super::{ClusterPaths, Failure, demo, rules};
 use server::base::config::{Cluster, SHIPPED};
 use server::base::output;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
+use server::errln;
 use server::keys::identity;
-use server::note;
-use server::say;
+use server::outln;
 
 /// How long the nodes may take to be ready.
 const READY: Duration = Duration::from_secs(60);
@@ -64,7 +64,7 @@ pub(super) struct Up {
 impl Up {
     pub(super) async fn run(self) -> Result<(), Failure> {
         if self.print_cluster {
-            return output::text(SHIPPED.to_owned())
+            return output::print_text(SHIPPED.to_owned())
                 .map_err(|error| Failure::Broken(format!("standard output: {error}")));
         }
         let (cluster, file) = cluster_file::find(self.place.cluster.as_deref())?;
@@ -74,9 +74,9 @@ impl Up {
         }
         let data = &self.place.data;
         let _lock = lock(data)?;
-        say!("Cluster file: {}. Data: {}.", cluster.source, data.display());
+        outln!("Cluster file: {}. Data: {}.", cluster.source, data.display());
         let genesis = self.rules.init(data, &cluster)?;
-        say!("Cluster {}.", genesis.cluster());
+        outln!("Cluster {}.", genesis.cluster());
         wait_for_ports(&cluster, PORTS).await?;
 
         let mut stop = Stop::new()?;
@@ -91,14 +91,14 @@ impl Up {
             let breakable = |recipe: &mut Recipe| recipe.arguments.push("--breakable".into());
             recipes.iter_mut().for_each(breakable);
         }
-        let ward = Ward::new(cluster.nodes.iter().map(|node| node.id));
-        let mut children = Children::start(recipes, &ward)?;
+        let faults = FaultController::new(cluster.nodes.iter().map(|node| node.id));
+        let mut children = Children::start(recipes, &faults)?;
         let outcome = tokio::select! {
             outcome = self.work(&cluster, adopts) => outcome,
             failure = children.none_starts() => Err(failure),
             () = stop.asked() => Ok(()),
         };
-        say!("Stopping the nodes.");
+        outln!("Stopping the nodes.");
         children.stop().await;
         outcome
     }
@@ -113,7 +113,7 @@ impl Up {
             .iter()
             .map(|node| client.address(*node).to_owned())
             .collect();
-        say!(
+        outln!(
             "{} nodes are ready: http://{}",
             ready.len(),
             ready.join(" http://")
@@ -121,7 +121,7 @@ impl Up {
         if adopts {
             let kept = rules::begin_with(&client, &self.place.data, self.rules.number()).await?;
             if !kept.is_empty() {
-                note!("{kept}");
+                errln!("{kept}");
             }
         } else {
             self.rules.compare(&Client::new(ready.clone(), PATIENCE)).await?;
@@ -129,18 +129,18 @@ impl Up {
         let mut shown = false;
         if !self.no_demo {
             let waiting = WaitNotice::new();
-            let client = Client::new(ready.clone(), PATIENCE).telling(move |what| waiting.on(what));
+            let client = Client::new(ready.clone(), PATIENCE).with_progress(move |what| waiting.on(what));
             match demo::run(&client, &self.place.data, self.demo_epochs).await {
                 Ok(()) => shown = true,
                 // The cluster is well, and others may need it: its ledger may have more by now than the demonstration knows of.
-                Err(failure) if !self.once => note!("The demonstration ended early: {failure}"),
+                Err(failure) if !self.once => errln!("The demonstration ended early: {failure}"),
                 Err(failure) => return Err(failure),
             }
         }
         if self.once {
             return Ok(());
         }
-        say!(
+        outln!(
             "\nThe API is on every node: POST http://{}/api/<service>/<action>, described in /api/openapi.json.\n\
              Try, in another terminal, from this directory:\n{}\
              Ctrl-C stops the nodes.",
@@ -162,7 +162,7 @@ impl Up {
                     }
                 }
                 Some(late) => {
-                    note!("{late}. Continuing without it.");
+                    errln!("{late}. Continuing without it.");
                     return Ok(ready);
                 }
                 None => return Ok(ready),
@@ -323,10 +323,10 @@ async fn readiness(
                 && started.elapsed() > REMOVED
                 && is_removed(client, *id).await?
             {
-                note!("Node {id} is not a member of the cluster, and is ignored.");
+                errln!("Node {id} is not a member of the cluster, and is ignored.");
                 break;
             }
-            let said = match client.ask(node, &Ask::get("/readyz")).await? {
+            let said = match client.request(node, &ApiRequest::get("/readyz")).await? {
                 Ok(answer) if answer.is_ok() => {
                     members.push(node);
                     break;
@@ -352,8 +352,10 @@ async fn readiness(
 /// Whether a node that is ready says that another is no member.
 async fn is_removed(client: &Client, id: u64) -> Result<bool, Failure> {
     for node in 0..client.len() {
-        let is_ready = client.ask(node, &Ask::get("/readyz")).await?;
-        let status = client.ask(node, &Ask::new("cluster.status", &json!({}))).await?;
+        let is_ready = client.request(node, &ApiRequest::get("/readyz")).await?;
+        let status = client
+            .request(node, &ApiRequest::new("cluster.status", &json!({})))
+            .await?;
         if let (Ok(ready), Ok(status)) = (is_ready, status)
             && ready.is_ok()
             && status.is_ok()

@@ -52,11 +52,9 @@ fn described(households: usize) -> String {
     text
 }
 
-/// A number that looks random (SplitMix64).
-fn drawn(seed: usize, end: u64) -> u32 {
-    let x = (seed as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15);
-    let x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-    u32::try_from((x ^ (x >> 27)) % end).unwrap_or(0)
+/// Returns a pseudo-random number below `end`.
+fn random(seed: usize, end: u64) -> u32 {
+    u32::try_from(allocation::splitmix64(seed as u64) % end).unwrap_or(0)
 }
 
 /// Every third household has solar panels, which produce from 6 to 18 o'clock.
@@ -65,7 +63,10 @@ fn values(households: usize) -> MeterValues {
         let quarter = |at: usize| {
             let seed = place * QUARTERS + at;
             let has_sun = place.is_multiple_of(3) && (24..72).contains(&(at % 96));
-            (drawn(seed, 400), if has_sun { drawn(seed + 1, 1_200) } else { 0 })
+            (
+                random(seed, 400),
+                if has_sun { random(seed + 1, 1_200) } else { 0 },
+            )
         };
         (0..QUARTERS).map(quarter).collect()
     };
@@ -75,13 +76,13 @@ fn values(households: usize) -> MeterValues {
 /// The sharing alone, on one core: a total by need, to the largest remainders.
 fn apportion(households: usize) {
     let needs: Vec<i64> = (0..households * 96)
-        .map(|seed| drawn(seed, 1_000).into())
+        .map(|seed| random(seed, 1_000).into())
         .collect();
     let begun = Instant::now();
     let (mut parts, mut given) = (Vec::new(), 0);
     for quarter in 0..QUARTERS {
         let needs = &needs[quarter % 96 * households..][..households];
-        deal::apportion(
+        allocation::apportion(
             needs.iter().sum::<i64>() / 2 + 1,
             needs,
             quarter as u64,

@@ -1,5 +1,6 @@
 //! Compares the sharing keys with the `metering` crate, which allocates a building's solar power to its flats under German law.
 
+use loggen::Rng;
 use std::collections::BTreeMap;
 
 use metering::allocation::community::{AllocationKey, allocate};
@@ -7,7 +8,7 @@ use metering::allocation::formula::SplitFactor;
 use metering::prelude::Decimal;
 use metering::{DayBoundary, MeloId, MeterInterval, QualityFlag, Resolution, Series};
 
-use crate::random::{Dice, traded};
+use crate::random::traded;
 
 fn series(watt_hours: u64) -> Series {
     let start = time::OffsetDateTime::UNIX_EPOCH;
@@ -37,17 +38,17 @@ fn allocated(roof: u64, used: &[u64], key: &AllocationKey) -> Vec<Decimal> {
 #[test]
 fn shares_are_those_of_another_implementation_to_a_watt_hour() {
     for seed in 0..300 {
-        let mut dice = Dice(seed);
-        let count = usize::try_from(2 + dice.below(9)).expect("few");
-        let used: Vec<u64> = (0..count).map(|_| dice.below(2_000)).collect();
-        let roof = dice.below(1_000 * count as u64);
+        let mut rng = Rng(seed);
+        let count = usize::try_from(2 + rng.below(9)).expect("few");
+        let used: Vec<u64> = (0..count).map(|_| rng.below(2_000)).collect();
+        let roof = rng.below(1_000 * count as u64);
         // Millionths that add up to one.
         let mut left = 1_000_000;
         let mut shares = BTreeMap::new();
         for place in 0..count {
             let share = match count - place {
                 1 => left,
-                others => 1 + dice.below(2 * (left - others as u64) / others as u64),
+                others => 1 + rng.below(2 * (left - others as u64) / others as u64),
             };
             left -= share;
             shares.insert(place, share);

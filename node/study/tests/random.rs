@@ -6,18 +6,6 @@ use study::Outcome;
 
 use crate::folder::study;
 
-/// A sequence of numbers that looks random (SplitMix64).
-pub struct Dice(pub u64);
-
-impl Dice {
-    pub fn below(&mut self, end: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let x = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        let x = (x ^ (x >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        (x ^ (x >> 31)) % end
-    }
-}
-
 /// The quarter-hour that all is about.
 pub const EPOCH: u64 = 1_978_128;
 

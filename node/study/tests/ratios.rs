@@ -1,11 +1,11 @@
 //! Self-sufficiency, self-consumption and CO2 count only energy that was produced and used.
 
+use loggen::Rng;
 use std::fmt::Write as _;
 
 use study::{MeterValues, Study};
 
 use crate::folder::{self, column, community, meters};
-use crate::random::Dice;
 
 const SHARING: &str = "[sharing]\nkey = 'dynamic'\nprice = '15 ct'\n";
 
@@ -61,13 +61,13 @@ fn energy_that_nobody_produced_does_not_count() {
 fn no_agreement_covers_more_than_is_produced_and_needed() {
     const NAMES: [&str; 4] = ["a", "b", "c", "d"];
     for seed in 0..200 {
-        let mut dice = Dice(seed);
+        let mut rng = Rng(seed);
         let mut text = community(&NAMES, "buy = '30 ct'\nsell = '8 ct'");
-        for _ in 0..=dice.below(3) {
-            let seller = dice.below(4) as usize;
-            let (seller, buyer) = (NAMES[seller], NAMES[(seller + 1 + dice.below(3) as usize) % 4]);
-            let delivery = ["matched", "as_available", "firm"][dice.below(3) as usize];
-            let most = dice.below(900);
+        for _ in 0..=rng.below(3) {
+            let seller = rng.below(4) as usize;
+            let (seller, buyer) = (NAMES[seller], NAMES[(seller + 1 + rng.below(3) as usize) % 4]);
+            let delivery = ["matched", "as_available", "firm"][rng.below(3) as usize];
+            let most = rng.below(900);
             let _ = writeln!(
                 text,
                 "[[ppa]]\nseller = '{seller}'\nbuyer = '{buyer}'\nprice = '9 ct'\ndelivery = '{delivery}'\nat_most = '{most} Wh'"
@@ -78,7 +78,7 @@ fn no_agreement_covers_more_than_is_produced_and_needed() {
             text += "[[variant]]\nname = 'free'\nsharing.price = 'bill-sharing'\n\
                      [[variant]]\nname = 'pooled'\nsharing.price = 'bill-sharing-period'\n";
         }
-        let flows = NAMES.map(|_| vec![(dice.below(500) as u32, (dice.below(2) * dice.below(900)) as u32)]);
+        let flows = NAMES.map(|_| vec![(rng.below(500) as u32, (rng.below(2) * rng.below(900)) as u32)]);
         let study = Study::compare(&text, |_| Ok(MeterValues::new(1_978_128 + seed, flows.to_vec())))
             .expect("it runs");
         let assessment = study.assess().expect("figures");

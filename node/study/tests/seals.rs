@@ -1,10 +1,11 @@
 //! A study's quantities equal those that the ledger seals.
 
+use loggen::Rng;
 use std::fmt::Write as _;
 
 use ledger::model::statement::{Kind, Statement};
 
-use crate::random::{Dice, EPOCH, traded};
+use crate::random::{EPOCH, traded};
 
 #[allow(dead_code, unused_imports, reason = "the ledger's tests use all of it")]
 #[path = "../../ledger/tests/common/mod.rs"]
@@ -25,10 +26,10 @@ struct Drawn {
 }
 
 /// As a smart meter has two registers, each member has two assets: what he feeds in goes to the group.
-fn draw(dice: &mut Dice) -> Drawn {
-    let count = usize::try_from(2 + dice.below(6)).expect("few");
-    let amount = |dice: &mut Dice| if dice.below(3) == 0 { 0 } else { dice.below(3_000) };
-    let members: Vec<(u64, u64)> = (0..count).map(|_| (amount(dice), amount(dice))).collect();
+fn draw(rng: &mut Rng) -> Drawn {
+    let count = usize::try_from(2 + rng.below(6)).expect("few");
+    let amount = |rng: &mut Rng| if rng.below(3) == 0 { 0 } else { rng.below(3_000) };
+    let members: Vec<(u64, u64)> = (0..count).map(|_| (amount(rng), amount(rng))).collect();
     let (mut described, mut script) = (String::new(), String::new());
     // Writing to a text never fails.
     for (place, (used, made)) in members.iter().enumerate() {
@@ -44,13 +45,13 @@ fn draw(dice: &mut Dice) -> Drawn {
             "total in{place} {EPOCH} {needs} co2={co2}\ntotal out{place} {EPOCH} -{offers}"
         );
     }
-    let agreements = usize::try_from(dice.below(4)).expect("few");
+    let agreements = usize::try_from(rng.below(4)).expect("few");
     let mut sellers = Vec::new();
     for number in 0..agreements {
-        let seller = usize::try_from(dice.below(count as u64)).expect("few");
-        let buyer = (seller + 1 + usize::try_from(dice.below(count as u64 - 1)).expect("few")) % count;
-        let delivery = DELIVERIES[usize::try_from(dice.below(3)).expect("few")];
-        let (price, most) = (dice.below(300_000), dice.below(2_000));
+        let seller = usize::try_from(rng.below(count as u64)).expect("few");
+        let buyer = (seller + 1 + usize::try_from(rng.below(count as u64 - 1)).expect("few")) % count;
+        let delivery = DELIVERIES[usize::try_from(rng.below(3)).expect("few")];
+        let (price, most) = (rng.below(300_000), rng.below(2_000));
         let _ = writeln!(
             described,
             "[[ppa]]\nseller = 'm_{seller}'\nbuyer = 'm_{buyer}'\nprice = '{} EUR'\nat_most = '{most} Wh'\ndelivery = '{delivery}'",
@@ -62,9 +63,9 @@ fn draw(dice: &mut Dice) -> Drawn {
             "contract ppa{number} out{seller}->in{buyer} {most} {delivery} price={price}"
         );
     }
-    let first: Vec<usize> = (0..count).filter(|_| dice.below(3) == 0).collect();
+    let first: Vec<usize> = (0..count).filter(|_| rng.below(3) == 0).collect();
     let names: Vec<String> = first.iter().map(|place| format!("'m_{place}'")).collect();
-    let by_key = dice.below(2) == 0;
+    let by_key = rng.below(2) == 0;
     let _ = writeln!(
         described,
         "[sharing]\nprice = '12 ct'\nfirst = [[{}]]",
@@ -73,7 +74,7 @@ fn draw(dice: &mut Dice) -> Drawn {
     let mut shares = Vec::new();
     for place in 0..count {
         let priority = if first.contains(&place) { 0 } else { 1 };
-        let share = 1_000_000 / count as u64 - dice.below(2) * dice.below(50_000);
+        let share = 1_000_000 / count as u64 - rng.below(2) * rng.below(50_000);
         let words = if by_key {
             format!("share={share}")
         } else {
@@ -119,7 +120,7 @@ fn sum(booked: &[Statement], of: impl Fn(&Statement) -> i64) -> (i64, i64, i64) 
 fn a_study_matches_what_the_ledger_seals() {
     let mut compared = 0;
     for seed in 0..400 {
-        let drawn = draw(&mut Dice(seed));
+        let drawn = draw(&mut Rng(seed));
         let mut cluster = Cluster::with_rules(2);
         for line in drawn.script.lines() {
             cluster.act(script::parse(line).unwrap_or_else(|| panic!("no action: {line}")));

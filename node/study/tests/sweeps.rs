@@ -1,9 +1,9 @@
 //! Sweeps and variants change what they name, or are refused.
 
+use loggen::Rng;
 use study::{MeterValues, Study};
 
 use crate::folder::{self, column, community, meters};
-use crate::random::Dice;
 
 const SHARING: &str = "[sharing]\nkey = 'dynamic'\nprice = '12 ct'\n";
 const PPAS: &str = "[[ppa]]\nname = 'roof.east'\nseller = 'A'\nbuyer = 'B'\nprice = '10 ct'\n\
@@ -209,10 +209,10 @@ fn any_path_changes_the_community_or_is_refused() {
     ];
     let mut accepted = 0;
     for seed in 0..1_000 {
-        let mut dice = Dice(seed);
-        let mut path = starts[dice.below(7) as usize].to_owned();
-        for _ in 0..dice.below(4) {
-            path = format!("{path}.{}", words[dice.below(12) as usize]);
+        let mut rng = Rng(seed);
+        let mut path = starts[rng.below(7) as usize].to_owned();
+        for _ in 0..rng.below(4) {
+            path = format!("{path}.{}", words[rng.below(12) as usize]);
         }
         let (text, _) = files(&format!("{SHARING}{PPAS}[sweep]\n'{path}' = ['1 ct', '2 ct']"));
         if let Ok(study) = Study::compare(&text, |_| Ok(MeterValues::new(0, vec![vec![(1, 0)]; 3]))) {

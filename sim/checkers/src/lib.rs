@@ -56,22 +56,3 @@ pub fn check(history: &History) -> Vec<Violation> {
     });
     found.collect()
 }
-
-#[doc(hidden)]
-pub use clients::waiters as forgotten; // old name
-#[doc(hidden)]
-pub use consensus::isolation; // old name
-#[doc(hidden)]
-pub use consensus::progress; // old name
-#[doc(hidden)]
-pub use consensus::recovery; // old name
-#[doc(hidden)]
-pub use history::write_response as told; // old name
-#[doc(hidden)]
-pub use monitor as watch; // old name
-#[doc(hidden)]
-pub use storage::archive; // old name
-#[doc(hidden)]
-pub use storage::failstop; // old name
-#[doc(hidden)]
-pub use storage::retention as upkeep; // old name

@@ -399,9 +399,3 @@ fn keep(snapshots: &mut Snapshots, node: u64, index: u64, body: Bytes) {
     let same = same.map(|(_, known)| known.clone());
     of.push((node, same.unwrap_or(body)));
 }
-
-#[doc(hidden)]
-pub use Monitor as Watch; // old name
-
-#[doc(hidden)]
-pub use NodeStatus as Glance; // old name

@@ -411,6 +411,3 @@ pub fn signed(disk: &dyn DiskView) -> Option<(u64, [u8; 32])> {
         .max_by_key(|(sequence, ..)| *sequence)?;
     Some((newest.1, newest.2))
 }
-
-#[doc(hidden)]
-pub use DiskView as Platter; // old name

@@ -5,11 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ledger::state::archive::{ArchiveFile, FreezePolicy, FrozenEpoch, Row, SealRow};
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch, EvictionPolicy, Row, SealRow};
 use ledger::{Applied, Digest, Entry, Epoch, Label, Ledger};
 
 /// Freezes whatever can be.
-const EAGER: FreezePolicy = FreezePolicy {
+const EAGER: EvictionPolicy = EvictionPolicy {
     after_epochs: 0,
     keep_seals: 0,
     keep_statements: usize::MAX,
@@ -36,34 +36,35 @@ pub struct Archiving {
 }
 
 impl Archiving {
-    fn load(&self, epoch: Epoch, files: &[ArchiveFile]) -> FrozenEpoch {
+    fn read(&self, epoch: Epoch, files: &[ArchiveFile]) -> ArchivedEpoch {
         let stored = &self.archive[&(epoch, files[0].name.clone())];
         let (rows, seals) = (stored.rows.iter().cloned(), stored.seals.iter().cloned());
-        FrozenEpoch::restore(self.ledger.bounds(), epoch, rows, seals, &stored.rest).expect("our own archive")
+        ArchivedEpoch::restore(self.ledger.bounds(), epoch, rows, seals, &stored.rest)
+            .expect("our own archive")
     }
 
     /// Brings an epoch back into memory.
-    pub fn thaw(&mut self, epoch: Epoch) {
-        let shown = self.ledger.shown(epoch);
-        let frozen = match (&shown, self.ledger.absent(epoch)) {
-            (Some(shown), _) => FrozenEpoch::clone(shown),
-            (None, Some(files)) => self.load(epoch, files),
+    pub fn load(&mut self, epoch: Epoch) {
+        let shown = self.ledger.cached_epoch(epoch);
+        let frozen = match (&shown, self.ledger.uncached_files(epoch)) {
+            (Some(shown), _) => ArchivedEpoch::clone(shown),
+            (None, Some(files)) => self.read(epoch, files),
             (None, None) => panic!("{epoch} is not frozen"),
         };
-        assert!(self.ledger.thaw(&frozen));
-        assert!(!self.ledger.thaw(&frozen));
+        assert!(self.ledger.load(&frozen));
+        assert!(!self.ledger.load(&frozen));
         self.thawed += 1;
         self.sweep();
     }
 
     /// Freezes the next epoch that can be; whether there was one.
-    pub fn freeze(&mut self) -> bool {
-        let Some(epoch) = self.ledger.freezable(&EAGER) else {
+    pub fn evict(&mut self) -> bool {
+        let Some(epoch) = self.ledger.evictable(&EAGER) else {
             return false;
         };
-        let mut lent = self.ledger.share(epoch).expect("it is freezable").survey();
+        let mut lent = self.ledger.snapshot_epoch(epoch).expect("it is freezable").scan();
         self.ledger.add_leaves(&mut lent);
-        let files = self.ledger.unchanged(epoch).unwrap_or_else(|| {
+        let files = self.ledger.unchanged_files(epoch).unwrap_or_else(|| {
             let name = format!("file {}", self.frozen);
             let stored = Stored {
                 rows: lent.rows().map(|row| (row, lent.label(&row).cloned())).collect(),
@@ -77,7 +78,7 @@ impl Archiving {
                 digest: Digest::ZERO,
             }]
         });
-        assert!(self.ledger.freeze(&lent, files));
+        assert!(self.ledger.evict(&lent, files));
         self.frozen += 1;
         self.sweep();
         true
@@ -96,7 +97,7 @@ impl Archiving {
     pub fn apply(&mut self, index: u64, bytes: &[u8]) -> Applied {
         if let Ok(entry) = Entry::decode(bytes) {
             for epoch in self.ledger.needs(&entry) {
-                self.thaw(epoch);
+                self.load(epoch);
             }
         }
         self.ledger.apply_raw(index, bytes)
@@ -107,7 +108,7 @@ impl Archiving {
     /// # Errors
     /// It doesn't; what is there before and after.
     pub fn restart(&mut self) -> Result<(), String> {
-        let holds = |ledger: &Ledger| (ledger.held(), ledger.freezable(&EAGER));
+        let holds = |ledger: &Ledger| (ledger.memory_usage(), ledger.evictable(&EAGER));
         let before = holds(&self.ledger);
         self.ledger = Ledger::restore(&self.ledger.snapshot()).map_err(|error| error.to_string())?;
         match holds(&self.ledger) {
@@ -119,11 +120,11 @@ impl Archiving {
     }
 
     /// Makes an epoch readable where it lies.
-    pub fn show(&mut self, epoch: Epoch) {
-        if let Some(files) = self.ledger.absent(epoch) {
+    pub fn cache_archived(&mut self, epoch: Epoch) {
+        if let Some(files) = self.ledger.uncached_files(epoch) {
             let files = files.to_vec();
-            let frozen = self.load(epoch, &files);
-            self.ledger.show(Arc::new(frozen), &files, 10);
+            let frozen = self.read(epoch, &files);
+            self.ledger.cache_archived(Arc::new(frozen), &files, 10);
         }
     }
 }

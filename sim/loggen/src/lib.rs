@@ -17,10 +17,3 @@ pub use actions::ActionGenerator;
 pub use archiving::Archiving;
 pub use log::Log;
 pub use rng::Rng;
-
-#[doc(hidden)]
-pub use ActionGenerator as Style; // old name
-#[doc(hidden)]
-pub use Rng as Dice; // old name
-#[doc(hidden)]
-pub use rng as dice; // old name

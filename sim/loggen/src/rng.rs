@@ -7,11 +7,9 @@ pub struct Rng(pub u64);
 impl Rng {
     /// Any number.
     pub fn roll(&mut self) -> u64 {
+        let number = allocation::splitmix64(self.0);
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        z ^ (z >> 31)
+        number
     }
 
     /// A number below `n`, which is not zero.
@@ -43,6 +41,3 @@ impl Rng {
         from[usize::try_from(self.below(from.len() as u64)).expect("small")]
     }
 }
-
-#[doc(hidden)]
-pub use Rng as Dice; // old name

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use self::expect::Expect;
 pub use self::read::{CaseError, load, parse};
-use server::byzantine::{Falsify, Wrong};
+use server::byzantine::{ByzantineConfig, Misbehaviour};
 
 use crate::case::report::Report;
 use crate::faults::{Fault, Plan};
@@ -40,7 +40,7 @@ pub struct Case {
     /// Every disk says that it synced, and did not.
     pub lying_disks: bool,
     /// Nodes that are wrong, each in what, and from which log index on.
-    pub corrupt: BTreeMap<u64, Falsify>,
+    pub corrupt: BTreeMap<u64, ByzantineConfig>,
     /// How often clients do what.
     pub mix: Mix,
     /// Operations that are left out, by their key.
@@ -106,8 +106,13 @@ impl Case {
         let mut corrupt = BTreeMap::new();
         while corrupt.len() < many {
             let (node, from) = (rng.within(1..=nodes), rng.within(20..=200));
-            let what = *rng.pick(&[Wrong::Books, Wrong::Seals, Wrong::Signs, Wrong::Withholds]);
-            corrupt.entry(node).or_insert(Falsify { from, what });
+            let what = *rng.pick(&[
+                Misbehaviour::Books,
+                Misbehaviour::Seals,
+                Misbehaviour::Signs,
+                Misbehaviour::Withholds,
+            ]);
+            corrupt.entry(node).or_insert(ByzantineConfig { from, what });
         }
         Case {
             title: format!("seed {seed}"),
@@ -188,8 +193,13 @@ mod tests {
     #[test]
     fn a_seed_written_out_reads_back_as_itself() {
         for seed in 0..50 {
-            let all = [Wrong::Books, Wrong::Seals, Wrong::Signs, Wrong::Withholds];
-            let wrong = (2..).zip(all.map(|what| Falsify { from: 77, what }));
+            let all = [
+                Misbehaviour::Books,
+                Misbehaviour::Seals,
+                Misbehaviour::Signs,
+                Misbehaviour::Withholds,
+            ];
+            let wrong = (2..).zip(all.map(|what| ByzantineConfig { from: 77, what }));
             let case = Case {
                 about: "Two lines,\nand a \"quote\".".into(),
                 corrupt: wrong.take(seed as usize % 5).collect(),

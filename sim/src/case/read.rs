@@ -5,7 +5,7 @@ use std::fmt;
 use std::path::Path;
 
 use serde::Deserialize;
-use server::byzantine::{Falsify, Wrong};
+use server::byzantine::{ByzantineConfig, Misbehaviour};
 use toml::Spanned;
 
 use super::{Case, Expect};
@@ -71,7 +71,7 @@ struct Corrupt {
     node: u64,
     from_entry: u64,
     #[serde(default)]
-    what: Wrong,
+    what: Misbehaviour,
 }
 
 /// Reads a file.
@@ -127,7 +127,7 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
             from_entry: from,
             what,
         } = one.get_ref();
-        if !(1..=nodes).contains(&node) || corrupt.insert(node, Falsify { from, what }).is_some() {
+        if !(1..=nodes).contains(&node) || corrupt.insert(node, ByzantineConfig { from, what }).is_some() {
             let what = format!("`node` is {node}; expected one from 1 to {nodes}, each once");
             return Err(wrong(one.span().start, what));
         }

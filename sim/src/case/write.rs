@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use server::byzantine::{Falsify, Wrong};
+use server::byzantine::{ByzantineConfig, Misbehaviour};
 
 use super::Case;
 use crate::faults::duration::duration;
@@ -34,12 +34,12 @@ impl Case {
                 line(format_args!("{name} = true"));
             }
         }
-        let corrupt = self.corrupt.iter().map(|(node, Falsify { from, what })| {
+        let corrupt = self.corrupt.iter().map(|(node, ByzantineConfig { from, what })| {
             let what = match what {
-                Wrong::Books => "",
-                Wrong::Seals => ", what = \"seals\"",
-                Wrong::Signs => ", what = \"signs\"",
-                Wrong::Withholds => ", what = \"withholds\"",
+                Misbehaviour::Books => "",
+                Misbehaviour::Seals => ", what = \"seals\"",
+                Misbehaviour::Signs => ", what = \"signs\"",
+                Misbehaviour::Withholds => ", what = \"withholds\"",
             };
             format!("{{ node = {node}, from_entry = {from}{what} }}")
         });

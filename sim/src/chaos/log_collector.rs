@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use checkers::wal::{Directory, Platter};
+use checkers::wal::{Directory, DiskView};
 
 use super::layout::Layout;
 
@@ -96,7 +96,7 @@ pub(super) struct CollectedDisk {
     kept: Directory,
 }
 
-impl Platter for CollectedDisk {
+impl DiskView for CollectedDisk {
     fn list(&self, dir: &str) -> Vec<String> {
         let names: BTreeSet<String> = [&self.disk, &self.kept]
             .iter()

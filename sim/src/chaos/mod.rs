@@ -38,13 +38,13 @@ use std::time::Duration;
 
 use checkers::Violation;
 use checkers::history::History;
-use checkers::wal::Platter;
+use checkers::wal::DiskView;
 use clap::Args;
 use local_cluster::Proxy;
 use parking_lot::Mutex;
 use server::base::config::{Cluster, Timing};
 use server::keys::identity;
-use server::say;
+use server::outln;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::env::clock::Time;
@@ -132,9 +132,9 @@ pub fn main(options: &Options) -> io::Result<bool> {
     runtime.shutdown_background();
     let report = report?;
     if options.json {
-        say!("{}", report.json());
+        outln!("{}", report.json());
     } else {
-        say!("{}", report.text());
+        outln!("{}", report.text());
     }
     Ok(report.violations.is_empty())
 }
@@ -318,8 +318,8 @@ fn check_disks(report: &mut Report, collector: &LogCollector, history: &History,
     let collect = collector.collect();
     let disks = collect
         .iter()
-        .map(|(id, collected)| (*id, collected as &dyn Platter));
-    let found = checkers::watch::Watch::post_mortem::<Product>(at_ms, disks, history);
+        .map(|(id, collected)| (*id, collected as &dyn DiskView));
+    let found = checkers::monitor::Monitor::post_mortem::<Product>(at_ms, disks, history);
     report.violations.extend(found.violations);
     report.counts.extend(found.reached);
     match found.replayed {

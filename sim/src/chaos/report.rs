@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::plan::FaultClass;
 use crate::env::clock::Time;
-use server::say;
+use server::outln;
 
 /// Timestamped events of a run.
 #[derive(Clone, Debug)]
@@ -35,7 +35,7 @@ impl EventLog {
     pub(super) fn record(&self, what: impl Into<String>) {
         let (at_ms, what) = (self.time.now_ms(), what.into());
         if self.print {
-            say!("{:>8.3} s  {what}", seconds(at_ms));
+            outln!("{:>8.3} s  {what}", seconds(at_ms));
         }
         self.lines.lock().push((at_ms, what));
     }

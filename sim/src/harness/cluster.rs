@@ -9,10 +9,10 @@ use std::time::Duration;
 use checkers::Violation;
 use ledger::{Digest, Genesis, NodeId, Timestamp};
 use parking_lot::Mutex;
-use server::api::backend::NodeStatus;
+use server::backend::NodeStatus;
 use server::base::config::Cluster;
 use server::base::seams::Seams;
-use server::byzantine::Falsify;
+use server::byzantine::ByzantineConfig;
 use server::gateway::{Backend as _, Gateway};
 use server::start::{NodeConfig, start};
 
@@ -189,7 +189,7 @@ pub struct ClusterSetup {
     pub cluster: Cluster,
     genesis: Genesis,
     /// Nodes that are wrong. One whose ledger is must notice by itself.
-    corrupt: BTreeMap<u64, Falsify>,
+    corrupt: BTreeMap<u64, ByzantineConfig>,
     /// How often each node was given a new key.
     renewed: Arc<Mutex<BTreeMap<NodeId, u64>>>,
     seen: Shared,

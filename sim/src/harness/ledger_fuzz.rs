@@ -6,7 +6,7 @@
 use checkers::consensus::replay::{self, Files, Snapshots};
 use checkers::oracle::comparison::Payload;
 use checkers::oracle::invariants;
-use drawn::{Archiving, Log, Rng};
+use loggen::{Archiving, Log, Rng};
 
 use crate::harness::product::Product;
 
@@ -65,8 +65,8 @@ fn archived(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static str, String)>
             break;
         }
         match rng.below(8) {
-            0 => drop(archiving.freeze()),
-            1..=3 => while archiving.freeze() {},
+            0 => drop(archiving.evict()),
+            1..=3 => while archiving.evict() {},
             4 => {
                 if let Err(what) = archiving.restart() {
                     found.push(("replay", format!("at {index}, the archiving ledger: {what}")));

@@ -34,7 +34,7 @@ impl Subject for Product {
     fn restore_with(snapshot: &[u8], file: &dyn Fn(&str) -> Option<Bytes>) -> Result<Self, String> {
         let Product(mut ledger) = Product::restore(snapshot)?;
         let frozen: Vec<_> = ledger
-            .frozen()
+            .archived_epochs()
             .map(|(epoch, files)| (epoch, files.to_vec()))
             .collect();
         for (epoch, files) in frozen {
@@ -50,7 +50,7 @@ impl Subject for Product {
                 contents.push(content);
             }
             let frozen = server::archive::decode(epoch, ledger.bounds(), &contents);
-            ledger.thaw(&frozen.map_err(|error| format!("epoch {epoch}: {error}"))?);
+            ledger.load(&frozen.map_err(|error| format!("epoch {epoch}: {error}"))?);
         }
         Ok(Product(ledger))
     }

@@ -1,24 +1,21 @@
-//! The one source of chance: every choice of a run comes from its seed, through here.
+//! The simulator's only source of randomness: every choice of a run derives from its seed.
 //!
-//! xoshiro256++, seeded by SplitMix64, written out so that a seed means the same run under every version of
-//! every library, on every machine. A stream is *forked* by a label, so that drawing one number more in one
-//! place (a new fault, another client) does not shift what every other place draws.
+//! xoshiro256++ gives the same stream on every machine. A stream is *forked* by a label, so that one more draw in one place
+//! (a new fault, another client) doesn't shift the draws of any other.
 
 use std::ops::RangeInclusive;
 
-/// A stream of numbers that its seed decides.
+use rand_xoshiro::Xoshiro256PlusPlus;
+use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
+
+/// A seeded stream of numbers.
 #[derive(Clone, Debug)]
-pub struct Rng {
-    state: [u64; 4],
-}
+pub struct Rng(Xoshiro256PlusPlus);
 
 impl Rng {
     /// The stream of this seed.
     pub fn new(seed: u64) -> Self {
-        let mut mix = seed;
-        Rng {
-            state: std::array::from_fn(|_| split_mix(&mut mix)),
-        }
+        Rng(Xoshiro256PlusPlus::seed_from_u64(seed))
     }
 
     /// An independent stream, decided by this one's seed and the label, not by what was drawn before.
@@ -37,13 +34,7 @@ impl Rng {
         reason = "an endless source is no iterator to be collected by mistake"
     )]
     pub fn next(&mut self) -> u64 {
-        let [a, b, c, d] = self.state;
-        let out = a.wrapping_add(d).rotate_left(23).wrapping_add(a);
-        let shifted = b << 17;
-        let c = c ^ a;
-        let d = d ^ b;
-        self.state = [a ^ d, b ^ c, c ^ shifted, d.rotate_left(45)];
-        out
+        self.0.next_u64()
     }
 
     /// A number below `n`; 0 if `n` is 0.
@@ -87,14 +78,6 @@ impl Rng {
             chunk.copy_from_slice(&self.next().to_le_bytes()[..chunk.len()]);
         }
     }
-}
-
-fn split_mix(state: &mut u64) -> u64 {
-    *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    let mut z = *state;
-    z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    z ^ (z >> 31)
 }
 
 /// A probability in millionths, so that no float decides anything.

@@ -343,7 +343,7 @@ fn fewer<T: Clone>(mut items: Vec<T>, mut enough: impl FnMut(&[T]) -> bool) {
 
 #[cfg(test)]
 mod tests {
-    use server::byzantine::{Falsify, Wrong};
+    use server::byzantine::{ByzantineConfig, Misbehaviour};
 
     use super::*;
 
@@ -370,9 +370,9 @@ mod tests {
                 .filter(|_| needed)
                 .map(|_| 40_000)
         };
-        let wrong = Falsify {
+        let wrong = ByzantineConfig {
             from: 77,
-            what: Wrong::Books,
+            what: Misbehaviour::Books,
         };
         let corrupt = [(2, wrong)].into();
         let small = smaller(

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use server::byzantine::{Falsify, Wrong};
+use server::byzantine::{ByzantineConfig, Misbehaviour};
 
 use crate::case::Case;
 use crate::case::report::Report;
@@ -76,12 +76,12 @@ fn setting(case: &Case) -> String {
     if case.lying_disks {
         text.push_str("; every disk acknowledges syncs without performing them");
     }
-    for (node, Falsify { from, what }) in &case.corrupt {
+    for (node, ByzantineConfig { from, what }) in &case.corrupt {
         let (part, does) = match what {
-            Wrong::Books => ("the ledger of ", "books incorrectly"),
-            Wrong::Seals => ("the ledger of ", "seals incorrectly"),
-            Wrong::Signs => ("", "signs forged headers"),
-            Wrong::Withholds => ("", "withholds its signatures"),
+            Misbehaviour::Books => ("the ledger of ", "books incorrectly"),
+            Misbehaviour::Seals => ("the ledger of ", "seals incorrectly"),
+            Misbehaviour::Signs => ("", "signs forged headers"),
+            Misbehaviour::Withholds => ("", "withholds its signatures"),
         };
         let _ = write!(text, "; {part}n{node} {does} from entry {from} on");
     }

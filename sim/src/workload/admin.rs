@@ -14,7 +14,7 @@ use ledger::crypto::jws;
 use ledger::{Action, Digest, Signature, Timestamp};
 use serde_json::{Value, json};
 use server::gateway::sign_envelope;
-use server::runtime::admin_command::{self, Order, Task};
+use server::runtime::admin_command::{self, AdminCommand, AdminTask};
 
 use super::Options;
 use crate::env::clock::{EPOCH_MS, Time};
@@ -96,7 +96,7 @@ impl Admin {
                 // taken away were to sign one. (Seed 46006.)
                 Fault::Snapshot(_) if failed && at < now => {}
                 Fault::Snapshot(node) => {
-                    let order = self.order(node, Task::Snapshot {}, "a snapshot was ordered");
+                    let order = self.order(node, AdminTask::Snapshot {}, "a snapshot was ordered");
                     failed = !order.await;
                 }
                 // All else is no order.
@@ -147,7 +147,7 @@ impl Admin {
     pub async fn tidy(&mut self, nodes: Vec<u64>) -> Result<(), String> {
         for node in nodes {
             if !self
-                .order(node, Task::Snapshot {}, "a snapshot was ordered")
+                .order(node, AdminTask::Snapshot {}, "a snapshot was ordered")
                 .await
             {
                 return Err(format!("n{node} failed to take a snapshot"));
@@ -242,7 +242,7 @@ impl Admin {
                 return;
             }
             let counted = "leadership was handed over by order";
-            if self.order(leader, Task::Transfer { to }, counted).await {
+            if self.order(leader, AdminTask::Transfer { to }, counted).await {
                 return;
             }
         }
@@ -326,7 +326,7 @@ impl Admin {
     }
 
     /// Gives an order to one node; says whether it is known to be carried out, and counts it then.
-    async fn order(&mut self, node: u64, task: Task, counted: &'static str) -> bool {
+    async fn order(&mut self, node: u64, task: AdminTask, counted: &'static str) -> bool {
         trace::record(format_args!("admin orders n{node} {task:?}"));
         for _ in 0..ATTEMPTS {
             // The ledger's time, which runs as a majority's clocks do; a minute ahead of it is too far.
@@ -353,7 +353,7 @@ impl Admin {
                     ..
                 }) => {
                     self.count(counted);
-                    if matches!(task, Task::Transfer { .. }) && done["leader"] == node {
+                    if matches!(task, AdminTask::Transfer { .. }) && done["leader"] == node {
                         let what = format!(
                             "n{node} acknowledged a leader transfer but still reports itself as leader"
                         );
@@ -374,12 +374,12 @@ impl Admin {
     }
 
     /// An order as it travels.
-    fn signed(&mut self, node: u64, task: Task, not_after: u64) -> Value {
+    fn signed(&mut self, node: u64, task: AdminTask, not_after: u64) -> Value {
         json!({ "order": self.token(self.load.cluster, node, task, not_after) })
     }
 
-    fn token(&mut self, cluster: Digest, node: u64, task: Task, not_after: u64) -> String {
-        let order = Order {
+    fn token(&mut self, cluster: Digest, node: u64, task: AdminTask, not_after: u64) -> String {
+        let order = AdminCommand {
             cluster,
             node,
             order: task,
@@ -391,7 +391,7 @@ impl Admin {
     }
 
     /// Gives an order under which another one's signature stands, and one that is for another cluster.
-    async fn order_forged(&mut self, node: u64, task: Task, now: u64) {
+    async fn order_forged(&mut self, node: u64, task: AdminTask, now: u64) {
         let not_after = now + admin_command::LIFETIME_MS / 2;
         let [one, other] = [(); 2].map(|()| self.token(self.load.cluster, node, task, not_after));
         let (Some((order, _)), Some((_, signature))) = (one.rsplit_once('.'), other.rsplit_once('.')) else {
@@ -412,7 +412,7 @@ impl Admin {
     }
 
     /// Gives an order whose time is long over, or far ahead.
-    async fn order_untimely(&mut self, node: u64, task: Task, now: u64) {
+    async fn order_untimely(&mut self, node: u64, task: AdminTask, now: u64) {
         // A node that was just started may have forgotten the last minute.
         let far = 10 * admin_command::LIFETIME_MS;
         for not_after in [now.saturating_sub(far), now + far] {

@@ -14,7 +14,7 @@ use ledger::crypto::jws;
 use ledger::{Action, AssetId, Digest, Envelope, Epoch, GramsCo2, Label, Settlement, Timestamp, Wh};
 use parking_lot::Mutex;
 use serde_json::json;
-use server::base::stream_protocol::Reply;
+use server::base::stream_protocol::StreamResponse;
 use server::gateway::sign_envelope;
 
 use super::Options;
@@ -238,9 +238,9 @@ impl Adversary {
             _ => answer.body["error"]["code"].as_str(),
         };
         let heard = match &streamed {
-            None | Some(Reply::Failed { status: 429.., .. }) => return,
-            Some(Reply::Done { .. }) => None,
-            Some(Reply::Failed { code, .. }) => Some(code.as_str()),
+            None | Some(StreamResponse::Failed { status: 429.., .. }) => return,
+            Some(StreamResponse::Done { .. }) => None,
+            Some(StreamResponse::Failed { code, .. }) => Some(code.as_str()),
         };
         let mut history = self.history.lock();
         history.count("envelopes sent on a stream as well");
@@ -253,7 +253,7 @@ impl Adversary {
     }
 
     /// Sends an envelope on a binary stream.
-    async fn stream(&mut self, envelope: &Envelope) -> Option<Reply> {
+    async fn stream(&mut self, envelope: &Envelope) -> Option<StreamResponse> {
         let node = self.rng.within(1..=self.load.nodes);
         let stream = self.http.stream(node, PATIENCE).await.ok()?;
         let reply = tokio::time::timeout(PATIENCE, stream.submit(envelope)).await;

@@ -15,8 +15,8 @@ use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use crate::workload::http::{Http, NoResponse, Response};
+use checkers::history::write_response;
 use checkers::history::{History, Moment, Operation, Outcome, Repeat, Reported, SealSeen, Wait};
-use checkers::told;
 
 /// Attempts at an operation.
 const ATTEMPTS: usize = 6;
@@ -148,7 +148,8 @@ impl Client {
                     self.note_odd(action, node, &answer);
                     outcome = outcome_of(&answer);
                     if outcome != Outcome::Unknown {
-                        told = (outcome == Outcome::Done).then(|| told::told(action, &body, &answer.body));
+                        told = (outcome == Outcome::Done)
+                            .then(|| write_response::parse(action, &body, &answer.body));
                         self.note_seals(node, &answer.body);
                         if attempt > 0 {
                             self.history.lock().count("answered by a retry");
@@ -390,7 +391,7 @@ pub(super) fn record_attempt(
 /// Whether a node gave up waiting for a leader. A removed node answers with the same code, and at once.
 pub(super) fn lacks_leader(answer: &Response) -> bool {
     let error = &answer.body["error"];
-    error["code"] == "no_leader" && error["message"] != server::backend::Unanswered::Removed.to_string()
+    error["code"] == "no_leader" && error["message"] != server::backend::RequestError::Removed.to_string()
 }
 
 /// Returns the refusal if the response guarantees that this attempt had no effect and never will.

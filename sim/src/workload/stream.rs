@@ -6,7 +6,7 @@ use checkers::history::{Repeat, Reported};
 use ledger::crypto::digest::digest;
 use ledger::{Epoch, GramsCo2, Nonce, Settlement, Timestamp, Wh};
 use serde_json::{Value, json};
-use server::base::stream_protocol::Reply;
+use server::base::stream_protocol::StreamResponse;
 use server::client::stream::StreamClient;
 
 use super::client::Client;
@@ -31,10 +31,10 @@ impl Client {
         let reply = settle(&stream, settled, Some(nonce(key)), PATIENCE).await;
         trace::record(format_args!("{key}, resent on a stream, receives {reply:?}"));
         let again = match reply {
-            Ok(Reply::Done { index, first, .. }) => (200, json!(format!("{index}.{first}"))),
+            Ok(StreamResponse::Done { index, first, .. }) => (200, json!(format!("{index}.{first}"))),
             // Too much under way, or nobody leads: that says nothing of the first time.
-            Err(_) | Ok(Reply::Failed { status: 429.., .. }) => return,
-            Ok(Reply::Failed { status, code, .. }) => (status, json!(code)),
+            Err(_) | Ok(StreamResponse::Failed { status: 429.., .. }) => return,
+            Ok(StreamResponse::Failed { status, code, .. }) => (status, json!(code)),
         };
         let repeat = Repeat {
             key: key.to_owned(),
@@ -62,7 +62,7 @@ async fn settle(
     (settled, body): (&Reported, &Value),
     nonce: Option<Nonce>,
     patience: Duration,
-) -> Result<Reply, NoResponse> {
+) -> Result<StreamResponse, NoResponse> {
     let wrong = |error: &dyn std::fmt::Display| NoResponse::NotSent(error.to_string());
     let settlement = Settlement {
         meter: settled.meter.as_str().try_into().map_err(|error| wrong(&error))?,
@@ -93,7 +93,7 @@ pub(super) async fn settle_on(
         lacks: None,
     };
     match settle(stream, settled, None, patience).await? {
-        Reply::Failed {
+        StreamResponse::Failed {
             status,
             now,
             code,
@@ -103,7 +103,7 @@ pub(super) async fn settle_on(
             json!({"error": {"code": code, "message": message}}),
             now,
         )),
-        Reply::Done {
+        StreamResponse::Done {
             index, first, now, ..
         } => {
             let place = json!({"assetId": settled.0.meter, "epoch": settled.0.epoch});

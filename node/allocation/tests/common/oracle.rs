@@ -1,6 +1,6 @@
 //! Runs the same input through the oracle, which follows docs/rules.md literally.
 
-use checkers::oracle::deal::{self as oracle, Community, Mix};
+use checkers::oracle::allocation::{self as oracle, Community, Mix};
 use gridseal_deal::{Delivered, Delivery, Direction, Flow, ROOT, Reason, Terms, Values};
 
 pub(crate) fn allocate(terms: &Terms, values: &Values) -> Vec<Delivered> {

@@ -113,9 +113,6 @@ impl<T: Default> MultiMap<T> {
     }
 }
 
-#[doc(hidden)]
-pub use self::MultiMap as Lists; // TEMP
-
 #[cfg(test)]
 mod tests {
     use super::*;

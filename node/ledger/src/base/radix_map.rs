@@ -132,9 +132,6 @@ impl<T: Default> RadixMap<T> {
     }
 }
 
-#[doc(hidden)]
-pub use self::RadixMap as Paged; // TEMP
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -103,9 +103,6 @@ impl<T> SmallList<T> {
     }
 }
 
-#[doc(hidden)]
-pub use self::{SmallList as Numbers, Spilled as Many}; // TEMP
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -28,6 +28,3 @@ impl LeafHashCache {
         hash
     }
 }
-
-#[doc(hidden)]
-pub use self::LeafHashCache as Leaves; // TEMP

@@ -344,6 +344,3 @@ pub fn certificate(block: &crate::log::block::Block) -> Certificate {
         signatures: block.signatures.iter().filter_map(signature).collect(),
     }
 }
-
-#[doc(hidden)]
-pub use self::VerifyError as Broken; // TEMP

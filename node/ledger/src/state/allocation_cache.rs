@@ -1,4 +1,4 @@
-//! Caches the allocation of an epoch: the amount that each contract delivers, as computed by [`gridseal_deal`].
+//! Caches the allocation of an epoch: the amount that each contract delivers, as computed by [`allocation`].
 
 use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
@@ -6,8 +6,8 @@ use crate::model::asset::Handle;
 use crate::model::merit_order::Reason;
 use crate::model::statement::MeterSide;
 use crate::state::stored::{Stored, Tag};
-use gridseal_deal as numbers;
-use gridseal_deal::{Delivered, Flow, Parts};
+
+use allocation::{Delivered, Flow, IncrementalAllocation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use std::sync::Arc;
 pub(crate) struct EpochAllocation {
     /// The contracts' numbers, ascending, and their owners.
     pub(crate) contracts: Vec<(u32, Handle)>,
-    pub(crate) parts: Parts,
+    pub(crate) parts: IncrementalAllocation,
     /// The assets' places in the columns.
     pub(crate) places: RadixMap<u32>,
 }
@@ -85,7 +85,7 @@ impl AllocationCache {
             return;
         };
         match allocation.places.get(asset).copied() {
-            Some(place) => Arc::make_mut(allocation).parts.meter(place, made, used),
+            Some(place) => Arc::make_mut(allocation).parts.add_metered(place, made, used),
             // It may stand below others.
             None => self.newest = None,
         }
@@ -142,8 +142,8 @@ pub(crate) fn metered(stored: &Stored) -> Option<(Handle, Flow, Flow)> {
 /// Why a contract delivers nothing.
 pub(crate) fn reason(delivered: &Delivered) -> Option<Reason> {
     Some(match delivered.reason? {
-        numbers::Reason::Fulfilled => Reason::Fulfilled,
-        numbers::Reason::Exhausted => Reason::Exhausted,
-        numbers::Reason::BelowLoadMin => Reason::BelowLoadMin,
+        allocation::Reason::Fulfilled => Reason::Fulfilled,
+        allocation::Reason::Exhausted => Reason::Exhausted,
+        allocation::Reason::BelowLoadMin => Reason::BelowLoadMin,
     })
 }

@@ -2,11 +2,11 @@
 
 pub mod script;
 
-pub use drawn::cluster::*;
 use ledger::NodeId;
 use ledger::crypto::jws::{TYP_BLOCK, base64url, protected, signing_input};
 use ledger::log::voters::{Voter, Voters};
 use ledger::query::certificate::{JwsSignature, Proof};
+pub use loggen::cluster::*;
 
 /// The proof with another header, which lets these voters vote and is signed with these nodes' keys.
 pub fn made_up(mut proof: Proof, voters: Vec<Vec<Voter>>, signers: &[NodeId]) -> Proof {

@@ -2,13 +2,13 @@
 //! must hold. A failing seed prints its history as a script.
 
 use crate::common::{Cluster, public, script};
-use checkers::oracle::answer::EnvelopeResult;
+use checkers::oracle::answer::Answer;
 use checkers::oracle::book::{self, Book};
 use checkers::oracle::model::{self, Oracle, Seal, Served, Statement};
-use drawn::{Dice, Style};
 use ledger::invariant::InvariantChecker;
 use ledger::model::roster::{Row, roster_id};
 use ledger::{Action, Applied, AssetId, Body, Event, Ledger, Outcome, Refusal, RosterBatch};
+use loggen::{ActionGenerator, Rng};
 use std::collections::BTreeMap;
 
 const ACTIONS: usize = 120;
@@ -25,21 +25,21 @@ impl Seen {
             .or_default() += times;
     }
 
-    fn answer(&mut self, answer: &EnvelopeResult) {
+    fn answer(&mut self, answer: &Answer) {
         self.count("actions", 1);
         match answer {
-            EnvelopeResult::Refused(code) => self.count(code, 1),
-            EnvelopeResult::Settled(autoseals) => autoseals.iter().for_each(|seal| match seal {
+            Answer::Refused(code) => self.count(code, 1),
+            Answer::Settled(autoseals) => autoseals.iter().for_each(|seal| match seal {
                 Ok(seal) => self.seal(seal),
                 Err(code) => self.count(code, 1),
             }),
-            EnvelopeResult::Sealed(seal) => self.seal(seal),
-            EnvelopeResult::Epoch(seals, held) => {
+            Answer::Sealed(seal) => self.seal(seal),
+            Answer::Epoch(seals, held) => {
                 seals.iter().for_each(|seal| self.seal(seal));
                 held.iter()
                     .for_each(|(_, code)| self.count(&format!("held_{code}"), 1));
             }
-            EnvelopeResult::Totals { booked, late, .. } => {
+            Answer::Totals { booked, late, .. } => {
                 self.count("totals", *booked);
                 self.count("late_totals", *late);
             }
@@ -68,10 +68,10 @@ fn follow(book: &mut Book, read: &mut usize, cluster: &Cluster) -> book::Applied
 
 /// One history: under rules 1, under rules 2, or from those to these.
 fn run(seed: u64, seen: &mut Seen) {
-    let mut dice = Dice(seed);
+    let mut rng = Rng(seed);
     let auditors: Vec<_> = ["a1", "a2", "a3"].map(script::auditor).into();
-    let mut style = Style::draw(&mut dice, auditors.iter().map(public).collect());
-    let adopts = dice.pick(&[None, Some(0), Some(ACTIONS / 3)]);
+    let mut style = ActionGenerator::draw(&mut rng, auditors.iter().map(public).collect());
+    let adopts = rng.pick(&[None, Some(0), Some(ACTIONS / 3)]);
     let mut cluster = Cluster::new();
     let (mut book, mut read, mut witness) = (Book::default(), 0, InvariantChecker::new());
     let mut lines: Vec<String> = Vec::new();
@@ -82,12 +82,12 @@ fn run(seed: u64, seen: &mut Seen) {
             lines.push("rules 2".to_owned());
         }
         // Time goes on, so that what changes from now on has another epoch.
-        cluster.now += if dice.chance(10) { dice.below(3_000_000) } else { 0 };
-        let (action, auditor) = style.action(&mut dice);
+        cluster.now += if rng.chance(10) { rng.below(3_000_000) } else { 0 };
+        let (action, auditor) = style.action(&mut rng);
         lines.push(script::line(&action));
         let envelope = match auditor {
             // The same in bulk must do the same.
-            None if let Some(batch) = in_bulk(&mut cluster, &action).filter(|_| dice.chance(50)) => {
+            None if let Some(batch) = in_bulk(&mut cluster, &action).filter(|_| rng.chance(50)) => {
                 seen.count("in_bulk", 1);
                 cluster.envelope(batch)
             }
@@ -109,7 +109,7 @@ fn run(seed: u64, seen: &mut Seen) {
         if let Err(violation) = witness.observe(&cluster.ledger, &applied) {
             panic!("{}{violation}", story());
         }
-        if dice.chance(1) {
+        if rng.chance(1) {
             let bytes = cluster.ledger.snapshot();
             let restored = Ledger::restore(&bytes).unwrap_or_else(|error| panic!("{}{error}", story()));
             assert_eq!(restored.snapshot(), bytes, "{}snapshots differ", story());
@@ -187,7 +187,7 @@ fn code(refusal: &Refusal) -> String {
 }
 
 /// What the ledger answers, in the oracle's words.
-fn found(ledger: &Ledger, applied: &Applied) -> EnvelopeResult {
+fn found(ledger: &Ledger, applied: &Applied) -> Answer {
     let sealed = |id: &ledger::model::seal::SealRef| {
         let record = ledger
             .seal_record(&id.asset, id.epoch, Some(id.version))
@@ -198,32 +198,32 @@ fn found(ledger: &Ledger, applied: &Applied) -> EnvelopeResult {
         }
     };
     match &applied.answers[0].outcome {
-        Outcome::Refused { refusal } => EnvelopeResult::Refused(code(refusal)),
-        Outcome::Settled { autoseals, .. } => EnvelopeResult::Settled(
+        Outcome::Refused { refusal } => Answer::Refused(code(refusal)),
+        Outcome::Settled { autoseals, .. } => Answer::Settled(
             autoseals
                 .iter()
                 .map(|a| a.result.as_ref().map(&sealed).map_err(code))
                 .collect(),
         ),
-        Outcome::Sealed { seal, .. } => EnvelopeResult::Sealed(sealed(seal).into()),
-        Outcome::EpochSealed { seals, held, .. } => EnvelopeResult::Epoch(
+        Outcome::Sealed { seal, .. } => Answer::Sealed(sealed(seal).into()),
+        Outcome::EpochSealed { seals, held, .. } => Answer::Epoch(
             seals.iter().map(sealed).collect(),
             held.iter()
                 .map(|h| (h.asset.to_string(), code(&h.refusal)))
                 .collect(),
         ),
-        Outcome::Approved { approvals, .. } => EnvelopeResult::Approved(*approvals as usize),
+        Outcome::Approved { approvals, .. } => Answer::Approved(*approvals as usize),
         Outcome::AssetFrom { valid_from, .. }
         | Outcome::ContractFrom { valid_from, .. }
-        | Outcome::MeritOrderFrom { valid_from, .. } => EnvelopeResult::From(valid_from.get()),
+        | Outcome::MeritOrderFrom { valid_from, .. } => Answer::From(valid_from.get()),
         Outcome::Totals {
             count, booked, late, ..
-        } => EnvelopeResult::Totals {
+        } => Answer::Totals {
             statements: (*count).into(),
             booked: (*booked).into(),
             late: (*late).into(),
         },
-        _ => EnvelopeResult::Done,
+        _ => Answer::Done,
     }
 }
 

@@ -84,7 +84,7 @@ impl Scheduler {
             let ledger = self.gateway.ledger().read();
             let Some(epoch_ms) = ledger.epoch_ms() else { return };
             let due = ledger
-                .unfrozen_epochs()
+                .resident_epochs()
                 .take_while(|epoch| due(*epoch, epoch_ms, self.grace_epochs, ledger.now()));
             due.map(|epoch| (epoch, ledger.open_assets(epoch)))
                 .filter(|(_, open)| !open.is_empty())

@@ -13,8 +13,10 @@ use axum::http::{HeaderValue, Method};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value, json};
 
-use crate::api::http::AppState;
+use crate::api::error_codes::ERROR_CODES;
 use crate::api::http::response::NOW;
+use crate::api::http::spec::{Access, Body};
+use crate::api::http::{AppState, Route, body};
 use crate::api::routes::{self, events};
 
 const SCHEMAS: &str = include_str!("schemas.json");

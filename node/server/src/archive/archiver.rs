@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ledger::Epoch;
-use ledger::state::archive::{ArchiveFile, FrozenEpoch};
-use raft::{Hold, Pace, Replica, Role};
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch};
+use raft::{AttachmentGuard, Priority, Replica, Role};
 use tokio::sync::{oneshot, watch};
 
 use super::format::{self, Names};
@@ -59,30 +59,30 @@ impl Archive {
     }
 
     /// The next epoch to archive, and whether that can give way to everything else.
-    pub(super) fn next(&self, ready_at: &watch::Receiver<Option<u64>>) -> Option<(Epoch, Pace)> {
+    pub(super) fn next(&self, ready_at: &watch::Receiver<Option<u64>>) -> Option<(Epoch, Priority)> {
         let ledger = status::read(&self.ledger);
-        let epoch = ledger.freezable(&self.limits.policy());
+        let epoch = ledger.evictable(&self.limits.policy());
         self.at_work.store(epoch.is_some(), Ordering::Release);
         self.measure(&ledger);
         let ready_at = *ready_at.borrow();
         let ready = ready_at.is_some() && ledger.applied() >= ready_at;
-        let held = ledger.held();
+        let held = ledger.memory_usage();
         let pace = match self.limits.is_full(held) || (ready && self.limits.is_late(held)) {
-            true => Pace::Beside,
-            false => Pace::Behind,
+            true => Priority::Beside,
+            false => Priority::Behind,
         };
         epoch.map(|epoch| (epoch, pace))
     }
 
-    async fn archive(&self, epoch: Epoch, pace: Pace) -> io::Result<()> {
-        let Some(lent) = status::read(&self.ledger).share(epoch) else {
+    async fn archive(&self, epoch: Epoch, pace: Priority) -> io::Result<()> {
+        let Some(lent) = status::read(&self.ledger).snapshot_epoch(epoch) else {
             return Ok(());
         };
-        let mut lent = raft::elsewhere(pace, || lent.survey()).await?;
+        let mut lent = raft::spawn_background(pace, || lent.scan()).await?;
         let unchanged = {
             let ledger = status::read(&self.ledger);
             ledger.add_leaves(&mut lent);
-            let files = ledger.unchanged(epoch);
+            let files = ledger.unchanged_files(epoch);
             // The ledger refers to them at this moment.
             files.map(|files| {
                 let names = files.iter().map(|file| file.name.clone());
@@ -100,16 +100,20 @@ impl Archive {
         drop(held);
         tracing::debug!(%epoch, statements = lent.len(), bytes, frozen, "archived");
         // Nobody else may have the book any more: to drop it takes a while.
-        raft::elsewhere(pace, || drop(lent)).await
+        raft::spawn_background(pace, || drop(lent)).await
     }
 
     /// Writes an epoch's files, which are durable then.
-    async fn write(&self, lent: &Arc<FrozenEpoch>, pace: Pace) -> io::Result<(Vec<ArchiveFile>, Vec<Hold>)> {
+    async fn write(
+        &self,
+        lent: &Arc<ArchivedEpoch>,
+        pace: Priority,
+    ) -> io::Result<(Vec<ArchiveFile>, Vec<AttachmentGuard>)> {
         let (lent, cluster) = (Arc::clone(lent), self.cluster);
         let met = Arc::clone(&lent);
-        let mut names = raft::elsewhere(pace, move || Names::meet(&met)).await?;
-        raft::aside(|| names.learn(&self.ledger));
-        let encoded = raft::elsewhere(pace, move || format::encode(&lent, cluster, &names)).await??;
+        let mut names = raft::spawn_background(pace, move || Names::meet(&met)).await?;
+        raft::block_in_place(|| names.learn(&self.ledger));
+        let encoded = raft::spawn_background(pace, move || format::encode(&lent, cluster, &names)).await??;
         let (mut files, mut held) = (Vec::new(), Vec::new());
         for (attachment, content) in encoded {
             held.push(self.attachments.write(&attachment, content).await?);
@@ -119,11 +123,11 @@ impl Archive {
     }
 
     /// Evicts an unchanged epoch while no entry is about to be applied: now, or right after the current batch.
-    async fn evict(&self, book: Arc<FrozenEpoch>, files: Vec<ArchiveFile>) -> bool {
+    async fn evict(&self, book: Arc<ArchivedEpoch>, files: Vec<ArchiveFile>) -> bool {
         let (told, answer) = oneshot::channel();
         *self.leaving.lock() = Some(PendingEviction { book, files, told });
         {
-            let mut ledger = raft::aside(|| self.ledger.write());
+            let mut ledger = raft::block_in_place(|| self.ledger.write());
             if !self.is_applying() {
                 self.leave(&mut ledger);
             }

@@ -13,7 +13,7 @@
 //! `block`'s index and the seal's `leaf` in it; and `content`, the canonical bytes that were hashed.
 //!
 //! The columns `…_number`, `booked` and `frontier` are internal. Metadata keys: `gridseal.format`, `.table`, `.cluster`,
-//! `.epoch`, `.rest` ([`FrozenEpoch::rest`], base64).
+//! `.epoch`, `.rest` ([`ArchivedEpoch::rest`], base64).
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -28,7 +28,7 @@ use ledger::crypto::merkle::Frontier;
 use ledger::model::contract::Terms;
 use ledger::model::seal::Seal;
 use ledger::model::statement::{KindName, MeterSide};
-use ledger::state::archive::{FrozenEpoch, Row, SealRow};
+use ledger::state::archive::{ArchivedEpoch, Row, SealRow};
 use ledger::state::journal::SealRecord;
 use ledger::state::snapshot::Bounds;
 use ledger::{ClusterId, Digest, Epoch, Label, Ledger};
@@ -96,7 +96,7 @@ const SEAL_BYTES: usize = 512;
 /// # Errors
 /// The encoder's.
 pub(super) fn encode(
-    frozen: &FrozenEpoch,
+    frozen: &ArchivedEpoch,
     cluster: ClusterId,
     names: &Names,
 ) -> io::Result<Vec<(Attachment, Bytes)>> {
@@ -136,7 +136,7 @@ pub(super) struct Names {
 
 impl Names {
     /// Meets the numbers. Takes as long as there are statements, and asks nobody.
-    pub(super) fn meet(frozen: &FrozenEpoch) -> Names {
+    pub(super) fn meet(frozen: &ArchivedEpoch) -> Names {
         let mut names = Names::default();
         for row in frozen.rows() {
             names.assets.meet(row.from);
@@ -214,7 +214,7 @@ impl<T> NumberTable<T> {
     }
 }
 
-fn statements(frozen: &FrozenEpoch, cluster: ClusterId, names: &Names) -> io::Result<Vec<u8>> {
+fn statements(frozen: &ArchivedEpoch, cluster: ClusterId, names: &Names) -> io::Result<Vec<u8>> {
     let epoch = epoch_number(frozen.epoch());
     // In the order of their variants.
     let kinds: Vec<Text> = KindName::ALL
@@ -266,7 +266,7 @@ fn statements(frozen: &FrozenEpoch, cluster: ClusterId, names: &Names) -> io::Re
     writer.finish()
 }
 
-fn seals(frozen: &FrozenEpoch, cluster: ClusterId) -> io::Result<Vec<u8>> {
+fn seals(frozen: &ArchivedEpoch, cluster: ClusterId) -> io::Result<Vec<u8>> {
     let mut notes = notes("seals", cluster, frozen.epoch());
     notes.push(("rest", BASE64_STANDARD.encode(frozen.rest())));
     let different = [
@@ -329,7 +329,7 @@ fn epoch_number(epoch: Epoch) -> i64 {
 ///
 /// # Errors
 /// They are not such files, or contradict one another.
-pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Bytes]) -> io::Result<FrozenEpoch> {
+pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Bytes]) -> io::Result<ArchivedEpoch> {
     let [statements, seals] = files else {
         return Err(io::Error::other("expected two archive files for an epoch"));
     };
@@ -343,7 +343,7 @@ pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Bytes]) -> io::Resul
         (rows(&statements), seals.join())
     });
     let seals = seals.map_err(|_| io::Error::other("reading the seals panicked"))?;
-    FrozenEpoch::restore(bounds, epoch, rows?, seals?.into_iter(), &rest).map_err(io::Error::other)
+    ArchivedEpoch::restore(bounds, epoch, rows?, seals?.into_iter(), &rest).map_err(io::Error::other)
 }
 
 /// What came to the asset of this number from each other one, less what went there, by the epoch's statements.

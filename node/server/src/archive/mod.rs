@@ -18,10 +18,10 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use ledger::state::archive::{ArchiveFile, FrozenEpoch};
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch};
 use ledger::{AssetId, ClusterId, Digest, Epoch, Ledger};
 use parking_lot::{Mutex, RwLock};
-use raft::{Attachment, Attachments, BoxFuture, Reader, Unreadable};
+use raft::{Attachment, AttachmentError, AttachmentReader, Attachments, BoxFuture};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 use crate::base::config::Archiving;
@@ -68,7 +68,7 @@ const REMEMBERED: usize = 10_000;
 
 /// An archived epoch that waits to be evicted from memory.
 struct PendingEviction {
-    book: Arc<FrozenEpoch>,
+    book: Arc<ArchivedEpoch>,
     files: Vec<ArchiveFile>,
     /// Hears whether it went.
     told: oneshot::Sender<bool>,
@@ -137,7 +137,7 @@ impl Archive {
         let count = |ledger: &Ledger, _| {
             let bytes = |files: &[ArchiveFile]| files.iter().map(|file| file.bytes).sum::<u64>();
             let add = |(epochs, sum), (_, files)| (epochs + 1, sum + bytes(files));
-            ledger.frozen().fold((0, 0), add)
+            ledger.archived_epochs().fold((0, 0), add)
         };
         let (epochs, bytes) = self.frozen.count(&self.ledger, count);
         ArchiveStatus {
@@ -188,7 +188,7 @@ impl Archive {
 
     /// Sees whether there is room.
     fn measure(&self, ledger: &Ledger) {
-        let full = self.at_work.load(Ordering::Acquire) && self.limits.is_full(ledger.held());
+        let full = self.at_work.load(Ordering::Acquire) && self.limits.is_full(ledger.memory_usage());
         self.full
             .send_if_modified(|was| std::mem::replace(was, full) != full);
     }
@@ -198,7 +198,7 @@ impl Archive {
         let Some(PendingEviction { book, files, told }) = self.leaving.lock().take() else {
             return;
         };
-        let frozen = ledger.freeze(&book, files);
+        let frozen = ledger.evict(&book, files);
         if frozen {
             self.feed(ApplyEvent::Frozen {
                 index: ledger.applied().unwrap_or(0),
@@ -213,7 +213,7 @@ impl Archive {
     /// Whether there is room to bring epochs back into memory for late values. Those that came back stay until they are
     /// corrected, and nothing else can make room.
     pub(crate) fn has_room_for_late(&self, ledger: &Ledger) -> bool {
-        !self.limits.is_full_of_late(ledger.held())
+        !self.limits.is_full_of_late(ledger.memory_usage())
     }
 
     fn is_applying(&self) -> bool {
@@ -237,23 +237,27 @@ impl Archive {
     ///
     /// # Errors
     /// What the disk says, or that a file is damaged and no other node gave it; the replica stops for it.
-    pub(crate) async fn thaw(&self, epochs: BTreeSet<Epoch>) -> io::Result<()> {
+    pub(crate) async fn load(&self, epochs: BTreeSet<Epoch>) -> io::Result<()> {
         for epoch in epochs {
             // Readers may bring a copy between the two looks, and drive it out again.
             let frozen = loop {
                 let (shown, is_frozen) = {
                     let ledger = self.ledger.read();
-                    (ledger.shown(epoch), ledger.frozen_bytes(epoch).is_some())
+                    (ledger.cached_epoch(epoch), ledger.archived_bytes(epoch).is_some())
                 };
                 if shown.is_some() || !is_frozen {
                     break shown;
                 }
-                if let Some((frozen, _)) = self.load(epoch, Reader::Machine).await.map_err(stops)? {
+                if let Some((frozen, _)) = self
+                    .read_epoch(epoch, AttachmentReader::Machine)
+                    .await
+                    .map_err(stops)?
+                {
                     break Some(Arc::new(frozen));
                 }
             };
             let Some(frozen) = frozen else { continue };
-            let thawed = self.ledger.write().thaw(&frozen);
+            let thawed = self.ledger.write().load(&frozen);
             drop(frozen);
             if thawed {
                 self.thaws.fetch_add(1, Ordering::Relaxed);
@@ -273,13 +277,13 @@ impl Archive {
     /// Makes an epoch readable.
     ///
     /// # Errors
-    /// See [`Unreadable`].
-    pub(crate) async fn show(&self, epoch: Epoch) -> Result<(), Unreadable> {
+    /// See [`AttachmentError`].
+    pub(crate) async fn show(&self, epoch: Epoch) -> Result<(), AttachmentError> {
         let _alone = self.loading.lock().await;
-        if let Some((frozen, files)) = self.load(epoch, Reader::Guest).await? {
+        if let Some((frozen, files)) = self.read_epoch(epoch, AttachmentReader::Guest).await? {
             let most = self.limits.cache_statements;
-            let gone = self.ledger.write().show(Arc::new(frozen), &files, most);
-            raft::aside(|| drop(gone));
+            let gone = self.ledger.write().cache_archived(Arc::new(frozen), &files, most);
+            raft::block_in_place(|| drop(gone));
         }
         Ok(())
     }
@@ -288,11 +292,16 @@ impl Archive {
     /// fiftieth of the work.
     ///
     /// # Errors
-    /// See [`Unreadable`].
-    pub(crate) async fn exchanged(&self, epoch: Epoch, asset: &AssetId) -> Result<(i128, i128), Unreadable> {
+    /// See [`AttachmentError`].
+    pub(crate) async fn exchanged(
+        &self,
+        epoch: Epoch,
+        asset: &AssetId,
+    ) -> Result<(i128, i128), AttachmentError> {
         let (statements, number, held) = {
             let ledger = self.ledger.read();
-            let (Some([statements, _]), Some(number)) = (ledger.absent(epoch), ledger.asset_number(asset))
+            let (Some([statements, _]), Some(number)) =
+                (ledger.uncached_files(epoch), ledger.asset_number(asset))
             else {
                 return Ok(ledger.exchanged(epoch, asset));
             };
@@ -305,10 +314,10 @@ impl Archive {
         }
         let content = self
             .attachments
-            .read(&attachment(&statements), Reader::Guest)
+            .read(&attachment(&statements), AttachmentReader::Guest)
             .await?;
         drop(held);
-        let nets = raft::aside(|| format::nets(epoch, &content, number))?;
+        let nets = raft::block_in_place(|| format::nets(epoch, &content, number))?;
         let exchanged = self.ledger.read().exchanged_with(epoch, number, nets.into_iter());
         let mut remembered = self.exchanged.lock();
         if remembered.len() >= REMEMBERED {
@@ -319,14 +328,14 @@ impl Archive {
     }
 
     /// Reads an epoch from its files; `None` if it is in memory.
-    async fn load(
+    async fn read_epoch(
         &self,
         epoch: Epoch,
-        reader: Reader,
-    ) -> Result<Option<(FrozenEpoch, Vec<ArchiveFile>)>, Unreadable> {
+        reader: AttachmentReader,
+    ) -> Result<Option<(ArchivedEpoch, Vec<ArchiveFile>)>, AttachmentError> {
         let (files, bounds, held) = {
             let ledger = self.ledger.read();
-            let Some(files) = ledger.absent(epoch) else {
+            let Some(files) = ledger.uncached_files(epoch) else {
                 return Ok(None);
             };
             // The ledger refers to them at this moment; from here on the hold keeps them.
@@ -339,13 +348,13 @@ impl Archive {
         }
         drop(held);
         self.loads.fetch_add(1, Ordering::Relaxed);
-        let decoded = raft::aside(|| format::decode(epoch, bounds, &contents));
+        let decoded = raft::block_in_place(|| format::decode(epoch, bounds, &contents));
         match decoded {
             Ok(frozen) => Ok(Some((frozen, files))),
             // Its checksum fits, so it was written so: no other copy would be better.
             Err(error) => {
                 let names: Vec<&str> = files.iter().map(|file| file.name.as_str()).collect();
-                Err(Unreadable::Disk(io::Error::new(
+                Err(AttachmentError::Disk(io::Error::new(
                     io::ErrorKind::InvalidData,
                     format!("archive/{}: {error}", names.join(", archive/")),
                 )))
@@ -355,10 +364,10 @@ impl Archive {
 }
 
 /// What can't be read, for whom nothing else is left than to stop.
-fn stops(why: Unreadable) -> io::Error {
+fn stops(why: AttachmentError) -> io::Error {
     match why {
-        Unreadable::Disk(error) => error,
-        damaged @ Unreadable::Damaged { .. } => {
+        AttachmentError::Disk(error) => error,
+        damaged @ AttachmentError::Damaged { .. } => {
             io::Error::new(io::ErrorKind::InvalidData, damaged.to_string())
         }
     }
@@ -390,7 +399,7 @@ pub fn decode(
     epoch: Epoch,
     bounds: ledger::state::snapshot::Bounds,
     contents: &[bytes::Bytes],
-) -> io::Result<FrozenEpoch> {
+) -> io::Result<ArchivedEpoch> {
     format::decode(epoch, bounds, contents)
 }
 

@@ -9,7 +9,7 @@ use ledger::log::block::Attestation;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::model::statement::{Kind, MeterSide};
-use ledger::state::archive::{FreezePolicy, FrozenEpoch, Held};
+use ledger::state::archive::{ArchivedEpoch, EvictionPolicy, MemoryUsage};
 use ledger::{
     Action, AssetId, Body, Entry, Epoch, Genesis, GramsCo2, Ledger, MicroCurrency, PublicKey, Settlement,
     Signature, Timestamp, Wh,
@@ -17,7 +17,7 @@ use ledger::{
 use parking_lot::RwLock;
 use parquet::file::reader::{FileReader as _, SerializedFileReader};
 use parquet::record::Field;
-use raft::{Attachments, FileDisk, Pace};
+use raft::{Attachments, FileDisk, Priority};
 use tokio::sync::{mpsc, watch};
 
 use super::Archive;
@@ -25,7 +25,7 @@ use super::format::{self, Names};
 use crate::base::config::Archiving;
 use crate::gateway::sign_envelope;
 
-const EAGER: FreezePolicy = FreezePolicy {
+const EAGER: EvictionPolicy = EvictionPolicy {
     after_epochs: 0,
     keep_seals: 0,
     keep_statements: usize::MAX,
@@ -119,7 +119,7 @@ impl Solo {
 }
 
 /// What the numbers in an epoch mean.
-fn named(frozen: &FrozenEpoch, ledger: &RwLock<Ledger>) -> Names {
+fn named(frozen: &ArchivedEpoch, ledger: &RwLock<Ledger>) -> Names {
     let mut names = Names::meet(frozen);
     names.learn(ledger);
     names
@@ -187,8 +187,8 @@ fn story() -> Solo {
     solo
 }
 
-fn lent(ledger: &Ledger, at: u64) -> ledger::state::archive::FrozenEpoch {
-    let mut lent = ledger.share(epoch(at)).expect("it can be frozen").survey();
+fn lent(ledger: &Ledger, at: u64) -> ledger::state::archive::ArchivedEpoch {
+    let mut lent = ledger.snapshot_epoch(epoch(at)).expect("it can be frozen").scan();
     ledger.add_leaves(&mut lent);
     lent
 }
@@ -197,7 +197,7 @@ fn lent(ledger: &Ledger, at: u64) -> ledger::state::archive::FrozenEpoch {
 fn what_goes_into_files_comes_out_again() {
     let Solo { mut ledger, .. } = story();
     let whole = ledger.snapshot();
-    assert_eq!(ledger.freezable(&EAGER), Some(epoch(7)));
+    assert_eq!(ledger.evictable(&EAGER), Some(epoch(7)));
     let out = lent(&ledger, 7);
     let (cluster, bounds) = (ledger.cluster(), ledger.bounds());
     let shared = RwLock::new(ledger);
@@ -220,9 +220,9 @@ fn what_goes_into_files_comes_out_again() {
         .iter()
         .map(|(attachment, _)| super::file(attachment))
         .collect();
-    assert!(ledger.freeze(&out, named));
+    assert!(ledger.evict(&out, named));
     assert_ne!(ledger.snapshot(), whole);
-    assert!(ledger.thaw(&back));
+    assert!(ledger.load(&back));
     assert_eq!(ledger.snapshot(), whole);
 }
 
@@ -476,7 +476,7 @@ async fn an_epoch_that_came_back_for_nothing_leaves_again() {
     archive.archive_all(&ready).await.expect("a disk");
     assert_eq!(archive.status().epochs, 2);
     assert!(!is_due());
-    archive.thaw([epoch(7)].into()).await.expect("a disk");
+    archive.load([epoch(7)].into()).await.expect("a disk");
     assert_eq!(archive.status().epochs, 1);
     assert!(is_due());
     archive.archive_all(&ready).await.expect("a disk");
@@ -492,12 +492,12 @@ async fn an_entry_that_needs_a_damaged_epoch_is_not_applied() {
     let files = archive
         .ledger
         .read()
-        .absent(epoch(7))
+        .uncached_files(epoch(7))
         .expect("it is archived")
         .to_vec();
     let path = format!("archive/{}", files[0].name);
     std::fs::write(directory.path().join(&path), "no Parquet").expect("a disk");
-    let refused = archive.thaw([epoch(7)].into()).await.expect_err("it is damaged");
+    let refused = archive.load([epoch(7)].into()).await.expect_err("it is damaged");
     assert!(refused.to_string().contains(&path), "{refused}");
 }
 
@@ -506,14 +506,18 @@ async fn entries_wait_until_enough_has_left_memory() {
     let directory = place();
     let (_ready_at, ready) = watch::channel(Some(0));
     let (archive, _feed) = archive_of(story().ledger, directory.path());
-    assert!(FULL.is_full(archive.ledger.read().held()));
+    assert!(FULL.is_full(archive.ledger.read().memory_usage()));
     archive.applied(&mut archive.ledger.write(), true);
     assert!(archive.room().is_none(), "nobody is there to make room");
     let waiting = async {
         wait_for_room(&archive).await;
         let ledger = archive.ledger.read();
-        assert!(!FULL.is_full(ledger.held()), "{:?}", ledger.held());
-        assert!(ledger.frozen().next().is_some());
+        assert!(
+            !FULL.is_full(ledger.memory_usage()),
+            "{:?}",
+            ledger.memory_usage()
+        );
+        assert!(ledger.archived_epochs().next().is_some());
     };
     tokio::select! {
         biased;
@@ -531,7 +535,7 @@ async fn nobody_waits_for_an_archivist_that_has_ended() {
     let (archive, _feed) = archive_of(story().ledger, directory.path());
     archive.applied(&mut archive.ledger.write(), true);
     tokio::join!(archive.run(ready), wait_for_room(&archive));
-    assert!(FULL.is_full(archive.ledger.read().held()));
+    assert!(FULL.is_full(archive.ledger.read().memory_usage()));
     archive.applied(&mut archive.ledger.write(), true);
     assert!(archive.room().is_none());
 }
@@ -540,17 +544,17 @@ async fn nobody_waits_for_an_archivist_that_has_ended() {
 fn archiving_gives_way_until_it_is_late_and_while_a_node_starts_until_memory_is_full() {
     let directory = tempfile::tempdir().expect("a directory");
     let (mut archive, _feed) = archive_of(story().ledger, directory.path());
-    let Held { seals, .. } = archive.ledger.read().held();
+    let MemoryUsage { seals, .. } = archive.ledger.read().memory_usage();
     let (ready, starting) = (watch::channel(Some(0)).1, watch::channel(None).1);
     let mut pace = |most_seals, ready| {
         archive.limits.most_seals = most_seals;
         archive.next(ready).map(|(_, pace)| pace)
     };
     // Late from a quarter of the most on, of which as many are held.
-    assert_eq!(pace(4 * seals, &ready), Some(Pace::Behind));
-    assert_eq!(pace(4 * seals - 4, &ready), Some(Pace::Beside));
-    assert_eq!(pace(4 * seals - 4, &starting), Some(Pace::Behind));
-    assert_eq!(pace(seals - 1, &starting), Some(Pace::Beside));
+    assert_eq!(pace(4 * seals, &ready), Some(Priority::Behind));
+    assert_eq!(pace(4 * seals - 4, &ready), Some(Priority::Beside));
+    assert_eq!(pace(4 * seals - 4, &starting), Some(Priority::Behind));
+    assert_eq!(pace(seals - 1, &starting), Some(Priority::Beside));
 }
 
 /// They are looked up a thousand at a time.
@@ -623,5 +627,5 @@ async fn an_epoch_that_was_read_makes_way_for_the_next_if_no_more_may_stay() {
         archive.show(epoch(at)).await.expect("a whole file");
     }
     let ledger = archive.ledger.read();
-    assert!(ledger.absent(epoch(7)).is_some() && ledger.absent(epoch(8)).is_none());
+    assert!(ledger.uncached_files(epoch(7)).is_some() && ledger.uncached_files(epoch(8)).is_none());
 }

@@ -209,10 +209,10 @@ async fn replay(image: &Image, last: u64) -> io::Result<Ledger> {
 async fn apply(image: &Image, ledger: &mut Ledger, index: u64, entry: &Entry) -> io::Result<()> {
     for epoch in ledger.needs(entry) {
         let mut contents = Vec::new();
-        for file in ledger.absent(epoch).unwrap_or_default() {
+        for file in ledger.uncached_files(epoch).unwrap_or_default() {
             contents.push(image.attachment(&archive::attachment(file)).await?);
         }
-        ledger.thaw(&archive::decode(epoch, ledger.bounds(), &contents)?);
+        ledger.load(&archive::decode(epoch, ledger.bounds(), &contents)?);
     }
     ledger.apply(index, entry);
     Ok(())

@@ -20,7 +20,7 @@ const BYTES: u64 = 1 << 20;
 /// `TooManyArchived`.
 pub(super) fn needed(ledger: &Ledger, action: &Action) -> Result<u32, RequestError> {
     let epochs = ledger.needs_of(action);
-    let bytes = epochs.iter().filter_map(|epoch| ledger.frozen_bytes(*epoch));
+    let bytes = epochs.iter().filter_map(|epoch| ledger.archived_bytes(*epoch));
     share(bytes).map_err(|most| RequestError::TooManyArchived {
         needed: epochs.len(),
         most,
@@ -47,7 +47,7 @@ impl Gateway {
     /// Whether any of these settlements is of an archived epoch. Such travel alone: what they need is bounded by request.
     pub(super) async fn is_late(&self, settlements: &[Settlement]) -> bool {
         let ledger = self.read_ledger().await;
-        let is_frozen = |settlement: &Settlement| ledger.frozen_bytes(settlement.epoch).is_some();
+        let is_frozen = |settlement: &Settlement| ledger.archived_bytes(settlement.epoch).is_some();
         settlements.iter().any(is_frozen)
     }
 

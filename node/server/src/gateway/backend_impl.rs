@@ -7,7 +7,7 @@ use ed25519_dalek::Signer;
 use ledger::log::generation::Lineage;
 use ledger::{Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, PublicKey, Refusal, Signature};
 use parking_lot::RwLock;
-use raft::{BoxFuture, Unreadable};
+use raft::{AttachmentError, BoxFuture};
 use tokio::time::Instant;
 
 use super::{Gateway, admin_commands, coalescer};
@@ -98,8 +98,8 @@ impl Backend for Gateway {
             let shown = self.inner.archive.show(epoch).await;
             shown.map_err(|why| match why {
                 // A disk that fails ends the node.
-                Unreadable::Disk(_) => RequestError::Stopping,
-                Unreadable::Damaged { .. } => RequestError::Damaged { why: why.to_string() },
+                AttachmentError::Disk(_) => RequestError::Stopping,
+                AttachmentError::Damaged { .. } => RequestError::Damaged { why: why.to_string() },
             })
         })
     }

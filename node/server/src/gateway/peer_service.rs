@@ -271,14 +271,14 @@ mod tests {
         let attestations = vec![attestation];
         apply(2, Body::Attestations { attestations });
         for n in [1, 2] {
-            let mut lent = ledger.share(epoch(n)).expect("it can be frozen").prober();
+            let mut lent = ledger.snapshot_epoch(epoch(n)).expect("it can be frozen").scan();
             ledger.add_leaves(&mut lent);
             let file = ArchiveFile {
                 name: n.to_string(),
                 bytes: 1 << 30,
                 digest: Digest::ZERO,
             };
-            assert!(ledger.freeze(&lent, vec![file]));
+            assert!(ledger.evict(&lent, vec![file]));
         }
         ledger
     }

@@ -109,7 +109,7 @@ impl<T: Clone> CachedCount<T> {
                 let known = self.0.lock().clone();
                 match known {
                     Some(known) => return known,
-                    None => raft::aside(|| ledger.read()),
+                    None => raft::block_in_place(|| ledger.read()),
                 }
             }
         };
@@ -123,7 +123,7 @@ impl<T: Clone> CachedCount<T> {
 /// Takes the read lock. A long wait moves off the executor, so heartbeats continue. Not for actors, which can't leave their thread.
 pub(crate) fn read(ledger: &RwLock<Ledger>) -> RwLockReadGuard<'_, Ledger> {
     let soon = ledger.try_read_for(MOMENT);
-    soon.unwrap_or_else(|| raft::aside(|| ledger.read()))
+    soon.unwrap_or_else(|| raft::block_in_place(|| ledger.read()))
 }
 
 /// Takes the read lock by polling, which needs no thread per waiting request. Safe for actors.

@@ -186,7 +186,7 @@ mod tests {
             assert!(alarm(&falls).await.starts_with("the vase panicked (it fell)"));
 
             let errs = supervisor();
-            errs.errand("messenger", async { panic!("{}", 7) });
+            errs.spawn_once("messenger", async { panic!("{}", 7) });
             assert!(alarm(&errs).await.starts_with("the messenger panicked (7)"));
         };
         local.run_until(falls).await;

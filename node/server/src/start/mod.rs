@@ -515,7 +515,7 @@ impl Node {
     ///
     /// # Errors
     /// The fault, if it had stopped for one.
-    pub async fn shutdown(self) -> Result<(), raft::Fault> {
+    pub async fn shutdown(self) -> Result<(), raft::FatalError> {
         self.supervisor.stop();
         // Without a leader they would take longer, and learn nothing more.
         let _ = tokio::time::timeout(LAST_ANSWERS, self.http).await;

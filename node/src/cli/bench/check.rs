@@ -14,7 +14,7 @@ use super::super::Failure;
 use super::load::LoadResult;
 use super::payload::LABEL;
 use super::population::{Population, Side, Slice, mixed};
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 /// What a check covered.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -113,7 +113,7 @@ async fn journal(
     side: &Side,
     expected: &Expected,
 ) -> Result<u64, Failure> {
-    let ask = Ask::new(
+    let ask = ApiRequest::new(
         "balancing.journal",
         &json!({"assetId": side.asset, "epoch": epoch}),
     );

@@ -19,7 +19,7 @@ use super::super::up::{ready, recipes};
 use super::procfs;
 use server::base::config::Cluster as File;
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 use server::keys::identity::{self, os_entropy};
 
 /// Nodes of the cluster.
@@ -164,7 +164,7 @@ impl Cluster {
     pub(super) async fn disk_work(&self) -> Result<DiskWork, Failure> {
         let mut all = DiskWork::default();
         for node in 0..self.client.len() {
-            let metrics = self.client.send(node, &Ask::get("/metrics")).await?;
+            let metrics = self.client.send(node, &ApiRequest::get("/metrics")).await?;
             let metrics = metrics.map_err(Failure::Unavailable)?.body;
             let text = String::from_utf8_lossy(&metrics);
             let metric = |name: &str| {
@@ -179,8 +179,12 @@ impl Cluster {
 
     /// Where a node stands, by itself.
     pub(super) async fn status(&self, node: usize) -> Result<Value, Failure> {
-        let ask = Ask::new("cluster.status", &json!({})).local();
-        let answer = self.client.ask(node, &ask).await?.map_err(Failure::Unavailable)?;
+        let ask = ApiRequest::new("cluster.status", &json!({})).local();
+        let answer = self
+            .client
+            .request(node, &ask)
+            .await?
+            .map_err(Failure::Unavailable)?;
         Ok(answer.ok("cluster.status")?)
     }
 

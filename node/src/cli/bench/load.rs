@@ -22,7 +22,7 @@ use super::population::{FIRST_EPOCH, Population, Slice};
 use super::throttle::Throttle;
 use server::base::stream_protocol;
 use server::client::stream::StreamClient;
-use server::client::{Ask, Client, Reply};
+use server::client::{ApiRequest, Client, RawResponse};
 
 /// How long a client that was pushed back waits.
 const PUSHED_BACK: Duration = Duration::from_millis(5);
@@ -292,7 +292,7 @@ impl Shared {
     /// Makes sure that there is a connection, before anything is sent whose outcome matters.
     async fn connect(&self, me: usize) -> Result<(), Failure> {
         let begun = Instant::now();
-        let hello = Ask::get("/healthz");
+        let hello = ApiRequest::get("/healthz");
         while let Err(silence) = self.client.send(self.node(me), &hello).await? {
             if begun.elapsed() > CONNECT {
                 return Err(Failure::Unavailable(silence));
@@ -313,7 +313,7 @@ impl Shared {
     async fn persist(
         &self,
         me: usize,
-        ask: &Ask,
+        ask: &ApiRequest,
         slice: &Slice,
         pushed_back: &mut u64,
     ) -> Result<Outcome, Failure> {
@@ -358,8 +358,8 @@ impl Shared {
         let stream = &self.streams[me % self.streams.len()];
         loop {
             match stream.settle(settlements.clone(), None).await {
-                Ok(stream_protocol::Reply::Done { .. }) => return Ok(Outcome::Acknowledged),
-                Ok(stream_protocol::Reply::Failed {
+                Ok(stream_protocol::StreamResponse::Done { .. }) => return Ok(Outcome::Acknowledged),
+                Ok(stream_protocol::StreamResponse::Failed {
                     status: 429 | 503, ..
                 }) => {
                     *pushed_back += 1;
@@ -368,7 +368,9 @@ impl Shared {
                     }
                     sleep(PUSHED_BACK).await;
                 }
-                Ok(stream_protocol::Reply::Failed { status: 504, .. }) => return Ok(Outcome::Unknown),
+                Ok(stream_protocol::StreamResponse::Failed { status: 504, .. }) => {
+                    return Ok(Outcome::Unknown);
+                }
                 Ok(failed) => return Err(Failure::Refused(format!("the stream: {failed:?}"))),
                 Err(_) if self.dying.load(Ordering::Relaxed) => {
                     sleep(PUSHED_BACK).await;
@@ -404,7 +406,7 @@ impl Shared {
 }
 
 /// An acknowledgement says how many were booked; a single one's has its statement.
-fn accepted(reply: &Reply, slice: &Slice) -> Result<Outcome, Failure> {
+fn accepted(reply: &RawResponse, slice: &Slice) -> Result<Outcome, Failure> {
     #[derive(serde::Deserialize)]
     struct Accepted {
         accepted: Option<usize>,

@@ -21,7 +21,7 @@ mod report;
 mod throttle;
 mod workload;
 
-use server::say;
+use server::outln;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -78,7 +78,7 @@ impl Bench {
             })
             .collect();
         if self.list {
-            plan.iter().for_each(|workload| say!("{}", workload.name));
+            plan.iter().for_each(|workload| outln!("{}", workload.name));
             return Ok(());
         }
         if plan.is_empty() && !instead {
@@ -120,7 +120,7 @@ impl Bench {
             return call::print(&all, false);
         }
         if !rows.is_empty() {
-            say!("{}", report::render(&rows));
+            outln!("{}", report::render(&rows));
         }
         Ok(())
     }

@@ -7,12 +7,12 @@ use ledger::{Epoch, GramsCo2, RosterBatch, Settlement, Wh};
 use serde_json::json;
 
 use super::population::{Population, Slice};
-use server::client::{Ask, Client, Error};
+use server::client::{ApiRequest, Client, Error};
 
 /// Turns settlements into a request.
 pub(super) trait Encoder: Send + Sync + std::fmt::Debug {
     /// The request that settles a slice.
-    fn encode(&self, population: &Population, slice: &Slice) -> Ask;
+    fn encode(&self, population: &Population, slice: &Slice) -> ApiRequest;
 }
 
 /// The label of every settlement.
@@ -23,10 +23,10 @@ pub(super) const LABEL: &str = "virtual_1";
 pub(super) struct Single;
 
 impl Encoder for Single {
-    fn encode(&self, population: &Population, slice: &Slice) -> Ask {
+    fn encode(&self, population: &Population, slice: &Slice) -> ApiRequest {
         let mut body = Vec::with_capacity(128);
         object(&mut body, population, slice.epoch, slice.first);
-        Ask::bytes("balancing.addSettlement", "application/json", Bytes::from(body))
+        ApiRequest::bytes("balancing.addSettlement", "application/json", Bytes::from(body))
     }
 }
 
@@ -35,13 +35,13 @@ impl Encoder for Single {
 pub(super) struct Lines;
 
 impl Encoder for Lines {
-    fn encode(&self, population: &Population, slice: &Slice) -> Ask {
+    fn encode(&self, population: &Population, slice: &Slice) -> ApiRequest {
         let mut body = Vec::with_capacity(128 * slice.len);
         for meter in slice.meters() {
             object(&mut body, population, slice.epoch, meter);
             body.push(b'\n');
         }
-        Ask::bytes(
+        ApiRequest::bytes(
             "balancing.addSettlements",
             "application/x-ndjson",
             Bytes::from(body),
@@ -71,7 +71,7 @@ impl Packed {
         for first in (0..population.len()).step_by(size) {
             let meters = first..population.len().min(first + size);
             let ids: Vec<&str> = meters.map(|meter| population.meter(meter)).collect();
-            let ask = Ask::once(
+            let ask = ApiRequest::once(
                 "balancing.addRoster",
                 &json!({"meters": ids}),
                 format!("roster-{first}"),
@@ -86,7 +86,7 @@ impl Packed {
 }
 
 impl Encoder for Packed {
-    fn encode(&self, population: &Population, slice: &Slice) -> Ask {
+    fn encode(&self, population: &Population, slice: &Slice) -> ApiRequest {
         let begin = slice.first / self.size * self.size;
         let row = |meter: usize| {
             let reading = population.reading(slice.epoch, meter);
@@ -107,7 +107,7 @@ impl Encoder for Packed {
             label: LABEL.parse().expect("a label"),
             rows: slice.meters().map(row).collect(),
         };
-        Ask::bytes(
+        ApiRequest::bytes(
             "balancing.addSettlements",
             "application/vnd.gridseal.batch",
             Bytes::from(batch.to_bytes()),

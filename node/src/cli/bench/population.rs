@@ -6,9 +6,11 @@
 use std::ops::Range;
 
 use ledger::ROOT;
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
 
-use server::client::Ask;
+use server::client::ApiRequest;
 
 use super::super::demo::Week;
 
@@ -176,13 +178,13 @@ impl Population {
     }
 
     /// The calls that set up rules, then those that set up contracts.
-    pub(super) fn prepare(&self) -> [Vec<Ask>; 2] {
+    pub(super) fn prepare(&self) -> [Vec<ApiRequest>; 2] {
         if !self.grid {
             return [Vec::new(), Vec::new()];
         }
         let rule = |asset: &str, rule: Value| {
             let body = json!({"assetId": asset, "balancerule": rule});
-            Ask::once("asset.upsert", &body, format!("asset-{asset}"))
+            ApiRequest::once("asset.upsert", &body, format!("asset-{asset}"))
         };
         let mut rules = Vec::new();
         for (street, meters) in self.streets() {
@@ -200,7 +202,7 @@ impl Population {
     }
 
     /// The contract of a meter with its neighbour of the same street. In the year only plants have one.
-    fn contract(&self, meter: usize) -> Option<Ask> {
+    fn contract(&self, meter: usize) -> Option<ApiRequest> {
         let street = meter / STREET * STREET;
         let many = STREET.min(self.len() - street);
         let partner = street + (meter - street + 1) % many;
@@ -213,7 +215,7 @@ impl Population {
             let id = format!("contract-{meter:07}");
             let body = json!({"contractId": id, "assetId": self.meter(meter), "partnerId": self.meter(partner),
                 "direction": direction, "energy": 1_000, "price": 95_000});
-            Ask::once("contract.add", &body, id)
+            ApiRequest::once("contract.add", &body, id)
         })
     }
 }
@@ -222,12 +224,9 @@ fn street_id(street: usize) -> String {
     format!("street-{street:05}")
 }
 
-/// Splitmix64's finaliser: neighbours become strangers.
+/// Hashes `seed`, so that consecutive seeds give unrelated numbers.
 pub(super) fn mixed(seed: u64) -> u64 {
-    let mut z = seed.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    z ^ (z >> 31)
+    SplitMix64::seed_from_u64(seed).next_u64()
 }
 
 #[cfg(test)]

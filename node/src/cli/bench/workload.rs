@@ -23,7 +23,7 @@ use super::procfs;
 use super::report::{CpuShares, Row, Seals};
 use super::throttle::Throttle;
 use server::client::stream::StreamClient;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 /// Streams that the clients of a load share.
 const STREAMS: usize = 8;
@@ -229,7 +229,7 @@ impl Sealer {
                     epoch = complete.recv() => epoch,
                 };
                 let Some(epoch) = epoch else { return Ok(seals) };
-                let ask = Ask::once(
+                let ask = ApiRequest::once(
                     "balancing.sealEpoch",
                     &json!({"epoch": epoch, "brief": true}),
                     format!("seal-{epoch}"),

@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 
 use super::super::Failure;
 use super::super::support::wait_notice::WaitNotice;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 /// How long certificates and slower nodes are waited for.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -75,8 +75,8 @@ async fn read(client: &Client, node: usize) -> Result<Vec<Value>, Failure> {
             .last()
             .and_then(|block| block["index"].as_u64())
             .map_or(0, |index| index + 1);
-        let ask = Ask::new("cluster.blocks", &json!({"from": from, "limit": 1_000})).local();
-        let page = match client.ask(node, &ask).await? {
+        let ask = ApiRequest::new("cluster.blocks", &json!({"from": from, "limit": 1_000})).local();
+        let page = match client.request(node, &ask).await? {
             Ok(answer) => answer.ok(&ask.action)?,
             Err(silence) => return Err(Failure::Unavailable(silence)),
         };

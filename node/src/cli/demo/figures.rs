@@ -11,7 +11,7 @@ use super::super::Failure;
 use super::super::table::thousands;
 use super::street::{GRID, GROUP};
 use super::week::{Kind, Meter, Week};
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 /// Reads under way at once.
 const AT_ONCE: usize = 16;
@@ -85,7 +85,7 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
         figures.surplus_epochs += usize::from(crossing.to_grid > 0);
     }
 
-    let ask = Ask::new("contract.list", &json!({"limit": 10_000}));
+    let ask = ApiRequest::new("contract.list", &json!({"limit": 10_000}));
     let contracts = client.call(0, &ask).await?.ok(&ask.action)?;
     let balanced: Vec<i64> = contracts
         .as_array()
@@ -130,7 +130,7 @@ async fn metered(client: &Client, turn: usize, meter: &Meter, week: &Week) -> Re
     let (mut wh, mut co2, mut before) = (0, 0, last + 1);
     while before > *first {
         let body = json!({"assetId": meter.id, "n": PAGE, "before": before});
-        let ask = Ask::new("balancing.latestBalances", &body);
+        let ask = ApiRequest::new("balancing.latestBalances", &body);
         let page = client.call(turn, &ask).await?.ok(&ask.action)?;
         let epoch = |balance: &Value| balance["epoch"].as_u64().unwrap_or(0);
         let balances = page.as_array().map(Vec::as_slice).unwrap_or_default();
@@ -150,7 +150,7 @@ async fn metered(client: &Client, turn: usize, meter: &Meter, week: &Week) -> Re
 }
 
 async fn crossing(client: &Client, turn: usize, epoch: u64) -> Result<Crossing, Failure> {
-    let ask = Ask::new("balancing.journal", &json!({"assetId": GROUP, "epoch": epoch}));
+    let ask = ApiRequest::new("balancing.journal", &json!({"assetId": GROUP, "epoch": epoch}));
     let journal = client.call(turn, &ask).await?.ok(&ask.action)?;
     let statements = journal["statements"].as_array().cloned().unwrap_or_default();
     Ok(statements.iter().fold(Crossing::default(), |mut sum, statement| {

@@ -12,7 +12,7 @@ use super::super::Failure;
 use super::super::progress::Progress;
 use super::street::{self, GRID, GROUP, Street};
 use super::week::Week;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 /// Epochs in one request of settlements.
 const WINDOW: usize = 4;
@@ -31,24 +31,24 @@ pub(super) struct Done {
 /// Books assets and contracts, unless they are there.
 pub(super) async fn prepare(client: &Client, week: &Week, street: &Street) -> Result<(), Failure> {
     let group = client
-        .call(0, &Ask::new("asset.get", &json!({"assetId": GROUP})))
+        .call(0, &ApiRequest::new("asset.get", &json!({"assetId": GROUP})))
         .await?;
     if group.is_ok() && group.body["assetId"] == GROUP {
         return Ok(());
     }
     let named = |action: &str, body: &Value, field: &str| {
-        Ask::once(
+        ApiRequest::once(
             action,
             body,
             format!("demo-{}", body[field].as_str().unwrap_or_default()),
         )
     };
-    let assets: Vec<Ask> = street
+    let assets: Vec<ApiRequest> = street
         .assets(week)
         .iter()
         .map(|body| named("asset.upsert", body, "assetId"))
         .collect();
-    let contracts: Vec<Ask> = street
+    let contracts: Vec<ApiRequest> = street
         .contracts
         .iter()
         .map(|body| named("contract.add", body, "contractId"))
@@ -68,7 +68,7 @@ pub(super) async fn prepare(client: &Client, week: &Week, street: &Street) -> Re
             .try_collect::<()>()
             .await?;
     }
-    let last = Ask::once("asset.upsert", &street.last(), format!("demo-{GROUP}"));
+    let last = ApiRequest::once("asset.upsert", &street.last(), format!("demo-{GROUP}"));
     Ok(client.call(0, &last).await?.ok(&last.action).map(drop)?)
 }
 
@@ -101,7 +101,7 @@ async fn window(
     let readings = (rows.len() * week.meters.len()) as u64;
     let mut open = Vec::new();
     for (epoch, _) in rows {
-        let ask = Ask::new("balancing.isSealed", &json!({"assetId": GRID, "epoch": epoch}));
+        let ask = ApiRequest::new("balancing.isSealed", &json!({"assetId": GRID, "epoch": epoch}));
         if client.call(turn, &ask).await?.ok(&ask.action)? != Value::Bool(true) {
             open.push(*epoch);
         }
@@ -112,7 +112,7 @@ async fn window(
     }
     for (position, epoch) in open.into_iter().enumerate() {
         let key = format!("demo-seal-{epoch}");
-        let ask = Ask::once("balancing.sealEpoch", &json!({"epoch": epoch}), key);
+        let ask = ApiRequest::once("balancing.sealEpoch", &json!({"epoch": epoch}), key);
         let answer = client.call(turn + position, &ask).await?.ok(&ask.action)?;
         if answer["held"].as_array().is_none_or(|held| !held.is_empty()) {
             return Err(Failure::Broken(format!(
@@ -136,7 +136,7 @@ async fn booked(
     let (Some((epoch, _)), Some(meter)) = (rows.first(), week.meters.first()) else {
         return Ok(true);
     };
-    let ask = Ask::new("balancing.journal", &json!({"assetId": meter.id, "epoch": epoch}));
+    let ask = ApiRequest::new("balancing.journal", &json!({"assetId": meter.id, "epoch": epoch}));
     let journal = client.call(turn, &ask).await?;
     // Before anything names the meter, it is unknown: nothing can be booked then.
     if journal.status == 404 {
@@ -155,9 +155,9 @@ async fn settle(client: &Client, turn: usize, week: &Week, rows: &[(u64, Vec<i64
         .collect();
     let many = batch.len();
     let key = format!("demo-settle-{}", rows.first().map_or(0, |row| row.0));
-    let ask = Ask {
+    let ask = ApiRequest {
         body: Some(Bytes::from(Value::Array(batch).to_string())),
-        ..Ask::once("balancing.addSettlements", &Value::Null, key)
+        ..ApiRequest::once("balancing.addSettlements", &Value::Null, key)
     };
     let answer = client.call(turn, &ask).await?.ok(&ask.action)?;
     if answer["accepted"] == many {

@@ -18,17 +18,17 @@ use tokio::time::Instant;
 use super::Failure;
 use super::table::thousands;
 use server::client::Client;
-use server::say;
+use server::outln;
 use street::Street;
 pub(super) use week::Week;
 
 /// Runs the demonstration, or what is missing of it, and prints what it shows. `epochs` limits the week.
 pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> Result<(), Failure> {
-    say!(
+    outln!(
         "\nThe EAF tutorial's example: production1 → seller1 → bigbalancer, seller1 sells 200 Wh to buyer1, 500 Wh are metered."
     );
     for line in tutorial::run(client).await? {
-        say!("  {line}");
+        outln!("  {line}");
     }
 
     let week = match epochs {
@@ -36,7 +36,7 @@ pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> 
         None => Week::shipped(),
     };
     let street = Street::generate(&week);
-    say!(
+    outln!(
         "\nThe community week: {} meters, {} quarter-hours, derived from SimBench (https://simbench.de), whose data are under\n  \
          the Open Database License (https://opendatacommons.org/licenses/odbl/1-0/).\n  \
          Generated, seeded: which household owns which plant, and {} PPAs between owners and neighbours;\n  \
@@ -49,9 +49,9 @@ pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> 
     load::prepare(client, &week, &street).await?;
     let done = load::run(client, &week).await?;
     if done.settled == 0 && done.sealed == 0 {
-        say!("  Already booked: nothing was booked again.");
+        outln!("  Already booked: nothing was booked again.");
     } else {
-        say!(
+        outln!(
             "  {} settlements booked and {} epochs sealed in {:.1} s",
             thousands(i128::from(done.settled)),
             done.sealed,
@@ -60,7 +60,7 @@ pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> 
     }
     let chain = chains::compare(client).await?;
     summary(client, &week).await?;
-    say!(
+    outln!(
         "  seals              {:>8}       in {} blocks, {} of them certified, by {} to {} of {} nodes",
         thousands(i128::from(chain.seals)),
         thousands(chain.blocks as i128),
@@ -69,31 +69,31 @@ pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> 
         chain.most,
         client.len()
     );
-    say!(
+    outln!(
         "\nAll {} nodes have the same chain of {} blocks.",
         client.len(),
         chain.blocks
     );
 
     let proved = proof::run(client, &week, &street, data).await?;
-    say!(
+    outln!(
         "\nA certificate, checked offline against the keys in genesis.json: the seal of {}.",
         proved.what
     );
     for line in proved.verdict.lines() {
-        say!("  {line}");
+        outln!("  {line}");
     }
-    say!("  It is in {}.", proved.file.display());
+    outln!("  It is in {}.", proved.file.display());
     Ok(())
 }
 
 async fn summary(client: &Client, week: &Week) -> Result<(), Failure> {
     let figures = figures::read(client, week).await?;
-    say!(
+    outln!(
         "\nThe ledger's totals (read back from the nodes; equal to the data, meter by meter and epoch by epoch):"
     );
     for line in figures.lines() {
-        say!("  {line}");
+        outln!("  {line}");
     }
     Ok(())
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::super::{Failure, verify};
 use super::street::Street;
 use super::week::Week;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 use server::keys::identity::genesis_path;
 
 /// What was proved, and where the proof lies.
@@ -47,7 +47,7 @@ pub(super) async fn run(
         .max_by_key(|house| sells(house))
         .ok_or_else(|| Failure::Broken("no household owns a plant".to_owned()))?;
 
-    let ask = Ask::new("balancing.proof", &json!({"assetId": seller, "epoch": noon}));
+    let ask = ApiRequest::new("balancing.proof", &json!({"assetId": seller, "epoch": noon}));
     let proof: Value = client.call(1, &ask).await?.ok(&ask.action)?;
     let file = data.join("proof.json");
     std::fs::write(&file, format!("{proof:#}\n"))

@@ -1,29 +1,20 @@
-//! Seeded choices for the demonstration: the same book on every machine, for ever.
-//!
-//! SplitMix64: a counter and a mix of its bits. Good enough to spread contracts over a street, and never used
-//! for a key or a nonce.
+//! Seeded choices for the demonstration, the same on every machine. Not for keys or nonces.
 
-/// A stream of numbers that its seed decides.
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
+
+/// A seeded stream of numbers.
 #[derive(Debug, Clone)]
-pub(super) struct Seeded(u64);
+pub(super) struct Seeded(SplitMix64);
 
 impl Seeded {
-    /// The stream of `seed`.
     pub(super) fn new(seed: u64) -> Self {
-        Self(seed)
-    }
-
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
+        Self(SplitMix64::seed_from_u64(seed))
     }
 
     /// A number in `least..=most`. The bias of the remainder is below 2^-50 at the ranges used here.
     pub(super) fn between(&mut self, least: u64, most: u64) -> u64 {
-        least + self.next() % (most - least + 1)
+        least + self.0.next_u64() % (most - least + 1)
     }
 
     /// `many` different numbers below `below`, in random order.
@@ -47,7 +38,7 @@ mod tests {
         // First outputs of SplitMix64 for seed 0, as its author's reference prints them.
         let mut zero = Seeded::new(0);
         assert_eq!(
-            [zero.next(), zero.next()],
+            [zero.0.next_u64(), zero.0.next_u64()],
             [0xe220_a839_7b1d_cdaf, 0x6e78_9e6a_a1b9_65f4]
         );
         let mut seeded = Seeded::new(7);

@@ -5,7 +5,7 @@
 use serde_json::{Value, json};
 
 use super::super::Failure;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 /// The lesson's epoch.
 const EPOCH: u64 = 1337;
@@ -21,16 +21,20 @@ pub(super) async fn run(client: &Client) -> Result<Vec<String>, Failure> {
             "demo-lesson-asset-{}",
             upsert["assetId"].as_str().unwrap_or_default()
         );
-        call(client, &Ask::once("asset.upsert", upsert, key)).await?;
+        call(client, &ApiRequest::once("asset.upsert", upsert, key)).await?;
     }
 
-    let contracts = call(client, &Ask::new("contract.list", &json!({"assetId": "seller1"}))).await?;
+    let contracts = call(
+        client,
+        &ApiRequest::new("contract.list", &json!({"assetId": "seller1"})),
+    )
+    .await?;
     if contracts.as_array().is_some_and(Vec::is_empty) {
         let contract = json!({"assetId": "seller1", "partnerId": "buyer1", "direction": "to", "energy": 200,
             "load_min": 0, "load_max": 20_000, "balanced": 0, "status": "active"});
         call(
             client,
-            &Ask::once("contract.add", &contract, "demo-lesson-contract"),
+            &ApiRequest::once("contract.add", &contract, "demo-lesson-contract"),
         )
         .await?;
     }
@@ -40,16 +44,16 @@ pub(super) async fn run(client: &Client) -> Result<Vec<String>, Failure> {
             json!({"meterId": "production1", "epoch": EPOCH, "consumption": 500, "label": "virtual_1"});
         call(
             client,
-            &Ask::once("balancing.addSettlement", &settlement, "demo-lesson-settlement"),
+            &ApiRequest::once("balancing.addSettlement", &settlement, "demo-lesson-settlement"),
         )
         .await?;
     }
     for asset in ["production1", "seller1"] {
         let body = json!({"assetId": asset, "epoch": EPOCH});
-        if call(client, &Ask::new("balancing.isSealed", &body)).await? != Value::Bool(true) {
+        if call(client, &ApiRequest::new("balancing.isSealed", &body)).await? != Value::Bool(true) {
             call(
                 client,
-                &Ask::once("balancing.seal", &body, format!("demo-lesson-seal-{asset}")),
+                &ApiRequest::once("balancing.seal", &body, format!("demo-lesson-seal-{asset}")),
             )
             .await?;
         }
@@ -57,13 +61,13 @@ pub(super) async fn run(client: &Client) -> Result<Vec<String>, Failure> {
     Ok(statements(client, "seller1").await?.iter().map(line).collect())
 }
 
-async fn call(client: &Client, ask: &Ask) -> Result<Value, Failure> {
+async fn call(client: &Client, ask: &ApiRequest) -> Result<Value, Failure> {
     Ok(client.call(0, ask).await?.ok(&ask.action)?)
 }
 
 async fn statements(client: &Client, asset: &str) -> Result<Vec<Value>, Failure> {
     let body = json!({"assetId": asset, "epoch": EPOCH});
-    let journal = call(client, &Ask::new("balancing.journal", &body)).await?;
+    let journal = call(client, &ApiRequest::new("balancing.journal", &body)).await?;
     journal["statements"].as_array().cloned().ok_or_else(|| {
         Failure::Broken(format!(
             "balancing.journal of {asset} returned no statements: {journal}"

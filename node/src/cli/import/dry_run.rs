@@ -63,7 +63,7 @@ impl Lines {
 
     fn flush(&mut self) {
         if !self.text.is_empty()
-            && let Err(error) = output::text(std::mem::take(&mut self.text))
+            && let Err(error) = output::print_text(std::mem::take(&mut self.text))
         {
             self.failed.get_or_insert(error);
         }

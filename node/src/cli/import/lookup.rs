@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::super::Failure;
 use super::window::{Entry, Window, tidy};
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 const ROOT: &str = "eaf_generic_balancegroup";
 /// Requests at once, at each of the two levels: epochs, and meters within one.
@@ -186,7 +186,7 @@ impl<'a> Lookup<'a> {
     async fn find_used_epochs(&mut self) -> Result<(), Failure> {
         let mut entries = &self.window.entries[..];
         while let Some(last) = entries.last() {
-            let ask = Ask::new(
+            let ask = ApiRequest::new(
                 "balancing.epochs",
                 &json!({"before": last.epoch + 1, "limit": PAGE}),
             );
@@ -230,7 +230,7 @@ impl<'a> Lookup<'a> {
     /// `None` if the asset is unknown.
     async fn ask<T: DeserializeOwned>(&self, action: &str, body: Value) -> Result<Option<T>, Failure> {
         // First the cheap way: without a round to the other nodes, and without a tree of JSON values.
-        let ask = Ask::new(action, &body);
+        let ask = ApiRequest::new(action, &body);
         let node = (0..self.client.len()).find(|node| self.client.address(*node) == self.recent);
         if let Ok(reply) = self.client.send(node.unwrap_or(0), &ask.clone().local()).await?
             && reply.is_ok()
@@ -270,6 +270,6 @@ impl Statement {
     }
 }
 
-fn broken(ask: &Ask, error: &serde_json::Error) -> Failure {
+fn broken(ask: &ApiRequest, error: &serde_json::Error) -> Failure {
     Failure::Broken(format!("{}: unexpected answer: {error}", ask.action))
 }

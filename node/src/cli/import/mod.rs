@@ -20,7 +20,7 @@ use super::table::thousands;
 use super::{Failure, call, text};
 use reading::{Reading, name};
 use review::Review;
-use server::say;
+use server::outln;
 use window::{Files, Overruled};
 
 /// Values of an epoch, by its number.
@@ -154,7 +154,7 @@ impl Import {
         if self.json {
             return call::print(&booked.json(estimated), true);
         }
-        say!("{booked}; {} of all are estimated", thousands(estimated.into()));
+        outln!("{booked}; {} of all are estimated", thousands(estimated.into()));
         Ok(())
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::super::Failure;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 /// Sealed values that may wait for an archive. Nodes bear more, but need the memory for it.
 const MOST: u64 = 200_000;
@@ -73,7 +73,7 @@ async fn archived(client: &Client) -> Result<Option<u64>, Failure> {
     let mut least = None;
     for node in 0..client.len() {
         // A node that is down has no memory to fill.
-        let Ok(reply) = client.send(node, &Ask::get("/metrics")).await? else {
+        let Ok(reply) = client.send(node, &ApiRequest::get("/metrics")).await? else {
             continue;
         };
         let text = String::from_utf8_lossy(&reply.body);

@@ -128,7 +128,7 @@ mod tests {
             assert!(!logs!(&directives, "gridseal_server::api"), "{module}");
         }
         assert!(logs!(
-            "gridseal::breaking",
+            "gridseal::fault_injection",
             "gridseal_server::fault_injection::parent_channel"
         ));
         assert!(logs!(
@@ -141,7 +141,7 @@ mod tests {
     #[test]
     fn the_most_specific_directive_wins() {
         assert!(logs!(
-            "gridseal::breaking::parent=debug,gridseal::breaking=off",
+            "gridseal::fault_injection::parent=debug,gridseal::fault_injection=off",
             "gridseal_server::fault_injection::parent_channel"
         ));
         assert!(logs!("raft::fatal=debug,raft::fault=off", "raft::fatal"));

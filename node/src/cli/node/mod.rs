@@ -19,9 +19,9 @@ use super::support::cluster_file;
 use super::support::program_name::quoted;
 use super::{ClusterPaths, Failure};
 use server::base::seams::{Seams, SystemClock, SystemEntropy};
-use server::byzantine::{Falsify, Wrong};
+use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::cluster::restored;
-use server::fault_injection::{CutNetwork, Parent, SlowDisk};
+use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
 use server::keys::identity::{Identity, load_lineage, node_dir};
 use server::start::{Home, NodeConfig, StartError, start_at};
 
@@ -94,15 +94,15 @@ impl Node {
         }
         let identity = Identity::load(&self.place.data, self.id, &cluster)?;
         let falsify = match std::env::var(CORRUPT) {
-            Ok(index) => Some(Falsify {
+            Ok(index) => Some(ByzantineConfig {
                 from: index
                     .parse()
                     .map_err(|_| Failure::Usage(format!("{CORRUPT}={index:?}: expected a log index")))?,
-                what: Wrong::Books,
+                what: Misbehaviour::Books,
             }),
-            Err(_) if self.wrong => Some(Falsify {
+            Err(_) if self.wrong => Some(ByzantineConfig {
                 from: 0,
-                what: Wrong::Seals,
+                what: Misbehaviour::Seals,
             }),
             Err(_) => None,
         };
@@ -141,7 +141,7 @@ impl Node {
             false => Box::pin(std::future::pending()),
         };
         if self.breakable && development {
-            let (known, suffered, ends) = Parent::at_standard_input(self.id).map_err(|error| {
+            let (known, suffered, ends) = ParentChannel::at_standard_input(self.id).map_err(|error| {
                 Failure::Usage(format!("--breakable: standard input is not a socket: {error}"))
             })?;
             seams.disk = Arc::new(SlowDisk {
@@ -181,7 +181,7 @@ impl Node {
             .map_err(|error| not_started(error, &directory))?;
         disk_location::stamp(&directory).map_err(unusable)?;
         if let Some(parent) = parent {
-            node.gateway().let_break(parent);
+            node.gateway().enable_fault_injection(parent);
         }
         let stopped = tokio::select! {
             _ = interrupt.recv() => None,

@@ -23,10 +23,10 @@ use super::support::cluster_file;
 use super::support::local_nodes::{self, at};
 use super::support::program_name::as_called;
 use super::{ClusterPaths, Failure};
+use server::cluster::recovery::Source;
+use server::errln;
 use server::keys::identity::{self, os_entropy};
-use server::note;
-use server::recovery::Source;
-use server::say;
+use server::outln;
 
 /// The prefixes of a disk's subdirectories for the data of an earlier generation, and for the new data until it is complete.
 const OLD: &str = "before-";
@@ -93,7 +93,7 @@ impl Recover {
         let mut warnings = source::newer_elsewhere(&disks, &running, &genesis, &source, last).await;
         let current = identity::load_lineage(data, &genesis).unwrap_or_default();
         warnings.extend(plan::sibling_warning(&current, &source.ledger().lineage()));
-        say!("{}", plan::describe(&path, &source, &members, &warnings));
+        outln!("{}", plan::describe(&path, &source, &members, &warnings));
         self.confirm()?;
 
         for member in members
@@ -159,7 +159,7 @@ impl Recover {
                 "nothing was changed; to go ahead, run the same command with --yes".to_owned(),
             ));
         }
-        note!("\nStart the new generation? This can't be undone. Type yes:");
+        errln!("\nStart the new generation? This can't be undone. Type yes:");
         let mut answer = String::new();
         match io::stdin().read_line(&mut answer).is_ok() && answer.trim().eq_ignore_ascii_case("yes") {
             true => Ok(()),
@@ -198,7 +198,7 @@ impl Recover {
             );
         }
         lines.push(as_called("Start the nodes (`gridseal up`, or `gridseal node --id N` on each machine), then take a new backup."));
-        say!("{}", lines.join("\n"));
+        outln!("{}", lines.join("\n"));
     }
 }
 

@@ -6,7 +6,7 @@ use ledger::log::generation::Lineage;
 use ledger::{Ledger, Timestamp};
 
 use super::members::{KeyOrigin, PlannedVoter};
-use server::recovery::Source;
+use server::cluster::recovery::Source;
 
 /// The text that is shown before anything is changed.
 pub(super) fn describe(

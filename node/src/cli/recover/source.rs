@@ -11,9 +11,9 @@ use serde_json::Value;
 
 use crate::cli::Failure;
 use crate::cli::support::local_nodes::{self, at};
+use server::cluster::recovery::Source;
+use server::errln;
 use server::keys::identity;
-use server::note;
-use server::recovery::Source;
 
 /// Orders disks from old to new: generation, term and index of the last entry, and the commit index.
 type Progress = (u32, Option<(u64, u64)>, Option<u64>);
@@ -48,7 +48,7 @@ pub(super) async fn open(from: &Path, genesis: &Genesis) -> Result<(PathBuf, Ima
         });
     };
     for why in unusable {
-        note!("Skipped {why}");
+        errln!("Skipped {why}");
     }
     check_complete(&disk, &image)?;
     Ok((disk, image))

@@ -12,8 +12,8 @@ use tokio::time::{sleep, timeout};
 use self::problems::Problem;
 use super::support::{client, cluster_file};
 use super::{Failure, rules, table};
-use server::client::{Answer, Ask, Client};
-use server::say;
+use server::client::{ApiRequest, ApiResponse, Client};
+use server::outln;
 
 /// How long a node that is behind may apply nothing before it counts as stuck.
 const STUCK: Duration = Duration::from_secs(5);
@@ -47,7 +47,7 @@ impl Status {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         let client = Client::new(nodes, Duration::from_secs(2));
-        let answers = client.ask_all(&ask()).await?;
+        let answers = client.request_all(&ask()).await?;
         let reports = answers.into_iter().enumerate().map(|(node, answer)| Report {
             address: client.address(node).to_owned(),
             status: status(answer),
@@ -91,34 +91,34 @@ impl Status {
             ];
             let right = [true, false, false, true, true, true, true, true, true, false];
             let rows: Vec<_> = reports.iter().map(Report::row).collect();
-            say!("{}", table::render(&head, &right, &rows));
+            outln!("{}", table::render(&head, &right, &rows));
             if let Some(time) = problems::time(&statuses) {
-                say!("{time}");
+                outln!("{time}");
             }
             for (node, why) in reports.iter().filter_map(Report::unready) {
-                say!("Node {node} isn't ready: {why}.");
+                outln!("Node {node} isn't ready: {why}.");
             }
             for problem in &problems {
-                say!("{}", problem.text);
+                outln!("{}", problem.text);
             }
             for status in reports.iter().filter_map(|report| report.status.as_ref().ok()) {
                 for notice in status["notices"].as_array().into_iter().flatten() {
-                    say!("Note: {}.", notice.as_str().unwrap_or_default());
+                    outln!("Note: {}.", notice.as_str().unwrap_or_default());
                 }
             }
             let mut said = reports.iter().filter_map(|report| report.status.as_ref().ok());
             let newer =
                 said.find_map(|status| Some(rules::hint(&status["rules"])).filter(|hint| !hint.is_empty()));
             if let Some(newer) = newer {
-                say!("{}", newer.trim_start());
+                outln!("{}", newer.trim_start());
             }
         }
         verdict(&reports, &problems)
     }
 }
 
-fn ask() -> Ask {
-    Ask::new("cluster.status", &json!({})).local()
+fn ask() -> ApiRequest {
+    ApiRequest::new("cluster.status", &json!({})).local()
 }
 
 /// The nodes that lack committed entries and apply none while they are watched.
@@ -134,7 +134,7 @@ async fn stuck(client: &Client, reports: &[Report]) -> Vec<u64> {
         let progress = async {
             loop {
                 sleep(PAUSE).await;
-                if let Ok(Ok(now)) = client.ask(place, &ask()).await
+                if let Ok(Ok(now)) = client.request(place, &ask()).await
                     && now.body["applied"].as_u64() > first["applied"].as_u64()
                 {
                     return;
@@ -180,7 +180,7 @@ fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
 }
 
 /// A node's own answer, or why there is none, in words.
-fn status(answer: Result<Answer, String>) -> Result<Value, String> {
+fn status(answer: Result<ApiResponse, String>) -> Result<Value, String> {
     match answer? {
         answer if answer.is_ok() => Ok(answer.body),
         answer => Err(format!("{}: {} {}", answer.node, answer.status, answer.code())),

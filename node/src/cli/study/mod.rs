@@ -5,12 +5,12 @@ mod certify;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use study::figures::sum;
+use study::indicators::sum;
 use study::{Assessment, Study};
 
 use super::support::program_name::{as_called, quoted};
 use super::{Failure, table, text};
-use server::say;
+use server::outln;
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
 ///
@@ -67,8 +67,8 @@ fn compare(file: &Path, out: &Path) -> Result<Study, Failure> {
         text::note(line);
     }
     assessment.write(out)?;
-    say!("{}", compared(&study, &assessment));
-    say!(
+    outln!("{}", compared(&study, &assessment));
+    outln!(
         "\n{} has the tables. Report: {}",
         text::printable(&out.to_string_lossy()),
         text::printable(&out.join("report.html").to_string_lossy())
@@ -135,6 +135,6 @@ fn example(folder: &Path) -> Result<(), Failure> {
     }
     let file = paths[0].display().to_string();
     let next = as_called(&format!("gridseal study {}", quoted(&file)));
-    say!("{file} describes a street of twenty houses. Change it as you like, then: {next}");
+    outln!("{file} describes a street of twenty houses. Change it as you like, then: {next}");
     Ok(())
 }

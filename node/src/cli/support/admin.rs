@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::client;
 use crate::cli::Failure;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 use server::keys::identity::{self, sign_envelope};
 
 /// How long a signed change stays valid.
@@ -51,7 +51,9 @@ pub(in crate::cli) async fn submit(
 ) -> Result<Value, Failure> {
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
-    let answer = client.call(0, &Ask::new("cluster.status", &json!({}))).await?;
+    let answer = client
+        .call(0, &ApiRequest::new("cluster.status", &json!({})))
+        .await?;
     let now = answer
         .now
         .ok_or_else(|| Failure::Broken(format!("{} didn't report the ledger's time", answer.node)))?;
@@ -69,7 +71,7 @@ pub(in crate::cli) async fn submit(
         let not_after = Timestamp::ZERO.plus(now.saturating_add(LIFETIME_MS));
         let envelope = sign_envelope(&key, genesis.cluster(), nonce, not_after, action.clone());
         let body = json!({"envelope": base64url(&envelope.to_bytes())});
-        client.call(0, &Ask::new("envelope.submit", &body)).await
+        client.call(0, &ApiRequest::new("envelope.submit", &body)).await
     };
     let mut answer = send(now).await?;
     // The node that told the time was behind, or the time has jumped since.

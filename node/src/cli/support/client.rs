@@ -70,7 +70,7 @@ pub(in crate::cli) fn print(value: &Value, compact: bool) -> Result<(), Failure>
     } else {
         format!("{value:#}")
     };
-    output::text(text).map_err(|error| Failure::Broken(format!("standard output: {error}")))
+    output::print_text(text).map_err(|error| Failure::Broken(format!("standard output: {error}")))
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::cli::Failure;
 use server::base::config::Cluster;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 /// The existing directories `DATA/node-<id>/disk`.
 pub(in crate::cli) fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {
@@ -29,7 +29,7 @@ pub(in crate::cli) async fn running(
     let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
     let client = Client::new(apis, Duration::from_secs(2));
     let answers = client
-        .ask_all(&Ask::new("cluster.status", &json!({})).local())
+        .request_all(&ApiRequest::new("cluster.status", &json!({})).local())
         .await?;
     let statuses = answers.into_iter().flatten().map(|answer| answer.body);
     let ours = statuses.filter(|status| status["cluster"] == json!(genesis.cluster()));

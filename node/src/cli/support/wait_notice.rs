@@ -5,7 +5,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use server::note;
+use server::errln;
 
 /// The first seconds need no word.
 const FIRST: Duration = Duration::from_secs(5);
@@ -34,7 +34,7 @@ impl WaitNotice {
     /// Called while it lasts, as often as one likes.
     pub(in crate::cli) fn on(&self, what: &str) {
         if self.0.lock().due(Instant::now()) {
-            note!("Still waiting: {what}");
+            errln!("Still waiting: {what}");
         }
     }
 }

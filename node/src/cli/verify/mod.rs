@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use ledger::log::generation::{GenerationProof, Lineage};
-use ledger::query::certificate::{self, Broken, Proof, Verdict};
+use ledger::query::certificate::{self, Proof, Verdict, VerifyError};
 use ledger::query::consistency::History;
 use ledger::{ClusterId, PublicKey};
 use serde::Deserialize;
@@ -18,7 +18,7 @@ use super::Failure;
 use super::support::client;
 use server::keys::identity;
 use server::keys::jwks;
-use server::say;
+use server::outln;
 
 /// Verify proofs offline, from `gridseal call balancing.proof assetId=… epoch=…` or `gridseal study --certify`.
 ///
@@ -77,7 +77,7 @@ impl Verify {
             };
             client::print(&report, false)?;
         } else if let Ok(words) = &verdict {
-            say!("{words}");
+            outln!("{words}");
         }
         verdict.map(drop)
     }
@@ -200,8 +200,12 @@ fn verify_one(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verdict, Line
         )));
     }
     let broken = |why: &dyn std::fmt::Display| Failure::Refused(format!("the proof is invalid: {why}"));
-    let is_wrong_list =
-        |result: &Result<_, _>| matches!(result, Err(Broken::Untrusted { .. } | Broken::Listed { .. }));
+    let is_wrong_list = |result: &Result<_, _>| {
+        matches!(
+            result,
+            Err(VerifyError::Untrusted { .. } | VerifyError::Listed { .. })
+        )
+    };
     let results = trusted.lists.iter().map(|keys| certificate::verify(&proof, keys));
     let result = results.min_by_key(|result| (result.is_err(), is_wrong_list(result)));
     let verdict = result

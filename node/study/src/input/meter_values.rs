@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use meters::{Clock, Covered};
+use meters::{Clock, Coverage};
 
 use crate::input::community::{Community, Member};
 use crate::input::deduplication::{Conflict, Deduplicator, FileValues};
@@ -79,7 +79,7 @@ impl MeterValues {
             );
         }
         let names = names(paths.iter().map(|(path, _)| path.as_path()), folder);
-        let (mut readings, mut covered) = (Deduplicator::default(), Covered::default());
+        let (mut readings, mut covered) = (Deduplicator::default(), Coverage::default());
         for (index, ((path, layout), name)) in paths.iter().zip(&names).enumerate() {
             let mut layout = (*layout).clone();
             layout.usual_zone.clone_from(&community.time_zone);
@@ -141,7 +141,7 @@ impl MeterValues {
         Ok(values)
     }
 
-    fn find_gaps(&mut self, members: &[Member], covered: &Covered, clock: &Clock) {
+    fn find_gaps(&mut self, members: &[Member], covered: &Coverage, clock: &Clock) {
         for member in members {
             for meter in meters_of(member) {
                 let whose = match member.meters.len() {
@@ -168,7 +168,7 @@ impl MeterValues {
         (path, name): (&Path, &str),
         layout: &meters::Options,
         wanted: &BTreeSet<&str>,
-        covered: &mut Covered,
+        covered: &mut Coverage,
     ) -> Result<FileValues, Error> {
         let input = std::fs::File::open(path).map_err(|error| Error::File(path.to_owned(), error.into()))?;
         let mut file = FileValues::default();

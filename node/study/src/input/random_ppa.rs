@@ -38,7 +38,7 @@ impl Community {
         }
         let mut state = random.seed;
         let mut below = |most: u64| {
-            state = deal::splitmix64(state);
+            state = allocation::splitmix64(state);
             state % most.max(1)
         };
         let range = random

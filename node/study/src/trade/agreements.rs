@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use deal::{Contract, Delivered, Direction, Flow, Network, ROOT, Terms};
+use allocation::{Contract, Delivered, Direction, Flow, Network, ROOT, Terms};
 
 use crate::CommunityError;
 use crate::input::community::{Agreement, Community, Delivery};
@@ -48,9 +48,9 @@ impl Agreements {
                 partner: numbers[&side.1],
                 direction: Direction::To,
                 delivery: match ppa.delivery {
-                    Delivery::Matched => deal::Delivery::Matched,
-                    Delivery::AsAvailable => deal::Delivery::AsAvailable,
-                    Delivery::Firm => deal::Delivery::Firm,
+                    Delivery::Matched => allocation::Delivery::Matched,
+                    Delivery::AsAvailable => allocation::Delivery::AsAvailable,
+                    Delivery::Firm => allocation::Delivery::Firm,
                 },
                 priority: 1,
                 age: *age,
@@ -71,9 +71,9 @@ impl Agreements {
     }
 
     /// Buffers for [`Self::allocate`].
-    pub(crate) fn values(&self) -> deal::Values {
+    pub(crate) fn values(&self) -> allocation::Values {
         let flows = vec![Flow::default(); 2 * self.parties.len()];
-        deal::Values {
+        allocation::Values {
             epoch: 0,
             made: flows.clone(),
             used: flows,
@@ -84,7 +84,7 @@ impl Agreements {
     /// Returns what each agreement delivers, given the members' positions.
     pub(crate) fn allocate(
         &self,
-        values: &mut deal::Values,
+        values: &mut allocation::Values,
         epoch: u64,
         members: &[super::Position],
     ) -> Vec<Delivered> {
@@ -98,6 +98,6 @@ impl Agreements {
                 co2: standing.co2,
             };
         }
-        deal::allocate(&self.network, values).expect("the columns have the network's length")
+        allocation::allocate(&self.network, values).expect("the columns have the network's length")
     }
 }

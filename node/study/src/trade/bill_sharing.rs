@@ -3,7 +3,7 @@
 //! Members pool what their suppliers charge for energy, and each pays in proportion to what they needed after agreements. Feed-in
 //! revenue is pooled likewise. Grid fees stay with the member who incurs them.
 
-use deal::apportion;
+use allocation::apportion;
 
 use super::Position;
 use crate::input::community::{Community, SharingKey, SharingPrice};

@@ -3,7 +3,7 @@
 //! A firm agreement delivers energy that nobody produced, and an as-available one delivers energy that nobody needs. Neither counts
 //! towards self-sufficiency, self-consumption or CO2.
 
-use deal::apportion;
+use allocation::apportion;
 
 use super::Position;
 

@@ -11,7 +11,7 @@ mod pool;
 
 use std::ops::Range;
 
-use deal::flows::EnergyCo2;
+use allocation::flows::EnergyCo2;
 
 use crate::input::community::{Community, SharingPrice};
 use crate::input::meter_values::MeterValues;

@@ -3,7 +3,7 @@
 //! This is a fast special case of the ledger's allocation: the shared contracts of a group to which all members deliver their
 //! surplus.
 
-use deal::apportion;
+use allocation::apportion;
 
 use super::Position;
 use crate::input::community::{Community, SharingKey};

@@ -55,9 +55,6 @@ impl Waiters {
     }
 }
 
-#[doc(hidden)]
-pub use Waiters as Forgotten; // old name
-
 #[cfg(test)]
 mod tests {
     use super::*;

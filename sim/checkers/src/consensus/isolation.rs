@@ -102,9 +102,6 @@ impl IncompatibleNodes {
     }
 }
 
-#[doc(hidden)]
-pub use IncompatibleNodes as Strangers; // old name
-
 #[cfg(test)]
 mod tests {
     use super::*;

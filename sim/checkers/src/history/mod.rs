@@ -263,9 +263,6 @@ impl History {
     }
 }
 
-#[doc(hidden)]
-pub use Query as Asked; // old name
-
 #[cfg(test)]
 mod tests {
     use super::*;

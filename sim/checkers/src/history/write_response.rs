@@ -105,9 +105,6 @@ fn contract(action: &str, request: &Value, body: &Value) -> Option<String> {
         .map(|(name, value)| format!("{name} is {}, expected {value}", body[name]))
 }
 
-#[doc(hidden)]
-pub use parse as told; // old name
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -18,6 +18,3 @@ pub mod reading;
 mod rules_v1;
 mod rules_v2;
 pub mod subject;
-
-#[doc(hidden)]
-pub use allocation as deal; // old name

@@ -176,9 +176,6 @@ fn spent(segments: &[(u64, Vec<Record>)], purged: Option<u64>) -> Vec<u64> {
         .collect()
 }
 
-#[doc(hidden)]
-pub use Retention as Upkeep; // old name
-
 #[cfg(test)]
 mod tests {
     use super::*;

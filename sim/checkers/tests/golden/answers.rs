@@ -15,10 +15,10 @@ use futures::future::{BoxFuture, ready};
 use ledger::{Action, Envelope, Epoch, Ledger, Nonce, PublicKey, Signature};
 use parking_lot::RwLock;
 use serde_json::{Map, Value, json};
-use server::api::backend::{Backend, NodeStatus, Receipt, Unanswered};
 use server::archive::ArchiveStatus;
+use server::backend::{Backend, NodeStatus, Receipt, RequestError};
 use server::base::config::Cluster as Config;
-use server::runtime::admin_command::{Done, NotDone, Order};
+use server::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use tower::ServiceExt as _;
 
 use super::common::{Cluster, node_key, public, script};
@@ -71,15 +71,15 @@ pub(super) fn book() -> Book {
 struct Showing(Arc<RwLock<Ledger>>);
 
 impl Backend for Showing {
-    fn submit(&self, _: Action, _: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, Unanswered>> {
-        Box::pin(ready(Err(Unanswered::Stopping)))
+    fn submit(&self, _: Action, _: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, RequestError>> {
+        Box::pin(ready(Err(RequestError::Stopping)))
     }
 
-    fn submit_envelope(&self, _: Envelope) -> BoxFuture<'_, Result<Receipt, Unanswered>> {
-        Box::pin(ready(Err(Unanswered::Stopping)))
+    fn submit_envelope(&self, _: Envelope) -> BoxFuture<'_, Result<Receipt, RequestError>> {
+        Box::pin(ready(Err(RequestError::Stopping)))
     }
 
-    fn barrier(&self) -> BoxFuture<'_, Result<(), Unanswered>> {
+    fn barrier(&self) -> BoxFuture<'_, Result<(), RequestError>> {
         Box::pin(ready(Ok(())))
     }
 
@@ -87,7 +87,7 @@ impl Backend for Showing {
         &self.0
     }
 
-    fn readable(&self, _: Epoch) -> BoxFuture<'_, Result<(), Unanswered>> {
+    fn readable(&self, _: Epoch) -> BoxFuture<'_, Result<(), RequestError>> {
         Box::pin(ready(Ok(())))
     }
 
@@ -107,8 +107,8 @@ impl Backend for Showing {
         true
     }
 
-    fn obey(&self, _: Order) -> BoxFuture<'_, Result<Done, NotDone>> {
-        Box::pin(ready(Err(NotDone::Repeated)))
+    fn obey(&self, _: AdminCommand) -> BoxFuture<'_, Result<AdminOutcome, AdminError>> {
+        Box::pin(ready(Err(AdminError::Repeated)))
     }
 
     fn node_key(&self) -> PublicKey {

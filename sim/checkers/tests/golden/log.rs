@@ -522,14 +522,14 @@ fn clients_were_told_by_which_entry_and_what_became_of_it() {
     let comparison = Compared::of(&fixture.log);
     // The fixture's first operation settles one value, with an entry of its own.
     let first = &comparison.first_answers[0];
-    let right = write_response::Told {
+    let right = write_response::WriteResponse {
         index: Some(first.index),
         words: first.words.clone(),
         accepted: Some(0),
         differs: None,
     };
     assert_eq!(right.words, "settled: []");
-    let complaints = |told: write_response::Told| -> Vec<(&'static str, String)> {
+    let complaints = |told: write_response::WriteResponse| -> Vec<(&'static str, String)> {
         let mut history = fixture.history();
         history.operations[0].told = Some(told);
         let found = exactly_once::check(&history, &comparison);
@@ -539,12 +539,12 @@ fn clients_were_told_by_which_entry_and_what_became_of_it() {
             .collect()
     };
     assert_eq!(complaints(right.clone()), []);
-    let silent = write_response::Told {
+    let silent = write_response::WriteResponse {
         words: first.words.clone(),
-        ..write_response::Told::default()
+        ..write_response::WriteResponse::default()
     };
     assert_eq!(complaints(silent), []);
-    let wrong = |change: fn(&mut write_response::Told), what: &str| {
+    let wrong = |change: fn(&mut write_response::WriteResponse), what: &str| {
         let mut told = right.clone();
         change(&mut told);
         let found = complaints(told);

@@ -6,10 +6,10 @@ use checkers::oracle::comparison::Payload;
 use checkers::oracle::invariants;
 use checkers::oracle::{entry, proof};
 use checkers::subject::Subject as _;
-use drawn::{Log, Rng};
 use ledger::base::canonical::{Canonical as _, DecodeError};
 use ledger::log::voters::Voter;
 use ledger::{Action, PublicKey};
+use loggen::{Log, Rng};
 use serde_json::{Value, json};
 
 use super::common::{made_up, node_key, public};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use server::byzantine::Falsify;
+use server::byzantine::ByzantineConfig;
 
 use crate::case::Case;
 use crate::faults::Fault;
@@ -140,7 +140,7 @@ pub(super) fn led_after_heal(case: &Case, events: &[Event], ms: u64) -> Result<(
 
 pub(super) fn certified(case: &Case, events: &[Event]) -> Result<(), String> {
     let excused = case.plan().damaged();
-    let is_wrong = |node: &u64| case.corrupt.get(node).is_some_and(Falsify::is_of_ledger);
+    let is_wrong = |node: &u64| case.corrupt.get(node).is_some_and(ByzantineConfig::is_of_ledger);
     for node in members(case, events, u64::MAX)
         .into_iter()
         .filter(|node| !excused.contains(node) && !is_wrong(node))

@@ -1,6 +1,6 @@
 //! Read access to the durable contents of a disk (what survives the worst power cut), for the checkers only.
 
-use checkers::wal::Platter;
+use checkers::wal::DiskView;
 
 use super::{SimDisk, split};
 
@@ -11,7 +11,7 @@ impl SimDisk {
     }
 }
 
-impl Platter for SimDisk {
+impl DiskView for SimDisk {
     fn list(&self, dir: &str) -> Vec<String> {
         self.0
             .lock()

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::io;
 
 use bytes::Bytes;
-use checkers::upkeep;
-use checkers::wal::Platter;
+use checkers::storage::retention;
+use checkers::wal::DiskView;
 
 use super::{Corruption, World, both_ways};
 use crate::env::disk::{Damage, DiskFaults, Loss, SimDisk};
@@ -324,7 +324,7 @@ impl World {
             have.count() >= WHOLE_ELSEWHERE
         };
         let finished = |name: &String| !name.ends_with(".draft");
-        let names = Platter::list(host.disk(), DIR).into_iter().filter(finished);
+        let names = DiskView::list(host.disk(), DIR).into_iter().filter(finished);
         names
             .filter_map(|name| {
                 let path = format!("{DIR}/{name}");
@@ -338,7 +338,7 @@ impl World {
     fn damage_archive(&mut self, node: u64) {
         let files = self.damageable(node);
         let named = match self.nodes.iter().find(|host| host.id() == node) {
-            Some(host) => upkeep::of_newest_snapshot(host.disk()),
+            Some(host) => retention::of_newest_snapshot(host.disk()),
             None => return,
         };
         // Others are written anew by a process that is started anew: these it needs.
@@ -416,7 +416,7 @@ impl World {
                 None => of_note[pick / 2 % of_note.len()],
             };
             // Damage to what was never written would say nothing.
-            let bytes = Platter::read(host.disk(), path, 0, usize::try_from(*len).unwrap_or(usize::MAX));
+            let bytes = DiskView::read(host.disk(), path, 0, usize::try_from(*len).unwrap_or(usize::MAX));
             let written = bytes
                 .iter()
                 .rposition(|byte| *byte != 0)

@@ -9,9 +9,9 @@ use ledger::log::generation::{Lineage, Member};
 use ledger::{Action, Digest, NodeId};
 use raft::offline::{self, Image};
 use serde_json::json;
+use server::cluster::recovery::Source;
 use server::cluster::restored;
 use server::gateway::{Backend as _, Gateway, sign_envelope};
-use server::recovery::Source;
 use tokio::time::{Instant, sleep};
 
 use super::site::{self, SharedSite};

@@ -5,19 +5,19 @@ mod connectivity;
 use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::Violation;
-use checkers::archive;
-use checkers::failstop::{self, Damaged, FailStop};
-use checkers::forgotten::Forgotten;
+use checkers::clients::waiters::Waiters;
+use checkers::consensus::isolation::IncompatibleNodes;
+use checkers::consensus::progress::{Ceiling, Leading, Pace, majority_ms};
+use checkers::consensus::recovery::View;
 use checkers::history::History;
-use checkers::isolation::Strangers;
+use checkers::monitor::{self, Conclusion, Monitor};
 use checkers::oracle::digest::Hash;
-use checkers::progress::{Ceiling, Leading, Pace, majority_ms};
-use checkers::recovery::View;
-use checkers::upkeep::{self, Upkeep};
-use checkers::wal::Platter;
-use checkers::watch::{Conclusion, Glance, Watch};
-use server::api::backend::NodeStatus;
+use checkers::storage::archive;
+use checkers::storage::failstop::{self, Damaged, FailStop};
+use checkers::storage::retention::{self, Retention};
+use checkers::wal::DiskView;
 use server::archive::ArchiveStatus;
+use server::backend::NodeStatus;
 use server::base::config::{self, Cluster};
 use server::gateway::{Backend as _, Gateway};
 
@@ -40,15 +40,15 @@ const CLOSELY_MS: u64 = 10;
 /// How often disks are looked through for what should have gone, in milliseconds.
 const UPKEEP_MS: u64 = 1_000;
 
-/// Looks at a world on behalf of a [`Watch`].
+/// Looks at a world on behalf of a [`Monitor`].
 pub struct Observer {
     /// What it has seen.
-    pub watch: Watch,
+    pub watch: Monitor,
     seen: Shared,
     next_ms: u64,
     next_upkeep_ms: u64,
-    upkeep: Upkeep,
-    forgotten: Forgotten,
+    upkeep: Retention,
+    forgotten: Waiters,
     ceiling: Ceiling,
     pace: Pace,
     fail_stop: FailStop,
@@ -75,20 +75,20 @@ pub struct Observer {
     archives: BTreeMap<u64, ArchiveStatus>,
     /// Damages to archives that were looked at.
     corruptions: usize,
-    strangers: Strangers,
+    strangers: IncompatibleNodes,
 }
 
 impl Observer {
-    /// One that has seen nothing yet; see [`Watch::new`].
+    /// One that has seen nothing yet; see [`Monitor::new`].
     pub fn new(excused: BTreeSet<u64>, wrong: BTreeSet<u64>, seen: Shared, roster: roster::Shared) -> Self {
         let founders = roster.lock().members.len() as u64;
         Observer {
-            watch: Watch::new(excused.clone(), wrong.clone()),
+            watch: Monitor::new(excused.clone(), wrong.clone()),
             seen,
             next_ms: 0,
             next_upkeep_ms: UPKEEP_MS,
-            upkeep: Upkeep::default(),
-            forgotten: Forgotten::default(),
+            upkeep: Retention::default(),
+            forgotten: Waiters::default(),
             ceiling: Ceiling::default(),
             pace: Pace::default(),
             fail_stop: FailStop::default(),
@@ -105,7 +105,7 @@ impl Observer {
             stops: 0,
             archives: BTreeMap::new(),
             corruptions: 0,
-            strangers: Strangers::default(),
+            strangers: IncompatibleNodes::default(),
         }
     }
 
@@ -125,7 +125,7 @@ impl Observer {
             (
                 host.id(),
                 host.disk().durable_version(),
-                host.disk() as &dyn Platter,
+                host.disk() as &dyn DiskView,
             )
         });
         self.watch.look_at_disks(now, disks);
@@ -208,7 +208,7 @@ impl Observer {
             let news = applied > self.watch.committed_to();
             if news || closely {
                 let status = gateway.status();
-                let glance = Glance {
+                let glance = monitor::NodeStatus {
                     leads: (status.leader == Some(host.id())).then_some(status.term),
                     applied,
                     state: Some(state),
@@ -252,7 +252,7 @@ impl Observer {
                 .gateway(host.id())
                 .and_then(|gateway| gateway.ledger().read().applied());
             drop(seen);
-            let found = upkeep::left_alone(host.id(), host.disk(), applied.unwrap_or(0), every, keep);
+            let found = retention::left_alone(host.id(), host.disk(), applied.unwrap_or(0), every, keep);
             self.watch.complain(world.now_ms(), "upkeep", found);
         }
     }
@@ -271,9 +271,9 @@ impl Observer {
                 .files()
                 .map(|file| (file.name.clone(), file.digest.0))
                 .collect();
-            let stays = ledger.freezable(&cluster.archive.policy());
+            let stays = ledger.evictable(&cluster.archive.policy());
             drop(ledger);
-            let (pending, room) = (status.pending, gateway.room_taken());
+            let (pending, room) = (status.pending, gateway.archive_shares_taken());
             let left = [
                 (pending > 0).then(|| format!("{pending} pending requests that no client waits for")),
                 (room > 0).then(|| format!("{room} unused permits for archived epochs")),
@@ -295,7 +295,7 @@ impl Observer {
                 true => cluster.log.keep_entries,
                 false => 0,
             };
-            let found = upkeep::at_rest(host.id(), host.disk(), keep, &shown, &needed);
+            let found = retention::at_rest(host.id(), host.disk(), keep, &shown, &needed);
             self.watch.complain(now, "upkeep", found);
         }
     }
@@ -328,7 +328,7 @@ impl Observer {
         }
     }
 
-    /// The run is over; see [`Watch::conclude`].
+    /// The run is over; see [`Monitor::conclude`].
     pub fn conclude(mut self, at_ms: u64, history: &History) -> Conclusion {
         let watch = std::mem::take(&mut self.watch);
         let conclusion = watch.conclude::<Product>(at_ms, history);

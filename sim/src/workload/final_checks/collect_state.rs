@@ -9,7 +9,7 @@ use super::{HEALTHY, LATE};
 use crate::support::rng::PerMillion;
 use crate::workload::client::{Client, outcome_of};
 use crate::workload::{FIRST_EPOCH, LATE_EPOCHS, ROOT};
-use checkers::history::{Asked, Outcome, Shown};
+use checkers::history::{Outcome, Query, Shown};
 
 impl Client {
     /// Records the responses of every healthy node in the history.
@@ -100,7 +100,7 @@ impl Client {
                 let local = format!("{action}?consistency=local");
                 let answers = self.call_many(node, &local, bodies.clone()).await?;
                 let asked = bodies.into_iter().zip(answers);
-                shown.asked.extend(asked.map(|(params, body)| Asked {
+                shown.asked.extend(asked.map(|(params, body)| Query {
                     action: action.to_owned(),
                     params,
                     body,

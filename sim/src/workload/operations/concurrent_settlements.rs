@@ -16,8 +16,8 @@ use crate::workload::client::{Client, outcome_of, record_attempt, rejection};
 use crate::workload::community::Member;
 use crate::workload::http::Response;
 use crate::workload::stream::settle_on;
+use checkers::history::write_response;
 use checkers::history::{Operation, Outcome, Reported};
-use checkers::told;
 
 const ACTION: &str = "balancing.addSettlement";
 const DEAL: &str = "contract.add";
@@ -120,7 +120,7 @@ impl Client {
             let mut history = self.history.lock();
             history.count("a contract in a crowd");
             history.operations.push(Operation {
-                told: done.map(|answer| told::told(DEAL, &body, &answer.body)),
+                told: done.map(|answer| write_response::parse(DEAL, &body, &answer.body)),
                 key,
                 keyed: true,
                 action: DEAL.to_owned(),

@@ -20,8 +20,8 @@ use crate::state::journal::{Book, Journal, SealRecord};
 use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::rules_version::Rules;
 use crate::state::stored::{Stored, Tag};
-use gridseal_deal::Delivered;
-use gridseal_deal::figures::Mix;
+use allocation::Delivered;
+use allocation::flows::EnergyCo2;
 use smallvec::SmallVec;
 use std::sync::Arc;
 
@@ -132,7 +132,7 @@ impl Ledger {
         if part == Part::All {
             self.metered(asset, &account, [upstream_from, upstream_to], &mut target);
             let residual = account.figures.close();
-            let mut hand_on = |from: Handle, to: Handle, net: bool, mix: Mix| {
+            let mut hand_on = |from: Handle, to: Handle, net: bool, mix: EnergyCo2| {
                 if mix.energy != 0 {
                     let subject = Subject::Residual { net };
                     target.add(Posting { from, to, subject }, mix);
@@ -162,8 +162,8 @@ impl Ledger {
                 to: counter_to,
                 subject: Subject::Counter { contract },
             };
-            target.add(trade, Mix::new(dealt.energy, dealt.co2));
-            target.add(counter, Mix::new(dealt.energy, dealt.counter_co2));
+            target.add(trade, EnergyCo2::new(dealt.energy, dealt.co2));
+            target.add(counter, EnergyCo2::new(dealt.energy, dealt.counter_co2));
         }
 
         let gone = account.postings.iter().filter(|(posting, _)| {
@@ -174,7 +174,7 @@ impl Ledger {
                 );
             looked_at && target.has(posting).is_none()
         });
-        let gone = gone.map(|(posting, _)| (*posting, Mix::default()));
+        let gone = gone.map(|(posting, _)| (*posting, EnergyCo2::default()));
         let mut drafts = SmallVec::new();
         for (posting, target) in gone.chain(target.iter().copied()) {
             let terms = match posting.subject {

@@ -10,7 +10,7 @@ use crate::model::merit_order::value;
 use crate::model::statement::MeterSide;
 use crate::state::ledger::Ledger;
 use crate::state::stored::{Stored, Tag};
-use gridseal_deal::figures::{Figures, Mix};
+use allocation::flows::{AssetFlows, EnergyCo2};
 use smallvec::SmallVec;
 use std::collections::BTreeMap;
 
@@ -44,7 +44,7 @@ pub(crate) struct Posting {
 /// Postings with their booked or target amounts, in order of first use.
 #[derive(Debug, Default)]
 pub(crate) struct Postings {
-    all: SmallVec<[(Posting, Mix); 4]>,
+    all: SmallVec<[(Posting, EnergyCo2); 4]>,
     /// Their places, once there are many.
     places: BTreeMap<Posting, usize>,
 }
@@ -57,9 +57,9 @@ const FEW: usize = 16;
 pub(crate) struct Account {
     pub(crate) postings: Postings,
     /// Without the asset's own residual, contracts and counters.
-    pub(crate) figures: Figures,
+    pub(crate) figures: AssetFlows,
     /// The same, past the watermark.
-    pub(crate) open: Figures,
+    pub(crate) open: AssetFlows,
     /// What its contracts booked past the watermark, statement by statement.
     pub(crate) traded: SmallVec<[(u32, i128); 4]>,
 }
@@ -87,7 +87,7 @@ impl Ledger {
             let open = place >= journal.watermark();
             match self.own_posting(asset, &stored) {
                 Some(posting) => {
-                    let mix = Mix::new(stored.energy, stored.co2);
+                    let mix = EnergyCo2::new(stored.energy, stored.co2);
                     account
                         .postings
                         .add(posting, if stored.back { -mix } else { mix });
@@ -133,7 +133,7 @@ impl Account {
     /// Takes a statement into the figures: of the asset's own meter, or of others.
     fn take_in(&mut self, asset: Handle, stored: &Stored, own: bool, open: bool) {
         let coming_in = stored.to == asset;
-        let mix = Mix::new(stored.energy, stored.co2);
+        let mix = EnergyCo2::new(stored.energy, stored.co2);
         let undoes = match stored.tag {
             // They always count in what came in.
             Tag::Contract { .. } => !coming_in,
@@ -167,7 +167,7 @@ impl Postings {
     }
 
     /// Adds to a posting.
-    pub(crate) fn add(&mut self, posting: Posting, mix: Mix) {
+    pub(crate) fn add(&mut self, posting: Posting, mix: EnergyCo2) {
         if let Some(place) = self.place(&posting) {
             self.all[place].1 += mix;
             return;
@@ -181,12 +181,12 @@ impl Postings {
     }
 
     /// A posting's amount, if it exists.
-    pub(crate) fn has(&self, posting: &Posting) -> Option<Mix> {
+    pub(crate) fn has(&self, posting: &Posting) -> Option<EnergyCo2> {
         self.place(posting).map(|place| self.all[place].1)
     }
 
     /// All of them.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &(Posting, Mix)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &(Posting, EnergyCo2)> {
         self.all.iter()
     }
 
@@ -195,12 +195,12 @@ impl Postings {
         &self,
         asset: Handle,
         posting: &Posting,
-        target: Mix,
+        target: EnergyCo2,
         terms: Option<&Terms>,
     ) -> Result<Option<Draft>, OutOfRange> {
         let has = self.has(posting).unwrap_or_default();
         let more = target - has;
-        if more == Mix::default() {
+        if more == EnergyCo2::default() {
             return Ok(None);
         }
         let back = more.energy < 0;

@@ -13,7 +13,7 @@ use crate::sealing::v2::postings::{Draft, Posting, Subject};
 use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::rules_version::Rules;
 use crate::state::stored::{Stored, Tag};
-use gridseal_deal::figures::Mix;
+use allocation::flows::EnergyCo2;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -126,11 +126,11 @@ impl Ledger {
         };
         let mut drafts = Vec::new();
         for other in known().filter(|known| **known != posting) {
-            drafts.extend(postings.adjustment(meter, other, Mix::default(), None)?);
+            drafts.extend(postings.adjustment(meter, other, EnergyCo2::default(), None)?);
         }
-        let target = Mix::new(drawn.abs(), total.co2eq.get());
+        let target = EnergyCo2::new(drawn.abs(), total.co2eq.get());
         drafts.extend(postings.adjustment(meter, &posting, target, None)?);
-        if known().next().is_none() && target == Mix::default() {
+        if known().next().is_none() && target == EnergyCo2::default() {
             drafts.push(posting.nothing(meter));
         }
         Ok(drafts)

@@ -150,6 +150,3 @@ impl Archive {
         Ok(archive)
     }
 }
-
-#[doc(hidden)]
-pub use self::{ArchivedEpoch as FrozenEpoch, EvictionPolicy as FreezePolicy, MemoryUsage as Held}; // TEMP

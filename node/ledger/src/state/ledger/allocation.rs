@@ -1,4 +1,4 @@
-//! Computes an epoch's allocation by converting the ledger's terms and values into the input of [`gridseal_deal`].
+//! Computes an epoch's allocation by converting the ledger's terms and values into the input of [`allocation`].
 
 use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
@@ -11,8 +11,8 @@ use crate::state::allocation_cache::{EpochAllocation, metered};
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Rules;
 use crate::state::stored::Stored;
-use gridseal_deal as numbers;
-use gridseal_deal::{Flow, Parts, ROOT, Values};
+
+use allocation::{Flow, IncrementalAllocation, ROOT, Values};
 use std::sync::Arc;
 
 impl Ledger {
@@ -27,8 +27,8 @@ impl Ledger {
             Some((_, allocation)) => allocation,
             None => Arc::new(self.work_out(epoch)?),
         };
-        if !allocation.parts.is_settled() {
-            Arc::make_mut(&mut allocation).parts.settle();
+        if !allocation.parts.is_current() {
+            Arc::make_mut(&mut allocation).parts.refresh();
         }
         self.allocations.newest = Some((epoch, Arc::clone(&allocation)));
         Ok(allocation)
@@ -45,19 +45,19 @@ impl Ledger {
         for (number, record) in &contracts {
             let terms = &record.contract.terms;
             owners.push((*number, record.owner));
-            let contract = numbers::Contract {
+            let contract = allocation::Contract {
                 owner: numbers.place(record.owner),
                 partner: numbers.place(record.partner),
                 direction: match terms.direction {
-                    Direction::To => numbers::Direction::To,
-                    Direction::From => numbers::Direction::From,
+                    Direction::To => allocation::Direction::To,
+                    Direction::From => allocation::Direction::From,
                 },
                 delivery: match terms.delivery {
-                    Delivery::AsAvailable => numbers::Delivery::AsAvailable,
-                    Delivery::Matched => numbers::Delivery::Matched,
-                    Delivery::Firm => numbers::Delivery::Firm,
-                    Delivery::Shared { share: None } => numbers::Delivery::SharedByNeed,
-                    Delivery::Shared { share: Some(share) } => numbers::Delivery::SharedByKey(share),
+                    Delivery::AsAvailable => allocation::Delivery::AsAvailable,
+                    Delivery::Matched => allocation::Delivery::Matched,
+                    Delivery::Firm => allocation::Delivery::Firm,
+                    Delivery::Shared { share: None } => allocation::Delivery::SharedByNeed,
+                    Delivery::Shared { share: Some(share) } => allocation::Delivery::SharedByKey(share),
                 },
                 priority: record.priority_in(epoch),
                 age: u64::from(*number),
@@ -76,7 +76,7 @@ impl Ledger {
         numbers.values.epoch = epoch.get();
         let upstreams = |asset| Rules::Two.upstreams(self.links_in(asset, epoch));
         let (terms, values, places) = numbers.finish(upstreams);
-        let parts = Parts::new(&terms, &values).map_err(|fault| Refusal::DealFailed {
+        let parts = IncrementalAllocation::new(&terms, &values).map_err(|fault| Refusal::DealFailed {
             epoch,
             fault: fault.to_string(),
         })?;
@@ -93,7 +93,7 @@ impl Ledger {
 struct AllocationInput {
     assets: Vec<Handle>,
     places: RadixMap<u32>,
-    terms: numbers::Terms,
+    terms: allocation::Terms,
     values: Values,
 }
 
@@ -130,7 +130,7 @@ impl AllocationInput {
     fn finish(
         mut self,
         upstreams: impl Fn(Handle) -> [Handle; 2],
-    ) -> (numbers::Terms, Values, RadixMap<u32>) {
+    ) -> (allocation::Terms, Values, RadixMap<u32>) {
         let mut place = 0;
         while let Some(asset) = self.assets.get(place) {
             let [from, to] = upstreams(*asset).map(|upstream| self.place(upstream));

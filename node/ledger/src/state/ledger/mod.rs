@@ -353,6 +353,3 @@ impl ApplyContext {
         self.transcript.update(self.buffer.as_bytes());
     }
 }
-
-#[doc(hidden)]
-pub use self::{AttestationResult as AttestationAnswer, EnvelopeResult as Answer}; // TEMP

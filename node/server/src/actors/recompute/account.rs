@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use deal::Flow;
-use deal::figures::{Figures, Mix};
-use ledger::base::radix_map::Paged;
+use allocation::Flow;
+use allocation::flows::{AssetFlows, EnergyCo2};
+use ledger::base::radix_map::RadixMap;
 
 use super::asset_numbers::{AssetNum, ROOT_NUM};
 
@@ -34,15 +34,15 @@ pub(crate) struct Change {
     pub(crate) line: Line,
     /// Whose line it is.
     pub(crate) by: AssetNum,
-    pub(crate) mix: Mix,
+    pub(crate) mix: EnergyCo2,
 }
 
 /// One asset's account.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Account {
     pub(crate) lines: Lines,
-    got: Mix,
-    gave: Mix,
+    got: EnergyCo2,
+    gave: EnergyCo2,
     pub(crate) open: Open,
 }
 
@@ -50,7 +50,7 @@ pub(crate) struct Account {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Lines {
     /// In the order of their first statements.
-    all: Vec<(Line, Mix)>,
+    all: Vec<(Line, EnergyCo2)>,
     /// Their places, once there are many.
     places: BTreeMap<Line, usize>,
 }
@@ -71,7 +71,7 @@ pub(crate) struct Open {
 
 /// The accounts of an epoch; the root has none.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Accounts(Paged<Account>);
+pub(crate) struct Accounts(RadixMap<Account>);
 
 impl Accounts {
     /// Adds a statement to its sides' accounts; to what is open of these.
@@ -130,8 +130,8 @@ impl Account {
     }
 
     /// What the own meter fed in, and what it drew.
-    fn metered(&self, asset: AssetNum) -> [Mix; 2] {
-        let [mut made, mut used] = [Mix::default(); 2];
+    fn metered(&self, asset: AssetNum) -> [EnergyCo2; 2] {
+        let [mut made, mut used] = [EnergyCo2::default(); 2];
         for (line, mix) in self.lines.iter() {
             match line.subject {
                 Subject::Metered(_) if line.from == asset => made += *mix,
@@ -148,9 +148,9 @@ impl Account {
     }
 
     /// The figures from which an asset's lines follow.
-    pub(crate) fn figures(&self, asset: AssetNum) -> Figures {
+    pub(crate) fn figures(&self, asset: AssetNum) -> AssetFlows {
         let [made, used] = self.metered(asset);
-        Figures {
+        AssetFlows {
             made,
             used,
             got: self.got,
@@ -160,7 +160,7 @@ impl Account {
 }
 
 /// A mix as the deal takes it.
-pub(crate) fn flow(mix: Mix) -> Flow {
+pub(crate) fn flow(mix: EnergyCo2) -> Flow {
     let narrow = |figure: i128| i64::try_from(figure).unwrap_or(if figure < 0 { i64::MIN } else { i64::MAX });
     Flow {
         energy: narrow(mix.energy),
@@ -177,7 +177,7 @@ impl Lines {
     }
 
     /// Adds to a line.
-    pub(crate) fn add(&mut self, line: Line, mix: Mix) {
+    pub(crate) fn add(&mut self, line: Line, mix: EnergyCo2) {
         if let Some(place) = self.place(&line) {
             self.all[place].1 += mix;
             return;
@@ -190,12 +190,12 @@ impl Lines {
     }
 
     /// What a line has; nothing if there is none.
-    pub(crate) fn has(&self, line: &Line) -> Option<Mix> {
+    pub(crate) fn has(&self, line: &Line) -> Option<EnergyCo2> {
         self.place(line).map(|place| self.all[place].1)
     }
 
     /// All of them, in the order of their first statements.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &(Line, Mix)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &(Line, EnergyCo2)> {
         self.all.iter()
     }
 }

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use deal::{Contract, Delivered, Flow, Parts, ROOT, Values};
+use allocation::{Contract, Delivered, Flow, IncrementalAllocation, ROOT, Values};
 use ledger::Epoch;
-use ledger::base::radix_map::Paged;
+use ledger::base::radix_map::RadixMap;
 use ledger::model::contract::{Delivery, Direction};
 use ledger::model::merit_order::cap;
 
@@ -18,9 +18,9 @@ use super::terms::Terms;
 pub(crate) struct Allocation {
     /// The contracts' ages, ascending.
     ages: Vec<u32>,
-    parts: Parts,
+    parts: IncrementalAllocation,
     /// The assets' places in the columns.
-    places: Paged<u32>,
+    places: RadixMap<u32>,
 }
 
 impl Allocation {
@@ -70,7 +70,7 @@ impl AllocationCache {
             false => [nothing, more],
         };
         match deal.places.get(change.by).copied() {
-            Some(place) => Arc::make_mut(deal).parts.meter(place, made, used),
+            Some(place) => Arc::make_mut(deal).parts.add_metered(place, made, used),
             // It may stand below others.
             None => self.0 = None,
         }
@@ -81,7 +81,7 @@ impl AllocationCache {
 #[derive(Default)]
 struct Columns {
     assets: Vec<AssetNum>,
-    places: Paged<u32>,
+    places: RadixMap<u32>,
 }
 
 impl Columns {
@@ -112,8 +112,8 @@ impl AllocationCache {
             Some((_, deal)) => deal,
             None => Arc::new(Self::compute(epoch, terms, accounts)?),
         };
-        if !deal.parts.is_settled() {
-            Arc::make_mut(&mut deal).parts.settle();
+        if !deal.parts.is_current() {
+            Arc::make_mut(&mut deal).parts.refresh();
         }
         self.0 = Some((epoch, Arc::clone(&deal)));
         Ok(deal)
@@ -125,7 +125,7 @@ impl AllocationCache {
         if valid.is_empty() {
             return Ok(Allocation::default());
         }
-        let (mut columns, mut terms) = (Columns::default(), deal::Terms::default());
+        let (mut columns, mut terms) = (Columns::default(), allocation::Terms::default());
         let mut values = Values {
             epoch: epoch.get(),
             ..Values::default()
@@ -136,15 +136,15 @@ impl AllocationCache {
                 owner: columns.place(owned.owner),
                 partner: columns.place(owned.partner),
                 direction: match agreed.direction {
-                    Direction::To => deal::Direction::To,
-                    Direction::From => deal::Direction::From,
+                    Direction::To => allocation::Direction::To,
+                    Direction::From => allocation::Direction::From,
                 },
                 delivery: match agreed.delivery {
-                    Delivery::AsAvailable => deal::Delivery::AsAvailable,
-                    Delivery::Matched => deal::Delivery::Matched,
-                    Delivery::Firm => deal::Delivery::Firm,
-                    Delivery::Shared { share: None } => deal::Delivery::SharedByNeed,
-                    Delivery::Shared { share: Some(share) } => deal::Delivery::SharedByKey(share),
+                    Delivery::AsAvailable => allocation::Delivery::AsAvailable,
+                    Delivery::Matched => allocation::Delivery::Matched,
+                    Delivery::Firm => allocation::Delivery::Firm,
+                    Delivery::Shared { share: None } => allocation::Delivery::SharedByNeed,
+                    Delivery::Shared { share: Some(share) } => allocation::Delivery::SharedByKey(share),
                 },
                 priority: owned.priority_in(epoch),
                 age: u64::from(*age),
@@ -173,7 +173,7 @@ impl AllocationCache {
         }
         metered.resize(columns.assets.len(), [Flow::default(); 2]);
         (values.made, values.used) = metered.into_iter().map(|[made, used]| (made, used)).unzip();
-        let parts = Parts::new(&terms, &values);
+        let parts = IncrementalAllocation::new(&terms, &values);
         Ok(Allocation {
             ages: valid.iter().map(|(age, _)| *age).collect(),
             parts: parts.map_err(|fault| format!("the deal of epoch {epoch} failed: {fault}"))?,

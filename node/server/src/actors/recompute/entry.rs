@@ -1,6 +1,6 @@
 //! Recomputes one log entry: dispatches each accepted action and checks the ledger's events in order.
 
-use ledger::crypto::leaf_cache::Leaves;
+use ledger::crypto::leaf_cache::LeafHashCache;
 use ledger::log::event::Sealed;
 use ledger::{Action, Applied, Digest, Entry, Event, PublicKey, Refusal, StatementId};
 
@@ -49,7 +49,7 @@ impl ShadowLedger {
             if let Action::SealEpoch { epoch, .. } = action
                 && let Some(book) = self.books.get_mut(epoch)
             {
-                book.leaves = Leaves::default();
+                book.leaves = LeafHashCache::default();
             }
         }
         match cursor.claimed.next() {

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::base::chunks::Chunks;
-use ledger::base::multimap::{List, Lists};
-use ledger::base::small_list::Numbers;
-use ledger::crypto::leaf_cache::Leaves;
+use ledger::base::multimap::{List, MultiMap};
+use ledger::base::small_list::SmallList;
+use ledger::crypto::leaf_cache::LeafHashCache;
 use ledger::crypto::merkle::Frontier;
 use ledger::model::balance::Balance;
 use ledger::model::statement::{Label, MeterSide, Metered};
@@ -95,7 +95,7 @@ pub(crate) struct SealedPart {
 #[derive(Clone, Debug, Default)]
 struct Journal {
     /// Past the watermark.
-    open: Numbers<Tally>,
+    open: SmallList<Tally>,
     past: Option<Box<SealedPart>>,
 }
 
@@ -161,7 +161,7 @@ struct Labels {
 pub(crate) struct EpochBook {
     statements: Statements,
     labels: Labels,
-    journals: Lists<Journal>,
+    journals: MultiMap<Journal>,
     /// How many of them have an open part.
     open: usize,
     /// Whether any has a sealed one.
@@ -171,7 +171,7 @@ pub(crate) struct EpochBook {
     /// Of an epoch that follows rules 2.
     pub(crate) accounts: Option<Accounts>,
     /// Hashes of statements, kept while the whole epoch is closed.
-    pub(crate) leaves: Leaves,
+    pub(crate) leaves: LeafHashCache,
 }
 
 impl EpochBook {
@@ -302,7 +302,7 @@ impl EpochBook {
         asset: AssetNum,
         epoch: Epoch,
         names: &AssetNumbers,
-        leaves: &mut Leaves,
+        leaves: &mut LeafHashCache,
     ) -> Frontier {
         let (numbers, tally) = self.open_part(asset);
         let (mut frontier, hashed) = match tally {
@@ -345,7 +345,7 @@ impl EpochBook {
     pub(crate) fn seal(&mut self, asset: AssetNum, past: SealedPart) {
         let journal = self.journals.filled(asset, Journal::of);
         self.open -= usize::from(!journal.open.is_empty());
-        journal.open = Numbers::default();
+        journal.open = SmallList::default();
         journal.past = Some(Box::new(past));
         self.is_sealed = true;
         self.approvals.remove(&asset);
@@ -355,7 +355,7 @@ impl EpochBook {
         // No journal needs them any more.
         if self.open == 0 {
             self.statements = Statements::default();
-            self.leaves = Leaves::default();
+            self.leaves = LeafHashCache::default();
         }
     }
 
@@ -523,7 +523,7 @@ mod tests {
                 };
                 book.settle(&row, [index % 2 == 0, true], one.epoch, &names);
             }
-            let frontier = book.frontier(meter, one.epoch, &names, &mut Leaves::default());
+            let frontier = book.frontier(meter, one.epoch, &names, &mut LeafHashCache::default());
             assert_eq!(frontier, whole, "at {index}");
             assert_eq!(book.open(meter).total_in().energy, open, "at {index}");
             if [0, 14, 90].contains(&index) {

@@ -286,7 +286,7 @@ impl ShadowLedger {
                 } else {
                     row.to
                 },
-                mix: deal::figures::Mix::new(row.energy, row.co2),
+                mix: allocation::flows::EnergyCo2::new(row.energy, row.co2),
             };
             accounts.add(&change, open);
             self.allocations.changed(epoch, &change);
@@ -412,7 +412,7 @@ fn change(
         Kind::Counter { contract } => owned(contract).map(|(age, owner)| (owner, Subject::Counter(age)))?,
         Kind::Residual => return None,
     };
-    let mix = deal::figures::Mix::new(statement.energy.get(), statement.co2eq.get());
+    let mix = allocation::flows::EnergyCo2::new(statement.energy.get(), statement.co2eq.get());
     let (from, to, mix) = match statement.back {
         true => (to, from, -mix),
         false => (from, to, mix),

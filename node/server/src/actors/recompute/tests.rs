@@ -222,7 +222,7 @@ impl Both {
     }
 
     /// An epoch goes into the archive and comes back.
-    fn thaw(&mut self, epoch: Epoch) -> Result<(), String> {
+    fn load(&mut self, epoch: Epoch) -> Result<(), String> {
         self.memory.forget(epoch);
         let export = self.ledger.export_epoch(epoch);
         export.events().try_for_each(|event| self.memory.take(event))
@@ -262,7 +262,7 @@ fn follow(choices: &[(u8, u8, u8)], adopted: usize) -> Result<(), String> {
         both.apply(Body::Envelopes { envelopes })?;
         match what / KINDS {
             0 if b.is_multiple_of(4) => both.restore()?,
-            1 if b.is_multiple_of(2) => both.thaw(epoch(b / 2 % 3))?,
+            1 if b.is_multiple_of(2) => both.load(epoch(b / 2 % 3))?,
             _ => {}
         }
     }

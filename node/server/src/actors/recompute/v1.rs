@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ledger::crypto::leaf_cache::Leaves;
+use ledger::crypto::leaf_cache::LeafHashCache;
 use ledger::log::event::Sealed;
 use ledger::model::balance::Flow;
 use ledger::model::contract::Contract;
@@ -46,7 +46,7 @@ impl ShadowLedger {
             upstream_to,
             sealed: past.map(|past| past.sealed).unwrap_or_default(),
             open: book.open(number),
-            frontier: book.frontier(number, epoch, &self.names, &mut Leaves::default()),
+            frontier: book.frontier(number, epoch, &self.names, &mut LeafHashCache::default()),
             contracts: contracts
                 .map(|owned| (&owned.contract, owned.booked_in(epoch)))
                 .collect(),

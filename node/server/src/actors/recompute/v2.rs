@@ -3,10 +3,10 @@
 
 use std::sync::{Arc, LazyLock};
 
-use deal::figures::Mix;
-use deal::{Delivered, Reason as Why};
-use ledger::base::radix_map::Paged;
-use ledger::crypto::leaf_cache::Leaves;
+use allocation::flows::EnergyCo2;
+use allocation::{Delivered, Reason as Why};
+use ledger::base::radix_map::RadixMap;
+use ledger::crypto::leaf_cache::LeafHashCache;
 use ledger::log::event::Sealed;
 use ledger::model::contract::Direction;
 use ledger::model::merit_order::{Reason, value};
@@ -54,19 +54,19 @@ impl ShadowLedger {
         let [from, to] = sides(side, meter, other);
         let (line, should) = (
             Line { from, to, subject },
-            Mix::new(drawn.abs(), total.co2eq.get()),
+            EnergyCo2::new(drawn.abs(), total.co2eq.get()),
         );
         let account = self.account(meter, epoch);
         let known = account.lines.iter().filter(|(known, _)| known.subject == subject);
-        let known: Vec<(Line, Mix)> = known.copied().collect();
+        let known: Vec<(Line, EnergyCo2)> = known.copied().collect();
         let has = account.lines.has(&line).unwrap_or_default();
         let others = known.iter().filter(|(known, _)| *known != line);
-        let changes = others.map(|(other, has)| (*other, *has, Mix::default()));
+        let changes = others.map(|(other, has)| (*other, *has, EnergyCo2::default()));
         let mut made = Vec::new();
         for (line, has, should) in changes.chain([(line, has, should)]) {
             made.extend(self.adjustment(meter, epoch, &line, has, should)?);
         }
-        if known.is_empty() && should == Mix::default() {
+        if known.is_empty() && should == EnergyCo2::default() {
             // That a meter reports nothing is information.
             made.push(self.made(meter, epoch, &line, should)?);
         }
@@ -117,7 +117,7 @@ impl ShadowLedger {
         under: Option<&AssetId>,
     ) -> Result<(), String> {
         let top = under.map_or(ROOT_NUM, |top| self.names.number(top));
-        let mut seen = Paged::<()>::default();
+        let mut seen = RadixMap::<()>::default();
         let mut owners = Vec::new();
         for owner in self.terms.contracts().map(|(_, owned)| owned.owner) {
             if !seen.contains(owner) {
@@ -127,7 +127,7 @@ impl ShadowLedger {
         }
         let deal = self.allocation_of(epoch)?;
         if let Some(book) = self.books.get_mut(&epoch) {
-            book.leaves = Leaves::kept();
+            book.leaves = LeafHashCache::enabled();
         }
         for owner in owners {
             if !self.terms.is_under(owner, top, epoch) {
@@ -344,14 +344,14 @@ impl ShadowLedger {
                 (trade, Subject::Contract(age), dealt.co2),
                 (counter, Subject::Counter(age), dealt.counter_co2),
             ] {
-                should.add(Line { from, to, subject }, Mix::new(dealt.energy, co2));
+                should.add(Line { from, to, subject }, EnergyCo2::new(dealt.energy, co2));
             }
         }
         let looked_at =
             |subject| part == Part::All || matches!(subject, Subject::Contract(_) | Subject::Counter(_));
         let gone = account.lines.iter().map(|(line, _)| *line);
         let gone = gone.filter(|line| looked_at(line.subject) && should.has(line).is_none());
-        let gone = gone.map(|line| (line, Mix::default()));
+        let gone = gone.map(|line| (line, EnergyCo2::default()));
         let mut made = Vec::new();
         for (line, should) in gone.chain(should.iter().copied()) {
             let has = account.lines.has(&line).unwrap_or_default();
@@ -366,11 +366,11 @@ impl ShadowLedger {
         asset: AssetNum,
         epoch: Epoch,
         line: &Line,
-        has: Mix,
-        should: Mix,
+        has: EnergyCo2,
+        should: EnergyCo2,
     ) -> Result<Option<Adjustment>, String> {
         let more = should - has;
-        if more == Mix::default() {
+        if more == EnergyCo2::default() {
             return Ok(None);
         }
         let mut made = self.made(asset, epoch, line, more)?;
@@ -385,7 +385,7 @@ impl ShadowLedger {
     }
 
     /// A statement of one of `asset`'s lines, without id and value: one that takes back where the energy is less than nothing.
-    fn made(&self, asset: AssetNum, epoch: Epoch, line: &Line, mix: Mix) -> Result<Adjustment, String> {
+    fn made(&self, asset: AssetNum, epoch: Epoch, line: &Line, mix: EnergyCo2) -> Result<Adjustment, String> {
         let change = Change {
             line: *line,
             by: asset,

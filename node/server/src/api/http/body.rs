@@ -14,7 +14,6 @@ use flate2::read::MultiGzDecoder;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 
 use super::error::ApiError;
-use super::json::Json;
 use super::query::FORM;
 use super::spec::Body;
 
@@ -55,7 +54,7 @@ pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> R
     };
     let bytes = collect(body, limit, headers).await?;
     match is_packed && !bytes.is_empty() {
-        true => raft::aside_if(bytes.len() > LARGE, || unpack(&bytes, limit)),
+        true => raft::block_in_place_if(bytes.len() > LARGE, || unpack(&bytes, limit)),
         false => Ok(bytes),
     }
 }

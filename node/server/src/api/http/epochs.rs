@@ -179,8 +179,8 @@ mod tests {
         ] {
             let invalid = read(text, DayEdge::First).expect_err(text);
             assert!(
-                format!("{wrong:?}").contains("2026-12-01T00:00+01:00"),
-                "{text}: {wrong:?}"
+                format!("{invalid:?}").contains("2026-12-01T00:00+01:00"),
+                "{text}: {invalid:?}"
             );
         }
     }

@@ -14,11 +14,12 @@ use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
 use ledger::{ROOT, Refusal, Timestamp};
 use serde_json::{Map, Value, json};
 
-use super::json::{self, Json};
+use super::json;
 use super::query::{self, FORM};
-use crate::backend::{ChangeRefusal, Unanswered};
+use super::suggest::nearest;
+use crate::backend::{ChangeRefusal, RequestError};
 use crate::base::stream_protocol::PROTOCOL;
-use crate::runtime::admin_command::NotDone;
+use crate::runtime::admin_command::AdminError;
 
 /// What a client may expect to have changed by then, where nothing better is known, in seconds.
 const RETRY_AFTER_SECONDS: u64 = 1;
@@ -165,20 +166,20 @@ pub(crate) enum ApiError {
         now: Option<Timestamp>,
     },
     /// The cluster didn't say anything.
-    Unanswered(Unanswered),
+    Request(RequestError),
     /// An admin's order was not carried out.
-    NotDone(NotDone),
+    Admin(AdminError),
 }
 
-impl From<Unanswered> for ApiError {
-    fn from(why: Unanswered) -> Self {
-        ApiError::Unanswered(why)
+impl From<RequestError> for ApiError {
+    fn from(why: RequestError) -> Self {
+        ApiError::Request(why)
     }
 }
 
-impl From<NotDone> for ApiError {
-    fn from(why: NotDone) -> Self {
-        ApiError::NotDone(why)
+impl From<AdminError> for ApiError {
+    fn from(why: AdminError) -> Self {
+        ApiError::Admin(why)
     }
 }
 
@@ -246,30 +247,32 @@ impl ApiError {
             ApiError::RefusedRow { refused, .. } => refused.status(),
             ApiError::NotAdopted => (StatusCode::CONFLICT, "rules_too_old"),
             ApiError::KeyReused { .. } => (StatusCode::CONFLICT, "nonce_reused"),
-            ApiError::NotDone(why) => match why {
-                NotDone::Repeated => (StatusCode::CONFLICT, "order_repeated"),
-                NotDone::NotLeader { .. } => (StatusCode::CONFLICT, "not_leader"),
-                NotDone::Impossible(_) => (StatusCode::CONFLICT, "impossible"),
-                NotDone::Unknown(_) => (StatusCode::GATEWAY_TIMEOUT, "outcome_unknown"),
-                NotDone::Stopping => (StatusCode::SERVICE_UNAVAILABLE, "stopping"),
+            ApiError::Admin(why) => match why {
+                AdminError::Repeated => (StatusCode::CONFLICT, "order_repeated"),
+                AdminError::NotLeader { .. } => (StatusCode::CONFLICT, "not_leader"),
+                AdminError::Impossible(_) => (StatusCode::CONFLICT, "impossible"),
+                AdminError::Unknown(_) => (StatusCode::GATEWAY_TIMEOUT, "outcome_unknown"),
+                AdminError::Stopping => (StatusCode::SERVICE_UNAVAILABLE, "stopping"),
             },
-            ApiError::Unanswered(why) => match why {
-                Unanswered::UnsignedRefused => (StatusCode::FORBIDDEN, "unsigned_refused"),
-                Unanswered::TooLarge => (StatusCode::PAYLOAD_TOO_LARGE, "action_too_large"),
-                Unanswered::Busy { .. } => (StatusCode::TOO_MANY_REQUESTS, "busy"),
-                Unanswered::TooManyArchived { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "too_many_archived"),
-                Unanswered::ArchiveBusy { .. } => (StatusCode::TOO_MANY_REQUESTS, "archive_busy"),
-                Unanswered::NoLeader | Unanswered::Removed => (StatusCode::SERVICE_UNAVAILABLE, "no_leader"),
-                Unanswered::Alarmed { .. } => (StatusCode::SERVICE_UNAVAILABLE, "alarm"),
-                Unanswered::Damaged { .. } => (StatusCode::SERVICE_UNAVAILABLE, "archive_damaged"),
-                Unanswered::Stopping => (StatusCode::SERVICE_UNAVAILABLE, "stopping"),
-                Unanswered::ChangeRefused(why) => match why {
+            ApiError::Request(why) => match why {
+                RequestError::UnsignedRefused => (StatusCode::FORBIDDEN, "unsigned_refused"),
+                RequestError::TooLarge => (StatusCode::PAYLOAD_TOO_LARGE, "action_too_large"),
+                RequestError::Busy { .. } => (StatusCode::TOO_MANY_REQUESTS, "busy"),
+                RequestError::TooManyArchived { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "too_many_archived"),
+                RequestError::ArchiveBusy { .. } => (StatusCode::TOO_MANY_REQUESTS, "archive_busy"),
+                RequestError::NoLeader | RequestError::Removed => {
+                    (StatusCode::SERVICE_UNAVAILABLE, "no_leader")
+                }
+                RequestError::Alarmed { .. } => (StatusCode::SERVICE_UNAVAILABLE, "alarm"),
+                RequestError::Damaged { .. } => (StatusCode::SERVICE_UNAVAILABLE, "archive_damaged"),
+                RequestError::Stopping => (StatusCode::SERVICE_UNAVAILABLE, "stopping"),
+                RequestError::ChangeRefused(why) => match why {
                     ChangeRefusal::NoMajorityLeft { .. } => (StatusCode::CONFLICT, "no_majority_left"),
                     ChangeRefusal::NodeExists { .. } => (StatusCode::CONFLICT, "node_exists"),
                     ChangeRefusal::UnknownNode { .. } => (StatusCode::NOT_FOUND, "unknown_node"),
                     ChangeRefusal::BadAddress { .. } => (StatusCode::CONFLICT, "bad_address"),
                 },
-                Unanswered::Unknown => (StatusCode::GATEWAY_TIMEOUT, "outcome_unknown"),
+                RequestError::Unknown => (StatusCode::GATEWAY_TIMEOUT, "outcome_unknown"),
             },
         }
     }
@@ -358,8 +361,8 @@ impl ApiError {
                 "the Idempotency-Key was used for another request within 15 minutes; choose another"
                     .to_owned()
             }
-            ApiError::Unanswered(why) => why.to_string(),
-            ApiError::NotDone(why) => why.to_string(),
+            ApiError::Request(why) => why.to_string(),
+            ApiError::Admin(why) => why.to_string(),
         }
     }
 
@@ -396,7 +399,7 @@ impl ApiError {
                 (data["field"], data["got"], data["expected"]) = (json!(field), json!(got), json!(expected));
                 data
             }
-            ApiError::Unanswered(Unanswered::ChangeRefused(why)) => match why {
+            ApiError::Request(RequestError::ChangeRefused(why)) => match why {
                 ChangeRefusal::NoMajorityLeft { voters, silent } => {
                     json!({ "voters": voters, "silent": silent })
                 }
@@ -404,8 +407,8 @@ impl ApiError {
                 | ChangeRefusal::UnknownNode { node }
                 | ChangeRefusal::BadAddress { node } => json!({ "node": node }),
             },
-            ApiError::NotDone(NotDone::NotLeader { leader }) => json!({ "leader": leader }),
-            ApiError::Unanswered(Unanswered::TooManyArchived { needed, most }) => {
+            ApiError::Admin(AdminError::NotLeader { leader }) => json!({ "leader": leader }),
+            ApiError::Request(RequestError::TooManyArchived { needed, most }) => {
                 json!({ "needed": needed, "limit": most })
             }
             _ => json!({}),
@@ -457,8 +460,8 @@ impl ApiError {
                 .map(|value| vec![(ALLOW, value)])
                 .unwrap_or_default(),
             ApiError::ContentCoding { .. } => vec![(ACCEPT_ENCODING, HeaderValue::from_static("gzip"))],
-            ApiError::Unanswered(
-                Unanswered::Busy { retry_after } | Unanswered::ArchiveBusy { retry_after },
+            ApiError::Request(
+                RequestError::Busy { retry_after } | RequestError::ArchiveBusy { retry_after },
             ) => {
                 vec![retry(*retry_after)]
             }

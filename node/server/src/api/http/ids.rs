@@ -124,7 +124,9 @@ fn first_unnormalized(action: &Action, has: &dyn Fn(Kind, &str) -> bool) -> Opti
         Some(ApiError::Invalid {
             field: field(),
             got: Json::Text(id.to_owned()).excerpt(),
-            expected: format!("{tidy:?}: new ids are composed (Unicode's NFC) and have no outer spaces"),
+            expected: format!(
+                "{normalized:?}: new ids are composed (Unicode's NFC) and have no outer spaces"
+            ),
         })
     };
     let asset = |id: &AssetId, field: &str| check(Kind::Asset, id.as_str(), &|| field.to_owned());

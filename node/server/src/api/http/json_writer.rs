@@ -158,7 +158,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::api::backend::Unanswered;
+    use crate::backend::RequestError;
 
     async fn text(mut chunks: Chunks) -> Result<Vec<u8>, ApiError> {
         let mut text = Vec::new();
@@ -229,7 +229,7 @@ mod tests {
             async move {
                 out.item(&"x".repeat(CHUNK_BYTES));
                 out.flush_if_full().await?;
-                Err(Unanswered::Stopping.into())
+                Err(RequestError::Stopping.into())
             }
             .boxed()
         }));

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::backend::Unanswered;
+use crate::backend::RequestError;
 
 /// Bytes are counted in these.
 const UNIT: usize = 1 << 10;
@@ -53,9 +53,9 @@ impl MemoryBudget {
     ///
     /// # Errors
     /// `Busy`.
-    pub(crate) async fn acquire_timeout(&self, bytes: usize) -> Result<Permit, Unanswered> {
+    pub(crate) async fn acquire_timeout(&self, bytes: usize) -> Result<Permit, RequestError> {
         let permit = tokio::time::timeout(TIMEOUT, self.acquire(bytes)).await;
-        permit.map_err(|_| Unanswered::Busy { retry_after: TIMEOUT })
+        permit.map_err(|_| RequestError::Busy { retry_after: TIMEOUT })
     }
 }
 
@@ -71,7 +71,7 @@ mod tests {
             .acquire_timeout(usize::MAX)
             .await
             .expect_err("no room for all");
-        assert_eq!(more, Unanswered::Busy { retry_after: TIMEOUT });
+        assert_eq!(more, RequestError::Busy { retry_after: TIMEOUT });
         let small = budget.acquire_timeout(SMALL - 1).await;
         let other = budget.acquire_timeout(1 << 19).await;
         assert!(small.is_ok() && other.is_ok());

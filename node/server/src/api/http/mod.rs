@@ -1,4 +1,4 @@
-//! TODO
+//! HTTP plumbing shared by all routes: parsing requests, writing responses, errors and limits.
 
 pub(crate) mod batch_errors;
 pub(crate) mod body;

@@ -1,4 +1,4 @@
-//! TODO
+//! A request's parameters, collected from the query and the body and checked against the route's declaration.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;

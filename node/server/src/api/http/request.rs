@@ -20,7 +20,7 @@ use super::params::Params;
 use super::spec::{Access, Body, Param};
 use super::state::{AppState, Limits, Neighbours};
 use super::{epochs, ids, query};
-use crate::backend::{Backend, Receipt, Unanswered};
+use crate::backend::{Backend, Receipt, RequestError};
 use crate::runtime::status;
 
 /// The header that makes an unsigned request exactly-once.
@@ -180,7 +180,7 @@ async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), ApiEr
         backend.barrier().await?;
         if !backend.glance().begun {
             // The first leader has yet to write the entry that names the rules.
-            return Err(Unanswered::NoLeader.into());
+            return Err(RequestError::NoLeader.into());
         }
         check().map_err(|_| ApiError::NotAdopted)?;
     }
@@ -195,7 +195,7 @@ pub(crate) async fn ledger_at(
     loop {
         {
             let ledger = status::read(backend.ledger());
-            if ledger.absent(epoch).is_none() {
+            if ledger.uncached_files(epoch).is_none() {
                 return Ok(ledger);
             }
         }

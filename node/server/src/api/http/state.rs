@@ -34,7 +34,7 @@ pub(crate) struct AppState {
     pub(crate) limits: Limits,
     pub(crate) budget: MemoryBudget,
     pub(crate) metrics: Arc<Metrics>,
-    pub(crate) neighbours: Arc<routes::Neighbours>,
+    pub(crate) neighbours: Arc<Neighbours>,
 }
 
 impl AppState {
@@ -45,7 +45,7 @@ impl AppState {
     /// What is answered instead.
     pub(crate) fn error_response(&self, error: &ApiError) -> Response {
         let now = error.now().unwrap_or_else(|| self.now());
-        let mut response = http::response::json(error.status().0, error.body(now), now);
+        let mut response = super::response::json(error.status().0, error.body(now), now);
         response.headers_mut().extend(error.headers());
         response
     }

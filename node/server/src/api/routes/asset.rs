@@ -9,9 +9,15 @@ use regex::Regex;
 use serde_json::Value;
 
 use super::asset_filter::Filter;
-use crate::api::http::spec::{Access, Body, Methods};
-use crate::api::http::{Json, Route, parse};
+use crate::api::http::paging::OFFSET;
+use crate::api::http::params::Params;
+use crate::api::http::request::require_asset;
+use crate::api::http::spec::{Access, Body, EPOCH, Methods, VALID_FROM, optional, required, schema};
+use crate::api::http::suggest::nearest;
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route, parse};
+use crate::api::routes::asset_filter::pattern;
 use crate::api::wire;
+use crate::api::wire::outcome;
 
 /// Assets in one answer.
 const LIMIT: usize = 10_000;
@@ -209,7 +215,7 @@ fn list(
             let ledger = request.ledger();
             (ledger.list_assets(), PresentRules::of(&ledger))
         };
-        let found = raft::aside_if(assets.len() > MANY, || {
+        let found = raft::block_in_place_if(assets.len() > MANY, || {
             assets.only(|asset| is_match(asset.as_ref(), rules.rule(asset.as_ref())))
         });
         out.list(page, found.len(), move |out, place| {

@@ -7,10 +7,12 @@
 use ledger::{Action, PublicKey};
 use serde_json::json;
 
-use crate::api::http::Route;
-use crate::api::http::parse::{self, list};
-use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::http::parse::{self, list, public_key, whole};
+use crate::api::http::request::require_asset;
+use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::wire::outcome;
+use crate::api::wire::sealed::audit_id;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
@@ -26,7 +28,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         answer: r##"{"$ref":"#/components/schemas/Approval"}"##,
         refusals: &[],
-        handler: |request| Box::pin(request(request)),
+        handler: |request| Box::pin(self::request(request)),
     },
     Route {
         name: "audit.setRule",

@@ -6,8 +6,18 @@ use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Genesis, PublicKey, Refusal};
 use serde_json::{Value, json};
 
-use crate::api::http::Route;
-use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::http::paging::OFFSET;
+use crate::api::http::parse::{flag, string, whole};
+use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
+use crate::api::routes::health;
+use crate::api::wire;
+use crate::api::wire::outcome;
+use crate::backend::{Backend, RequestError};
+use crate::keys::jwks;
+use crate::runtime::admin_command;
+use crate::runtime::admin_command::AdminOutcome;
+use crate::runtime::status::BlockSummary;
 
 /// Blocks in one answer.
 const BLOCKS: usize = 1000;
@@ -194,7 +204,7 @@ async fn blocks(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 blocks[visible]
                     .iter()
                     .copied()
-                    .map(|block| wire::block(&Summary::of(block)))
+                    .map(|block| wire::block(&BlockSummary::of(block)))
                     .collect::<Vec<_>>(),
                 len,
             )
@@ -223,7 +233,7 @@ async fn genesis(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     match request.ledger().genesis() {
         Some(genesis) => Ok(render(genesis).into()),
         // Before the first entry there is no cluster to speak of.
-        None => Err(Unanswered::NoLeader.into()),
+        None => Err(RequestError::NoLeader.into()),
     }
 }
 
@@ -233,7 +243,7 @@ async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let ledger = request.ledger();
         let node = request.backend.status().node;
         // Before the first entry nobody is known to be an admin.
-        let genesis = ledger.genesis().ok_or(Unanswered::NoLeader)?;
+        let genesis = ledger.genesis().ok_or(RequestError::NoLeader)?;
         (node, admin_command::read(&token, node, genesis, ledger.now())?)
     };
     let order = read.ok_or_else(|| ApiError::Invalid {
@@ -242,8 +252,8 @@ async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         expected: format!("a compact JWS with an order to node {node} of this cluster"),
     })?;
     Ok(match request.backend.obey(order).await? {
-        Done::Leads(leader) => json!({ "leader": leader }),
-        Done::Snapshot(index) => json!({ "snapshot": index }),
+        AdminOutcome::Leads(leader) => json!({ "leader": leader }),
+        AdminOutcome::Snapshot(index) => json!({ "snapshot": index }),
     }
     .into())
 }

@@ -8,8 +8,12 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
-use crate::api::http::Route;
 use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::http::state::Neighbours;
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
+use crate::api::routes::cluster::status_json;
+use crate::backend::Backend;
+use crate::client;
 
 /// What was asked for one client is as good for the next.
 const FRESH: Duration = Duration::from_millis(500);
@@ -28,8 +32,8 @@ pub(crate) const ROUTES: &[Route] = &[Route {
 }];
 
 impl Neighbours {
-    async fn ask(&self, place: usize, ask: &Ask) -> Result<Value, String> {
-        match timeout(Self::TIMEOUT, self.client.ask(place, ask)).await {
+    async fn ask(&self, place: usize, ask: &client::ApiRequest) -> Result<Value, String> {
+        match timeout(Self::TIMEOUT, self.client.request(place, ask)).await {
             Err(_) => Err(format!("no answer within {} ms", Self::TIMEOUT.as_millis())),
             Ok(Err(error)) => Err(error.to_string()),
             Ok(Ok(Err(silence))) => Err(silence),
@@ -40,7 +44,7 @@ impl Neighbours {
 
     /// What every node says of itself.
     async fn statuses(&self, own: &Value) -> Vec<Result<Value, String>> {
-        let status = Ask::new("cluster.status", &json!({})).local();
+        let status = client::ApiRequest::new("cluster.status", &json!({})).local();
         let asked = self.ids.iter().enumerate().map(|(place, id)| {
             let status = &status;
             async move {
@@ -55,7 +59,7 @@ impl Neighbours {
 
     /// The digest of each node's block at an index. It vouches for all blocks before, and so for all their seals.
     async fn digests(&self, index: u64, newest: &[(usize, &Value)]) -> Vec<(NodeId, Value)> {
-        let ask = Ask::new("cluster.blocks", &json!({ "from": index, "limit": 1 })).local();
+        let ask = client::ApiRequest::new("cluster.blocks", &json!({ "from": index, "limit": 1 })).local();
         let asked = newest.iter().map(|(place, block)| {
             let ask = &ask;
             async move {

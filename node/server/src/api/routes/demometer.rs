@@ -13,8 +13,10 @@ use ledger::crypto::digest::digest;
 use ledger::{Action, AssetId, Epoch, GramsCo2, Label, Ledger, Settlement, Wh};
 use serde_json::{Value, json};
 
-use crate::api::http::Route;
-use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::http::parse::{ParseError, rounded};
+use crate::api::http::request::accepted;
+use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 
 /// A quarter of an hour, in milliseconds.
 const QUARTER_MS: u64 = 900_000;

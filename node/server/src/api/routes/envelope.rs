@@ -7,9 +7,10 @@ use ledger::Envelope;
 use ledger::base::canonical::Canonical;
 use ledger::crypto::jws::base64url_decode;
 
+use crate::api::http::parse::ParseError;
 use crate::api::http::request::{accepted, admit};
-use crate::api::http::spec::{Access, Body, Methods};
-use crate::api::http::{Route, batch_errors};
+use crate::api::http::spec::{Access, Body, Methods, optional};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route, batch_errors, parse};
 use crate::api::wire::outcome::{self, Submitted};
 
 pub(crate) const ROUTES: &[Route] = &[Route {

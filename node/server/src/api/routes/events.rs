@@ -30,8 +30,8 @@ use crate::api::http::response::NOW;
 use crate::api::http::spec::{Access, Body, Methods, optional, schema};
 use crate::api::http::{ApiError, ApiResponse, AppState, Json, Route, body, query};
 use crate::api::wire;
-use crate::backend::{Backend, Unanswered};
-use crate::runtime::events::{EventId, Happened, Heard, Listener};
+use crate::backend::{Backend, RequestError};
+use crate::runtime::events::{EventId, NodeEvent, Subscription, SubscriptionItem};
 use crate::runtime::status;
 
 /// Where they are served.
@@ -211,7 +211,7 @@ struct EventWriter {
 }
 
 impl EventWriter {
-    async fn run(mut self, mut listener: Listener) -> Result<(), Disconnected> {
+    async fn run(mut self, mut listener: Subscription) -> Result<(), Disconnected> {
         let status = self.backend.status();
         self.event(
             Kind::Leader,
@@ -231,17 +231,17 @@ impl EventWriter {
             match heard {
                 Err(_) => {}
                 Ok(None) => return Ok(()),
-                Ok(Some(Heard::Gap)) => {
+                Ok(Some(SubscriptionItem::Gap)) => {
                     self.event(Kind::Gap, &json!({ "applied": listener.position() }));
                 }
-                Ok(Some(Heard::Happened(Happened::Leader { leader, term }))) => {
+                Ok(Some(SubscriptionItem::Happened(NodeEvent::Leader { leader, term }))) => {
                     self.event(Kind::Leader, &json!({ "leader": leader, "term": term }));
                 }
-                Ok(Some(Heard::Happened(Happened::Alarm(message)))) => {
+                Ok(Some(SubscriptionItem::Happened(NodeEvent::Alarm(message)))) => {
                     has_alarm = true;
                     self.event(Kind::Alarm, &json!({ "message": message }));
                 }
-                Ok(Some(Heard::Happened(Happened::Applied(applied)))) => {
+                Ok(Some(SubscriptionItem::Happened(NodeEvent::Applied(applied)))) => {
                     if !has_alarm {
                         self.entry(&applied).await?;
                     }
@@ -260,11 +260,11 @@ impl EventWriter {
     }
 
     /// A client may know more than this node does. If it knows more than the cluster has committed, its history was rolled back.
-    async fn check_position(&mut self, listener: &mut Listener) -> Result<(), Disconnected> {
+    async fn check_position(&mut self, listener: &mut Subscription) -> Result<(), Disconnected> {
         let position = listener.position();
         while position > self.backend.glance().applied {
             match self.backend.barrier().await {
-                Err(Unanswered::NoLeader) => self.flush(listener.id()).await?,
+                Err(RequestError::NoLeader) => self.flush(listener.id()).await?,
                 Ok(()) if position > self.backend.glance().applied => {
                     listener.skip();
                     break;

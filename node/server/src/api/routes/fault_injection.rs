@@ -13,8 +13,8 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use serde_json::json;
 
-use crate::api::http::AppState;
-use crate::fault_injection::Order;
+use crate::api::http::{ApiError, AppState, csrf, response};
+use crate::fault_injection::FaultCommand;
 use crate::runtime::listen::From;
 
 /// Where it is served.
@@ -34,7 +34,7 @@ pub(crate) async fn inject(
     State(state): State<AppState>,
     from: Option<Extension<From>>,
     headers: HeaderMap,
-    order: Result<Json<Order>, JsonRejection>,
+    order: Result<Json<FaultCommand>, JsonRejection>,
 ) -> Response {
     let expected = "{\"node\": 2, \"harm\": …}, with one of cut, deaf, mute, slow, wrong, stop, kill, mend; and \"other\": 3 for the \
                     link to that node alone";
@@ -51,7 +51,7 @@ async fn handle(
     state: &AppState,
     from: Option<Extension<From>>,
     headers: &HeaderMap,
-    order: Result<Option<Order>, ApiError>,
+    order: Result<Option<FaultCommand>, ApiError>,
 ) -> Response {
     let from = from.as_ref().map_or("", |Extension(From(from))| from);
     match forward(state, from, headers, order).await {
@@ -64,7 +64,7 @@ async fn forward(
     state: &AppState,
     from: &str,
     headers: &HeaderMap,
-    order: Result<Option<Order>, ApiError>,
+    order: Result<Option<FaultCommand>, ApiError>,
 ) -> Result<Response, ApiError> {
     let refused = |why: &str| ApiError::Unbreakable { why: why.to_owned() };
     csrf::may_write(headers)?;

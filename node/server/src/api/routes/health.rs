@@ -10,14 +10,15 @@ use ledger::NodeId;
 use serde_json::json;
 
 use crate::api::http::response::NOW;
-use crate::backend::{Health, NodeStatus, Unanswered};
+use crate::api::http::{AppState, body, response};
+use crate::backend::{Health, NodeStatus, RequestError};
 use crate::metrics::prometheus_text;
-use crate::runtime::status::Glance;
+use crate::runtime::status::LedgerStatus;
 
 /// What keeps a node from being ready; nothing, if it is.
-pub(crate) fn missing(status: &NodeStatus, ledger: &Glance, health: &Health) -> Vec<String> {
+pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Health) -> Vec<String> {
     if health.removed {
-        return vec![Unanswered::Removed.to_string()];
+        return vec![RequestError::Removed.to_string()];
     }
     let mut missing = Vec::new();
     if status.current_leader().is_none() {

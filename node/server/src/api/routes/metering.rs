@@ -9,9 +9,11 @@ use ledger::{Action, AssetId, Ledger, Timestamp, Wh};
 use serde_json::{Value, json};
 
 use super::asset::search_pattern;
-use crate::api::http::spec::{Access, Body, Methods};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, batch_errors, epochs, parse};
 use crate::api::wire;
+use crate::api::wire::outcome;
+use crate::backend::RequestError;
 
 /// Meters in one answer.
 const NEWEST: usize = 50;
@@ -123,7 +125,7 @@ async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         match submitted {
             Ok(_) if stage.is_some() => {}
             Ok(receipt) => return outcome::response(&request, receipt).await,
-            Err(ApiError::Unanswered(Unanswered::TooManyArchived { most, .. })) if most < most_archived => {
+            Err(ApiError::Request(RequestError::TooManyArchived { most, .. })) if most < most_archived => {
                 most_archived = most;
             }
             Err(error) => {

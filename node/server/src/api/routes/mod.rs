@@ -1,4 +1,4 @@
-//! TODO
+//! The route table: one module per service, each with its `ROUTES` and their handlers.
 
 mod access;
 mod asset;

@@ -4,8 +4,9 @@
 
 use serde_json::{Map, Value};
 
-use crate::api::http::Route;
-use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::http::parse::{rounded, whole};
+use crate::api::http::spec::{Access, Body, Methods, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::wire;
 use ledger::base::units::MAX_SETTLEMENT;
 use ledger::model::statement::LABELS_OF_READINGS;

@@ -26,7 +26,7 @@ use crate::api::http::request::{accepted, admit};
 use crate::api::http::response::NOW;
 use crate::api::http::{ApiError, AppState, batch_errors, ids};
 use crate::backend::Receipt;
-use crate::base::stream_protocol::{self, Frame, PROTOCOL, Question, Reply};
+use crate::base::stream_protocol::{self, Frame, PROTOCOL, StreamRequest, StreamResponse};
 use crate::runtime::listen::SILENCE;
 
 /// Questions of one connection that may be open at once.
@@ -69,7 +69,7 @@ fn wants_stream(headers: &HeaderMap) -> bool {
 }
 
 /// What became of one question: its number, its bytes, and the answer.
-type Completed = (u64, usize, Reply);
+type Completed = (u64, usize, StreamResponse);
 
 /// One connection.
 struct Connection<S> {
@@ -172,7 +172,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     fn ask(&mut self, frame: Frame) {
         let (number, bytes) = (frame.number, frame.content.len());
-        let Some(question) = Question::read(frame) else {
+        let Some(question) = StreamRequest::read(frame) else {
             let error = ApiError::Frame {
                 message: "neither settlements nor an envelope".to_owned(),
             };
@@ -185,8 +185,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         self.open.push(Box::pin(async move {
             let started = Instant::now();
             let (name, result) = match question {
-                Question::Settle { nonce, action } => ("stream.settle", settle(&state, nonce, &action).await),
-                Question::Envelope(bytes) => ("stream.envelope", envelope(&state, &bytes).await),
+                StreamRequest::Settle { nonce, action } => {
+                    ("stream.settle", settle(&state, nonce, &action).await)
+                }
+                StreamRequest::Envelope(bytes) => ("stream.envelope", envelope(&state, &bytes).await),
             };
             let (status, reply) = match result {
                 Ok(receipt) => (StatusCode::OK, done(&receipt)),
@@ -273,12 +275,12 @@ fn malformed(field: &str, bytes: &[u8], expected: &str) -> ApiError {
     }
 }
 
-fn done(receipt: &Receipt) -> Reply {
+fn done(receipt: &Receipt) -> StreamResponse {
     let (first, count) = match &receipt.outcome {
         Outcome::Settled { first, count, .. } | Outcome::Totals { first, count, .. } => (*first, *count),
         _ => (0, 0),
     };
-    Reply::Done {
+    StreamResponse::Done {
         index: receipt.outcome.index().unwrap_or(receipt.index),
         first,
         count,
@@ -286,9 +288,9 @@ fn done(receipt: &Receipt) -> Reply {
     }
 }
 
-fn failed(state: &AppState, error: &ApiError) -> Reply {
+fn failed(state: &AppState, error: &ApiError) -> StreamResponse {
     let (status, code) = error.status();
-    Reply::Failed {
+    StreamResponse::Failed {
         status: status.as_u16(),
         now: error.now().unwrap_or_else(|| state.now()),
         code: code.to_owned(),

@@ -7,7 +7,7 @@ use crate::api::error_codes::ERROR_CODES;
 use crate::api::http::ApiError;
 use crate::api::http::spec::{Access, Body, schema};
 use crate::api::routes;
-use crate::backend::Unanswered;
+use crate::backend::RequestError;
 
 /// An input that each action takes, but for what the ledger says to it.
 pub(super) fn good(action: &str) -> Value {
@@ -408,7 +408,6 @@ fn queries_and_forms_are_parameters_and_the_body_wins() {
 fn codes_that_are_documented_are_those_that_are_answered() {
     let refused = |refusal: ledger::Refusal| ApiError::from(refusal);
     let name = || "x".to_owned();
-    let route = route::find("asset", "get").expect("a route");
     let expected = name();
     let faults = [
         ApiError::Json(crate::api::http::json::Malformed { message: name() }),
@@ -421,7 +420,8 @@ fn codes_that_are_documented_are_those_that_are_answered() {
             hint: None,
         },
         ApiError::Method {
-            route,
+            action: "asset.get",
+            allowed: &[],
             method: name(),
         },
         ApiError::ForeignPage,
@@ -454,20 +454,20 @@ fn codes_that_are_documented_are_those_that_are_answered() {
             known: vec![],
         },
         ApiError::Alarm { reason: name() },
-        Unanswered::UnsignedRefused.into(),
-        Unanswered::TooLarge.into(),
-        Unanswered::TooManyArchived { needed: 2, most: 1 }.into(),
-        Unanswered::ArchiveBusy {
+        RequestError::UnsignedRefused.into(),
+        RequestError::TooLarge.into(),
+        RequestError::TooManyArchived { needed: 2, most: 1 }.into(),
+        RequestError::ArchiveBusy {
             retry_after: std::time::Duration::ZERO,
         }
         .into(),
-        Unanswered::Busy {
+        RequestError::Busy {
             retry_after: std::time::Duration::ZERO,
         }
         .into(),
-        Unanswered::NoLeader.into(),
-        Unanswered::Stopping.into(),
-        Unanswered::Unknown.into(),
+        RequestError::NoLeader.into(),
+        RequestError::Stopping.into(),
+        RequestError::Unknown.into(),
         refused(ledger::Refusal::NonceReused {}),
         refused(ledger::Refusal::BadSignature {}),
         refused(ledger::Refusal::UnknownSigner {}),

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::Client;
 use super::tutorial::taught;
-use crate::runtime::events::Happened;
+use crate::runtime::events::NodeEvent;
 
 /// What a listener gets who had everything up to the entry `after`: names and data, and the last position. The node then ends.
 fn heard(client: &Client, query: &str, after: u64) -> (Vec<(String, Value)>, u64) {
@@ -142,7 +142,7 @@ fn one_hears_only_what_one_asked_for() {
 #[test]
 fn a_node_with_an_alarm_tells_of_nothing_that_its_books_say() {
     let (client, _) = taught();
-    client.solo.events.put(Happened::Alarm("it is wrong".to_owned()));
+    client.solo.events.put(NodeEvent::Alarm("it is wrong".to_owned()));
     client.done("asset.upsert", json!({ "assetId": "later" }));
     client.done(
         "balancing.addSettlement",

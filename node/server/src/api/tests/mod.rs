@@ -42,10 +42,10 @@ use serde_json::Value;
 use tower::ServiceExt;
 
 use crate::archive::ArchiveStatus;
-use crate::backend::{Backend, NodeStatus, Receipt, Unanswered};
+use crate::backend::{Backend, NodeStatus, Receipt, RequestError};
 use crate::base::config::Cluster;
-use crate::runtime::admin_command::{self, Done, NotDone, Order, Task};
-use crate::runtime::events::{Events, Happened};
+use crate::runtime::admin_command::{self, AdminCommand, AdminError, AdminOutcome, AdminTask};
+use crate::runtime::events::{Events, NodeEvent};
 
 const NODE: NodeId = 1;
 const EPOCH_MS: u64 = 900_000;
@@ -73,7 +73,7 @@ struct State {
     /// Whether it signs blocks.
     signs: bool,
     /// What the next requests get instead of an answer.
-    faults: VecDeque<Unanswered>,
+    faults: VecDeque<RequestError>,
     status: NodeStatus,
     archive: ArchiveStatus,
     barriers: usize,
@@ -124,7 +124,7 @@ impl Solo {
         state.index += 1;
         let at = Timestamp::new(BEGUN + state.index * 1000).expect("in range");
         let applied = self.ledger.write().apply(state.index, &Entry { at, body });
-        self.events.put(Happened::Applied(Arc::new(applied.clone())));
+        self.events.put(NodeEvent::Applied(Arc::new(applied.clone())));
         state.status.applied = state.index;
         state.status.committed = state.index;
         if let Some(header) = applied.block.as_ref().filter(|_| state.signs) {
@@ -154,9 +154,9 @@ impl Solo {
     }
 
     /// An order to this node as an admin signs it.
-    fn signed_order(&self, task: Task, by: &SigningKey) -> String {
+    fn signed_order(&self, task: AdminTask, by: &SigningKey) -> String {
         let ledger = self.ledger.read();
-        let order = Order {
+        let order = AdminCommand {
             cluster: ledger.cluster(),
             node: NODE,
             order: task,
@@ -168,7 +168,7 @@ impl Solo {
         })
     }
 
-    fn order(&self, envelope: Envelope) -> Result<Receipt, Unanswered> {
+    fn order(&self, envelope: Envelope) -> Result<Receipt, RequestError> {
         if let Some(fault) = self.state.lock().faults.pop_front() {
             return Err(fault);
         }
@@ -191,7 +191,7 @@ impl Solo {
 }
 
 impl Backend for Solo {
-    fn readable(&self, _epoch: Epoch) -> BoxFuture<'_, Result<(), Unanswered>> {
+    fn readable(&self, _epoch: Epoch) -> BoxFuture<'_, Result<(), RequestError>> {
         Box::pin(std::future::ready(Ok(())))
     }
 
@@ -203,7 +203,7 @@ impl Backend for Solo {
         self.state.lock().archive
     }
 
-    fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, Unanswered>> {
+    fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, RequestError>> {
         let nonce = nonce.unwrap_or_else(|| self.nonce());
         Box::pin(async move {
             // No log answers at once.
@@ -212,11 +212,11 @@ impl Backend for Solo {
         })
     }
 
-    fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, Unanswered>> {
+    fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, RequestError>> {
         Box::pin(async move { self.order(envelope) })
     }
 
-    fn barrier(&self) -> BoxFuture<'_, Result<(), Unanswered>> {
+    fn barrier(&self) -> BoxFuture<'_, Result<(), RequestError>> {
         let mut state = self.state.lock();
         state.barriers += 1;
         let fault = state.faults.pop_front();
@@ -244,16 +244,16 @@ impl Backend for Solo {
         self.state.lock().signs
     }
 
-    fn obey(&self, order: Order) -> BoxFuture<'_, Result<Done, NotDone>> {
+    fn obey(&self, order: AdminCommand) -> BoxFuture<'_, Result<AdminOutcome, AdminError>> {
         let mut state = self.state.lock();
         let new = state.obeyed.insert(order.digest());
         let leads = state.status.leader == Some(state.status.node);
         Box::pin(async move {
             match order.order {
-                _ if !new => Err(NotDone::Repeated),
-                Task::Transfer { .. } if !leads => Err(NotDone::NotLeader { leader: None }),
-                Task::Transfer { to } => Ok(Done::Leads(to)),
-                Task::Snapshot {} => Ok(Done::Snapshot(Some(7))),
+                _ if !new => Err(AdminError::Repeated),
+                AdminTask::Transfer { .. } if !leads => Err(AdminError::NotLeader { leader: None }),
+                AdminTask::Transfer { to } => Ok(AdminOutcome::Leads(to)),
+                AdminTask::Snapshot {} => Ok(AdminOutcome::Snapshot(Some(7))),
             }
         })
     }

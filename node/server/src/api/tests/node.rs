@@ -8,8 +8,8 @@ use serde_json::json;
 
 use super::tutorial::taught;
 use super::{Client, NODE, key};
-use crate::backend::{NodeStatus, Unanswered};
-use crate::runtime::admin_command::Task;
+use crate::backend::{NodeStatus, RequestError};
+use crate::runtime::admin_command::AdminTask;
 
 #[test]
 fn every_answer_carries_the_ledgers_time() {
@@ -140,10 +140,10 @@ fn what_the_cluster_does_not_say_is_said_as_it_is() {
     let client = Client::new();
     let settle = json!({ "meterId": "m", "epoch": 1, "consumption": 5, "label": "x" });
     for (fault, status, code, retry) in [
-        (Unanswered::NoLeader, 503, "no_leader", Some("1")),
-        (Unanswered::Stopping, 503, "stopping", Some("1")),
+        (RequestError::NoLeader, 503, "no_leader", Some("1")),
+        (RequestError::Stopping, 503, "stopping", Some("1")),
         (
-            Unanswered::Alarmed {
+            RequestError::Alarmed {
                 reason: "x".to_owned(),
             },
             503,
@@ -151,24 +151,24 @@ fn what_the_cluster_does_not_say_is_said_as_it_is() {
             Some("1"),
         ),
         (
-            Unanswered::Busy {
+            RequestError::Busy {
                 retry_after: Duration::from_millis(2500),
             },
             429,
             "busy",
             Some("3"),
         ),
-        (Unanswered::Unknown, 504, "outcome_unknown", None),
-        (Unanswered::UnsignedRefused, 403, "unsigned_refused", None),
-        (Unanswered::TooLarge, 413, "action_too_large", None),
+        (RequestError::Unknown, 504, "outcome_unknown", None),
+        (RequestError::UnsignedRefused, 403, "unsigned_refused", None),
+        (RequestError::TooLarge, 413, "action_too_large", None),
         (
-            Unanswered::TooManyArchived { needed: 65, most: 64 },
+            RequestError::TooManyArchived { needed: 65, most: 64 },
             413,
             "too_many_archived",
             None,
         ),
         (
-            Unanswered::ArchiveBusy {
+            RequestError::ArchiveBusy {
                 retry_after: Duration::from_secs(5),
             },
             429,
@@ -191,7 +191,7 @@ fn what_the_cluster_does_not_say_is_said_as_it_is() {
         );
     }
     // A read that finds no leader says so, and a local one answers.
-    client.solo.state.lock().faults.push_back(Unanswered::NoLeader);
+    client.solo.state.lock().faults.push_back(RequestError::NoLeader);
     assert_eq!(client.get("/api/contract/list").status, 503);
     assert_eq!(client.get("/api/contract/list?consistency=local").status, 200);
 }
@@ -200,7 +200,7 @@ fn what_the_cluster_does_not_say_is_said_as_it_is() {
 fn a_node_that_has_no_ledger_yet_does_not_blame_the_request() {
     let client = Client::new();
     *client.solo.ledger.write() = Ledger::new();
-    client.solo.state.lock().faults.push_back(Unanswered::NoLeader);
+    client.solo.state.lock().faults.push_back(RequestError::NoLeader);
     let got = client.post("audit.setRule", &json!({ "assetId": "m", "approvals": 1 }));
     assert_eq!(
         (got.status.as_u16(), &got.body["error"]["code"]),
@@ -364,12 +364,12 @@ fn the_page_and_the_document_are_served() {
 #[test]
 fn an_admins_order_is_carried_out_once_and_no_one_elses() {
     let client = Client::new();
-    let signed = |task: Task, by: &SigningKey| client.solo.signed_order(task, by);
+    let signed = |task: AdminTask, by: &SigningKey| client.solo.signed_order(task, by);
     let give = |token: &str| {
         let got = client.post("cluster.order", &json!({ "order": token }));
         (got.status.as_u16(), got.body)
     };
-    let snapshot = signed(Task::Snapshot {}, &key(2));
+    let snapshot = signed(AdminTask::Snapshot {}, &key(2));
     assert_eq!(give(&snapshot), (200, json!({ "snapshot": 7 })));
     let refused = |token: &str| {
         let (status, body) = give(token);
@@ -378,12 +378,12 @@ fn an_admins_order_is_carried_out_once_and_no_one_elses() {
     let says = |status, code: &str| (status, Some(code.to_owned()));
     assert_eq!(refused(&snapshot), says(409, "order_repeated"));
     assert_eq!(
-        refused(&signed(Task::Snapshot {}, &key(4))),
+        refused(&signed(AdminTask::Snapshot {}, &key(4))),
         says(403, "unknown_signer")
     );
     assert_eq!(refused("no order"), says(422, "invalid_parameter"));
 
-    let transfer = Task::Transfer { to: 2 };
+    let transfer = AdminTask::Transfer { to: 2 };
     client.solo.state.lock().status.leader = Some(2);
     assert_eq!(refused(&signed(transfer, &key(2))), says(409, "not_leader"));
 }

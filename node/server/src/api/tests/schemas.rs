@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::tutorial::taught;
 use super::{Client, key};
 use crate::api::{openapi, routes};
-use crate::runtime::admin_command::Task;
+use crate::runtime::admin_command::AdminTask;
 
 /// Holds a value against a schema: the part of JSON Schema that the document uses.
 fn holds(schema: &Value, value: &Value, document: &Value, at: &str) -> Result<(), String> {
@@ -193,7 +193,7 @@ fn every_answer_is_as_promised() {
         ("cluster.voters", json!({})),
         (
             "cluster.order",
-            json!({ "order": client.solo.signed_order(Task::Snapshot {}, &key(2)) }),
+            json!({ "order": client.solo.signed_order(AdminTask::Snapshot {}, &key(2)) }),
         ),
     ] {
         check(action, body);

@@ -15,9 +15,10 @@ use crate::api::http::AppState;
 use crate::api::http::memory_budget::MemoryBudget;
 use crate::api::http::state::{Limits, Neighbours};
 use crate::api::routes::stream;
-use crate::backend::Unanswered;
+use crate::backend::Backend;
+use crate::backend::RequestError;
 use crate::base::config::Cluster;
-use crate::base::stream_protocol::{Question, Reply, take};
+use crate::base::stream_protocol::{StreamRequest, StreamResponse, take};
 use crate::client::stream::StreamClient;
 use crate::metrics::Metrics;
 use crate::runtime::listen::SILENCE;
@@ -39,8 +40,8 @@ fn settlement(meter: &str, wh: i64) -> Settlement {
     }
 }
 
-fn settle(settlements: Vec<Settlement>) -> Question {
-    Question::settle(&Action::Settle { settlements }, None)
+fn settle(settlements: Vec<Settlement>) -> StreamRequest {
+    StreamRequest::settle(&Action::Settle { settlements }, None)
 }
 
 /// What a total lacks is answered as statements, of which there may be none.
@@ -49,10 +50,10 @@ async fn totals_travel_on_the_stream_too() {
     let solo = Client::newest().solo;
     for lacked in [2, 0] {
         let totals = vec![settlement("a", 1), settlement("b", -2)];
-        let question = Question::settle(&Action::SetTotals { totals }, None);
+        let question = StreamRequest::settle(&Action::SetTotals { totals }, None);
         let replies = converse(&solo, sent(&[(1, question)])).await;
         assert!(
-            matches!(replies[0].1, Reply::Done { count, .. } if count == lacked),
+            matches!(replies[0].1, StreamResponse::Done { count, .. } if count == lacked),
             "{replies:?}"
         );
     }
@@ -77,7 +78,7 @@ fn open_within(solo: &Arc<Solo>, limits: Limits) -> DuplexStream {
 }
 
 /// Sends all, closes, and reads all answers, by number.
-async fn converse(solo: &Arc<Solo>, sent: Vec<u8>) -> Vec<(u64, Reply)> {
+async fn converse(solo: &Arc<Solo>, sent: Vec<u8>) -> Vec<(u64, StreamResponse)> {
     let (mut reading, mut writing) = tokio::io::split(open(solo));
     let writing = async move {
         // The node may have closed already, for what came before.
@@ -91,14 +92,14 @@ async fn converse(solo: &Arc<Solo>, sent: Vec<u8>) -> Vec<(u64, Reply)> {
     };
     let (mut inbox, ()) = tokio::join!(reading, writing);
     let mut replies: Vec<_> = std::iter::from_fn(|| take(&mut inbox, 1 << 20).expect("frames"))
-        .map(|frame| (frame.number, Reply::read(frame).expect("an answer")))
+        .map(|frame| (frame.number, StreamResponse::read(frame).expect("an answer")))
         .collect();
     assert!(inbox.is_empty(), "half an answer");
     replies.sort_by_key(|(number, _)| *number);
     replies
 }
 
-fn sent(questions: &[(u64, Question)]) -> Vec<u8> {
+fn sent(questions: &[(u64, StreamRequest)]) -> Vec<u8> {
     let mut out = BytesMut::new();
     for (number, question) in questions {
         question.put(*number, &mut out);
@@ -106,12 +107,12 @@ fn sent(questions: &[(u64, Question)]) -> Vec<u8> {
     out.into()
 }
 
-fn codes(replies: &[(u64, Reply)]) -> Vec<(u64, u16, &str)> {
+fn codes(replies: &[(u64, StreamResponse)]) -> Vec<(u64, u16, &str)> {
     replies
         .iter()
         .map(|(number, reply)| match reply {
-            Reply::Done { .. } => (*number, 200, ""),
-            Reply::Failed { status, code, .. } => (*number, *status, code.as_str()),
+            StreamResponse::Done { .. } => (*number, 200, ""),
+            StreamResponse::Failed { status, code, .. } => (*number, *status, code.as_str()),
         })
         .collect()
 }
@@ -130,7 +131,7 @@ async fn answers_name_the_statements_that_a_question_became() {
             .iter()
             .find(|(found, _)| *found == number)
             .expect("answered");
-        let Reply::Done {
+        let StreamResponse::Done {
             index, first, count, ..
         } = reply
         else {
@@ -162,11 +163,11 @@ async fn what_fails_fails_as_over_http_and_the_rest_goes_on() {
         asset: AssetId::try_from("a").expect("a name"),
         epoch: Epoch::new(7).expect("an epoch"),
     };
-    let unsigned_seal = (5, Question::settle(&seal, None));
-    let garbage = (6, Question::Envelope(Bytes::from_static(b"garbage")));
+    let unsigned_seal = (5, StreamRequest::settle(&seal, None));
+    let garbage = (6, StreamRequest::Envelope(Bytes::from_static(b"garbage")));
     let mut forged = solo.envelope(&key(3), [9; 16], seal);
     forged.signature.0[7] ^= 1;
-    let forged = (7, Question::Envelope(forged.to_bytes().into()));
+    let forged = (7, StreamRequest::Envelope(forged.to_bytes().into()));
     let good = (8, settle(vec![settlement("a", 1)]));
     let replies = converse(
         &solo,
@@ -187,7 +188,7 @@ async fn what_fails_fails_as_over_http_and_the_rest_goes_on() {
         ]
     );
 
-    solo.state.lock().faults.push_back(Unanswered::Unknown);
+    solo.state.lock().faults.push_back(RequestError::Unknown);
     let replies = converse(&solo, sent(&[(1, settle(vec![settlement("a", 1)]))])).await;
     assert_eq!(codes(&replies), [(1, 504, "outcome_unknown")]);
 }
@@ -212,7 +213,7 @@ async fn rows_are_held_to_what_holds_over_http_and_named() {
         (1, "[1].consumption is 1099511627777"),
     ] {
         assert!(
-            matches!(&replies[number].1, Reply::Failed { message, .. } if message.starts_with(field)),
+            matches!(&replies[number].1, StreamResponse::Failed { message, .. } if message.starts_with(field)),
             "{replies:?}"
         );
     }
@@ -225,11 +226,11 @@ async fn a_nonce_makes_a_retry_harmless_and_signed_envelopes_do_as_they_say() {
     let action = Action::Settle {
         settlements: vec![settlement("a", 1)],
     };
-    let keyed = Question::settle(&action, Some([5; 16]));
+    let keyed = StreamRequest::settle(&action, Some([5; 16]));
     let replies = converse(&solo, sent(&[(1, keyed.clone()), (2, keyed)])).await;
     assert_eq!(replies.len(), 2);
-    let place = |reply: &Reply| match reply {
-        Reply::Done {
+    let place = |reply: &StreamResponse| match reply {
+        StreamResponse::Done {
             index, first, count, ..
         } => (*index, *first, *count),
         failed => panic!("{failed:?}"),
@@ -237,14 +238,18 @@ async fn a_nonce_makes_a_retry_harmless_and_signed_envelopes_do_as_they_say() {
     assert_eq!(place(&replies[0].1), place(&replies[1].1));
 
     let signed = solo.envelope(&key(3), [6; 16], action);
-    let replies = converse(&solo, sent(&[(1, Question::Envelope(signed.to_bytes().into()))])).await;
+    let replies = converse(
+        &solo,
+        sent(&[(1, StreamRequest::Envelope(signed.to_bytes().into()))]),
+    )
+    .await;
     assert_eq!(place(&replies[0].1).2, 1);
 
     // What was refused is refused again.
     let action = Action::Settle {
         settlements: vec![settlement(ledger::ROOT.as_str(), 1)],
     };
-    let refused = Question::settle(&action, Some([7; 16]));
+    let refused = StreamRequest::settle(&action, Some([7; 16]));
     let replies = converse(&solo, sent(&[(1, refused.clone()), (2, refused)])).await;
     assert_eq!(codes(&replies), [1, 2].map(|n| (n, 409, "root_is_no_meter")));
 }
@@ -384,7 +389,10 @@ async fn the_client_and_the_node_understand_one_another_over_a_socket() {
     let stream = StreamClient::connect(&addr).await.expect("a stream");
     let asks = (1..=100).map(|wh| stream.settle(vec![settlement("a", wh)], None));
     for reply in futures::future::join_all(asks).await {
-        assert!(matches!(reply, Ok(Reply::Done { count: 1, .. })), "{reply:?}");
+        assert!(
+            matches!(reply, Ok(StreamResponse::Done { count: 1, .. })),
+            "{reply:?}"
+        );
     }
     let booked = solo
         .ledger

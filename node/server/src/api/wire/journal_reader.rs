@@ -89,7 +89,7 @@ impl<'a> Batches<'a> {
 }
 
 fn at_once(ledger: &Ledger, epoch: Epoch) -> usize {
-    match ledger.frozen_bytes(epoch) {
+    match ledger.archived_bytes(epoch) {
         Some(_) => ARCHIVED_AT_ONCE,
         None => AT_ONCE,
     }

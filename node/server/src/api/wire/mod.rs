@@ -1,4 +1,4 @@
-//! TODO
+//! Response bodies that several routes share.
 
 pub(crate) mod balance;
 pub(crate) mod journal_reader;

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::{records, sealed};
 use crate::api::http::json_writer::JsonWriter;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, request};
-use crate::backend::{Backend, Receipt, Unanswered};
+use crate::backend::{Backend, Receipt, RequestError};
 
 /// What was asked of settlements: their outcome doesn't say it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -188,7 +188,7 @@ pub(crate) async fn settlement_response(
 /// The ledger, to show what was just done. If it can't be shown, nothing must say that it was not done.
 async fn ledger_at(backend: &dyn Backend, epoch: Epoch) -> Result<RwLockReadGuard<'_, Ledger>, ApiError> {
     let visible = request::ledger_at(backend, epoch).await;
-    visible.map_err(|_| ApiError::Unanswered(Unanswered::Unknown))
+    visible.map_err(|_| ApiError::Request(RequestError::Unknown))
 }
 
 /// Writes a seal that was just made, with this node's token if it signed the block.
@@ -206,7 +206,7 @@ async fn write_seal(
     // Seals are immutable and this one is applied, so there is a record of it.
     let Some(sealed) = sealed else { return Ok(()) };
     let written = sealed.finish(backend, signed).write(backend, out).await;
-    written.map_err(|_| ApiError::Unanswered(Unanswered::Unknown))
+    written.map_err(|_| ApiError::Request(RequestError::Unknown))
 }
 
 /// How much of each seal an answer says.

@@ -15,7 +15,7 @@ use serde::{Serialize, Serializer};
 use serde_json::{Map, Value, json};
 
 use crate::api::http::ApiError;
-use crate::runtime::status::Summary;
+use crate::runtime::status::BlockSummary;
 
 /// Sums are wider than any single figure; JSON readers are exact up to 2^53 and near beyond.
 pub(crate) fn sum(figure: i128) -> Value {
@@ -188,7 +188,7 @@ pub(crate) fn refusal(refusal: &Refusal) -> Value {
 }
 
 /// A block and how many signed it.
-pub(crate) fn block(block: &Summary) -> Value {
+pub(crate) fn block(block: &BlockSummary) -> Value {
     let header = &block.header;
     json!({
         "index": header.index,

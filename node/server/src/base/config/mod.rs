@@ -14,7 +14,7 @@ pub use self::file::check_address;
 use std::fmt;
 use std::path::Path;
 
-use ledger::state::archive::{FreezePolicy, Held};
+use ledger::state::archive::{EvictionPolicy, MemoryUsage};
 use serde::Deserialize;
 
 /// The text of the cluster file that ships with the product.
@@ -139,8 +139,8 @@ pub struct Archiving {
 
 impl Archiving {
     /// The same in the ledger's words.
-    pub fn policy(&self) -> FreezePolicy {
-        FreezePolicy {
+    pub fn policy(&self) -> EvictionPolicy {
+        EvictionPolicy {
             after_epochs: self.after_epochs,
             keep_seals: self.keep_seals,
             keep_statements: self.keep_statements,
@@ -149,7 +149,7 @@ impl Archiving {
 
     /// Whether archiving should no longer give way to what else is done: it is a quarter of the way from what is kept to
     /// the most there may be.
-    pub(crate) fn is_late(&self, held: Held) -> bool {
+    pub(crate) fn is_late(&self, held: MemoryUsage) -> bool {
         let late = |keep: usize, most: usize| keep + most.saturating_sub(keep) / 4;
         held.exceeds(
             late(self.keep_seals, self.most_seals),
@@ -158,13 +158,13 @@ impl Archiving {
     }
 
     /// Whether nothing should be added before something has gone.
-    pub(crate) fn is_full(&self, held: Held) -> bool {
+    pub(crate) fn is_full(&self, held: MemoryUsage) -> bool {
         held.exceeds(self.most_seals, self.most_statements)
     }
 
     /// Whether nothing should come back into memory for late values before some have been corrected. Room for as much as
     /// is kept by default there is on any machine.
-    pub(crate) fn is_full_of_late(&self, held: Held) -> bool {
+    pub(crate) fn is_full_of_late(&self, held: MemoryUsage) -> bool {
         let least = Self::default();
         held.exceeds(
             self.most_seals.max(least.keep_seals),
@@ -307,8 +307,9 @@ mod tests {
 
     #[test]
     fn late_values_have_room_up_to_the_most_that_may_be_or_what_a_default_cluster_keeps() {
-        let full =
-            |archive: Archiving, seals, statements| archive.is_full_of_late(Held { seals, statements });
+        let full = |archive: Archiving, seals, statements| {
+            archive.is_full_of_late(MemoryUsage { seals, statements })
+        };
         let defaults = Archiving::default();
         assert!(!full(defaults, defaults.most_seals, defaults.most_statements));
         assert!(full(defaults, defaults.most_seals + 1, 0));
@@ -331,7 +332,7 @@ mod tests {
             keep_statements: 3,
             ..Archiving::default()
         };
-        let told = FreezePolicy {
+        let told = EvictionPolicy {
             after_epochs: 1,
             keep_seals: 2,
             keep_statements: 3,

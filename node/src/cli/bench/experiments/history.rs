@@ -21,7 +21,7 @@ use super::super::population::{FIRST_EPOCH, Population};
 use super::super::throttle::{RateLimit, Throttle};
 use super::super::workload::{Sealer, prepare};
 use super::{EUROPE, Finding, memory};
-use server::client::Ask;
+use server::client::ApiRequest;
 
 const BATCH: usize = 4_000;
 const CLIENTS: usize = 4;
@@ -93,7 +93,7 @@ pub(super) async fn run(dir: &Path, settlements: u64) -> Result<Finding, Failure
     for (turn, read) in (0..READS).enumerate() {
         let epoch = FIRST_EPOCH + sealed * read / READS;
         let meter = population.meter(turn * 389 % population.len());
-        let ask = Ask::new("balancing.balance", &json!({"assetId": meter, "epoch": epoch}));
+        let ask = ApiRequest::new("balancing.balance", &json!({"assetId": meter, "epoch": epoch}));
         let asked = Instant::now();
         let balance = cluster.client.call(0, &ask).await?.ok(&ask.action)?;
         reads.add(asked.elapsed());

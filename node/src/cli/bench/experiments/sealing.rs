@@ -16,7 +16,7 @@ use super::super::cluster::Cluster;
 use super::super::payload::{self, Encoding};
 use super::super::population::{FIRST_EPOCH, Population, Slice};
 use super::Finding;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 /// Assets of the epochs that are sealed.
 const SIZES: [usize; 4] = [1_000, 10_000, 100_000, 1_000_000];
@@ -67,7 +67,7 @@ async fn seal(cluster: &Cluster, size: usize) -> Result<Duration, Failure> {
     }
     let begun = Instant::now();
     let call = tokio::spawn(ask_to_seal(Arc::clone(client), leader));
-    let last = Ask::new(
+    let last = ApiRequest::new(
         "balancing.isSealed",
         &json!({"assetId": population.meter(size - 1), "epoch": FIRST_EPOCH}),
     )
@@ -88,7 +88,7 @@ async fn seal(cluster: &Cluster, size: usize) -> Result<Duration, Failure> {
 
 /// The answer may be late or too long; what counts is what the ledger says.
 async fn ask_to_seal(client: Arc<Client>, node: usize) {
-    let ask = Ask::once(
+    let ask = ApiRequest::once(
         "balancing.sealEpoch",
         &json!({"epoch": FIRST_EPOCH, "brief": true}),
         "seal",

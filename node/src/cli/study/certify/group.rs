@@ -2,12 +2,12 @@
 
 use ledger::crypto::digest::digest;
 use serde_json::{Value, json};
-use study::{Books, Dealt, Study};
+use study::{EpochAllocation, LedgerSetup, Study};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::super::super::support::client;
 use super::super::super::{Failure, totals};
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 const ROOT: &str = "eaf_generic_balancegroup";
 /// What the meters' values are booked under.
@@ -48,7 +48,7 @@ fn short(name: &str, most: usize, place: usize) -> String {
 
 impl Group {
     /// Makes what is missing. Other terms give another name, so what has the name is the same, or somebody else's.
-    pub(super) async fn open(client: &Client, study: &Study, books: &Books) -> Result<Self, Failure> {
+    pub(super) async fn open(client: &Client, study: &Study, books: &LedgerSetup) -> Result<Self, Failure> {
         let (variant, outcome) = &study.variants[books.variants[0]];
         let community = &variant.community;
         let names: Vec<&String> = community.member.iter().map(|member| &member.name).collect();
@@ -119,7 +119,12 @@ impl Group {
     }
 
     /// Books a quarter-hour, and seals it.
-    pub(super) async fn book(&self, client: &Client, epoch: u64, dealt: &Dealt) -> Result<(), Failure> {
+    pub(super) async fn book(
+        &self,
+        client: &Client,
+        epoch: u64,
+        dealt: &EpochAllocation,
+    ) -> Result<(), Failure> {
         let total = |id: &str, drawn: i64, co2: i64| json!({"meterId": id, "epoch": epoch, "drawn": drawn, "label": LABEL, "co2eq": co2});
         let mut rows = Vec::new();
         for (member, quantities) in self.members.iter().zip(&dealt.members) {
@@ -143,10 +148,10 @@ async fn asset(client: &Client, id: &str, rule: Value) -> Result<(), Failure> {
 
 /// What has this id in the cluster: made if nothing has it, and refused if it isn't what is wanted.
 async fn ensure(client: &Client, [get, make]: [&str; 2], id: &str, wanted: Value) -> Result<Value, Failure> {
-    let look = Ask::new(get, &json!({ id: wanted[id] }));
+    let look = ApiRequest::new(get, &json!({ id: wanted[id] }));
     let mut there = client.call(0, &look).await?;
     if there.status == 404 {
-        let ask = Ask::once(make, &wanted, client::random_key()?);
+        let ask = ApiRequest::once(make, &wanted, client::random_key()?);
         client.call(0, &ask).await?.ok(&ask.action)?;
         there = client.call(0, &look).await?;
     }

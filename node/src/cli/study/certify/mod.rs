@@ -22,9 +22,9 @@ use super::super::table::thousands;
 use super::super::{Failure, rules, totals};
 use group::Group;
 use proofs::Compared;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 use server::keys::identity;
-use server::say;
+use server::outln;
 
 /// The rules that know totals and shared contracts.
 const RULES: u64 = 2;
@@ -48,7 +48,7 @@ impl Certify {
         let Some(cluster) = &self.certify else {
             return Ok(());
         };
-        let all = study.books();
+        let all = study.ledger_setups();
         let Some(first) = all.first() else {
             return Err(Failure::Usage(
                 "there is nothing to certify: the members neither share nor have agreements".to_owned(),
@@ -69,9 +69,9 @@ impl Certify {
         for books in &all {
             let group = Group::open(&client, study, books).await?;
             let ages: Vec<u64> = group.agreements.iter().map(|agreement| agreement.age).collect();
-            let dealt = study.dealt(books, epochs.clone(), &ages)?;
+            let dealt = study.allocations(books, epochs.clone(), &ages)?;
             let own: Vec<u64> = (0..).take(ages.len()).collect();
-            let in_tables = study.dealt(books, epochs.clone(), &own)?;
+            let in_tables = study.allocations(books, epochs.clone(), &own)?;
             turns += dealt
                 .iter()
                 .zip(&in_tables)
@@ -96,17 +96,17 @@ impl Certify {
                 compared.differences.join("\n  ")
             )));
         }
-        say!(
+        outln!(
             "\nCertified: {time}. The cluster reproduced the study's figures in all {count} quantities: what each member drew and fed in, what \
              agreements delivered, what was shared, and the CO2."
         );
         if turns > 0 {
-            say!(
+            outln!(
                 "In {turns} quarter-hours a different seller was served than in the tables: sellers with equal claims take turns by the age of \
                  their agreements, which are younger in the cluster."
             );
         }
-        say!(
+        outln!(
             "To check the certificates without the cluster: {}",
             check(cluster, &file, &compared)
         );
@@ -128,7 +128,9 @@ async fn connect(named: &str) -> Result<Client, Failure> {
         client::addresses(&[], Some(file))
     };
     let client = totals::connect(nodes?).await?;
-    let status = client.call(0, &Ask::new("cluster.status", &json!({}))).await?;
+    let status = client
+        .call(0, &ApiRequest::new("cluster.status", &json!({})))
+        .await?;
     let status = status.ok("cluster.status")?;
     let known = &status["rules"];
     if known["in_force"].as_u64() < Some(RULES) {

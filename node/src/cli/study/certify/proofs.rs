@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ledger::model::seal::Seal;
-use ledger::query::certificate::{self, Broken, Proof};
+use ledger::query::certificate::{self, Proof, VerifyError};
 use ledger::{ClusterId, NodeId, PublicKey};
 use serde_json::json;
-use study::Dealt;
+use study::EpochAllocation;
 
 use super::super::super::Failure;
 use super::group::Group;
-use server::client::{Ask, Client};
+use server::client::{ApiRequest, Client};
 
 /// Requests at once.
 const AT_ONCE: usize = 8;
@@ -53,7 +53,7 @@ impl Group {
         &self,
         client: &Client,
         epoch: u64,
-        dealt: &Dealt,
+        dealt: &EpochAllocation,
         compared: &mut Compared,
     ) -> Result<Vec<String>, Failure> {
         let assets = self
@@ -115,7 +115,7 @@ impl Group {
 
 /// The proof of an asset's newest seal, as it came and as it is understood; it holds. Nothing if there is no seal.
 async fn proof(client: &Client, asset: &str, epoch: u64) -> Result<Option<(String, Proof)>, Failure> {
-    let ask = Ask::new("balancing.proof", &json!({"assetId": asset, "epoch": epoch}));
+    let ask = ApiRequest::new("balancing.proof", &json!({"assetId": asset, "epoch": epoch}));
     let mut tries = 0;
     loop {
         let answer = client.call(0, &ask).await?;
@@ -134,7 +134,7 @@ async fn proof(client: &Client, asset: &str, epoch: u64) -> Result<Option<(Strin
             named.filter_map(|voter| Some((voter.node, voter.key?))).collect();
         match certificate::verify(&proof, &keys) {
             Ok(_) => return Ok(Some((line, proof))),
-            Err(Broken::Quorum { .. }) if tries < TRIES => tries += 1,
+            Err(VerifyError::Quorum { .. }) if tries < TRIES => tries += 1,
             Err(error) => return Err(broken(&error)),
         }
     }

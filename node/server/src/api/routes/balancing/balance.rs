@@ -9,10 +9,15 @@ use ledger::model::seal::SealRef;
 use ledger::{AssetId, Epoch, Ledger, Refusal};
 use serde_json::{Value, json};
 
-use crate::api::http::Route;
 use crate::api::http::paging::{LIMIT, OFFSET};
+use crate::api::http::parse::page;
+use crate::api::http::request::{ledger_at, require_asset};
 use crate::api::http::spec::{Access, Body, Methods, Param, optional, required, schema};
-use crate::api::wire::balance::LISTED;
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
+use crate::api::wire;
+use crate::api::wire::balance::{Balance, LISTED};
+use crate::api::wire::sealed;
+use crate::backend::Backend;
 
 /// Balances in one answer.
 const MOST: usize = 100;

@@ -4,8 +4,11 @@ use ledger::query::overview::{EpochState, Flows, Party};
 use ledger::{AssetId, Epoch, Ledger, ROOT};
 use serde_json::{Value, json};
 
-use crate::api::http::Route;
-use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::http::parse::page;
+use crate::api::http::request::require_asset;
+use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::api::wire;
 
 /// Epochs in one answer.
 const MOST: usize = 1000;
@@ -123,8 +126,8 @@ async fn time_series(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     for epoch in epochs {
         let here = {
             let ledger = request.ledger();
-            let is_here = ledger.absent(epoch).is_none();
-            is_here.then(|| raft::aside(|| ledger.exchanged(epoch, &asset)))
+            let is_here = ledger.uncached_files(epoch).is_none();
+            is_here.then(|| raft::block_in_place(|| ledger.exchanged(epoch, &asset)))
         };
         let exchanged = match here {
             None if read < READ => {
@@ -151,7 +154,7 @@ async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         require_asset(&ledger, group)?;
     }
     // An epoch may have a million statements.
-    let ((group, flows), (deliveries, contracts)) = raft::aside(|| {
+    let ((group, flows), (deliveries, contracts)) = raft::block_in_place(|| {
         (
             flows(&ledger, epoch, group, limit),
             ledger.deliveries(epoch, limit),

@@ -12,6 +12,7 @@ use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::routes::asset::search_pattern;
 use crate::api::wire;
+use crate::api::wire::Booking;
 use crate::api::wire::journal_reader::JournalPrefix;
 
 /// Late statements in one answer.
@@ -314,7 +315,7 @@ fn newest_epochs(ledger: &Ledger, search_pattern: Option<(String, Regex)>) -> Ve
         let epochs: Vec<Epoch> = match asset == *ROOT {
             true => ledger.epochs_of(&asset, None, 1),
             false => {
-                let newest_first = ledger.unfrozen_epochs().rev();
+                let newest_first = ledger.resident_epochs().rev();
                 let open = newest_first.filter(|epoch| ledger.is_open(&asset, *epoch));
                 open.take(EPOCHS_BACK).collect()
             }

@@ -4,8 +4,11 @@ use ledger::crypto::jws::thumbprint;
 use ledger::{NodeId, PublicKey, Refusal};
 use serde_json::{Value, json};
 
-use crate::api::http::Route;
-use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::http::parse::whole;
+use crate::api::http::request::require_asset;
+use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::keys::jwt;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {

@@ -3,10 +3,12 @@
 use ledger::base::canonical::Canonical;
 use ledger::{Action, GramsCo2, RosterBatch, Settlement};
 
-use crate::api::http::Route;
-use crate::api::http::parse::list;
+use crate::api::http::params::Params;
+use crate::api::http::parse::{LAST_EPOCH, list, whole};
 use crate::api::http::spec::{Access, Body, Methods, Param, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, batch_errors, parse};
 use crate::api::wire::outcome;
+use crate::api::wire::outcome::Submitted;
 
 const PARAMS: &[Param] = &[
     required(

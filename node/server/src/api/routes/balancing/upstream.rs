@@ -57,7 +57,7 @@ async fn peers(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             let ledger = request.ledger();
             (ledger.list_downstream(&asset), PresentRules::of(&ledger))
         };
-        let downstream = raft::aside_if(downstream.len() > MANY, || {
+        let downstream = raft::block_in_place_if(downstream.len() > MANY, || {
             let named = |rule: &Rule| [&rule.from, &rule.to].contains(&&Some(asset.clone()));
             let present = downstream.only(|below| named(rules.rule(below.as_ref())));
             present.by_id()

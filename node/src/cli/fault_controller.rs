@@ -8,8 +8,8 @@ use tokio::net::UnixStream;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use server::fault_injection::{Broken, Harm, Order, Reply, written};
-use server::note;
+use server::errln;
+use server::fault_injection::{FaultCommand, FaultKind, FaultState, ParentMessage, json_line};
 
 /// How a node's process is to be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,12 +21,12 @@ pub(in crate::cli) enum Process {
 }
 
 impl Process {
-    fn of(node: NodeId, broken: &Broken) -> Process {
+    fn of(node: NodeId, broken: &FaultState) -> Process {
         let has = |harm| broken.has(node, harm);
         match () {
-            () if has(Harm::Kill) => Process::Killed,
-            () if has(Harm::Stop) => Process::Stopped,
-            () if has(Harm::Wrong) => Process::RunsWrongly,
+            () if has(FaultKind::Kill) => Process::Killed,
+            () if has(FaultKind::Stop) => Process::Stopped,
+            () if has(FaultKind::Wrong) => Process::RunsWrongly,
             () => Process::Runs,
         }
     }
@@ -38,14 +38,14 @@ impl Process {
 
 /// All of it. Clones are the same.
 #[derive(Clone, Debug)]
-pub(in crate::cli) struct Ward {
+pub(in crate::cli) struct FaultController {
     nodes: Arc<[NodeId]>,
-    broken: watch::Sender<Broken>,
+    broken: watch::Sender<FaultState>,
 }
 
-impl Ward {
-    pub(in crate::cli) fn new(nodes: impl Iterator<Item = NodeId>) -> Ward {
-        Ward {
+impl FaultController {
+    pub(in crate::cli) fn new(nodes: impl Iterator<Item = NodeId>) -> FaultController {
+        FaultController {
             nodes: nodes.collect(),
             broken: watch::Sender::default(),
         }
@@ -63,7 +63,7 @@ impl Ward {
 
     async fn until(&self, node: NodeId, is_it: impl Fn(Process) -> bool) -> Process {
         let mut broken = self.broken.subscribe();
-        let is_it = |broken: &Broken| is_it(Process::of(node, broken));
+        let is_it = |broken: &FaultState| is_it(Process::of(node, broken));
         match broken.wait_for(is_it).await {
             Ok(broken) => Process::of(node, &broken),
             // This very ward has the sender.
@@ -72,9 +72,9 @@ impl Ward {
     }
 
     /// Does what is asked, and says what is broken then.
-    fn answer(&self, order: Option<Order>) -> Result<Broken, String> {
+    fn answer(&self, order: Option<FaultCommand>) -> Result<FaultState, String> {
         let mut broken = self.broken.borrow().clone();
-        let Some(Order { node, harm, other }) = order else {
+        let Some(FaultCommand { node, harm, other }) = order else {
             return Ok(broken);
         };
         for node in [Some(node), other].into_iter().flatten() {
@@ -100,7 +100,7 @@ impl Ward {
         let link = other.map_or(String::new(), |other| {
             format!(", only between it and node {other}")
         });
-        note!("Fault injection on node {node}: {harm:?}{link}.");
+        errln!("Fault injection on node {node}: {harm:?}{link}.");
         self.broken.send_replace(broken.clone());
         Ok(broken)
     }
@@ -122,10 +122,10 @@ impl Ward {
         loop {
             let reply = tokio::select! {
                 _ = broken.changed() => {
-                    Reply::Suffer(broken.borrow_and_update().clone())
+                    ParentMessage::Suffer(broken.borrow_and_update().clone())
                 }
                 order = orders.next_line() => match order {
-                    Ok(Some(order)) => Reply::Answer(match serde_json::from_str(&order) {
+                    Ok(Some(order)) => ParentMessage::Answer(match serde_json::from_str(&order) {
                         Ok(order) => self.answer(order),
                         Err(error) => Err(error.to_string()),
                     }),
@@ -133,15 +133,15 @@ impl Ward {
                     Ok(None) | Err(_) => return,
                 }
             };
-            if out.write_all(&written(&reply)).await.is_err() {
+            if out.write_all(&json_line(&reply)).await.is_err() {
                 return;
             }
         }
     }
 }
 
-fn harm_node(broken: &mut Broken, node: NodeId, harm: Harm) {
-    if harm == Harm::Mend {
+fn harm_node(broken: &mut FaultState, node: NodeId, harm: FaultKind) {
+    if harm == FaultKind::Mend {
         broken.nodes.remove(&node);
         broken.links.retain(|(from, to)| *from != node && *to != node);
     } else {
@@ -149,17 +149,17 @@ fn harm_node(broken: &mut Broken, node: NodeId, harm: Harm) {
     }
 }
 
-fn harm_link(broken: &mut Broken, node: NodeId, harm: Harm, other: NodeId) -> Result<(), String> {
+fn harm_link(broken: &mut FaultState, node: NodeId, harm: FaultKind, other: NodeId) -> Result<(), String> {
     if node == other {
         return Err(format!("node {node} has no link to itself"));
     }
     let (comes, goes) = ((other, node), (node, other));
     match harm {
-        Harm::Cut => broken.links.extend([comes, goes]),
-        Harm::Deaf => broken.links.extend([comes]),
-        Harm::Mute => broken.links.extend([goes]),
-        Harm::Mend => broken.links.retain(|link| *link != comes && *link != goes),
-        Harm::Slow | Harm::Wrong | Harm::Stop | Harm::Kill => {
+        FaultKind::Cut => broken.links.extend([comes, goes]),
+        FaultKind::Deaf => broken.links.extend([comes]),
+        FaultKind::Mute => broken.links.extend([goes]),
+        FaultKind::Mend => broken.links.retain(|link| *link != comes && *link != goes),
+        FaultKind::Slow | FaultKind::Wrong | FaultKind::Stop | FaultKind::Kill => {
             return Err("a link between two nodes supports only cut, deaf, mute and mend".to_owned());
         }
     }
@@ -170,39 +170,47 @@ fn harm_link(broken: &mut Broken, node: NodeId, harm: Harm, other: NodeId) -> Re
 mod tests {
     use super::*;
 
-    fn answer(ward: &Ward, node: NodeId, harm: Harm, other: Option<NodeId>) -> Result<Broken, String> {
-        ward.answer(Some(Order { node, harm, other }))
+    fn answer(
+        faults: &FaultController,
+        node: NodeId,
+        harm: FaultKind,
+        other: Option<NodeId>,
+    ) -> Result<FaultState, String> {
+        faults.answer(Some(FaultCommand { node, harm, other }))
     }
 
     #[test]
     fn one_node_is_always_left_and_mending_undoes_all() {
-        let ward = Ward::new([1, 2].into_iter());
-        let harm = |node, harm| answer(&ward, node, harm, None);
-        harm(1, Harm::Cut).expect("it is there");
-        let broken = harm(1, Harm::Kill).expect("node 2 runs");
-        assert_eq!(broken.nodes[&1], [Harm::Cut, Harm::Kill].into());
-        for refused in [harm(2, Harm::Stop), harm(3, Harm::Cut)] {
+        let faults = FaultController::new([1, 2].into_iter());
+        let harm = |node, harm| answer(&faults, node, harm, None);
+        harm(1, FaultKind::Cut).expect("it is there");
+        let broken = harm(1, FaultKind::Kill).expect("node 2 runs");
+        assert_eq!(broken.nodes[&1], [FaultKind::Cut, FaultKind::Kill].into());
+        for refused in [harm(2, FaultKind::Stop), harm(3, FaultKind::Cut)] {
             assert!(refused.is_err(), "{refused:?}");
         }
-        assert_eq!(ward.answer(None), Ok(broken), "what is refused changes nothing");
-        assert_eq!(harm(1, Harm::Mend), Ok(Broken::default()));
-        harm(2, Harm::Stop).expect("node 1 runs again");
+        assert_eq!(faults.answer(None), Ok(broken), "what is refused changes nothing");
+        assert_eq!(harm(1, FaultKind::Mend), Ok(FaultState::default()));
+        harm(2, FaultKind::Stop).expect("node 1 runs again");
     }
 
     #[test]
     fn a_link_is_cut_one_way_or_both_and_mended_alone_or_with_its_node() {
-        let ward = Ward::new([1, 2, 3].into_iter());
+        let faults = FaultController::new([1, 2, 3].into_iter());
         let links = |node, harm, other| {
-            let broken = answer(&ward, node, harm, other)?;
+            let broken = answer(&faults, node, harm, other)?;
             Ok::<_, String>(broken.links.into_iter().collect::<Vec<_>>())
         };
-        assert_eq!(links(3, Harm::Deaf, Some(1)), Ok(vec![(1, 3)]));
-        assert_eq!(links(3, Harm::Mute, Some(2)), Ok(vec![(1, 3), (3, 2)]));
-        assert_eq!(links(1, Harm::Mend, Some(3)), Ok(vec![(3, 2)]));
-        assert_eq!(links(1, Harm::Cut, Some(2)), Ok(vec![(1, 2), (2, 1), (3, 2)]));
-        for (harm, other) in [(Harm::Stop, 2), (Harm::Cut, 1), (Harm::Cut, 4)] {
+        assert_eq!(links(3, FaultKind::Deaf, Some(1)), Ok(vec![(1, 3)]));
+        assert_eq!(links(3, FaultKind::Mute, Some(2)), Ok(vec![(1, 3), (3, 2)]));
+        assert_eq!(links(1, FaultKind::Mend, Some(3)), Ok(vec![(3, 2)]));
+        assert_eq!(
+            links(1, FaultKind::Cut, Some(2)),
+            Ok(vec![(1, 2), (2, 1), (3, 2)])
+        );
+        for (harm, other) in [(FaultKind::Stop, 2), (FaultKind::Cut, 1), (FaultKind::Cut, 4)] {
             assert!(links(1, harm, Some(other)).is_err(), "{harm:?} {other}");
         }
-        assert_eq!(links(2, Harm::Mend, None), Ok(vec![]));
+        assert_eq!(links(2, FaultKind::Mend, None), Ok(vec![]));
     }
 }
