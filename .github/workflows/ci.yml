@@ -1,4 +1,4 @@
-# The same command as on any machine: .ci/run
+# The gate, as on any machine, and a check of the dependencies' licences and advisories.
 name: ci
 on:
   push:
@@ -13,3 +13,10 @@ jobs:
       - uses: actions/checkout@v4
       - run: rustup toolchain install 1.95 --profile minimal --component rustfmt,clippy && rustup default 1.95
       - run: .ci/run
+  deny:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+      - uses: EmbarkStudios/cargo-deny-action@v2
+        with:
+          rust-version: "1.95"
