@@ -31,7 +31,7 @@ def settle(url: str, meter: str, epoch: int, consumption: int) -> None:
 
 def lesson(page: Page, genesis: str) -> None:
     """From the overview to a seal that holds."""
-    expect(page.locator("#health")).to_contain_text("All is well")
+    expect(page.locator("#health")).to_contain_text("Healthy")
     page.get_by_role("searchbox").fill("seller1")
     page.keyboard.press("Enter")
     page.get_by_role("link", name="seller1", exact=True).first.click()
@@ -43,19 +43,19 @@ def lesson(page: Page, genesis: str) -> None:
     check = page.get_by_role("button", name="Check this seal")
     verdict = page.locator("#verdict")
     check.click()
-    expect(verdict).to_contain_text("It holds against the keys that this node gives")
+    expect(verdict).to_contain_text("Verified against the keys supplied by this node")
     page.locator("#keys").set_input_files(genesis)
     expect(verdict).to_contain_text("checked against the keys in genesis.json")
     check.click()
-    expect(verdict).to_contain_text("It holds against the keys in genesis.json")
+    expect(verdict).to_contain_text("Verified against the keys in genesis.json")
     others = json.loads(Path(genesis).read_text())
     others["nodes"][0]["x"] = others["nodes"][1]["x"]
     page.locator("#keys").set_input_files({"name": "others.json", "mimeType": "application/json", "buffer": json.dumps(others).encode()})
     expect(verdict).to_contain_text("others.json")
     check.click()
-    expect(verdict).to_contain_text("Not proved")
+    expect(verdict).to_contain_text("Not verified")
 
-    page.get_by_role("link", name="All that was delivered in it").click()
+    page.get_by_role("link", name="All deliveries in this epoch").click()
     expect(page.get_by_role("region", name="Delivered by contract")).to_contain_text("200 Wh")
     expect(page.locator(".chart svg").first).to_be_visible()
 
@@ -71,7 +71,7 @@ def late(page: Page, url: str) -> None:
     expect(seal).to_contain_text("Versions: 0 1")
     page.reload()
     page.get_by_role("button", name="Check this seal").click()
-    expect(page.locator("#verdict")).to_contain_text("It holds")
+    expect(page.locator("#verdict")).to_contain_text("Verified against")
 
 
 def cut(page: Page, url: str) -> None:
@@ -82,16 +82,16 @@ def cut(page: Page, url: str) -> None:
     leader = int(health.inner_text().rsplit("node ", 1)[1].split()[0])
     cut_off = next(node for node in (3, 2) if node != leader)
     node = page.locator(f"[data-node='{cut_off}']")
-    node.get_by_text("Break it").click()
+    node.get_by_text("Inject a fault").click()
     for epoch, (other, said) in enumerate([(f"node {leader}", f"cut off from node {leader}"), ("all others", "cut off from all others")], LESSON + 1):
         node.get_by_label("Network to").select_option(other)
         node.get_by_role("button", name="Cut", exact=True).click()
         expect(node).to_contain_text(said)
-        expect(health).to_contain_text(f"Node {cut_off} is cut off from the node that leads")
+        expect(health).to_contain_text(f"Node {cut_off} is cut off from the leader")
         settle(url, "roof", epoch, 500)
         post(url, "balancing/sealEpoch", {"epoch": epoch})
-        node.get_by_role("button", name="Mend it").click()
-        expect(health).to_contain_text("All is well")
+        node.get_by_role("button", name="Repair").click()
+        expect(health).to_contain_text("Healthy")
     expect(page.locator("#agreement")).to_contain_text("are the same on nodes 1, 2 and 3")
 
 
@@ -104,7 +104,7 @@ def elsewhere(page: Page, url: str) -> None:
     expect(page.get_by_text("gridseal verify proof.json")).to_be_visible()
     page.goto(f"{url}/#/")
     expect(page.locator("[data-node='3']")).to_be_visible()
-    expect(page.get_by_text("Break it")).to_have_count(0)
+    expect(page.get_by_text("Inject a fault")).to_have_count(0)
     order = "fetch('/api/break', {method: 'POST', headers: {'content-type': 'application/json'}, body: '{\"node\": 3, \"harm\": \"cut\"}'})"
     assert page.evaluate(f"{order}.then(answer => answer.status)") == 403
 
@@ -134,9 +134,9 @@ def phone(page: Page, url: str) -> None:
     # What was opened before is closed then.
     page.reload()
     node = page.locator("[data-node='3']")
-    node.get_by_text("Break it").click()
-    node.get_by_role("button", name="Compute wrongly").click()
-    expect(node).to_contain_text("computes wrongly")
+    node.get_by_text("Inject a fault").click()
+    node.get_by_role("button", name="Miscalculate").click()
+    expect(node).to_contain_text("miscalculates")
     health = page.locator("#health")
     settle(url, "roof", LESSON + 4, 500)
     post(url, "balancing/sealEpoch", {"epoch": LESSON + 4})
@@ -152,8 +152,8 @@ def phone(page: Page, url: str) -> None:
         assert wide <= 0, (view, wide)
     page.set_viewport_size(before)
     page.goto(f"{url}/#/")
-    node.get_by_role("button", name="Mend it").click()
-    expect(health).to_contain_text("All is well")
+    node.get_by_role("button", name="Repair").click()
+    expect(health).to_contain_text("Healthy")
 
 
 def text_stays_text(page: Page, url: str) -> None:

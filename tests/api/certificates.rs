@@ -169,7 +169,7 @@ fn only_keys_on_the_verifiers_own_list_count() {
     std::fs::write(&keys, longer.to_string()).expect("write");
     let (code, _, error) = verify(&cluster, &proof, &keys);
     assert!(
-        code == 1 && error.contains("your list has {9} as well"),
+        code == 1 && error.contains("your list also has {9}"),
         "{code} {error}"
     );
     // One voter missing from the list.

@@ -153,10 +153,7 @@ fn a_node_refuses_to_start_with_what_does_not_fit_and_says_where() {
 fn a_second_process_of_a_node_is_refused_with_the_remedy() {
     let cluster = Plan::nodes(1).start();
     let (code, _, error) = cluster.cli(&["node", "--id", "1", "--data", &cluster.data()]);
-    assert!(
-        code == 2 && error.contains("stop that one first"),
-        "{code} {error}"
-    );
+    assert!(code == 2 && error.contains("stop it first"), "{code} {error}");
 }
 
 #[test]

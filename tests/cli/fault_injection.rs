@@ -49,7 +49,7 @@ fn what_is_broken_on_purpose_is_noticed_and_mended() {
     };
 
     for (epoch, harm) in [(1, "cut"), (2, "deaf"), (3, "mute")] {
-        assert!(broken(&[harm, "3"]).contains(&format!("Node 3 suffers: {harm}.")));
+        assert!(broken(&[harm, "3"]).contains(&format!("Node 3 has injected faults: {harm}.")));
         eventually("node 3 has no majority", SOON, || {
             (status(&place, 3)["majority"] == false).then_some(())
         });
@@ -69,7 +69,7 @@ fn what_is_broken_on_purpose_is_noticed_and_mended() {
     work(&place, 1, 5);
     broken(&["stop", "3"]);
     let (code, _, error) = breaks(&place, &["stop", "1"]);
-    assert!(code == 1 && error.contains("the last one that runs"), "{error}");
+    assert!(code == 1 && error.contains("the last one running"), "{error}");
     for node in ["2", "3"] {
         broken(&["mend", node]);
     }
@@ -84,7 +84,7 @@ fn what_is_broken_on_purpose_is_noticed_and_mended() {
     broken(&["mend", "2"]);
     eventually("all agree", SOON, || {
         let said = broken(&[]);
-        (said.contains("Nothing is broken") && said.contains("are the same on nodes 1, 2 and 3"))
+        (said.contains("No faults are injected") && said.contains("are the same on nodes 1, 2 and 3"))
             .then_some(())
     });
 }
@@ -107,7 +107,7 @@ fn neither_foreign_pages_nor_foreign_names_break_anything() {
     // A name that its owner has pointed at this machine: to the browser it is one origin.
     assert_eq!(ask("host", "evil.example:3000"), refused("unbreakable"));
     let (_, said, _) = breaks(&place, &[]);
-    assert!(said.contains("Nothing is broken"), "{said}");
+    assert!(said.contains("No faults are injected"), "{said}");
     assert_eq!(
         ask("origin", &format!("http://{}", place.api(1))).0,
         200,

@@ -106,7 +106,7 @@ fn an_example_becomes_a_community_of_ones_own_and_its_report() {
     assert_eq!(code, 2);
     assert!(
         error.contains(&format!(
-            "{file}: line {line}: \"12 apples\" should be like \"24.5 ct\""
+            "{file}: line {line}: \"12 apples\" is invalid; expected a value such as \"24.5 ct\""
         )),
         "{error}"
     );
@@ -134,7 +134,7 @@ fn a_cluster_comes_to_the_same_figures_and_signs_them() {
     let (code, out, said) = certify(&["--day", "2026-06-01"]);
     assert_eq!(code, 0, "{said}");
     // Two sets of books, for scarcity changes prices only: 8 times 4 members' draw and CO2, 2 roofs, 2 agreements, and 4 or 3 shares.
-    let agreed = "Certified: 1 June 2026 12:00 to 1 June 2026 14:00. The cluster came to the study's figures in all 248 quantities";
+    let agreed = "Certified: 1 June 2026 12:00 to 1 June 2026 14:00. The cluster reproduced the study's figures in all 248 quantities";
     assert!(out.contains(agreed), "{out}");
     let command = out
         .lines()
@@ -180,7 +180,7 @@ fn a_cluster_comes_to_the_same_figures_and_signs_them() {
     );
     let (code, _, said) = certify(&["--day", "2026-07-01"]);
     assert!(
-        code == 2 && said.contains("they go from 1 June 2026 12:00 to 1 June 2026 14:00"),
+        code == 2 && said.contains("from 1 June 2026 12:00 to 1 June 2026 14:00"),
         "{said}"
     );
 }

@@ -210,7 +210,7 @@ fn killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booki
     let place = UpDirectory::new();
     let mut running = place.start(&["--demo-epochs", "48"]);
     running.until("The community week");
-    let api = format!("127.0.0.1:{}", place.apis[0]);
+    let api = place.api(1);
     eventually("something of the week is sealed", Duration::from_secs(60), || {
         let blocks = Request::post(&api, "cluster.blocks", &json!({})).send()?;
         blocks.body.as_array().filter(|blocks| blocks.len() > 5).map(drop)
@@ -256,7 +256,7 @@ fn it_comes_up_again_without_a_node_that_was_removed() {
     let (code, out, error) = place.up(&["--no-demo", "--once"]);
     assert_eq!(code, 0, "{out}{error}");
     assert!(out.contains("2 nodes are ready"), "{out}");
-    assert!(error.contains("Node 3 is no member"), "{error}");
+    assert!(error.contains("Node 3 is not a member"), "{error}");
 }
 
 #[test]
@@ -279,7 +279,7 @@ fn a_node_that_refuses_its_disk_does_not_take_the_others_along() {
         .map_while(Result::ok)
         .find(|line| line.contains("The others go on without it"));
     assert!(given_up.is_some_and(|line| line.contains("node 2 keeps stopping")));
-    let api = format!("127.0.0.1:{}", place.apis[0]);
+    let api = place.api(1);
     eventually("the others serve", Duration::from_secs(60), || {
         let asked = Request::post(&api, "asset.upsert", &json!({ "assetId": "a" }));
         asked.send().filter(|answer| answer.status == 200).map(drop)
@@ -349,7 +349,7 @@ fn ctrl_c_stops_every_node_and_a_second_cluster_is_refused() {
     // A second one from the same directory is refused, and so is one whose ports are taken.
     let (code, _, error) = place.up(&["--no-demo", "--once"]);
     assert!(
-        code == 2 && error.contains("another gridseal is up"),
+        code == 2 && error.contains("up` is running in this directory"),
         "{code} {error}"
     );
     let elsewhere = place.path("elsewhere").display().to_string();

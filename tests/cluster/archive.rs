@@ -274,7 +274,7 @@ fn archived_epochs_are_read_proved_corrected_restarted_and_handed_on() {
     assert_eq!(std::fs::read(&damaged).expect("the file"), content);
     assert_eq!(metric(&cluster, 4, "archive_mended_files"), Some(1));
     let log = cluster.log(4);
-    assert!(log.contains(&name) && log.contains("damaged"), "{log}");
+    assert!(log.contains(&name) && log.contains("corrupt"), "{log}");
 
     // So it is with one that is gone when the node starts. While nobody has it, what is in it can't be read, and the node
     // serves everything else.

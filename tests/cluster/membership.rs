@@ -130,7 +130,7 @@ fn each_proof_holds_against_the_voters_of_its_time(cluster: &Cluster, node: u64)
     let (proof, now, then) = (path("proof.json"), path("now.json"), path("then.json"));
     let voters = |more: &[&str], file: &str| {
         let (code, keys, error) = cluster.cli(&[&["keys", "voters"], more].concat());
-        assert!(code == 0 && error.contains("someone he trusts"), "{code} {error}");
+        assert!(code == 0 && error.contains("a trusted source"), "{code} {error}");
         std::fs::write(file, keys).expect("the keys");
     };
     let verify = |keys: &str| gridseal(&["verify", &proof, "--keys", keys]);

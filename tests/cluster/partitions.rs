@@ -177,23 +177,14 @@ fn two_of_three_certify_and_the_third_catches_up() {
     cluster.heal();
     let chain = cluster.certified(&[1, 2, 3], 5);
     assert_eq!(chain.len(), 5);
-    // What is certified needs no third signature, and two may be quicker than the third: it signs sooner or later.
-    let mut epoch = 5;
-    eventually("the third signs too", Duration::from_secs(30), || {
-        epoch += 1;
-        let settle = settlement(epoch, epoch);
-        let asks = [
-            ("balancing.addSettlement", settle, format!("settle {epoch}")),
-            (
-                "balancing.sealEpoch",
-                json!({"epoch": epoch}),
-                format!("seal {epoch}"),
-            ),
-        ];
-        for (action, body, key) in asks {
-            cluster.persist(&[away], action, &body, &key).ok();
-        }
-        let chain = cluster.certified(&[away], usize::try_from(epoch).ok()?);
-        chain.iter().any(|block| block["signatures"] == 3).then_some(())
-    });
+    // With one of the others cut off, a certificate needs the third's signature.
+    let pair = [away, rest[0]];
+    cluster.cut_off(&[rest[1]]);
+    cluster
+        .persist(&pair, "balancing.addSettlement", &settlement(6, 6), "settle 6")
+        .ok();
+    cluster
+        .persist(&pair, "balancing.sealEpoch", &json!({"epoch": 6}), "seal 6")
+        .ok();
+    assert_eq!(cluster.certified(&pair, 6).len(), 6);
 }

@@ -150,7 +150,7 @@ fn an_admin_adopts_rules_from_the_command_line() {
     let (code, _, error) = cluster.cli(&["rules", "adopt", "3", "--data", &data]);
     assert_eq!(code, 1, "{error}");
     assert!(
-        error.contains("knows rules 1 to 2, and rules 1 are in force"),
+        error.contains("supports rules 1 to 2, and rules 1 are in force"),
         "{error}"
     );
     // Each node says first what it knows.
@@ -205,7 +205,7 @@ fn a_genesis_keeps_the_rules_that_it_was_made_with() {
     let mut cluster = Plan::nodes(1).prepare();
     let data = cluster.data();
     for (option, expected) in [
-        ("--rules=2", "begins the cluster with rules 1"),
+        ("--rules=2", "starts the cluster with rules 1"),
         ("--rules=3", "1..=2"),
     ] {
         let (code, _, error) = cluster.cli(&["keys", "init", "--data", &data, option]);
@@ -213,7 +213,7 @@ fn a_genesis_keeps_the_rules_that_it_was_made_with() {
     }
     let (code, _, error) = cluster.cli(&["up", "--data", &data, "--once", "--no-demo", "--rules=2"]);
     assert!(
-        code == 2 && error.contains("begins the cluster with rules 1"),
+        code == 2 && error.contains("starts the cluster with rules 1"),
         "{code} {error}"
     );
     for again in [&["keys", "init"][..], &["up", "--once", "--no-demo"]] {

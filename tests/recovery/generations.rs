@@ -254,7 +254,7 @@ fn mistakes_with_backups_are_refused_and_change_nothing() {
     let mut flipped = whole;
     flipped[200] ^= 1;
     std::fs::write(&segment, flipped).expect("write");
-    assert_says(recover(&path, &[]), 2, &["damaged"]);
+    assert_says(recover(&path, &[]), 2, &["corrupt"]);
     assert_eq!(files(&cluster.path("data")), before);
     assert!(!cluster.path("unused").exists());
 }

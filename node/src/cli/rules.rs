@@ -199,6 +199,6 @@ mod tests {
         };
         assert_eq!(of(2, &[]), "");
         assert!(of(1, &[]).ends_with("gridseal rules adopt 2"));
-        assert!(of(1, &[2, 3]).ends_with("knows them: 2, 3."));
+        assert!(of(1, &[2, 3]).ends_with("supports them: 2, 3."));
     }
 }

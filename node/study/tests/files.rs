@@ -126,7 +126,7 @@ fn members_without_values_stop_the_study() {
         &[
             "community.toml: line 19: ",
             "Ben's meter 571313174000000002",
-            "which are 5,71313E+17",
+            "ids from the files: 5,71313E+17",
         ],
     );
     let ben = ben.replace("-2026 ", "-2025 ");
@@ -159,7 +159,7 @@ fn errors_suggest_valid_toml() {
         )],
         &[
             "Abc (kWh) could be drawn or fed in: set in the file's `layout` flow = \"drawn\" if all was drawn, or columns = \
-             { \"Abc (kWh)\" = { meter = \"Abc\", flow = \"drawn\" }, \"Xyz (kWh)\" = { meter = \"Xyz\", flow = \"drawn\" } }",
+             { \"Abc (kWh)\" = \"?\", \"Xyz (kWh)\" = \"?\" }",
         ],
     );
 }

@@ -347,7 +347,6 @@ items!(meters::Role: Ignore Start End Date Meter Register Unit Quality);
 items!(meters::Says: Drawn FedIn Ignore);
 literal!(meters::Values: meter label unit flow counter);
 items!(meters::DateOrder: DayFirst MonthFirst);
-// Changed from `literal!`, a known break: this result type has gained fields, so a literal needs `..Default::default()`.
 literal!(meters::Summary: layout zone unit step pair meters called values estimated drawn fed_in first last covered rounding skipped_lines ignored began_anew
     problems bad_rows);
 methods!(meters::Summary: MOST_PROBLEMS);

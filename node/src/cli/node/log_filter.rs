@@ -42,7 +42,10 @@ const TARGETS: &[(&str, &str)] = &[
         "gridseal_server::client::stream",
         "gridseal_server::client::stream",
     ),
-    ("gridseal_server::gateway", "gridseal_server::gateway"),
+    (
+        "gridseal_server::gateway",
+        "gridseal_server::gateway::backend_impl",
+    ),
     (
         "gridseal_server::gateway::peers",
         "gridseal_server::gateway::peer_service",
@@ -128,7 +131,7 @@ mod tests {
             assert!(!logs!(&directives, "gridseal_server::api"), "{module}");
         }
         assert!(logs!(
-            "gridseal::fault_injection",
+            "gridseal::breaking",
             "gridseal_server::fault_injection::parent_channel"
         ));
         assert!(logs!(
@@ -141,7 +144,7 @@ mod tests {
     #[test]
     fn the_most_specific_directive_wins() {
         assert!(logs!(
-            "gridseal::fault_injection::parent=debug,gridseal::fault_injection=off",
+            "gridseal::breaking::parent=debug,gridseal::breaking=off",
             "gridseal_server::fault_injection::parent_channel"
         ));
         assert!(logs!("raft::fatal=debug,raft::fault=off", "raft::fatal"));

@@ -256,7 +256,7 @@ impl<'de> Deserialize<'de> for SharingPrice {
         Price::deserialize(text).map(Self::Agreed).map_err(|error| {
             let names = PriceRule::all().map(PriceRule::name);
             let names = names.collect::<Vec<_>>().join(", ");
-            serde::de::Error::custom(format!("{error}, or one of {names}"))
+            serde::de::Error::custom(format!("{}, or one of {names}", error.to_string().trim_end()))
         })
     }
 }

@@ -67,7 +67,7 @@ mod tests {
         assert_eq!(look(10, 1, 1, true), None);
         assert_eq!(look(1_000, 2, 1, false), None, "another node");
         assert_eq!(look(1_010, 1, 1, true), None);
-        assert!(look(1_011, 1, 1, true).is_some_and(|what| what.contains("request 7 waits since 10 ms")));
+        assert!(look(1_011, 1, 1, true).is_some_and(|what| what.contains("request 7 since 10 ms")));
         assert_eq!(look(1_012, 1, 1, true), None, "once");
         assert_eq!(look(2_000, 1, 2, true), None, "another life, and a retry");
         assert_eq!(look(9_000, 1, 2, true), None);

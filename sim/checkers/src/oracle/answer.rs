@@ -4,8 +4,7 @@ use std::fmt;
 
 use super::allocation::Mix;
 use super::entry::{Action, Key, Settlement};
-use super::model::{self, Oracle, Rule, Rules, Seal};
-use super::reading::Reading;
+use super::model::{self, Oracle, Reading, Rule, Rules, Seal};
 
 /// An answer.
 #[derive(Clone, Debug, PartialEq)]

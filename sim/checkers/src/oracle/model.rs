@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::allocation::{Delivered, round_div};
 use super::by_epoch::ByEpoch;
 use super::entry::Terms;
-use super::reading::Reading;
 
 /// The root of the upstream relation.
 pub const ROOT: &str = "eaf_generic_balancegroup";
@@ -186,6 +185,23 @@ pub type Sealed = (Vec<Seal>, Vec<(String, String)>);
 
 /// What an epoch's contracts deliver, by name; none under rules 1, which find that as each asset is sealed.
 pub(super) type Allocation = Option<BTreeMap<String, Delivered>>;
+
+/// A meter's last accepted reading.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Reading {
+    /// Milliseconds since 1970.
+    pub time: u64,
+    /// The counter's value, in watt-hours.
+    pub value: i128,
+    /// Watt-hours since the first reading, by day and by night.
+    pub totals: [i128; 2],
+    /// Watt-hours since the last reading that was not an intermediate stage.
+    pub energy: i128,
+    /// The CO2 of `energy`, in grams.
+    pub co2: i128,
+    /// Whether this is an intermediate stage of a reading that spans too many epochs for one entry.
+    pub stage: bool,
+}
 
 /// All there is.
 #[derive(Clone, Default)]

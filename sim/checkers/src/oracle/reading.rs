@@ -1,7 +1,7 @@
 //! Counter readings (docs/rules.md, section 10): the difference between two readings is booked per epoch and tariff.
 
 use super::allocation::round_div;
-use super::model::{Oracle, ROOT, Refused};
+use super::model::{Oracle, ROOT, Reading, Refused};
 
 const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
@@ -10,23 +10,6 @@ const MAX_DIFFERENCE: i128 = 1 << 40;
 const GRAMS_PER_KWH: i128 = 380;
 /// The labels of the day tariff and the night tariff.
 const LABELS: [&str; 2] = ["virtual_1", "virtual_2"];
-
-/// A meter's last accepted reading.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Reading {
-    /// Milliseconds since 1970.
-    pub time: u64,
-    /// The counter's value, in watt-hours.
-    pub value: i128,
-    /// Watt-hours since the first reading, by day and by night.
-    pub totals: [i128; 2],
-    /// Watt-hours since the last reading that was not an intermediate stage.
-    pub energy: i128,
-    /// The CO2 of `energy`, in grams.
-    pub co2: i128,
-    /// Whether this is an intermediate stage of a reading that spans too many epochs for one entry.
-    pub stage: bool,
-}
 
 /// Milliseconds of day tariff and of night tariff in `from..to`.
 fn durations(from: u64, to: u64) -> [i128; 2] {

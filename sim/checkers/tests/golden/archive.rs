@@ -37,7 +37,7 @@ fn what_a_ledger_refers_to_is_what_it_has_noted_in_the_end() {
     for wrong in [&b"owm"[..], b"ow", b"own ", b""] {
         let told = complaints(wrong);
         assert!(
-            told.len() == 1 && told[0].contains("of n7 is damaged"),
+            told.len() == 1 && told[0].contains("of n7 is corrupt"),
             "{told:?}"
         );
     }

@@ -383,7 +383,7 @@ fn a_snapshot_must_be_what_replay_gives() {
     // One that is the same, and does something else with what follows.
     let (_, found) = replay::check::<Forgetful>(&fixture.log, &snapshots(4, at(4)), &Files::new());
     assert_eq!(found.len(), 1, "{found:?}");
-    assert!(found[0].contains("entry 5 is answered"), "{found:?}");
+    assert!(found[0].contains("the result of entry 5 differs"), "{found:?}");
     // What two nodes have alike is restored once; what only one of them has is looked at as well.
     let both = |of_two: Vec<u8>| -> Snapshots {
         [(4, vec![(1, Bytes::from(at(4))), (2, Bytes::from(of_two))])].into()

@@ -184,7 +184,7 @@ fn a_log_is_followed_while_it_grows() {
 
 #[test]
 fn a_segment_that_does_not_continue_the_one_before_is_a_break() {
-    for (first, word) in [(3, "granted"), (1, "forgotten")] {
+    for (first, word) in [(3, "missing"), (1, "lost")] {
         let disk = Files::default();
         disk.put(&path(1), &head(1, 1));
         disk.put(&path(1), &frame(1, 1, &records()[1].0));
@@ -193,7 +193,7 @@ fn a_segment_that_does_not_continue_the_one_before_is_a_break() {
         let news = Tail::default().news(&disk);
         assert_eq!(news.breaks.len(), 1);
         assert!(
-            news.breaks[0].contains(word) && news.breaks[0].contains(" 1 frames"),
+            news.breaks[0].contains(word) && news.breaks[0].contains(" 1 earlier frames"),
             "{:?}",
             news.breaks
         );
@@ -228,7 +228,7 @@ fn a_damaged_log_may_end_but_not_forget() {
     cut.put(&path(1), &frame(1, 1, &records()[1].0));
     let told = damaged.look(4, &cut, true).expect("a frame is gone");
     assert!(
-        told.contains("n4") && told.contains("has forgotten 1 frames"),
+        told.contains("n4") && told.contains("has lost 1 earlier frames"),
         "{told}"
     );
 }
@@ -254,7 +254,7 @@ fn a_node_that_lost_its_disk_gets_nothing_of_the_log() {
     assert_eq!(look(3, &disk(1, &[vote, entry]), true), None, "it is the first");
     assert_eq!(look(3, &disk(2, &[vote]), true), None, "it may ask for votes");
     let told = look(3, &disk(2, &[vote, entry]), true).expect("an offence");
-    assert!(told.contains("n3 has lost its disk"), "{told}");
+    assert!(told.contains("n3 lost its disk"), "{told}");
     assert_eq!(look(3, &disk(2, &[vote, entry, entry]), true), None, "once");
     assert!(look(3, &disk(4, &[purge]), true).is_some(), "a snapshot came");
     assert_eq!(look(3, &disk(5, &[entry]), false), None, "someone had not met it");
@@ -411,7 +411,7 @@ fn what_the_newest_snapshot_names_stays() {
     // What it does not name may go.
     assert_eq!(look(disk(3, names.as_bytes(), &whole[..2])), None);
     let told = look(disk(3, names.as_bytes(), &whole[..1])).expect("a file is gone");
-    assert!(told.contains(&format!("n7 has no {second}")), "{told}");
+    assert!(told.contains(&format!("n7 is missing {second}")), "{told}");
     // Nor need it ever have been seen.
     assert!(look(disk(5, names.as_bytes(), &[])).is_some());
     // What was taken away on purpose is for others to give again.
@@ -428,7 +428,7 @@ fn what_the_newest_snapshot_names_stays() {
     // It came back, and is gone once more.
     assert_eq!(look_with(&mut upkeep, disk(6, names.as_bytes(), &whole)), None);
     let told = look_with(&mut upkeep, disk(6, names.as_bytes(), &whole[..1])).expect("gone");
-    assert!(told.contains(&format!("n7 has no {second}")), "{told}");
+    assert!(told.contains(&format!("n7 is missing {second}")), "{told}");
     let mut look = |disk: Files| look_with(&mut upkeep, disk);
     // And what only an older one named.
     assert_eq!(look(disk(7, first.as_bytes(), &whole[..1])), None);
@@ -477,16 +477,19 @@ fn a_node_at_rest_keeps_nothing_that_it_does_not_need() {
     let one = |told: Vec<String>, what: &str| assert!(told.len() == 1 && told[0].contains(what), "{told:?}");
     one(
         complaints(4, &[1, 2], 1, &needed),
-        "dropped its log up to Some(2) only",
+        "purged its log only up to Some(2)",
     );
-    one(complaints(4, &[], 4, &needed), "dropped its log up to None only");
+    one(complaints(4, &[], 4, &needed), "purged its log only up to None");
     one(complaints(4, &[4], 0, &needed), "segments [1, 2]");
     let more = [0, 2, 3];
     one(
         complaints(3, &[3], 0, &more),
         &format!("keeps {} and 1 more files", archived(0)),
     );
-    one(complaints(3, &[3], 0, &[]), &format!("has no {}", archived(2)));
+    one(
+        complaints(3, &[3], 0, &[]),
+        &format!("is missing {}", archived(2)),
+    );
     // The last one is written to, even if nothing in it is needed any more.
     let disk = Files::default();
     segment(&disk, 2, 3, &[entry(3), entry(4)]);

@@ -176,7 +176,7 @@ impl AllocationCache {
         let parts = IncrementalAllocation::new(&terms, &values);
         Ok(Allocation {
             ages: valid.iter().map(|(age, _)| *age).collect(),
-            parts: parts.map_err(|fault| format!("the deal of epoch {epoch} failed: {fault}"))?,
+            parts: parts.map_err(|fault| format!("the allocation of epoch {epoch} failed: {fault}"))?,
             places: columns.places,
         })
     }

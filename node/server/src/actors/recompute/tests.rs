@@ -292,7 +292,7 @@ fn trading() -> (Both, impl FnMut(Action) -> Body) {
 }
 
 #[test]
-fn a_deal_that_fails_in_the_memory_is_an_alarm() {
+fn an_allocation_that_fails_in_the_memory_is_an_alarm() {
     let (mut both, mut signed) = trading();
     for (below, above) in [(0, 1), (1, 0)] {
         let rule = Rule {
@@ -313,13 +313,13 @@ fn a_deal_that_fails_in_the_memory_is_an_alarm() {
     assert!(
         alarm
             .as_ref()
-            .is_err_and(|text| text.starts_with("the deal of epoch 0 failed")),
+            .is_err_and(|text| text.starts_with("the allocation of epoch 0 failed")),
         "{alarm:?}"
     );
 }
 
 #[test]
-fn a_deal_that_fails_in_the_ledger_is_an_alarm() {
+fn an_allocation_that_fails_in_the_ledger_is_an_alarm() {
     let (mut both, mut signed) = trading();
     let body = signed(Action::SealEpoch {
         epoch: epoch(0),
@@ -341,7 +341,7 @@ fn a_deal_that_fails_in_the_ledger_is_an_alarm() {
     assert!(
         alarm
             .as_ref()
-            .is_err_and(|text| text.starts_with("the deal of epoch 0 failed")),
+            .is_err_and(|text| text.starts_with("the allocation of epoch 0 failed")),
         "{alarm:?}"
     );
 }

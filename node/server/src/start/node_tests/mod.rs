@@ -145,7 +145,13 @@ async fn a_node_that_no_majority_answers_says_so_and_names_no_leader() {
             let back = three.start(id % 3 + 1, None).await;
             reached("a majority", || !is_alone()).await;
             reached("a leader", || left.gateway().status().leader.is_some()).await;
-            assert_eq!(asked(&edge(&left), "/readyz").await.0, 200);
+            // Readiness follows a moment later, once the node has heard from that leader and caught up.
+            within("readiness", async {
+                while asked(&edge(&left), "/readyz").await.0 != 200 {
+                    tokio::time::sleep(Duration::from_millis(5)).await;
+                }
+            })
+            .await;
             stop([left, back]).await;
         }
     })
