@@ -242,9 +242,6 @@ impl Attachments {
 
     /// All of a file, checked. If it turns out to be damaged or gone, waits until the other members were asked for it; how long
     /// depends on the [`AttachmentReader`].
-    ///
-    /// # Errors
-    /// See [`AttachmentError`].
     pub async fn read(
         &self,
         attachment: &Attachment,

@@ -1,7 +1,6 @@
 //! One error type per operation. Only a [`FatalError`] stops the replica.
 
-use std::fmt;
-use std::io;
+use std::{fmt, io};
 
 /// Why a replica stopped permanently. After a restart of the process, it recovers from what is on disk.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -180,7 +180,7 @@ fn a_cluster_comes_to_the_same_figures_and_signs_them() {
     );
     let (code, _, said) = certify(&["--day", "2026-07-01"]);
     assert!(
-        code == 2 && said.contains("from 1 June 2026 12:00 to 1 June 2026 14:00"),
+        code == 2 && said.contains("cover 1 June 2026 12:00 to 1 June 2026 14:00"),
         "{said}"
     );
 }

@@ -10,22 +10,7 @@ const SHORT_LOG: &str = "[log]\nsnapshot_after_entries = 40\nkeep_entries = 5\ns
 fn settle_and_seal(cluster: &Cluster, nodes: &[u64], epochs: std::ops::RangeInclusive<u64>) {
     for epoch in epochs {
         let body = json!({"meterId": format!("meter {}", epoch % 7), "epoch": epoch, "consumption": epoch, "label": "l"});
-        cluster
-            .persist(
-                nodes,
-                "balancing.addSettlement",
-                &body,
-                &format!("settle {epoch}"),
-            )
-            .ok();
-        cluster
-            .persist(
-                nodes,
-                "balancing.sealEpoch",
-                &json!({"epoch": epoch}),
-                &format!("seal {epoch}"),
-            )
-            .ok();
+        cluster.settle_and_seal(nodes, &body);
     }
 }
 

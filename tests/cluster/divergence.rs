@@ -10,22 +10,7 @@ const CORRUPTED: u64 = 2;
 
 fn epoch(cluster: &Cluster, nodes: &[u64], epoch: u64) {
     let body = json!({"meterId": "meter", "epoch": epoch, "consumption": 100 + epoch, "label": "l"});
-    cluster
-        .persist(
-            nodes,
-            "balancing.addSettlement",
-            &body,
-            &format!("settle {epoch}"),
-        )
-        .ok();
-    cluster
-        .persist(
-            nodes,
-            "balancing.sealEpoch",
-            &json!({"epoch": epoch}),
-            &format!("seal {epoch}"),
-        )
-        .ok();
+    cluster.settle_and_seal(nodes, &body);
 }
 
 #[test]

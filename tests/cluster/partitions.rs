@@ -154,22 +154,7 @@ fn two_of_three_certify_and_the_third_catches_up() {
     let rest = others(&cluster, away);
     cluster.cut_off(&[away]);
     for epoch in 1..=5 {
-        cluster
-            .persist(
-                &rest,
-                "balancing.addSettlement",
-                &settlement(epoch, epoch),
-                &format!("settle {epoch}"),
-            )
-            .ok();
-        cluster
-            .persist(
-                &rest,
-                "balancing.sealEpoch",
-                &json!({"epoch": epoch}),
-                &format!("seal {epoch}"),
-            )
-            .ok();
+        cluster.settle_and_seal(&rest, &settlement(epoch, epoch));
     }
     cluster.certified(&rest, 5);
     let lonely = cluster.blocks(away).expect("it answers local reads");
@@ -180,11 +165,6 @@ fn two_of_three_certify_and_the_third_catches_up() {
     // With one of the others cut off, a certificate needs the third's signature.
     let pair = [away, rest[0]];
     cluster.cut_off(&[rest[1]]);
-    cluster
-        .persist(&pair, "balancing.addSettlement", &settlement(6, 6), "settle 6")
-        .ok();
-    cluster
-        .persist(&pair, "balancing.sealEpoch", &json!({"epoch": 6}), "seal 6")
-        .ok();
+    cluster.settle_and_seal(&pair, &settlement(6, 6));
     assert_eq!(cluster.certified(&pair, 6).len(), 6);
 }

@@ -357,6 +357,19 @@ impl Cluster {
         answer.body
     }
 
+    /// Books a settlement and seals its epoch, each exactly once, through these nodes.
+    #[track_caller]
+    pub fn settle_and_seal(&self, ids: &[u64], settlement: &Value) {
+        let (epoch, wh) = (&settlement["epoch"], &settlement["consumption"]);
+        for (action, body) in [
+            ("balancing.addSettlement", settlement),
+            ("balancing.sealEpoch", &json!({"epoch": epoch})),
+        ] {
+            self.persist(ids, action, body, &format!("{action} {epoch} {wh}"))
+                .ok();
+        }
+    }
+
     /// A write that is tried on these nodes until one answers other than 429, 503 or 504, always with one key.
     #[track_caller]
     pub fn persist(&self, ids: &[u64], action: &str, body: &Value, key: &str) -> Response {

@@ -16,18 +16,7 @@ use serde_json::{Value, json};
 /// Books a value for the meter `roof`, seals its epoch, and returns the proof once it has its signatures.
 fn seal(cluster: &Cluster, nodes: &[u64], epoch: u64, wh: u64) -> Value {
     let value = json!({"meterId": "roof", "epoch": epoch, "consumption": wh, "label": "solar"});
-    let key = |what| format!("{what}-{epoch}-{wh}");
-    cluster
-        .persist(nodes, "balancing.addSettlement", &value, &key("book"))
-        .ok();
-    cluster
-        .persist(
-            nodes,
-            "balancing.sealEpoch",
-            &json!({"epoch": epoch}),
-            &key("seal"),
-        )
-        .ok();
+    cluster.settle_and_seal(nodes, &value);
     // A linearizable read: that node has the block from here on.
     proof(cluster, nodes[0], epoch);
     cluster.certified(nodes, 1);

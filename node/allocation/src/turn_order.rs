@@ -42,7 +42,6 @@ impl Rank {
 /// The remaining owners whose contracts deliver to an asset.
 #[derive(Clone, Debug, Default)]
 struct Deliverers {
-    /// How many owners.
     owners: u32,
     /// The sum of their indexes, which identifies the owner once only one is left.
     index_sum: u64,

@@ -7,82 +7,46 @@ use crate::crypto::leaf_cache::LeafHashCache;
 use crate::state::archive::{ArchiveFile, ArchivedEpoch, EvictionPolicy, MemoryUsage};
 use crate::{Epoch, Ledger};
 
-pub use crate::base::canonical;
-pub use crate::base::chunks;
-pub use crate::base::units;
-pub use crate::crypto::digest;
-pub use crate::crypto::jws;
-pub use crate::crypto::key;
-pub use crate::crypto::merkle;
-pub use crate::log::action;
-pub use crate::log::block;
-pub use crate::log::entry;
-pub use crate::log::envelope;
-pub use crate::log::event;
-pub use crate::log::genesis;
-pub use crate::log::outcome;
-pub use crate::log::refusal;
-pub use crate::log::voters;
-pub use crate::model::asset;
-pub use crate::model::audit;
-pub use crate::model::balance;
-pub use crate::model::balancing_rule as rule;
-pub use crate::model::by_epoch as dated;
-pub use crate::model::contract;
-pub use crate::model::merit_order;
-pub use crate::model::reading;
-pub use crate::model::roster;
-pub use crate::model::seal;
-pub use crate::model::settlement;
-pub use crate::model::statement;
-pub use crate::model::tariff;
-pub use crate::query::export;
-pub use crate::query::listing;
-pub use crate::query::overview;
-pub use crate::query::read;
-pub use crate::sealing::v1::correction;
-pub use crate::sealing::v1::epoch;
-pub use crate::state::journal;
+pub use crate::base::{canonical, chunks, units};
+pub use crate::crypto::{digest, jws, key, merkle};
+pub use crate::log::{action, block, entry, envelope, event, genesis, outcome, refusal, voters};
+pub use crate::model::{
+    asset, audit, balance, balancing_rule as rule, by_epoch as dated, contract, merit_order, reading, roster,
+    seal, settlement, statement, tariff,
+};
+pub use crate::query::{export, listing, overview, read};
+pub use crate::sealing::v1::{correction, epoch};
 pub use crate::state::ledger::{AttestationResult as AttestationAnswer, EnvelopeResult as Answer};
-pub use crate::state::nonce;
-pub use crate::state::rules_version as rules;
-pub use crate::state::snapshot;
+pub use crate::state::{journal, nonce, rules_version as rules, snapshot};
 
 pub mod certificate {
-    pub use crate::query::certificate::VerifyError as Broken;
-    pub use crate::query::certificate::*;
+    pub use crate::query::certificate::{VerifyError as Broken, *};
 }
 
 pub mod frozen {
-    pub use crate::state::archive::*;
     pub use crate::state::archive::{
-        ArchivedEpoch as FrozenEpoch, EvictionPolicy as FreezePolicy, MemoryUsage as Held,
+        ArchivedEpoch as FrozenEpoch, EvictionPolicy as FreezePolicy, MemoryUsage as Held, *,
     };
 }
 
 pub mod leaves {
-    pub use crate::crypto::leaf_cache::LeafHashCache as Leaves;
-    pub use crate::crypto::leaf_cache::*;
+    pub use crate::crypto::leaf_cache::{LeafHashCache as Leaves, *};
 }
 
 pub mod ledger {
-    pub use crate::state::ledger::*;
-    pub use crate::state::ledger::{AttestationResult as AttestationAnswer, EnvelopeResult as Answer};
+    pub use crate::state::ledger::{AttestationResult as AttestationAnswer, EnvelopeResult as Answer, *};
 }
 
 pub mod lists {
-    pub use crate::base::multimap::MultiMap as Lists;
-    pub use crate::base::multimap::*;
+    pub use crate::base::multimap::{MultiMap as Lists, *};
 }
 
 pub mod numbers {
-    pub use crate::base::small_list::*;
-    pub use crate::base::small_list::{SmallList as Numbers, Spilled as Many};
+    pub use crate::base::small_list::{SmallList as Numbers, Spilled as Many, *};
 }
 
 pub mod paged {
-    pub use crate::base::radix_map::RadixMap as Paged;
-    pub use crate::base::radix_map::*;
+    pub use crate::base::radix_map::{RadixMap as Paged, *};
 }
 
 pub(crate) mod invariant_names {

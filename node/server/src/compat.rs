@@ -8,21 +8,11 @@ use crate::client::{ApiRequest, ApiResponse, Client, Error};
 use crate::fault_injection::ParentChannel;
 use crate::gateway::Gateway;
 
-pub use crate::base::config;
-pub use crate::base::output as say;
-pub use crate::base::seams;
-pub use crate::base::stream_protocol as stream;
-pub use crate::byzantine as falsify;
+pub use crate::base::{config, output as say, seams, stream_protocol as stream};
 pub use crate::cluster::recovery;
-pub use crate::fault_injection as breaking;
-pub use crate::keys::identity;
-pub use crate::keys::jwks;
-pub use crate::keys::jwt;
-pub use crate::runtime::admin_command as order;
-pub use crate::runtime::alarm;
-pub use crate::runtime::events;
-pub use crate::runtime::status as glance;
-pub use crate::{errln as note, outln as say};
+pub use crate::keys::{identity, jwks, jwt};
+pub use crate::runtime::{admin_command as order, alarm, events, status as glance};
+pub use crate::{byzantine as falsify, errln as note, fault_injection as breaking, outln as say};
 
 pub(crate) mod output_names {
     pub use crate::base::output::{eprint_line as aside, print_line as words, print_text as text};

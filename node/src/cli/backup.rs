@@ -20,9 +20,8 @@ use super::support::{client, cluster_file};
 use super::{ClusterPaths, Failure};
 use server::base::seams::{Clock as _, SystemClock};
 use server::cluster::recovery;
-use server::errln;
 use server::keys::identity;
-use server::outln;
+use server::{errln, outln};
 
 /// How long the node may take to have on its disk what the cluster had committed when the backup began.
 const CATCH_UP: Duration = Duration::from_secs(10);

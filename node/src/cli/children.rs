@@ -5,11 +5,10 @@
 //!
 //! A child logs to `DATA/node-<id>/log`. Each `up` renames the previous log to `log.old`, so at most two runs' logs exist.
 
-use std::fs;
-use std::io;
 use std::path::Path;
 use std::process::ExitStatus;
 use std::time::Duration;
+use std::{fs, io};
 
 use local_cluster::{NodeProcess, NodeSpec, last_log_line};
 use rustix::process::Signal;

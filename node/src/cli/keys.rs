@@ -14,10 +14,9 @@ use super::rules::FirstRules;
 use super::support::{client, cluster_file};
 use super::{ClusterPaths, Failure, table, verify};
 use server::client::{ApiRequest, Client};
-use server::errln;
 use server::keys::identity::{self, key_x, os_entropy};
 use server::keys::jwks::{self, jwk};
-use server::outln;
+use server::{errln, outln};
 
 /// How long the nodes may take to answer.
 const PATIENCE: Duration = Duration::from_secs(20);

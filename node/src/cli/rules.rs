@@ -14,9 +14,8 @@ use super::support::{admin, client};
 use server::base::config::Cluster;
 use server::base::seams::{Clock as _, SystemClock};
 use server::client::{ApiRequest, Client};
-use server::errln;
 use server::keys::identity::{self, os_entropy};
-use server::outln;
+use server::{errln, outln};
 
 /// How long the change may take.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -20,9 +20,8 @@ use super::{ClusterPaths, Failure, demo, rules};
 use server::base::config::{Cluster, SHIPPED};
 use server::base::output;
 use server::client::{ApiRequest, Client};
-use server::errln;
 use server::keys::identity;
-use server::outln;
+use server::{errln, outln};
 
 /// How long the nodes may take to be ready.
 const READY: Duration = Duration::from_secs(60);

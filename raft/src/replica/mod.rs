@@ -90,9 +90,6 @@ struct Inner {
 impl Replica {
     /// Opens the disk, restores the machine from the newest snapshot, replays what is known to be committed,
     /// listens, and takes part.
-    ///
-    /// # Errors
-    /// See [`StartError`].
     pub fn start(
         config: Config,
         disk: Arc<dyn Disk>,
@@ -105,9 +102,6 @@ impl Replica {
 
     /// [`Replica::start`], with a quarantine if the disk is a copy that may have forgotten votes and entries. The replica then takes no
     /// part in Raft until a leader confirms its leadership without it, or at least half of the voters turn out to be copies.
-    ///
-    /// # Errors
-    /// See [`StartError`].
     pub fn start_in(
         quarantine: Option<Quarantine>,
         config: Config,
@@ -364,17 +358,11 @@ impl Replica {
     ///
     /// This is ReadIndex: a majority confirms, after the call, that this node still leads. All who ask while a
     /// round is under way share the next one.
-    ///
-    /// # Errors
-    /// See [`ReadError`].
     pub async fn read_barrier(&self) -> Result<u64, ReadError> {
         self.0.barrier.pass().await
     }
 
     /// Waits until the machine here has applied `index`.
-    ///
-    /// # Errors
-    /// See [`WaitError`].
     pub async fn wait_applied(&self, index: u64, deadline: Duration) -> Result<(), WaitError> {
         let mut applied = self.0.applied.clone();
         let waiting = async {
@@ -393,9 +381,6 @@ impl Replica {
     }
 
     /// Sends a request to a member's [`Service`] and waits for the answer.
-    ///
-    /// # Errors
-    /// See [`CallError`].
     pub async fn call(&self, peer: u64, request: Bytes, deadline: Duration) -> Result<Bytes, CallError> {
         if self.0.seeds.is_stopped() {
             return Err(CallError::Stopped);
@@ -426,9 +411,6 @@ impl Replica {
 
     /// On the leader: adds a member without a vote, and returns the entry's index; it may still be catching
     /// up then.
-    ///
-    /// # Errors
-    /// See [`ChangeError`].
     pub fn add_learner(&self, id: u64, addr: PeerAddr) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
             self.change(async { self.0.raft.add_learner(id, addr, false).await })
@@ -450,9 +432,6 @@ impl Replica {
 
     /// On the leader: removes a member, voter or learner. Returns the index of the final configuration. A
     /// leader that removes itself hands leadership over a moment later.
-    ///
-    /// # Errors
-    /// See [`ChangeError`].
     pub fn remove(&self, id: u64) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
             let status = self.status();
@@ -530,9 +509,6 @@ impl Replica {
 
     /// Takes a snapshot that covers what is applied now, as soon as the machine is settled ([`StateMachine::is_settled`]), and returns the
     /// index that the newest one covers once it is durable; `None` if nothing was applied yet.
-    ///
-    /// # Errors
-    /// See [`WaitError`].
     pub fn trigger_snapshot(&self, deadline: Duration) -> BoxFuture<'_, Result<Option<u64>, WaitError>> {
         Box::pin(async move {
             let Some(applied) = *self.0.applied.borrow() else {

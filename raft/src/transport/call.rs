@@ -62,9 +62,6 @@ impl CallClient {
     }
 
     /// Asks a peer at an address.
-    ///
-    /// # Errors
-    /// See [`CallError`].
     pub(crate) async fn call(
         &self,
         peer: u64,

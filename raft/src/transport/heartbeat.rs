@@ -7,8 +7,7 @@
 use std::io;
 use std::pin::pin;
 
-use futures::StreamExt;
-use futures::stream;
+use futures::{StreamExt, stream};
 use openraft::Raft;
 use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
 use parking_lot::Mutex;

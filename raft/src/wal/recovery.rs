@@ -6,10 +6,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::DIR;
-use super::frame;
 use super::record::{Checkpoint, Record};
 use super::segment::{self, FrameLocation, Identity, Segment};
+use super::{DIR, frame};
 use crate::disk::Disk;
 use crate::types::LogId;
 

@@ -2,10 +2,9 @@
 //! `CLOCK_MONOTONIC` is unaffected.
 
 use std::ffi::OsString;
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::{fs, io};
 
 use super::command;
 use super::layout::Layout;

@@ -1,9 +1,8 @@
 //! Makes a node's syncs fail or take longer, using strace's fault injection.
 
-use std::fs;
-use std::io;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
+use std::{fs, io};
 
 use rustix::process::{Pid, Signal, kill_process};
 

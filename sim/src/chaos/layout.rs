@@ -1,10 +1,9 @@
 //! The files and addresses of a run: data directory, cluster file, ports.
 
 use std::fmt::Write as _;
-use std::fs;
-use std::io;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use checkers::history::History;
 use ed25519_dalek::SigningKey;

@@ -3,9 +3,8 @@
 //! None outlives the run: dropping [`Nodes`] kills them, and they stop by themselves if this process is killed.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io;
 use std::process::ExitStatus;
+use std::{fs, io};
 
 use local_cluster::{NodeProcess, NodeSpec, last_log_line, read_log};
 use rustix::process::{Pid, Signal};

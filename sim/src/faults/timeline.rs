@@ -15,6 +15,7 @@ const SLOW_SYNC_MS: u64 = 20;
 
 /// The content of an event.
 #[derive(Clone, Debug, PartialEq)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub enum EventKind {
     /// A fault struck.
     Fault(Fault),
@@ -36,7 +37,6 @@ pub enum EventKind {
     Role {
         /// What it does in the group.
         role: Role,
-        /// In which term.
         term: u64,
     },
     /// A sync that took so many milliseconds, or failed.
@@ -54,11 +54,8 @@ pub enum EventKind {
     Attempt(Attempt),
     /// A client heard of a seal.
     Sealed {
-        /// Whose.
         asset: String,
-        /// Of when.
         epoch: u64,
-        /// Which.
         version: u64,
         /// The log index of the block that it is in.
         block: Option<u64>,

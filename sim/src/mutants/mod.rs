@@ -8,9 +8,8 @@ mod list;
 mod search;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::io;
 use std::path::PathBuf;
+use std::{fmt, io};
 
 use clap::Args;
 

@@ -1,7 +1,6 @@
 //! `sim bench`: measures virtual seconds per real second, and the work per virtual second.
 
-use std::fmt;
-use std::io;
+use std::{fmt, io};
 
 use clap::Args;
 use serde::Serialize;

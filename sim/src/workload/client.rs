@@ -15,8 +15,9 @@ use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use crate::workload::http::{Http, NoResponse, Response};
-use checkers::history::write_response;
-use checkers::history::{History, Moment, Operation, Outcome, Repeat, Reported, SealSeen, Wait};
+use checkers::history::{
+    History, Moment, Operation, Outcome, Repeat, Reported, SealSeen, Wait, write_response,
+};
 
 /// Attempts at an operation.
 const ATTEMPTS: usize = 6;

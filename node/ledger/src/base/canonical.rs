@@ -226,17 +226,11 @@ impl<'a> Decoder<'a> {
     }
 
     /// A signed integer.
-    ///
-    /// # Errors
-    /// [`DecodeError::Truncated`].
     pub fn int(&mut self) -> Result<i64, DecodeError> {
         Ok(i64::from_be_bytes(self.array()?))
     }
 
     /// An unsigned integer.
-    ///
-    /// # Errors
-    /// [`DecodeError::Truncated`].
     pub fn uint(&mut self) -> Result<u64, DecodeError> {
         Ok(u64::from_be_bytes(self.array()?))
     }

@@ -14,10 +14,10 @@ use std::sync::Arc;
 
 /// One action. All of it happens or nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub enum Action {
     /// Makes an asset, or changes one.
     UpsertAsset {
-        /// Which.
         asset: AssetId,
         /// Its type; not given leaves it.
         kind: Option<String>,
@@ -37,14 +37,12 @@ pub enum Action {
     },
     /// Confirms, suspends, activates or cancels one.
     ChangeContract {
-        /// Which.
         contract: ContractId,
         /// What to do.
         change: Change,
     },
     /// Gives the listed contracts of an asset the priorities 1, 2, 3…; others keep theirs.
     SetMeritOrder {
-        /// Whose.
         asset: AssetId,
         /// In the order wanted.
         contracts: Vec<ContractId>,
@@ -60,27 +58,13 @@ pub enum Action {
         meters: Arc<[AssetId]>,
     },
     /// Books settlements of one epoch by their meters' places in a roster, all or none.
-    SettleRoster {
-        /// Which.
-        batch: RosterBatch,
-    },
+    SettleRoster { batch: RosterBatch },
     /// Makes version 0.
-    Seal {
-        /// Of which asset.
-        asset: AssetId,
-        /// In which epoch.
-        epoch: Epoch,
-    },
+    Seal { asset: AssetId, epoch: Epoch },
     /// Makes the next version.
-    Correct {
-        /// Of which asset.
-        asset: AssetId,
-        /// In which epoch.
-        epoch: Epoch,
-    },
+    Correct { asset: AssetId, epoch: Epoch },
     /// Seals all that an epoch has open.
     SealEpoch {
-        /// Which.
         epoch: Epoch,
         /// Only this asset and what is downstream of it.
         under: Option<AssetId>,
@@ -89,41 +73,26 @@ pub enum Action {
     SetAuditRule {
         /// Whose seals.
         asset: AssetId,
-        /// How many.
         approvals: u32,
         /// Of these.
         auditors: BTreeSet<PublicKey>,
     },
     /// An auditor (the signer) approves the next seal of `(asset, epoch)`.
-    Approve {
-        /// Of which asset.
-        asset: AssetId,
-        /// In which epoch.
-        epoch: Epoch,
-    },
+    Approve { asset: AssetId, epoch: Epoch },
     /// Names the key with which a node signs (a new key replaces, rotates, the old) and makes it a member, if it
     /// is none yet and an address is given. It gets the log, and no vote.
     RegisterNode {
-        /// Which.
         node: NodeId,
-        /// Its key.
         key: PublicKey,
         /// Where its peers reach it.
         peer: Option<String>,
     },
     /// Gives a member a vote, once it is one in Raft.
-    PromoteNode {
-        /// Which.
-        node: NodeId,
-    },
+    PromoteNode { node: NodeId },
     /// Takes a node's key, vote and membership away, for good: an id belongs to one disk.
-    RevokeNode {
-        /// Which.
-        node: NodeId,
-    },
+    RevokeNode { node: NodeId },
     /// Under rules 2: [`Action::UpsertAsset`] whose rule holds from an epoch on.
     UpsertAssetFrom {
-        /// Which.
         asset: AssetId,
         /// Its type; not given leaves it.
         kind: Option<String>,
@@ -136,7 +105,6 @@ pub enum Action {
     },
     /// Under rules 2: [`Action::ChangeContract`] from an epoch on.
     ChangeContractFrom {
-        /// Which.
         contract: ContractId,
         /// What to do.
         change: Change,
@@ -145,7 +113,6 @@ pub enum Action {
     },
     /// Under rules 2: [`Action::SetMeritOrder`] from an epoch on.
     SetMeritOrderFrom {
-        /// Whose.
         asset: AssetId,
         /// In the order wanted.
         contracts: Vec<ContractId>,
@@ -165,7 +132,6 @@ pub enum Action {
     },
     /// A meter's counter was read: what has flowed since the reading before is booked.
     UpdateReading {
-        /// Which meter.
         meter: AssetId,
         /// When; at the time of the entry if not given.
         time: Option<Timestamp>,
@@ -176,16 +142,12 @@ pub enum Action {
     },
     /// A node says up to which rules its build knows them. Signed with the node's own key.
     KnowRules {
-        /// Which node.
         node: NodeId,
         /// The newest rules that it knows.
         rules: u32,
     },
     /// From here on epochs are allocated and sealed by these rules, except those that have a seal.
-    AdoptRules {
-        /// Which.
-        rules: u32,
-    },
+    AdoptRules { rules: u32 },
 }
 
 impl Action {

@@ -19,15 +19,12 @@ use std::sync::Arc;
 
 /// One change.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub enum Event {
     /// An id became an asset, without a rule.
-    AssetAdded {
-        /// Which.
-        asset: AssetId,
-    },
+    AssetAdded { asset: AssetId },
     /// An asset's rule was replaced.
     RuleSet {
-        /// Whose.
         asset: AssetId,
         /// The new one.
         rule: Rule,
@@ -39,7 +36,6 @@ pub enum Event {
     },
     /// Under rules 2: an asset's rule was replaced from an epoch on.
     RuleSetFrom {
-        /// Whose.
         asset: AssetId,
         /// The new one.
         rule: Rule,
@@ -54,24 +50,17 @@ pub enum Event {
         valid_from: Epoch,
     },
     /// Other rules are in force from here on.
-    RulesAdopted {
-        /// Which.
-        rules: u32,
-    },
+    RulesAdopted { rules: u32 },
     /// An asset's audit rule was replaced.
     AuditRuleSet {
-        /// Whose.
         asset: AssetId,
         /// The new one.
         rule: AuditRule,
     },
     /// An auditor approved the next seal.
     Approved {
-        /// Of which asset.
         asset: AssetId,
-        /// In which epoch.
         epoch: Epoch,
-        /// Who.
         auditor: PublicKey,
     },
     /// A settlement was booked. (Residual, contract and counter statements come within [`Event::Sealed`].)
@@ -81,11 +70,9 @@ pub enum Event {
     },
     /// A counter was read. What has flowed since the reading before comes next, as settlements.
     Read {
-        /// Which meter's.
         meter: AssetId,
         /// The reading before.
         last: Option<Reading>,
-        /// This one.
         reading: Reading,
         /// How long epochs last.
         epoch_ms: u64,
@@ -100,13 +87,11 @@ pub enum Event {
     /// A batch of a roster's settlements was booked: the statements `index.first` up to
     /// `index.(first + count − 1)`. Their contents are the batch's as it stands in the log.
     RosterBooked {
-        /// In which epoch.
         epoch: Epoch,
         /// The entry's index.
         index: u64,
         /// The position of the first statement.
         first: u32,
-        /// How many.
         count: u32,
         /// What they have together, as booked: in watt-hours, whichever way they flow, and in grams of CO2.
         sums: (i128, i128),
@@ -116,13 +101,10 @@ pub enum Event {
     /// Only from [`crate::Ledger::export`]: a contract's status and priority, where they aren't the same in all epochs. It comes behind its
     /// [`Event::ContractSet`].
     CourseRestored {
-        /// Which contract.
         contract: ContractId,
-        /// Its status.
         status: ByEpoch<Status>,
         /// From here on it is cancelled.
         end: Option<Epoch>,
-        /// Its priority.
         priority: ByEpoch<i64>,
     },
     /// Only from [`crate::Ledger::export`]: what a contract had booked when the export was made.

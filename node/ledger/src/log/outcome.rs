@@ -14,47 +14,35 @@ use std::sync::Arc;
 
 /// What an action answered. `index` is the log index of the entry that did it.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub enum Outcome {
     /// Nothing happened, for this reason.
-    Refused {
-        /// Why.
-        refusal: Refusal,
-    },
+    Refused { refusal: Refusal },
     /// The cluster began.
-    Began {
-        /// Its id.
-        cluster: ClusterId,
-        /// Where.
-        index: u64,
-    },
+    Began { cluster: ClusterId, index: u64 },
     /// An asset was made or changed.
     Asset {
-        /// Where.
         index: u64,
         /// Whether it is new.
         created: bool,
     },
     /// A contract was made or changed.
     Contract {
-        /// Where.
         index: u64,
         /// As it then was.
         contract: Contract,
     },
     /// A merit order was set.
     MeritOrder {
-        /// Where.
         index: u64,
         /// The listed contracts, in order, as they then were.
         contracts: Vec<Contract>,
     },
     /// Settlements were booked: the statements `index.first` up to `index.(first + count − 1)`, one a settlement.
     Settled {
-        /// Where.
         index: u64,
         /// The position of the first statement.
         first: u32,
-        /// How many.
         count: u32,
         /// What became of each `autoseal`, in order.
         autoseals: Vec<Autoseal>,
@@ -70,7 +58,6 @@ pub enum Outcome {
     Sealed {
         /// Where; also the block's index.
         index: u64,
-        /// Which seal.
         seal: SealRef,
     },
     /// An epoch was sealed as far as it could be.
@@ -83,20 +70,15 @@ pub enum Outcome {
         held: Vec<Held>,
     },
     /// An audit rule was set.
-    AuditRule {
-        /// Where.
-        index: u64,
-    },
+    AuditRule { index: u64 },
     /// An approval was taken down.
     Approved {
-        /// Where.
         index: u64,
         /// How many count now.
         approvals: u32,
     },
     /// Under rules 2: an asset was made or changed.
     AssetFrom {
-        /// Where.
         index: u64,
         /// Whether it is new.
         created: bool,
@@ -105,7 +87,6 @@ pub enum Outcome {
     },
     /// Under rules 2: a contract was made or changed.
     ContractFrom {
-        /// Where.
         index: u64,
         /// As it then is in that epoch.
         contract: Contract,
@@ -114,7 +95,6 @@ pub enum Outcome {
     },
     /// Under rules 2: a merit order was set.
     MeritOrderFrom {
-        /// Where.
         index: u64,
         /// The listed contracts, in order, as they then are in that epoch.
         contracts: Vec<Contract>,
@@ -123,7 +103,6 @@ pub enum Outcome {
     },
     /// Totals were taken in: the statements `index.first` up to `index.(first + count − 1)`.
     Totals {
-        /// Where.
         index: u64,
         /// The position of the first statement.
         first: u32,
@@ -136,9 +115,7 @@ pub enum Outcome {
     },
     /// A counter was read.
     Reading {
-        /// Where.
         index: u64,
-        /// Whose.
         meter: AssetId,
         /// The meter's last reading. Of one that changed nothing, the one before it.
         reading: Reading,
@@ -147,16 +124,12 @@ pub enum Outcome {
     },
     /// Rules were adopted, or a node said which it knows.
     Rules {
-        /// Where.
         index: u64,
         /// Which are in force.
         rules: u32,
     },
     /// A node's key was registered or revoked.
-    Node {
-        /// Where.
-        index: u64,
-    },
+    Node { index: u64 },
 }
 
 canonical_enum!(Outcome {

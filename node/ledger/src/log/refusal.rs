@@ -11,19 +11,14 @@ use crate::model::seal::SealRef;
 
 /// Why an action was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub enum Refusal {
     /// No such asset.
     #[error("asset `{asset}` is unknown")]
-    UnknownAsset {
-        /// Which.
-        asset: AssetId,
-    },
+    UnknownAsset { asset: AssetId },
     /// No such contract.
     #[error("contract `{contract}` is unknown")]
-    UnknownContract {
-        /// Which.
-        contract: ContractId,
-    },
+    UnknownContract { contract: ContractId },
     /// The rule would make an asset its own upstream.
     #[error("the rule of `{asset}` would close a cycle through `{through}`")]
     RuleCycle {
@@ -46,58 +41,34 @@ pub enum Refusal {
     RootNotSealable {},
     /// There is such a contract already.
     #[error("contract `{contract}` already exists")]
-    ContractExists {
-        /// Which.
-        contract: ContractId,
-    },
+    ContractExists { contract: ContractId },
     /// Owner and partner are one.
     #[error("`{asset}` can't have a contract with itself")]
-    SameParty {
-        /// Who.
-        asset: AssetId,
-    },
+    SameParty { asset: AssetId },
     /// The contract's status doesn't allow it.
     #[error("contract `{contract}` is {status}")]
-    ContractStatus {
-        /// Which.
-        contract: ContractId,
-        /// What it is.
-        status: Status,
-    },
+    ContractStatus { contract: ContractId, status: Status },
     /// The contract belongs to another asset.
     #[error("contract `{contract}` does not belong to `{asset}`")]
     ForeignContract {
-        /// Which.
         contract: ContractId,
         /// Whose merit order was to be set.
         asset: AssetId,
     },
     /// A contract stands in a merit order twice.
     #[error("contract `{contract}` is listed twice")]
-    RepeatedContract {
-        /// Which.
-        contract: ContractId,
-    },
+    RepeatedContract { contract: ContractId },
     /// A figure is beyond its bounds.
     #[error("{figure} is out of range")]
-    OutOfRange {
-        /// Which.
-        figure: String,
-    },
+    OutOfRange { figure: String },
     /// The journal is empty.
     #[error("`{asset}` has no statements in epoch {epoch}")]
-    NothingToSeal {
-        /// Whose.
-        asset: AssetId,
-        /// In which epoch.
-        epoch: Epoch,
-    },
+    NothingToSeal { asset: AssetId, epoch: Epoch },
     /// There is a seal already.
     #[error("{seal} already exists, digest {digest}")]
     AlreadySealed {
         /// The newest.
         seal: SealRef,
-        /// Its digest.
         digest: Digest,
     },
     /// Assets below have unsealed statements.
@@ -105,7 +76,6 @@ pub enum Refusal {
     DownstreamOpen {
         /// Whose downstream.
         asset: AssetId,
-        /// In which epoch.
         epoch: Epoch,
         /// Up to 16 of them, in id order.
         assets: Vec<AssetId>,
@@ -115,7 +85,6 @@ pub enum Refusal {
     ApprovalMissing {
         /// Whose seal.
         asset: AssetId,
-        /// In which epoch.
         epoch: Epoch,
         /// How many count.
         have: u32,
@@ -124,20 +93,10 @@ pub enum Refusal {
     },
     /// There is no seal to correct.
     #[error("`{asset}` epoch {epoch} is not sealed")]
-    NotSealed {
-        /// Whose.
-        asset: AssetId,
-        /// In which epoch.
-        epoch: Epoch,
-    },
+    NotSealed { asset: AssetId, epoch: Epoch },
     /// Nothing came after the newest seal.
     #[error("`{asset}` epoch {epoch} has no late statements")]
-    NothingLate {
-        /// Whose.
-        asset: AssetId,
-        /// In which epoch.
-        epoch: Epoch,
-    },
+    NothingLate { asset: AssetId, epoch: Epoch },
     /// An asset's metadata is too large.
     #[error("the metadata would take {bytes} bytes; at most 4096 are allowed")]
     MetadataTooLarge {
@@ -146,12 +105,7 @@ pub enum Refusal {
     },
     /// An audit rule wants more approvals than it names auditors.
     #[error("an audit rule can't require {approvals} approvals from {auditors} auditors")]
-    AuditRuleUnsatisfiable {
-        /// How many.
-        approvals: u32,
-        /// Of how many.
-        auditors: u32,
-    },
+    AuditRuleUnsatisfiable { approvals: u32, auditors: u32 },
     /// The signer audits nothing here.
     #[error("the signer is not an auditor of `{asset}`")]
     NotAuditor {
@@ -160,10 +114,7 @@ pub enum Refusal {
     },
     /// No such node.
     #[error("node {node} is unknown")]
-    UnknownNode {
-        /// Which.
-        node: NodeId,
-    },
+    UnknownNode { node: NodeId },
     /// A key was revoked or belongs to another node.
     #[error("the key can't be used: it is or was registered to another party, or was revoked")]
     KeyTaken {},
@@ -200,71 +151,45 @@ pub enum Refusal {
     GenesisExists {},
     /// The genesis contradicts itself.
     #[error("the genesis is invalid: {fault}")]
-    GenesisInvalid {
-        /// How.
-        fault: String,
-    },
+    GenesisInvalid { fault: String },
     /// The log must begin with a genesis.
     #[error("the ledger has no genesis yet")]
     NoGenesis {},
     /// The bytes are no entry.
     #[error("undecodable log entry: {fault}")]
-    Undecodable {
-        /// Why.
-        fault: String,
-    },
+    Undecodable { fault: String },
     /// An attestation of a block that isn't there.
     #[error("entry {index} produced no block")]
-    UnknownBlock {
-        /// Which index.
-        index: u64,
-    },
+    UnknownBlock { index: u64 },
     /// An attestation of another header than the ledger's: someone computed something else.
     #[error("node {node} signed {signed} for entry {index}, but the header is {header}")]
     HeaderDiffers {
-        /// Who.
         node: NodeId,
         /// Which block.
         index: u64,
-        /// What was signed.
         signed: Digest,
         /// What is right here.
         header: Digest,
     },
     /// An attestation by a node that did not vote then, or had no key.
     #[error("node {node} was not a voter with a registered key at entry {index}")]
-    NotAVoter {
-        /// Who.
-        node: NodeId,
-        /// At which index.
-        index: u64,
-    },
+    NotAVoter { node: NodeId, index: u64 },
     /// An attestation with a key that was revoked.
     #[error("the key of node {node} was revoked")]
-    KeyRevoked {
-        /// Whose.
-        node: NodeId,
-    },
+    KeyRevoked { node: NodeId },
     /// A second attestation by one node.
     #[error("node {node} has already attested entry {index}")]
     AlreadyAttested {
-        /// Who.
         node: NodeId,
         /// Which block.
         index: u64,
     },
     /// A node that was removed can't come back under its id.
     #[error("node {node} was removed; a node id belongs to one disk, so use a new id")]
-    NodeRemoved {
-        /// Which.
-        node: NodeId,
-    },
+    NodeRemoved { node: NodeId },
     /// No such roster.
     #[error("roster {roster} is unknown; register its list of meters first")]
-    UnknownRoster {
-        /// Which.
-        roster: RosterId,
-    },
+    UnknownRoster { roster: RosterId },
     /// Rules are never taken back.
     #[error("rules {rules} are in force; older rules can't be adopted")]
     RulesGoForward {
@@ -284,24 +209,17 @@ pub enum Refusal {
     },
     /// What is asked for belongs to later rules.
     #[error("this needs rules {needed}; an admin adopts them with `cluster.adoptRules`")]
-    RulesTooOld {
-        /// Which.
-        needed: u32,
-    },
+    RulesTooOld { needed: u32 },
     /// The allocation rejected the epoch's terms. No accepted action leads there, so the ledger is damaged and nodes raise an alarm.
     #[error("the allocation of epoch {epoch} failed, so nothing was sealed: {fault}")]
     DealFailed {
-        /// Which epoch.
         epoch: Epoch,
         /// What is wrong with its terms.
         fault: String,
     },
     /// Nobody would be left to vote.
     #[error("node {node} is the last voter")]
-    LastVoter {
-        /// Which.
-        node: NodeId,
-    },
+    LastVoter { node: NodeId },
 }
 
 canonical_enum!(Refusal {

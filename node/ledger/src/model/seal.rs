@@ -38,12 +38,10 @@ pub struct Served {
 /// rules 2 as well. Where seals are stored, 32 zeros, which are no cluster's id, stand before those.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct Seal {
-    /// In which cluster.
     pub cluster: ClusterId,
-    /// Of which asset.
     pub asset: AssetId,
-    /// In which epoch.
     pub epoch: Epoch,
     /// 0, then one more with each correction.
     pub version: u32,
@@ -178,12 +176,10 @@ impl Seal {
 
 /// The name of a seal.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct SealRef {
-    /// Of which asset.
     pub asset: AssetId,
-    /// In which epoch.
     pub epoch: Epoch,
-    /// Which version.
     pub version: u32,
 }
 
@@ -216,12 +212,10 @@ pub struct Turn {
 
 /// What a sealing starts from. All of it is plain data of one asset in one epoch.
 #[derive(Clone, Debug)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct Opening<'a> {
-    /// In which cluster.
     pub cluster: ClusterId,
-    /// Of which asset.
     pub asset: AssetId,
-    /// In which epoch.
     pub epoch: Epoch,
     /// The version to be made.
     pub version: u32,

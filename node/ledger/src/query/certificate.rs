@@ -83,6 +83,7 @@ pub struct Verdict {
 
 /// Which part of a proof fails.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub enum VerifyError {
     /// The path doesn't lead from the seal to the header's root.
     #[error("the path does not lead from the seal's content (digest {digest}) to the block's root {root}")]
@@ -118,10 +119,7 @@ pub enum VerifyError {
     },
     /// A voter's key isn't on the verifier's list.
     #[error("node {node} votes with a key that is not on your list")]
-    Untrusted {
-        /// Which node.
-        node: NodeId,
-    },
+    Untrusted { node: NodeId },
     /// The verifier lists nodes that don't vote.
     #[error(
         "the voters at {index} are {voters:?}, but your list also has {listed:?}: it must be exactly the list that \
@@ -137,12 +135,7 @@ pub enum VerifyError {
     },
     /// A signature is not what it claims to be.
     #[error("signature {place} (from 0) is invalid: {fault}")]
-    Signature {
-        /// Which.
-        place: usize,
-        /// Why.
-        fault: &'static str,
-    },
+    Signature { place: usize, fault: &'static str },
     /// Too few sign.
     #[error(
         "{signed} of {voters} voters signed; {needed} are needed. Signatures arrive shortly after sealing: fetch the proof again"
@@ -150,7 +143,6 @@ pub enum VerifyError {
     Quorum {
         /// How many signatures count.
         signed: usize,
-        /// Of how many.
         voters: usize,
         /// How many it takes.
         needed: usize,

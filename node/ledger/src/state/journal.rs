@@ -74,7 +74,6 @@ const HASHED_AT_ONCE: usize = 3;
 pub(crate) struct Prefix {
     /// How many statements it covers; at least 1.
     pub(crate) watermark: usize,
-    /// Their balance.
     pub(crate) balance: Balance,
     /// The Merkle frontier over them.
     pub(crate) frontier: Frontier,

@@ -4,9 +4,8 @@ use crate::base::chunks::Chunks;
 use crate::base::units::{Epoch, GramsCo2, MAX_FIGURE, MicroCurrency, Wh};
 use crate::crypto::digest::Digest;
 use crate::model::asset::{self, AssetId, Handle};
-use crate::model::contract;
-use crate::model::merit_order;
 use crate::model::statement::{Kind, Label, Metered, Statement};
+use crate::model::{contract, merit_order};
 use crate::state::stored::{Stored, Tag};
 use std::collections::BTreeMap;
 

@@ -16,8 +16,7 @@ use ledger::{NodeId, PublicKey, Signature};
 use tokio::sync::{mpsc, watch};
 
 use crate::byzantine::{self, ByzantineConfig};
-use crate::gateway::Backend as _;
-use crate::gateway::Gateway;
+use crate::gateway::{Backend as _, Gateway};
 use crate::keys::last_signed::{LastSigned, Signed, SignedRange};
 use crate::runtime::alarm::Alarms;
 

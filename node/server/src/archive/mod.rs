@@ -275,9 +275,6 @@ impl Archive {
     }
 
     /// Makes an epoch readable.
-    ///
-    /// # Errors
-    /// See [`AttachmentError`].
     pub(crate) async fn show(&self, epoch: Epoch) -> Result<(), AttachmentError> {
         let _alone = self.loading.lock().await;
         if let Some((frozen, files)) = self.read_epoch(epoch, AttachmentReader::Guest).await? {
@@ -290,9 +287,6 @@ impl Archive {
 
     /// What an asset got from others in an epoch, and what it gave them: see [`Ledger::exchanged`]. Of an archived epoch it reads only that, a
     /// fiftieth of the work.
-    ///
-    /// # Errors
-    /// See [`AttachmentError`].
     pub(crate) async fn exchanged(
         &self,
         epoch: Epoch,

@@ -61,9 +61,6 @@ impl ApiResponse {
     }
 
     /// The body of a 2xx; else the refusal in words.
-    ///
-    /// # Errors
-    /// [`Error::Refused`].
     pub fn ok(self, what: &str) -> Result<Value, Error> {
         if self.is_ok() {
             return Ok(self.body);

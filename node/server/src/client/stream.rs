@@ -47,9 +47,6 @@ impl StreamClient {
     }
 
     /// Begins a stream over a connection to a node's API; `host` is what it is called.
-    ///
-    /// # Errors
-    /// See [`StreamClient::connect`].
     pub async fn over<S>(mut io: S, host: &str) -> io::Result<StreamClient>
     where
         S: AsyncRead + AsyncWrite + Send + Unpin + 'static,

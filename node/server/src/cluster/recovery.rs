@@ -49,9 +49,6 @@ pub struct Source {
 
 impl Source {
     /// Replays the disk up to its cut.
-    ///
-    /// # Errors
-    /// See [`RecoveryError`].
     pub async fn load(image: Image, genesis: &Genesis) -> Result<Source, RecoveryError> {
         raft::generation_of(&image.owner().group, &genesis.cluster().0).ok_or(RecoveryError::OtherCluster)?;
         let marked = image.committed().ok_or(RecoveryError::Empty)?;
@@ -127,9 +124,6 @@ impl Source {
 
     /// Starts a generation with these members, in ascending order, and writes the disk of the member `node` to the empty disk `to`.
     /// The other members start with empty disks. `salt` must be random.
-    ///
-    /// # Errors
-    /// See [`RecoveryError`].
     pub async fn recover(
         mut self,
         members: Vec<Member>,

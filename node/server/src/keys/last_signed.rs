@@ -31,7 +31,6 @@ const OLD_LENGTH: usize = 8 + 8 + 8 + 32 + 4;
 pub(crate) struct Signed {
     /// The index of its block.
     pub(crate) index: u64,
-    /// The header's digest.
     pub(crate) header: Digest,
     /// The index of the first block from which on this node has signed every one.
     pub(crate) first: u64,

@@ -40,12 +40,10 @@ pub enum AdminTask {
 /// A command from an admin to one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct AdminCommand {
-    /// For which cluster.
     pub cluster: ClusterId,
-    /// For which node.
     pub node: NodeId,
-    /// What.
     pub order: AdminTask,
     /// Until when, by the ledger's time.
     pub not_after: Timestamp,

@@ -26,18 +26,13 @@ use tokio::task::JoinHandle;
 
 use self::disk_check::check_disk;
 pub use self::error::StartError;
-use crate::actors;
-use crate::api;
 use crate::archive::Archive;
 use crate::backend::waiters::Waiters;
 use crate::base::config::Cluster;
 use crate::base::seams::Seams;
 use crate::byzantine::ByzantineConfig;
 use crate::cluster::founding::{FoundingGuard, RunRecord};
-use crate::cluster::membership;
-use crate::cluster::recovery;
-use crate::cluster::restored;
-use crate::cluster::rules_announcer;
+use crate::cluster::{membership, recovery, restored, rules_announcer};
 use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, PeerProber, PeerService};
 use crate::keys::last_signed::LastSigned;
 use crate::runtime::alarm::Alarms;
@@ -48,6 +43,7 @@ use crate::runtime::notices::Notices;
 use crate::runtime::status::StatusCell;
 use crate::runtime::supervisor::Supervisor;
 use crate::state_machine::Machine;
+use crate::{actors, api};
 
 /// Offers that wait for the batcher; beyond, whoever offers waits.
 const OFFERS: usize = 4096;

@@ -12,16 +12,15 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::super::Failure;
-use super::check;
 use super::cluster::Cluster;
 use super::latency::Latencies;
 use super::load::{Load, LoadResult, LoadSpec};
 use super::payload::{self, Encoding};
 use super::plan::{PopulationKind, Workload};
 use super::population::Population;
-use super::procfs;
 use super::report::{CpuShares, Row, Seals};
 use super::throttle::Throttle;
+use super::{check, procfs};
 use server::client::stream::StreamClient;
 use server::client::{ApiRequest, Client};
 
@@ -209,7 +208,6 @@ async fn term(cluster: &Cluster) -> Result<u64, Failure> {
 pub(super) struct Sealer {
     /// Where complete epochs are reported to.
     pub(super) epochs: mpsc::UnboundedSender<u64>,
-    /// How many are sealed.
     pub(super) sealed: tokio::sync::watch::Receiver<u64>,
     work: JoinHandle<Result<Seals, Failure>>,
     stop: tokio::sync::watch::Sender<bool>,

@@ -17,7 +17,6 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// A chain that all nodes have alike.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Chain {
-    /// How many blocks.
     pub(super) blocks: usize,
     /// How many seals they hold.
     pub(super) seals: u64,
@@ -25,7 +24,6 @@ pub(super) struct Chain {
     pub(super) certified: usize,
     /// The fewest signatures under a certified block.
     pub(super) least: u64,
-    /// The most.
     pub(super) most: u64,
 }
 

@@ -17,7 +17,6 @@ pub(super) struct Proved {
     pub(super) what: String,
     /// The verifier's words.
     pub(super) verdict: String,
-    /// The file.
     pub(super) file: PathBuf,
 }
 

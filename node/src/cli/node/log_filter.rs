@@ -2,77 +2,39 @@
 //!
 //! A log line's target is the path of its module, and a directive matches every target that starts with its own.
 
-/// Each module that logged in release 0.1.0, and the module that has its log lines now. A module that was split has several rows.
-const TARGETS: &[(&str, &str)] = &[
-    (
-        "gridseal_server::actors::balancing",
-        "gridseal_server::actors::balancing",
-    ),
-    (
-        "gridseal_server::actors::router",
-        "gridseal_server::actors::router",
-    ),
-    (
-        "gridseal_server::actors::scheduler",
-        "gridseal_server::actors::scheduler",
-    ),
-    (
-        "gridseal_server::actors::signer",
-        "gridseal_server::actors::signer",
-    ),
-    ("gridseal_server::alarm", "gridseal_server::runtime::alarm"),
-    (
-        "gridseal_server::api::answer",
-        "gridseal_server::api::http::response",
-    ),
-    (
-        "gridseal_server::api::stream",
-        "gridseal_server::api::routes::stream",
-    ),
-    (
-        "gridseal_server::archive::archivist",
-        "gridseal_server::archive::archiver",
-    ),
-    ("gridseal_server::archive", "gridseal_server::archive"),
-    (
-        "gridseal_server::breaking::parent",
-        "gridseal_server::fault_injection::parent_channel",
-    ),
-    (
-        "gridseal_server::client::stream",
-        "gridseal_server::client::stream",
-    ),
-    (
-        "gridseal_server::gateway",
-        "gridseal_server::gateway::backend_impl",
-    ),
-    (
-        "gridseal_server::gateway::peers",
-        "gridseal_server::gateway::peer_service",
-    ),
-    ("gridseal_server::listen", "gridseal_server::runtime::http_server"),
-    ("gridseal_server::machine", "gridseal_server::state_machine"),
-    (
-        "gridseal_server::membership",
-        "gridseal_server::cluster::membership",
-    ),
-    (
-        "gridseal_server::rules",
-        "gridseal_server::cluster::rules_announcer",
-    ),
-    ("gridseal_server::start", "gridseal_server::start"),
-    ("gridseal::cli::node", "gridseal::cli::node"),
-    ("raft::attachments", "raft::attachments"),
-    ("raft::fault", "raft::fatal"),
-    ("raft::replica::silence", "raft::replica::check_quorum"),
-    ("raft::replica::supervisor", "raft::replica::supervisor"),
-    ("raft::snapshot", "raft::snapshot"),
-    ("raft::transport::reach", "raft::transport::reachability"),
-    ("raft::transport::server", "raft::transport::server"),
-    ("raft::transport::suspect", "raft::transport::leader_failure"),
-    ("raft::wal::recovery", "raft::wal::recovery"),
-    ("raft::wal::writer", "raft::wal::writer"),
+/// Modules of the server that logged in release 0.1.0 and have moved since: the old path and the current one.
+const SERVER: &[(&str, &str)] = &[
+    ("alarm", "runtime::alarm"),
+    ("api::answer", "api::http::response"),
+    ("api::stream", "api::routes::stream"),
+    ("archive::archivist", "archive::archiver"),
+    ("breaking::parent", "fault_injection::parent_channel"),
+    ("gateway", "gateway::backend_impl"),
+    ("gateway::peers", "gateway::peer_service"),
+    ("listen", "runtime::http_server"),
+    ("machine", "state_machine"),
+    ("membership", "cluster::membership"),
+    ("rules", "cluster::rules_announcer"),
 ];
+
+/// The same for the Raft crate.
+const RAFT: &[(&str, &str)] = &[
+    ("fault", "fatal"),
+    ("replica::silence", "replica::check_quorum"),
+    ("transport::reach", "transport::reachability"),
+    ("transport::suspect", "transport::leader_failure"),
+];
+
+/// The old and the current target of each module that has moved.
+fn targets() -> impl Iterator<Item = (String, String)> {
+    [("gridseal_server", SERVER), ("raft", RAFT)]
+        .into_iter()
+        .flat_map(|(name, moved)| {
+            moved
+                .iter()
+                .map(move |(old, new)| (format!("{name}::{old}"), format!("{name}::{new}")))
+        })
+}
 
 /// Returns the directives, plus their equivalents for the current module paths.
 pub(super) fn translate(directives: &str) -> String {
@@ -86,9 +48,7 @@ pub(super) fn translate(directives: &str) -> String {
     let mut moved = Vec::new();
     for directive in &given {
         let (target, rest) = directive.split_at(directive.find(['[', '=']).unwrap_or(directive.len()));
-        let lost = TARGETS
-            .iter()
-            .filter(|(old, new)| old.starts_with(target) && !new.starts_with(target));
+        let lost = targets().filter(|(old, new)| old.starts_with(target) && !new.starts_with(target));
         moved.extend(lost.map(|(_, new)| (target.len(), format!("{new}{rest}"))));
     }
     // Of two directives for one target the later wins: the more specific old path, and a current path over any old one.
@@ -160,12 +120,11 @@ mod tests {
 
     #[test]
     fn every_current_target_is_a_module_that_logs() {
-        for (_, target) in TARGETS {
+        for (_, target) in targets() {
             let (name, module) = target.split_once("::").expect("a crate and a module");
             let folder = match name {
                 "raft" => "raft/src",
-                "gridseal_server" => "node/server/src",
-                _ => "node/src",
+                _ => "node/server/src",
             };
             let path = Path::new(env!("CARGO_MANIFEST_DIR"))
                 .join(folder)
@@ -174,7 +133,7 @@ mod tests {
                 .or_else(|_| std::fs::read_to_string(path.join("mod.rs")));
             assert!(
                 source.is_ok_and(|source| source.contains("tracing::")),
-                "{target} has moved or no longer logs: update TARGETS"
+                "{target} has moved or no longer logs: update its row"
             );
         }
     }

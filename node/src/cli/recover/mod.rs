@@ -24,9 +24,8 @@ use super::support::local_nodes::{self, at};
 use super::support::program_name::as_called;
 use super::{ClusterPaths, Failure};
 use server::cluster::recovery::Source;
-use server::errln;
 use server::keys::identity::{self, os_entropy};
-use server::outln;
+use server::{errln, outln};
 
 /// The prefixes of a disk's subdirectories for the data of an earlier generation, and for the new data until it is complete.
 const OLD: &str = "before-";

@@ -16,8 +16,7 @@ use serde_json::json;
 
 use super::Failure;
 use super::support::client;
-use server::keys::identity;
-use server::keys::jwks;
+use server::keys::{identity, jwks};
 use server::outln;
 
 /// Verify proofs offline, from `gridseal call balancing.proof assetId=… epoch=…` or `gridseal study --certify`.

@@ -9,8 +9,7 @@ use meters::{Clock, Coverage};
 
 use crate::input::community::{Community, Member};
 use crate::input::deduplication::{Conflict, Deduplicator, FileValues};
-use crate::input::layout_syntax;
-use crate::input::{common_period, limits};
+use crate::input::{common_period, layout_syntax, limits};
 use crate::{CommunityError, Error};
 
 /// The most meter ids, or members with gaps, that a message lists.

@@ -1,6 +1,7 @@
 //! Parses prices, energy amounts, shares and CO2 intensities with units: `24.5 ct`, `2 kWh`, `30 %`.
 
-use serde::{Deserialize, Deserializer, de::Error as _};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
 
 /// Millionths of the currency for a kWh.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

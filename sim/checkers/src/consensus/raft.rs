@@ -32,7 +32,6 @@ impl Disk {
 #[derive(Clone, Debug)]
 struct Known {
     payload: Payload,
-    /// The one before it.
     before: Option<LogId>,
     /// The membership in force behind it, in its own log.
     membership: Option<LogId>,

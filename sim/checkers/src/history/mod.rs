@@ -128,6 +128,7 @@ pub struct Repeat {
 
 /// A read of a journal.
 #[derive(Clone, Debug, Default)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct Read {
     /// Which node answered.
     pub node: u64,
@@ -137,11 +138,8 @@ pub struct Read {
     pub ready_since: Option<Moment>,
     /// Whose journal.
     pub asset: String,
-    /// Of when.
     pub epoch: u64,
-    /// When it was asked.
     pub asked: Moment,
-    /// When it was answered.
     pub answered: Moment,
     /// The labels of the metered statements in it, in order.
     pub labels: Vec<String>,
@@ -164,18 +162,15 @@ pub struct RefusedRead {
 
 /// An answer that names a seal's digest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct SealSeen {
     /// When it was answered, in virtual milliseconds.
     pub at_ms: u64,
-    /// By which node.
     pub node: u64,
     /// Whose seal.
     pub asset: String,
-    /// Of when.
     pub epoch: u64,
-    /// Which.
     pub version: u64,
-    /// What it is.
     pub digest: String,
     /// The block for whose seal the node gave its own token as well, if it did.
     pub token: Option<u64>,

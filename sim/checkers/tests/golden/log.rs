@@ -12,8 +12,7 @@ use serde_json::{Value, json};
 
 use checkers::clients::exactly_once;
 use checkers::consensus::replay::{self, Files, Snapshots};
-use checkers::history::write_response;
-use checkers::history::{History, Operation, Outcome as Told, SealSeen, Shown};
+use checkers::history::{History, Operation, Outcome as Told, SealSeen, Shown, write_response};
 use checkers::oracle::comparison::{Comparison, Kind, Payload};
 use checkers::oracle::digest::{self, hex};
 use checkers::subject::{Applied, Subject};

@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::oracle::comparison::Payload;
-use checkers::oracle::invariants;
-use checkers::oracle::{entry, proof};
+use checkers::oracle::{entry, invariants, proof};
 use checkers::subject::Subject as _;
 use ledger::base::canonical::{Canonical as _, DecodeError};
 use ledger::log::voters::Voter;

@@ -18,10 +18,9 @@ mod mount;
 mod pages;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::io;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::{fmt, io};
 
 use bytes::Bytes;
 use parking_lot::Mutex;

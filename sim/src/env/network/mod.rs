@@ -225,15 +225,6 @@ impl SimNet {
         });
     }
 
-    /// Whether anything is due by then.
-    pub fn due_by(&self, then: u64) -> bool {
-        self.0
-            .lock()
-            .queue
-            .first_key_value()
-            .is_some_and(|((due, _), _)| *due <= then)
-    }
-
     /// Lets nothing through from one machine to another, in this direction. What is under way still arrives.
     pub fn cut(&self, from: IpAddr, to: IpAddr) {
         self.with(|core| {

@@ -6,9 +6,8 @@ use serde::Deserialize;
 
 use super::Arguments::{Alone, Back, Jumps, Late, Loses, Node, Nodes, Pair, Side, Time, Way};
 use super::{END, NAMES, names};
-use crate::faults::Fault;
-use crate::faults::Loss;
 use crate::faults::duration::{DurationText, duration, read_duration};
+use crate::faults::{Fault, Loss};
 
 /// A step of a scenario file, as written.
 #[derive(Clone, Debug, Default, Deserialize)]

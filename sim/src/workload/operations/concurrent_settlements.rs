@@ -16,8 +16,7 @@ use crate::workload::client::{Client, outcome_of, record_attempt, rejection};
 use crate::workload::community::Member;
 use crate::workload::http::Response;
 use crate::workload::stream::settle_on;
-use checkers::history::write_response;
-use checkers::history::{Operation, Outcome, Reported};
+use checkers::history::{Operation, Outcome, Reported, write_response};
 
 const ACTION: &str = "balancing.addSettlement";
 const DEAL: &str = "contract.add";

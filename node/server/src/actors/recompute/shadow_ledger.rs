@@ -35,7 +35,6 @@ pub(crate) struct ShadowLedger {
 
 /// The position within the entry that is being recomputed.
 pub(super) struct EntryCursor<'a> {
-    /// The id of the next statement.
     pub(super) next: StatementId,
     /// The ledger's remaining events, without `AssetAdded`.
     pub(super) claimed: Peekable<std::vec::IntoIter<&'a Event>>,

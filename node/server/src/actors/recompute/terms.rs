@@ -36,7 +36,6 @@ pub(crate) struct ContractState {
     /// From here on it is cancelled.
     end: Option<Epoch>,
     priority: ByEpoch<i64>,
-    /// What it booked, by epoch.
     booked: BTreeMap<Epoch, i128>,
 }
 

@@ -18,9 +18,8 @@ mod generation;
 mod genesis;
 mod key_file;
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use ed25519_dalek::SigningKey;
 use ledger::crypto::jws::thumbprint;
