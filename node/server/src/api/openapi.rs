@@ -11,15 +11,17 @@ use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderValue, Method};
 use axum::response::{IntoResponse, Response};
+use schemars::generate::SchemaSettings;
+use schemars::transform::{RecursiveTransform, Transform as _};
+use schemars::{Schema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
 use crate::api::error_codes::ERROR_CODES;
+use crate::api::http::error::ErrorBody;
 use crate::api::http::response::NOW;
 use crate::api::http::spec::{Access, Body};
 use crate::api::http::{AppState, Route, body};
 use crate::api::routes::{self, events};
-
-const SCHEMAS: &str = include_str!("schemas.json");
 
 /// `/api/openapi.json`.
 pub(crate) async fn serve(State(state): State<AppState>) -> Response {
@@ -55,47 +57,62 @@ fn schema(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_default()
 }
 
-/// The document.
+/// Adapts a derived schema to the document's conventions: objects are closed unless they have a flattened map, an optional
+/// field is absent rather than null unless it is marked `nullable`, alternatives are exclusive, and numbers have no `format`.
+fn normalize(schema: &mut Schema) {
+    schema.remove("format");
+    if let Some(alternatives) = schema.remove("anyOf") {
+        schema.insert("oneOf".to_owned(), alternatives);
+    }
+    let required = schema.get("required").and_then(Value::as_array).cloned();
+    let Some(Value::Object(properties)) = schema.get_mut("properties") else {
+        return;
+    };
+    for (name, property) in properties {
+        let is_nullable = property
+            .as_object_mut()
+            .and_then(|keys| keys.remove("nullable"))
+            .is_some();
+        let is_required = required.iter().flatten().any(|required| required == name);
+        if !is_required && !is_nullable && property["type"][1] == "null" {
+            property["type"] = property["type"][0].take();
+        }
+    }
+    schema
+        .ensure_object()
+        .entry("additionalProperties")
+        .or_insert(false.into());
+}
+
 pub(crate) fn document() -> Value {
-    let (mut paths, mut errors) = (Map::new(), Map::new());
+    let (mut paths, mut errors) = (json!({}), Map::new());
+    let mut settings = SchemaSettings::draft2020_12().for_serialize();
+    settings.definitions_path = "/components/schemas".into();
+    settings.transforms = vec![Box::new(RecursiveTransform(normalize))];
+    let mut schemas = settings.into_generator();
     for route in routes::all() {
-        let mut methods = Map::new();
+        let path = format!("/api/{}/{}", route.service(), route.action());
         for method in route.methods.list() {
             let method = method.as_str().to_lowercase();
-            let operation = operation(route, &method, &mut errors);
-            methods.insert(method, operation);
+            paths[&path][&method] = operation(route, &method, &mut schemas, &mut errors);
         }
-        paths.insert(
-            format!("/api/{}/{}", route.service(), route.action()),
-            Value::Object(methods),
-        );
     }
-    let plain = |about: &str, kind: &str| {
-        json!({ "get": { "summary": about, "tags": ["operation"], "responses": {
-            "200": { "description": "so it is", "content": { kind: {} } } } } })
-    };
-    paths.insert(
-        "/healthz".to_owned(),
-        plain("The process lives.", "application/json"),
-    );
-    let mut ready = plain(
-        "A majority answers the node, it has a leader, has applied what was committed when it started, and has no alarm.",
-        "application/json",
-    );
-    ready["get"]["responses"]["503"] = json!({ "description": "not so; `missing` says what is" });
-    paths.insert("/readyz".to_owned(), ready);
-    paths.insert(
-        "/metrics".to_owned(),
-        plain("Metrics for Prometheus.", "application/openmetrics-text"),
-    );
-    paths.insert(
-        "/api/openapi.json".to_owned(),
-        plain("This document.", "application/json"),
-    );
-    let mut events = operation(&events::ROUTE, "get", &mut errors);
+    let ready = "The node is in contact with a majority, has a leader, has applied what was committed when it started, and has no alarm.";
+    for (path, about, media) in [
+        ("/healthz", "The process is alive.", "application/json"),
+        ("/readyz", ready, "application/json"),
+        ("/metrics", "Prometheus metrics.", "application/openmetrics-text"),
+        ("/api/openapi.json", "This document.", "application/json"),
+    ] {
+        let responses = json!({ "200": { "description": "success", "content": { media: {} } } });
+        paths[path]["get"] = json!({ "summary": about, "tags": ["operation"], "responses": responses });
+    }
+    paths["/readyz"]["get"]["responses"]["503"] =
+        json!({ "description": "not ready; `missing` lists the reasons" });
+    let mut events = operation(&events::ROUTE, "get", &mut schemas, &mut errors);
     events["tags"] = json!(["operation"]);
     events["responses"]["200"] = json!({ "description": "events, until the client or the node ends", "content": { "text/event-stream": {} } });
-    paths.insert(events::PATH.to_owned(), json!({ "get": events }));
+    paths[events::PATH]["get"] = events;
     json!({
         "openapi": "3.1.0",
         "info": {
@@ -111,7 +128,7 @@ pub(crate) fn document() -> Value {
                 go by the code.",
         },
         "paths": paths,
-        "components": { "schemas": schema(SCHEMAS), "responses": errors, "headers": {
+        "components": { "schemas": schemas.take_definitions(true), "responses": errors, "headers": {
             "GridSeal-Now": {
                 "description": "The ledger's time, in milliseconds since 1970.",
                 "schema": { "type": "integer" },
@@ -124,7 +141,12 @@ pub(crate) fn document() -> Value {
     })
 }
 
-fn operation(route: &Route, method: &str, errors: &mut Map<String, Value>) -> Value {
+fn operation(
+    route: &Route,
+    method: &str,
+    schemas: &mut SchemaGenerator,
+    errors: &mut Map<String, Value>,
+) -> Value {
     let in_query = method == "get" || method == "delete";
     let mut parameters = Vec::new();
     if matches!(route.access, Access::Read | Access::ReadSealed) {
@@ -145,7 +167,7 @@ fn operation(route: &Route, method: &str, errors: &mut Map<String, Value>) -> Va
         "operationId": if method == "post" { route.name.to_owned() } else { format!("{}.{method}", route.name) },
         "tags": [route.service()],
         "summary": route.about,
-        "responses": responses(route, errors),
+        "responses": responses(route, schemas, errors),
     });
     if in_query {
         for param in route.params {
@@ -207,21 +229,17 @@ fn body(route: &Route) -> Value {
 
 /// The answer, and every error that this route may answer, by status. Routes have many of those in common, so they stand in `named`, by
 /// their codes.
-fn responses(route: &Route, named: &mut Map<String, Value>) -> Value {
+fn responses(route: &Route, schemas: &mut SchemaGenerator, named: &mut Map<String, Value>) -> Value {
     let now = json!({ "GridSeal-Now": { "$ref": "#/components/headers/GridSeal-Now" } });
     let mut headers = now.clone();
     if route.declares("offset") {
         headers["GridSeal-Next"] = json!({ "$ref": "#/components/headers/GridSeal-Next" });
     }
-    let mut responses = Map::new();
-    responses.insert(
-        "200".to_owned(),
-        json!({
-            "description": "done",
-            "headers": headers,
-            "content": { "application/json": { "schema": schema(route.answer) } },
-        }),
-    );
+    let mut success = (route.response)(schemas);
+    RecursiveTransform(normalize).transform(&mut success);
+    let content = json!({ "application/json": { "schema": success } });
+    let mut responses =
+        json!({ "200": { "description": "success", "headers": headers, "content": content } });
     let mut errors: BTreeMap<u16, Vec<(&str, &str)>> = BTreeMap::new();
     for (status, code, about) in ERROR_CODES.iter().filter(|(_, code, _)| may(route, code)) {
         errors.entry(*status).or_default().push((code, about));
@@ -236,10 +254,7 @@ fn responses(route: &Route, named: &mut Map<String, Value>) -> Value {
     }
     for (status, codes) in errors {
         let name = codes.iter().map(|(code, _)| *code).collect::<Vec<_>>().join(".");
-        responses.insert(
-            status.to_string(),
-            json!({ "$ref": format!("#/components/responses/{name}") }),
-        );
+        responses[status.to_string()] = json!({ "$ref": format!("#/components/responses/{name}") });
         let about = codes.iter().map(|(code, about)| match *about {
             "" => format!("`{code}`"),
             about => format!("`{code}`: {about}"),
@@ -247,11 +262,11 @@ fn responses(route: &Route, named: &mut Map<String, Value>) -> Value {
         let error = json!({
             "description": about.collect::<Vec<_>>().join("; "),
             "headers": now,
-            "content": { "application/json": { "schema": { "$ref": "#/components/schemas/Error" } } },
+            "content": { "application/json": { "schema": schemas.subschema_for::<ErrorBody>() } },
         });
         named.insert(name, error);
     }
-    Value::Object(responses)
+    responses
 }
 
 /// Whether a route can answer this code at all.

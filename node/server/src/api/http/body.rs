@@ -47,9 +47,7 @@ pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> R
         [] => false,
         [gzip] if matches!(gzip.as_str(), "gzip" | "x-gzip") => true,
         others => {
-            return Err(ApiError::ContentCoding {
-                got: others.join(", "),
-            });
+            return Err(ApiError::ContentCoding(others.join(", ")));
         }
     };
     let bytes = collect(body, limit, headers).await?;

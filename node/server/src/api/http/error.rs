@@ -12,6 +12,8 @@ use std::time::Duration;
 use axum::http::header::{ACCEPT_ENCODING, ALLOW, CONNECTION, RETRY_AFTER, UPGRADE};
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
 use ledger::{ROOT, Refusal, Timestamp};
+use schemars::JsonSchema;
+use serde::Serialize;
 use serde_json::{Map, Value, json};
 
 use super::json;
@@ -27,171 +29,122 @@ const RETRY_AFTER_SECONDS: u64 = 1;
 /// What makes a cluster work by the newest rules.
 const ADOPT: &str = "gridseal rules adopt 2";
 
-/// Why a request has no answer but this.
-#[derive(Debug)]
+/// Why a request failed. `field` names a parameter, `got` is what the client sent, and `now` is the ledger's time of a refusal.
+#[derive(Debug, thiserror::Error)]
 pub(crate) enum ApiError {
-    /// There is no such action.
+    #[error("there is no action {name}; {}", action_hint(*.hint))]
     NoSuchAction {
-        /// What was asked for.
         name: String,
-        /// What was probably meant.
         hint: Option<&'static str>,
     },
-    /// Not with this method.
+    #[error("{action} does not accept {method}; use {}", names(.allowed).join(" or "))]
     Method {
-        /// The action.
         action: &'static str,
-        /// The methods it accepts.
         allowed: &'static [Method],
-        /// What was used.
         method: String,
     },
-    /// A browser asks on behalf of a page that isn't this node's.
+    #[error("a web page of another origin may not write here")]
     ForeignPage,
-    /// Nothing here is broken on purpose.
-    Unbreakable {
-        /// Why not.
-        why: String,
-    },
-    /// A browser fetches what its user may never open.
+    /// Fault injection is not available.
+    #[error("{0}")]
+    Unbreakable(String),
+    #[error("a browser prefetch may not write here")]
     Prefetch,
-    /// The body is of a kind that isn't taken.
-    MediaType {
-        /// What was said to come.
-        got: String,
-        /// What may come.
-        expected: &'static str,
-    },
-    /// The body is packed in a way that isn't known here.
-    ContentCoding {
-        /// How.
-        got: String,
-    },
-    /// The body is said to be packed with gzip, and isn't.
+    #[error("{}", media_type_message(.got, .expected))]
+    MediaType { got: String, expected: &'static str },
+    #[error("the body's Content-Encoding is {0}; expected gzip, or none")]
+    ContentCoding(String),
+    #[error("the body's Content-Encoding is gzip, but it is not valid gzip: {0}")]
     Gzip(String),
-    /// The body is no JSON.
-    Json(json::Malformed),
-    /// The query or form can't be read.
-    Query(query::Malformed),
-    /// The body is larger than allowed.
-    BodyTooLarge {
-        /// Bytes.
-        limit: usize,
-    },
-    /// The body didn't arrive, or not in time.
+    #[error("the body is not valid JSON: {0}")]
+    Json(#[from] json::Malformed),
+    #[error(transparent)]
+    Query(#[from] query::Malformed),
+    #[error("the body is larger than {limit} bytes")]
+    BodyTooLarge { limit: usize },
+    #[error("the body didn't arrive")]
     BodyLost,
-    /// What was asked for the stream doesn't ask for it in the way it must.
+    #[error("a stream needs the headers Connection: Upgrade and Upgrade: {PROTOCOL}")]
     NoUpgrade,
-    /// What came on a stream is no frame.
-    Frame {
-        /// Why not.
-        message: String,
-    },
-    /// More settlements than allowed.
-    BatchTooLarge {
-        /// How many came.
-        count: usize,
-        /// How many may.
-        limit: usize,
-    },
-    /// A parameter that is required is missing.
-    Missing {
-        /// Which.
-        field: String,
-        /// What it should be.
-        expected: String,
-    },
-    /// A parameter is not what it should be.
+    /// A stream carried a malformed frame.
+    #[error("{0}")]
+    Frame(String),
+    #[error("the batch has {count} settlements; at most {limit} are accepted at once")]
+    BatchTooLarge { count: usize, limit: usize },
+    #[error("{field} is missing; expected {expected}")]
+    Missing { field: String, expected: String },
+    #[error("{field} is {got}; expected {expected}")]
     Invalid {
-        /// Which.
         field: String,
-        /// What came.
         got: String,
-        /// What it should be.
         expected: String,
     },
-    /// A number is beyond its bounds.
+    #[error("{field} is {got}; expected {expected}")]
     OutOfRange {
-        /// Which.
         field: String,
-        /// What came.
         got: String,
-        /// What it should be.
         expected: String,
     },
-    /// A parameter that the action doesn't have.
-    Unknown {
-        /// Which.
-        field: String,
-        /// Those it has.
-        known: Vec<&'static str>,
-    },
-    /// A thing that isn't there.
+    #[error("{field} is not a parameter of this action; {}", parameter_hint(.field, .known))]
+    Unknown { field: String, known: Vec<&'static str> },
+    /// `code` is `unknown_…`.
+    #[error("{message}")]
     NotFound {
-        /// Its code, `unknown_…`.
         code: &'static str,
-        /// In words.
         message: String,
-        /// The parameter that names it.
         field: &'static str,
     },
-    /// A sealed read on a node with an alarm.
-    Alarm {
-        /// What was found.
-        reason: String,
-    },
-    /// The ledger said no.
+    #[error("this node has an alarm and serves no seals; use another node: {reason}")]
+    Alarm { reason: String },
+    #[error("{}", refusal_message(.refusal))]
     Refused {
-        /// Why.
         refusal: Refusal,
-        /// The ledger's time when it did.
         now: Option<Timestamp>,
     },
-    /// The ledger said no to one of several settlements, and so to all.
+    /// The ledger refused a batch because of one row.
+    #[error("{field} is {got}; expected {expected}")]
     RefusedRow {
-        /// Which, and what of it.
         field: String,
-        /// What came.
         got: String,
-        /// What it should be.
         expected: String,
-        /// The refusal.
         refused: Box<ApiError>,
     },
-    /// What is asked for belongs to rules that the cluster hasn't adopted.
+    #[error("the cluster uses older rules, which don't support this; an admin adopts the newest: {ADOPT}")]
     NotAdopted,
-    /// The ledger has seen the client's Idempotency-Key with another action.
-    KeyReused {
-        /// The ledger's time when it said so.
-        now: Option<Timestamp>,
-    },
-    /// The cluster didn't say anything.
-    Request(RequestError),
-    /// An admin's order was not carried out.
-    Admin(AdminError),
+    #[error("the Idempotency-Key was used for another request within 15 minutes; choose another")]
+    KeyReused { now: Option<Timestamp> },
+    #[error(transparent)]
+    Request(#[from] RequestError),
+    #[error(transparent)]
+    Admin(#[from] AdminError),
 }
 
-impl From<RequestError> for ApiError {
-    fn from(why: RequestError) -> Self {
-        ApiError::Request(why)
-    }
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Error")]
+pub(crate) struct ErrorBody {
+    error: ErrorDetail,
+    /// EAF's own error string, where EAF had one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    err: Option<&'static str>,
+    now: u64,
 }
 
-impl From<AdminError> for ApiError {
-    fn from(why: AdminError) -> Self {
-        ApiError::Admin(why)
-    }
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+pub(crate) struct ErrorDetail {
+    code: &'static str,
+    message: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    field: Option<Value>,
+    #[serde(flatten)]
+    data: Map<String, Value>,
 }
 
-impl From<json::Malformed> for ApiError {
-    fn from(malformed: json::Malformed) -> Self {
-        ApiError::Json(malformed)
-    }
-}
-
-impl From<query::Malformed> for ApiError {
-    fn from(malformed: query::Malformed) -> Self {
-        ApiError::Query(malformed)
+impl ErrorDetail {
+    /// A refusal that is reported inside a successful response.
+    pub(crate) fn of(refusal: &Refusal) -> ErrorDetail {
+        ApiError::from(refusal.clone()).detail()
     }
 }
 
@@ -202,6 +155,21 @@ impl From<Refusal> for ApiError {
 }
 
 impl ApiError {
+    pub(crate) fn missing(field: impl Into<String>, expected: impl Into<String>) -> ApiError {
+        let (field, expected) = (field.into(), expected.into());
+        ApiError::Missing { field, expected }
+    }
+
+    pub(crate) fn invalid(field: impl Into<String>, got: String, expected: impl Into<String>) -> ApiError {
+        let (field, expected) = (field.into(), expected.into());
+        ApiError::Invalid { field, got, expected }
+    }
+
+    /// The same for a binary value, of which only the length is reported.
+    pub(crate) fn invalid_bytes(field: &str, bytes: &[u8], expected: impl Into<String>) -> ApiError {
+        ApiError::invalid(field, format!("{} bytes", bytes.len()), expected)
+    }
+
     /// The same for a client that chose an Idempotency-Key, and knows of no nonce.
     pub(crate) fn for_idempotency_key(self) -> ApiError {
         match self {
@@ -223,14 +191,14 @@ impl ApiError {
             ApiError::Method { .. } => (StatusCode::METHOD_NOT_ALLOWED, "method_not_allowed"),
             ApiError::ForeignPage => (StatusCode::FORBIDDEN, "foreign_page"),
             ApiError::Prefetch => (StatusCode::FORBIDDEN, "prefetch"),
-            ApiError::Unbreakable { .. } => (StatusCode::FORBIDDEN, "unbreakable"),
+            ApiError::Unbreakable(_) => (StatusCode::FORBIDDEN, "unbreakable"),
             ApiError::Gzip(_) => (StatusCode::BAD_REQUEST, "malformed_gzip"),
-            ApiError::ContentCoding { .. } => {
+            ApiError::ContentCoding(_) => {
                 (StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported_content_encoding")
             }
             ApiError::BodyLost => (StatusCode::REQUEST_TIMEOUT, "body_lost"),
             ApiError::NoUpgrade => (StatusCode::UPGRADE_REQUIRED, "upgrade_required"),
-            ApiError::Frame { .. } => (StatusCode::BAD_REQUEST, "malformed_frame"),
+            ApiError::Frame(_) => (StatusCode::BAD_REQUEST, "malformed_frame"),
             ApiError::BodyTooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "body_too_large"),
             ApiError::BatchTooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "batch_too_large"),
             ApiError::MediaType { .. } => (StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported_media_type"),
@@ -277,101 +245,12 @@ impl ApiError {
         }
     }
 
-    /// In words.
-    pub(crate) fn message(&self) -> String {
-        match self {
-            ApiError::NoSuchAction {
-                name,
-                hint: Some(hint),
-            } => format!(
-                "there is no action {name}; did you mean /api/{}?",
-                hint.replace('.', "/")
-            ),
-            ApiError::NoSuchAction { name, hint: None } => {
-                format!("there is no action {name}; /api/openapi.json lists all")
-            }
-            ApiError::Method {
-                action,
-                allowed,
-                method,
-            } => {
-                format!(
-                    "{action} is not asked with {method} but with {}",
-                    names(allowed).join(" or ")
-                )
-            }
-            ApiError::ForeignPage => "a web page of another origin may not write here".to_owned(),
-            ApiError::Unbreakable { why } => why.clone(),
-            ApiError::Prefetch => "a browser that fetches ahead may not write here".to_owned(),
-            ApiError::MediaType { got, expected } if got.starts_with(FORM) => format!(
-                "the body came as a form ({FORM}, which curl says unless told otherwise); expected {expected}, said in the \
-                 header Content-Type"
-            ),
-            ApiError::MediaType { got, expected } => format!("the body is {got}, expected {expected}"),
-            ApiError::ContentCoding { got } => {
-                format!("the body's Content-Encoding is {got}; expected gzip, or none")
-            }
-            ApiError::Gzip(error) => format!("the body is no gzip, as its Content-Encoding says: {error}"),
-            ApiError::Json(malformed) => format!("the body is no JSON: {}", malformed.message),
-            ApiError::Query(malformed) => format!("{}: {}", malformed.name, malformed.message),
-            ApiError::BodyTooLarge { limit } => format!("the body is larger than {limit} bytes"),
-            ApiError::BodyLost => "the body didn't arrive".to_owned(),
-            ApiError::NoUpgrade => format!("ask with Connection: Upgrade and Upgrade: {PROTOCOL}"),
-            ApiError::Frame { message } => message.clone(),
-            ApiError::BatchTooLarge { count, limit } => {
-                format!("the batch has {count} settlements; at most {limit} are taken at once")
-            }
-            ApiError::Missing { field, expected } => format!("{field} is missing; expected {expected}"),
-            ApiError::Invalid { field, got, expected }
-            | ApiError::OutOfRange { field, got, expected }
-            | ApiError::RefusedRow {
-                field, got, expected, ..
-            } => format!("{field} is {got}; expected {expected}"),
-            ApiError::Unknown { field, known } if known.is_empty() => {
-                format!("{field} is no parameter of this action; it has none")
-            }
-            ApiError::Unknown { field, known } => {
-                let all = known.join(", ");
-                match suggestion(field, known) {
-                    Some(name) => {
-                        format!("{field} is no parameter of this action; did you mean {name}? It has {all}")
-                    }
-                    None => format!("{field} is no parameter of this action; it has {all}"),
-                }
-            }
-            ApiError::NotFound { message, .. } => message.clone(),
-            ApiError::Alarm { reason } => {
-                format!("this node has an alarm and vouches for no seal; ask another: {reason}")
-            }
-            ApiError::Refused {
-                refusal:
-                    refusal @ (Refusal::RootHasNoRule {}
-                    | Refusal::RootIsNoMeter {}
-                    | Refusal::RootIsNoParty {}
-                    | Refusal::RootNotSealable {}),
-                ..
-            } => format!("{refusal}: `{}` balances all others", ROOT.as_str()),
-            ApiError::Refused { refusal, .. } => refusal.to_string(),
-            ApiError::NotAdopted => {
-                format!(
-                    "the cluster works by older rules, which don't know this; an admin adopts the newest: {ADOPT}"
-                )
-            }
-            ApiError::KeyReused { .. } => {
-                "the Idempotency-Key was used for another request within 15 minutes; choose another"
-                    .to_owned()
-            }
-            ApiError::Request(why) => why.to_string(),
-            ApiError::Admin(why) => why.to_string(),
-        }
-    }
-
     /// What stands beside code and message.
     fn data(&self) -> Map<String, Value> {
         let data = match self {
             ApiError::NoSuchAction { hint: Some(hint), .. } => json!({ "hint": hint }),
             ApiError::MediaType { got, expected } => json!({ "got": got, "expected": expected }),
-            ApiError::ContentCoding { got } => json!({ "got": got, "expected": "gzip" }),
+            ApiError::ContentCoding(got) => json!({ "got": got, "expected": "gzip" }),
             ApiError::BodyTooLarge { limit } | ApiError::BatchTooLarge { limit, .. } => {
                 json!({ "limit": limit })
             }
@@ -429,24 +308,22 @@ impl ApiError {
     }
 
     /// The `error` object.
-    pub(crate) fn to_json(&self) -> Value {
-        let mut error = self.data();
-        error.insert("code".to_owned(), self.status().1.into());
-        error.insert("message".to_owned(), self.message().into());
-        Value::Object(error)
+    pub(crate) fn detail(&self) -> ErrorDetail {
+        let mut data = self.data();
+        ErrorDetail {
+            code: self.status().1,
+            message: self.to_string(),
+            field: data.remove("field"),
+            data,
+        }
     }
 
-    /// The body of the answer.
-    pub(crate) fn body(&self, now: Timestamp) -> Value {
-        let mut body = json!({ "error": self.to_json(), "now": now.get() });
-        if let ApiError::Refused {
-            refusal: Refusal::AlreadySealed { .. },
-            ..
-        } = self
-        {
-            body["err"] = "balance already sealed".into();
+    pub(crate) fn body(&self, now: Timestamp) -> ErrorBody {
+        ErrorBody {
+            error: self.detail(),
+            err: (self.status().1 == "already_sealed").then_some("balance already sealed"),
+            now: now.get(),
         }
-        body
     }
 
     /// Headers that belong to it.
@@ -459,7 +336,7 @@ impl ApiError {
             ApiError::Method { allowed, .. } => HeaderValue::try_from(names(allowed).join(", "))
                 .map(|value| vec![(ALLOW, value)])
                 .unwrap_or_default(),
-            ApiError::ContentCoding { .. } => vec![(ACCEPT_ENCODING, HeaderValue::from_static("gzip"))],
+            ApiError::ContentCoding(_) => vec![(ACCEPT_ENCODING, HeaderValue::from_static("gzip"))],
             ApiError::Request(
                 RequestError::Busy { retry_after } | RequestError::ArchiveBusy { retry_after },
             ) => {
@@ -479,6 +356,40 @@ impl ApiError {
 
 fn names(methods: &[Method]) -> Vec<&str> {
     methods.iter().map(Method::as_str).collect()
+}
+
+fn action_hint(hint: Option<&str>) -> String {
+    match hint {
+        Some(hint) => format!("did you mean /api/{}?", hint.replace('.', "/")),
+        None => "/api/openapi.json lists all".to_owned(),
+    }
+}
+
+fn parameter_hint(field: &str, known: &[&'static str]) -> String {
+    match suggestion(field, known) {
+        Some(name) => format!("did you mean {name}? It has {}", known.join(", ")),
+        None if known.is_empty() => "it has none".to_owned(),
+        None => format!("it has {}", known.join(", ")),
+    }
+}
+
+fn media_type_message(got: &str, expected: &str) -> String {
+    match got.starts_with(FORM) {
+        true => format!(
+            "the body came as a form ({FORM}, curl's default); expected {expected} in the header Content-Type"
+        ),
+        false => format!("the body is {got}, expected {expected}"),
+    }
+}
+
+fn refusal_message(refusal: &Refusal) -> String {
+    match refusal {
+        Refusal::RootHasNoRule {}
+        | Refusal::RootIsNoMeter {}
+        | Refusal::RootIsNoParty {}
+        | Refusal::RootNotSealable {} => format!("{refusal}: `{}` balances all others", ROOT.as_str()),
+        _ => refusal.to_string(),
+    }
 }
 
 /// The parameter that was probably meant by one that isn't there.

@@ -121,13 +121,11 @@ pub(crate) async fn normalize_params(
 fn first_unnormalized(action: &Action, has: &dyn Fn(Kind, &str) -> bool) -> Option<ApiError> {
     let check = |kind: Kind, id: &str, field: &dyn Fn() -> String| {
         let normalized = normalized(id).filter(|_| !has(kind, id))?;
-        Some(ApiError::Invalid {
-            field: field(),
-            got: Json::Text(id.to_owned()).excerpt(),
-            expected: format!(
-                "{normalized:?}: new ids are composed (Unicode's NFC) and have no outer spaces"
-            ),
-        })
+        Some(ApiError::invalid(
+            field(),
+            Json::Text(id.to_owned()).excerpt(),
+            format!("{normalized:?}: new ids are composed (Unicode's NFC) and have no outer spaces"),
+        ))
     };
     let asset = |id: &AssetId, field: &str| check(Kind::Asset, id.as_str(), &|| field.to_owned());
     match action {

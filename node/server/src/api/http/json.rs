@@ -11,7 +11,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use serde::de::{Deserialize, Deserializer, Error as _, MapAccess, SeqAccess, Visitor};
+use serde::de::{Deserialize, Deserializer, Error as _, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 /// Objects and lists within each other.
@@ -35,35 +35,30 @@ pub(crate) enum Json {
 }
 
 /// Why bytes are no JSON that is taken here, and where.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Malformed {
-    /// What is wrong, with line and column where they are known.
-    pub(crate) message: String,
-}
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct Malformed(pub(crate) String);
 
 impl Json {
     /// Reads one document.
     pub(crate) fn parse(bytes: &[u8]) -> Result<Json, Malformed> {
-        let text = std::str::from_utf8(bytes).map_err(|error| Malformed {
-            message: format!("not UTF-8 from byte {}", error.valid_up_to()),
-        })?;
+        let text = std::str::from_utf8(bytes)
+            .map_err(|error| Malformed(format!("not UTF-8 from byte {}", error.valid_up_to())))?;
         // Windows begins a text with a mark of its byte order.
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         // The whole is checked first, so that the position in the message is one in the whole.
-        let raw: &RawValue = serde_json::from_str(text).map_err(malformed)?;
+        let raw: &RawValue = serde_json::from_str(text).map_err(|error| Malformed(error.to_string()))?;
         Json::build(raw.get(), 0)
     }
 
     fn build(raw: &str, depth: usize) -> Result<Json, Malformed> {
         let first = raw.bytes().next().unwrap_or(b'n');
         if depth >= MAX_DEPTH && matches!(first, b'[' | b'{') {
-            return Err(Malformed {
-                message: format!("nested more than {MAX_DEPTH} deep"),
-            });
+            return Err(Malformed(format!("nested more than {MAX_DEPTH} deep")));
         }
         Ok(match first {
             b'{' => {
-                let fields: Fields<'_> = serde_json::from_str(raw).map_err(unplaced)?;
+                let fields: Fields<'_> = serde_json::from_str(raw).map_err(without_position)?;
                 let fields = fields.0.into_iter();
                 Json::Object(
                     fields
@@ -72,16 +67,11 @@ impl Json {
                 )
             }
             b'[' => {
-                let items: Items<'_> = serde_json::from_str(raw).map_err(unplaced)?;
-                Json::List(
-                    items
-                        .0
-                        .into_iter()
-                        .map(|value| Json::build(value.get(), depth + 1))
-                        .collect::<Result<_, _>>()?,
-                )
+                let items: Vec<&RawValue> = serde_json::from_str(raw).map_err(without_position)?;
+                let items = items.into_iter().map(|value| Json::build(value.get(), depth + 1));
+                Json::List(items.collect::<Result<_, _>>()?)
             }
-            b'"' => Json::Text(serde_json::from_str(raw).map_err(unplaced)?),
+            b'"' => Json::Text(serde_json::from_str(raw).map_err(without_position)?),
             b't' => Json::Flag(true),
             b'f' => Json::Flag(false),
             b'n' => Json::Null,
@@ -89,7 +79,16 @@ impl Json {
         })
     }
 
-    /// What it is, for a message.
+    /// The items of a list, or of a query string's `a[0]=x&a[1]=y`.
+    pub(crate) fn items(&self) -> Option<Vec<&Json>> {
+        match self {
+            Json::List(items) => Some(items.iter().collect()),
+            Json::Object(fields) => (0..fields.len()).map(|i| fields.get(&i.to_string())).collect(),
+            _ => None,
+        }
+    }
+
+    /// Its type, for a message.
     pub(crate) fn kind(&self) -> &'static str {
         match self {
             Json::Null => "null",
@@ -142,19 +141,11 @@ fn quoted(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
-fn malformed(error: serde_json::Error) -> Malformed {
-    Malformed {
-        message: error.to_string(),
-    }
-}
-
 /// The syntax was checked, so the error is about a part, and its line and column would mislead.
-fn unplaced(error: serde_json::Error) -> Malformed {
+fn without_position(error: serde_json::Error) -> Malformed {
     let message = error.to_string();
     let end = message.rfind(" at line ").unwrap_or(message.len());
-    Malformed {
-        message: message[..end].to_owned(),
-    }
+    Malformed(message[..end].to_owned())
 }
 
 struct Fields<'a>(BTreeMap<Cow<'a, str>, &'a RawValue>);
@@ -190,36 +181,12 @@ impl<'de> Deserialize<'de> for Fields<'de> {
 #[derive(serde::Deserialize)]
 struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
 
-struct Items<'a>(Vec<&'a RawValue>);
-
-impl<'de> Deserialize<'de> for Items<'de> {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        struct Reader;
-        impl<'de> Visitor<'de> for Reader {
-            type Value = Items<'de>;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a list")
-            }
-
-            fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Self::Value, A::Error> {
-                let mut items = Vec::new();
-                while let Some(item) = seq.next_element()? {
-                    items.push(item);
-                }
-                Ok(Items(items))
-            }
-        }
-        from.deserialize_seq(Reader)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn parse(text: &str) -> Result<Json, String> {
-        Json::parse(text.as_bytes()).map_err(|error| error.message)
+        Json::parse(text.as_bytes()).map_err(|error| error.0)
     }
 
     #[test]
@@ -265,7 +232,7 @@ mod tests {
         assert!(
             Json::parse(b"\"\xff\"")
                 .expect_err("not UTF-8")
-                .message
+                .0
                 .contains("byte 1")
         );
     }

@@ -10,13 +10,13 @@ use axum::http::HeaderName;
 use super::error::ApiError;
 use super::params::Params;
 use super::parse::{page, whole};
-use super::spec::{Param, optional, schema};
+use super::spec::{Param, limit_param, optional, schema};
 
 /// The header that carries the next page's offset.
 pub(crate) const NEXT: HeaderName = HeaderName::from_static("gridseal-next");
 
 /// For lists that come whole if nobody asks for less.
-pub(crate) const LIMIT: Param = optional("limit", schema::LIMIT, "at most so many; all if not given");
+pub(crate) const LIMIT: Param = limit_param("at most so many; all if not given");
 /// For every list.
 pub(crate) const OFFSET: Param = optional(
     "offset",

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use ledger::Epoch;
+use ledger::{AssetId, Epoch};
 
 use super::epochs::{self, DayEdge};
 use super::error::ApiError;
 use super::json::Json;
-use super::parse::ParseError;
+use super::parse::{self, ParseError};
 use super::spec::{Body, Param, schema};
 
 /// The parameters of one request, or of one item of a batch.
@@ -87,10 +87,7 @@ impl Params {
                     .map(|invalid| invalid.and(&self.help(name, &Json::Null)));
                 let form = form.as_ref().map_or("", ParseError::expectation);
                 let about = self.declared(name).map_or("", |param| param.about);
-                Err(ApiError::Missing {
-                    field: self.name(name),
-                    expected: format!("{about} ({form})"),
-                })
+                Err(ApiError::missing(self.name(name), format!("{about} ({form})")))
             }
         }
     }
@@ -111,6 +108,11 @@ impl Params {
             }
             _ => String::new(),
         }
+    }
+
+    pub(crate) fn asset_and_epoch(&self) -> Result<(AssetId, Epoch), ApiError> {
+        let asset = self.required("assetId", parse::asset)?;
+        Ok((asset, self.required("epoch", parse::epoch)?))
     }
 
     /// The epoch of a new settlement.
@@ -154,10 +156,6 @@ impl Params {
             .fields
             .get(name)
             .map_or_else(|| "not given".to_owned(), Json::excerpt);
-        ApiError::Invalid {
-            field: self.name(name),
-            got,
-            expected: expected.to_string(),
-        }
+        ApiError::invalid(self.name(name), got, expected.to_string())
     }
 }

@@ -58,32 +58,22 @@ impl ParseError {
         }
     }
 
-    /// The fault about a field.
+    /// The same error, located in `part` of the parameter, which is `value`.
+    fn within(self, part: String, value: &Json) -> ParseError {
+        let (got, invalid) = (value.excerpt(), Box::new(self));
+        ParseError::Within { part, got, invalid }
+    }
+
     pub(crate) fn into_api_error(self, field: String, got: &Json) -> ApiError {
-        match self {
-            ParseError::Expected(expected) => ApiError::Invalid {
-                field,
-                got: got.excerpt(),
-                expected,
-            },
-            ParseError::Range(expected) => ApiError::OutOfRange {
-                field,
-                got: got.excerpt(),
-                expected,
-            },
-            ParseError::Within { part, got, invalid } => {
-                let field = field + &part;
-                match *invalid {
-                    ParseError::Expected(expected) => ApiError::Invalid { field, got, expected },
-                    ParseError::Range(expected) => ApiError::OutOfRange { field, got, expected },
-                    // Parts don't have parts; the outer name would do if they had.
-                    ParseError::Within { invalid, got, .. } => ApiError::Invalid {
-                        field,
-                        got,
-                        expected: invalid.expectation().to_owned(),
-                    },
-                }
-            }
+        let (field, got, invalid) = match self {
+            ParseError::Within { part, got, invalid } => (field + &part, got, *invalid),
+            whole => (field, got.excerpt(), whole),
+        };
+        match invalid {
+            ParseError::Expected(expected) => ApiError::Invalid { field, got, expected },
+            ParseError::Range(expected) => ApiError::OutOfRange { field, got, expected },
+            // Parts don't have parts; the outer name would do if they had.
+            ParseError::Within { invalid, got, .. } => ApiError::invalid(field, got, invalid.expectation()),
         }
     }
 }
@@ -117,41 +107,27 @@ pub(crate) fn flag(json: &Json) -> Result<bool, ParseError> {
     }
 }
 
-/// An asset's id.
+const ID: &str = "a string of 1 to 128 characters, none of them a control character";
+
 pub(crate) fn asset(json: &Json) -> Result<AssetId, ParseError> {
-    id(json)
+    named(json, ID)
 }
 
 /// A contract's id.
 pub(crate) fn contract(json: &Json) -> Result<ContractId, ParseError> {
-    id(json)
+    named(json, ID)
 }
 
 /// A settlement's label.
 pub(crate) fn label(json: &Json) -> Result<Label, ParseError> {
-    named(
-        json,
-        "a string of 1 to 128 characters, none of them a control character, the first no dot",
-    )
-}
-
-fn id<T>(json: &Json) -> Result<T, ParseError>
-where
-    T: for<'a> TryFrom<&'a str>,
-    for<'a> <T as TryFrom<&'a str>>::Error: Display,
-{
-    named(
-        json,
-        "a string of 1 to 128 characters, none of them a control character",
-    )
+    named(json, format_args!("{ID}, not starting with a dot"))
 }
 
 /// A name. Meters are often called by a number, which some clients then send as one; all of its digits count.
-fn named<T>(json: &Json, what: &str) -> Result<T, ParseError>
-where
-    T: for<'a> TryFrom<&'a str>,
-    for<'a> <T as TryFrom<&'a str>>::Error: Display,
-{
+fn named<T: for<'a> TryFrom<&'a str, Error: Display>>(
+    json: &Json,
+    what: impl Display,
+) -> Result<T, ParseError> {
     match json {
         Json::Number(text) if !text.bytes().all(|b| b.is_ascii_digit()) => {
             expected(format_args!("{what}, or a whole number with all its digits"))
@@ -330,20 +306,11 @@ pub(crate) fn rule(json: &Json) -> Result<Rule, ParseError> {
             "updated" => continue,
             _ => {
                 let part = format!(".{}", name.chars().take(80).collect::<String>());
-                let invalid = Box::new(ParseError::Expected(WHAT.to_owned()));
-                return Err(ParseError::Within {
-                    part,
-                    got: value.excerpt(),
-                    invalid,
-                });
+                return Err(ParseError::Expected(WHAT.to_owned()).within(part, value));
             }
         };
         if *value != Json::Null {
-            *side = Some(asset(value).map_err(|invalid| ParseError::Within {
-                part: format!(".{name}"),
-                got: value.excerpt(),
-                invalid: Box::new(invalid),
-            })?);
+            *side = Some(asset(value).map_err(|invalid| invalid.within(format!(".{name}"), value))?);
         }
     }
     Ok(rule)
@@ -355,25 +322,11 @@ pub(crate) fn list<T>(
     read: impl Fn(&Json) -> Result<T, ParseError>,
 ) -> impl Fn(&Json) -> Result<Vec<T>, ParseError> {
     move |json| {
-        let items: Vec<&Json> = match json {
-            Json::List(items) => items.iter().collect(),
-            Json::Object(fields) => (0..fields.len())
-                .map(|i| fields.get(&i.to_string()))
-                .collect::<Option<_>>()
-                .ok_or_else(|| ParseError::Expected(what.to_owned()))?,
-            _ => return expected(what),
+        let Some(items) = json.items() else {
+            return expected(what);
         };
-        items
-            .into_iter()
-            .enumerate()
-            .map(|(i, item)| {
-                read(item).map_err(|invalid| ParseError::Within {
-                    part: format!("[{i}]"),
-                    got: item.excerpt(),
-                    invalid: Box::new(invalid),
-                })
-            })
-            .collect()
+        let read = |(i, item)| read(item).map_err(|invalid| invalid.within(format!("[{i}]"), item));
+        items.into_iter().enumerate().map(read).collect()
     }
 }
 

@@ -13,7 +13,8 @@ pub(crate) const FORM: &str = "application/x-www-form-urlencoded";
 const MAX_VALUES: usize = 1000;
 
 /// Why a query is not taken.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{name}: {message}")]
 pub(crate) struct Malformed {
     /// At which name, as far as it could be read.
     pub(crate) name: String,

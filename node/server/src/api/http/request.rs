@@ -238,11 +238,11 @@ impl Consistency {
             None => Ok(Consistency::Linearizable),
             Some(Json::Text(text)) if text == "linearizable" => Ok(Consistency::Linearizable),
             Some(Json::Text(text)) if text == "local" => Ok(Consistency::Local),
-            Some(other) => Err(ApiError::Invalid {
-                field: "consistency".to_owned(),
-                got: other.excerpt(),
-                expected: "one of `linearizable`, `local`".to_owned(),
-            }),
+            Some(other) => Err(ApiError::invalid(
+                "consistency",
+                other.excerpt(),
+                "one of `linearizable`, `local`",
+            )),
         }
     }
 }
@@ -261,11 +261,11 @@ fn idempotency(headers: &HeaderMap) -> Result<Option<Nonce>, ApiError> {
         .map(|key| unquoted(key).unwrap_or(key))
         .filter(|key| (1..=64).contains(&key.chars().count()));
     let Some(key) = key else {
-        return Err(ApiError::Invalid {
-            field: "Idempotency-Key".to_owned(),
-            got: Json::Text(String::from_utf8_lossy(value.as_bytes()).into_owned()).excerpt(),
-            expected: "a string of 1 to 64 characters".to_owned(),
-        });
+        return Err(ApiError::invalid(
+            "Idempotency-Key",
+            Json::Text(String::from_utf8_lossy(value.as_bytes()).into_owned()).excerpt(),
+            "a string of 1 to 64 characters",
+        ));
     };
     Ok(Some(half(&digest("idempotency-key", key.as_bytes()))))
 }
@@ -298,17 +298,13 @@ fn object(body: &[u8]) -> Result<BTreeMap<String, Json>, ApiError> {
 
 fn unexpected(field: impl Into<String>, got: &Json, expected: &str) -> ApiError {
     let got = format!("{} ({})", got.kind(), got.excerpt());
-    ApiError::Invalid {
-        field: field.into(),
-        got,
-        expected: expected.to_owned(),
-    }
+    ApiError::invalid(field.into(), got, expected)
 }
 
 fn items(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, ApiError> {
     let parsed = Json::parse(body).map_err(|mut error| {
-        if error.message.starts_with("trailing characters") {
-            error.message += "; if it has one object a line, its Content-Type is application/x-ndjson";
+        if error.0.starts_with("trailing characters") {
+            error.0 += "; if it has one object a line, its Content-Type is application/x-ndjson";
         }
         error
     })?;
@@ -335,9 +331,8 @@ fn lines(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, ApiError> {
         if line.trim_ascii().is_empty() {
             continue;
         }
-        let json = Json::parse(line).map_err(|error| Malformed {
-            message: format!("line {}: {}", number + 1, error.message),
-        })?;
+        let json =
+            Json::parse(line).map_err(|error| Malformed(format!("line {}: {}", number + 1, error.0)))?;
         match json {
             Json::Object(fields) => items.push(fields),
             other => {

@@ -9,13 +9,13 @@ use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use futures::{FutureExt as _, StreamExt as _, stream};
 use ledger::Timestamp;
+use serde::Serialize;
 use serde_json::Value;
 
 use super::error::ApiError;
 use super::json_writer::{self, JsonWriter, Write};
 use super::memory_budget::MemoryBudget;
 use super::paging::NEXT;
-use crate::backend::Receipt;
 
 /// The header that carries the ledger's time in milliseconds, in every answer.
 pub(crate) const NOW: HeaderName = HeaderName::from_static("gridseal-now");
@@ -36,9 +36,13 @@ enum Content {
 }
 
 impl ApiResponse {
-    /// The answer to an action that was ordered through the log.
-    pub(crate) fn for_receipt(receipt: &Receipt, body: impl Into<ApiResponse>) -> ApiResponse {
-        body.into().at(Some(receipt.now))
+    /// A short response. It passes through a [`Value`], which sorts the fields by name.
+    pub(crate) fn json(body: impl Serialize) -> ApiResponse {
+        serde_json::json!(body).into()
+    }
+
+    pub(crate) fn list(items: impl Iterator<Item: Serialize>) -> ApiResponse {
+        Value::from_iter(items.map(|item| serde_json::json!(item))).into()
     }
 
     /// An answer that is written as it is taken, with at most so many rows in memory at once.
@@ -88,7 +92,7 @@ impl ApiResponse {
                 let text = started.chain(chunks).map(move |chunk| {
                     let _held = &permit;
                     chunk.map(|chunk| chunk.text).map_err(|error| {
-                        let why = error.message();
+                        let why = error.to_string();
                         tracing::warn!(why, "an answer broke off");
                         why
                     })

@@ -6,36 +6,54 @@
 
 use axum::http::Method;
 use futures::future::BoxFuture;
+use schemars::{Schema, SchemaGenerator};
 
 use super::error::ApiError;
 use super::request::ApiRequest;
 use super::response::ApiResponse;
-use super::spec::{Access, Body, Methods, Param};
+use super::spec::{Access, Body, Methods, Param, schema};
 
-/// One action.
+/// One action. Declare it on top of a template such as [`Route::READ`].
 #[derive(Debug)]
 pub(crate) struct Route {
     /// `service.action`.
     pub(crate) name: &'static str,
-    /// How it may be asked.
     pub(crate) methods: Methods,
-    /// What it does with the ledger.
     pub(crate) access: Access,
-    /// What comes in the body.
     pub(crate) body: Body,
-    /// One sentence.
+    /// The summary in the OpenAPI document.
     pub(crate) about: &'static str,
-    /// What it takes.
     pub(crate) params: &'static [Param],
-    /// The answer, as a JSON schema (see `schemas.json` for the named ones).
-    pub(crate) answer: &'static str,
-    /// Codes of refusals that it may answer besides those of every route.
+    /// The schema of a successful response: [`schema::of`] its type.
+    pub(crate) response: fn(&mut SchemaGenerator) -> Schema,
+    /// Error codes that it may return besides those of every route.
     pub(crate) refusals: &'static [&'static str],
-    /// Does it.
-    pub(crate) handler: fn(ApiRequest) -> BoxFuture<'static, Result<ApiResponse, ApiError>>,
+    pub(crate) handler: Handler,
 }
 
+pub(crate) type Handler = fn(ApiRequest) -> BoxFuture<'static, Result<ApiResponse, ApiError>>;
+
 impl Route {
+    pub(crate) const READ: Route = Route::template(Methods::GetPost, Access::Read);
+    pub(crate) const READ_SEALED: Route = Route::template(Methods::GetPost, Access::ReadSealed);
+    pub(crate) const LOCAL: Route = Route::template(Methods::GetPost, Access::Local);
+    pub(crate) const WRITE: Route = Route::template(Methods::Post, Access::Write);
+
+    /// A route without parameters that returns `null`.
+    const fn template(methods: Methods, access: Access) -> Route {
+        Route {
+            name: "",
+            methods,
+            access,
+            body: Body::Fields,
+            about: "",
+            params: &[],
+            response: schema::of::<()>,
+            refusals: &[],
+            handler: |_| Box::pin(async { Ok(ApiResponse::json(())) }),
+        }
+    }
+
     /// The part before the dot.
     pub(crate) fn service(&self) -> &'static str {
         self.name

@@ -92,7 +92,15 @@ pub(crate) const fn optional(name: &'static str, schema: &'static str, about: &'
     }
 }
 
-/// Of whatever changes terms.
+pub(crate) const ASSET: Param = required("assetId", schema::ID, "the asset");
+pub(crate) const ASSET_AND_EPOCH: &[Param] = &[ASSET, required("epoch", schema::EPOCH, "the epoch")];
+
+/// The `limit` of a list; `about` gives its default and maximum.
+pub(crate) const fn limit_param(about: &'static str) -> Param {
+    optional("limit", schema::LIMIT, about)
+}
+
+/// For actions that change terms.
 pub(crate) const VALID_FROM: Param = optional(
     "valid_from",
     schema::DATED,
@@ -106,8 +114,15 @@ pub(crate) const EPOCH: Param = optional(
     "the terms of this epoch, or of a date in it; by default those of the present one",
 );
 
-/// Schemas of parameters that many actions have.
+/// JSON schemas of responses and of common parameters.
 pub(crate) mod schema {
+    use schemars::{JsonSchema, Schema, SchemaGenerator};
+
+    /// The schema of a response type.
+    pub(crate) fn of<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
+        generator.subschema_for::<T>()
+    }
+
     /// An asset's or contract's id.
     pub(crate) const ID: &str = r#"{"type":"string","minLength":1,"maxLength":128}"#;
     /// Any short text.

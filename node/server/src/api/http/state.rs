@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use ledger::{NodeId, Timestamp};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -45,7 +45,7 @@ impl AppState {
     /// What is answered instead.
     pub(crate) fn error_response(&self, error: &ApiError) -> Response {
         let now = error.now().unwrap_or_else(|| self.now());
-        let mut response = super::response::json(error.status().0, error.body(now), now);
+        let mut response = super::response::json(error.status().0, json!(error.body(now)), now);
         response.headers_mut().extend(error.headers());
         response
     }

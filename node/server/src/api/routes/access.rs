@@ -1,48 +1,79 @@
 //! `access.settings` and `access.publicKey`: what an EAF client needs to know of this node.
 
-use ledger::crypto::jws::{base64url, thumbprint};
-use serde_json::json;
+use std::collections::BTreeMap;
 
-use crate::api::http::spec::{Access, Body, Methods};
+use ledger::PublicKey;
+use ledger::crypto::jws::{base64url, thumbprint};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::api::http::spec::schema;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
+use crate::api::wire::Object;
 use crate::keys::jwt;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "access.settings",
-        methods: Methods::GetPost,
-        access: Access::Local,
-        body: Body::Fields,
         about: "Settings under EAF's names, as strings.",
-        params: &[],
-        answer: r##"{"$ref":"#/components/schemas/Settings"}"##,
-        refusals: &[],
+        response: schema::of::<Settings>,
         handler: |request| Box::pin(settings(request)),
+        ..Route::LOCAL
     },
     Route {
         name: "access.publicKey",
-        methods: Methods::GetPost,
-        access: Access::Local,
-        body: Body::Fields,
         about: "The key with which this node signs tokens, and what verifiers should require of them.",
-        params: &[],
-        answer: r##"{"$ref":"#/components/schemas/PublicKey"}"##,
-        refusals: &[],
+        response: schema::of::<NodeKey>,
         handler: |request| Box::pin(public_key(request)),
+        ..Route::LOCAL
     },
 ];
+
+#[derive(Serialize, JsonSchema)]
+struct Settings(BTreeMap<&'static str, String>);
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename = "PublicKey", rename_all = "camelCase")]
+struct NodeKey {
+    public_key: String,
+    jwk: Jwk,
+    #[schemars(with = "Object")]
+    jwt_options: Value,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+pub(super) struct Jwk {
+    kty: &'static str,
+    crv: &'static str,
+    alg: &'static str,
+    #[serde(flatten)]
+    key: KeyId,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+pub(super) struct KeyId {
+    x: String,
+    kid: String,
+}
+
+pub(super) fn key_id(key: &PublicKey) -> KeyId {
+    let (x, kid) = (base64url(&key.0), thumbprint(key));
+    KeyId { x, kid }
+}
 
 async fn settings(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let ledger = request.ledger();
     let epoch_ms = ledger.epoch_ms().unwrap_or_default();
-    Ok(json!({
-        "EPOCH_DURATION": epoch_ms.to_string(),
-        "ROOT": *ledger::ROOT,
-        "CLUSTER": ledger.cluster(),
-        "JWT_ALGORITHM": "EdDSA",
-        "JWT_TYPE": jwt::TYP_SEAL,
-    })
-    .into())
+    Ok(ApiResponse::json(Settings(BTreeMap::from([
+        ("EPOCH_DURATION", epoch_ms.to_string()),
+        ("ROOT", ledger::ROOT.to_string()),
+        ("CLUSTER", ledger.cluster().to_string()),
+        ("JWT_ALGORITHM", "EdDSA".to_owned()),
+        ("JWT_TYPE", jwt::TYP_SEAL.to_owned()),
+    ]))))
 }
 
 async fn public_key(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -53,16 +84,20 @@ async fn public_key(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     ];
     der.extend(key.0);
     let pem = base64::Engine::encode(&base64::engine::general_purpose::STANDARD, der);
-    Ok(json!({
-        "publicKey": format!("-----BEGIN PUBLIC KEY-----\n{pem}\n-----END PUBLIC KEY-----\n"),
-        "jwk": { "kty": "OKP", "crv": "Ed25519", "x": base64url(&key.0), "kid": thumbprint(&key), "alg": "EdDSA" },
-        "jwtOptions": {
+    Ok(ApiResponse::json(NodeKey {
+        public_key: format!("-----BEGIN PUBLIC KEY-----\n{pem}\n-----END PUBLIC KEY-----\n"),
+        jwk: Jwk {
+            kty: "OKP",
+            crv: "Ed25519",
+            alg: "EdDSA",
+            key: key_id(&key),
+        },
+        jwt_options: json!({
             "algorithms": ["EdDSA"],
             "typ": jwt::TYP_SEAL,
             "issuer": jwt::issuer(&key),
             "subject": "EAF",
             "audience": request.ledger().cluster(),
-        },
-    })
-    .into())
+        }),
+    }))
 }

@@ -12,12 +12,13 @@ use super::asset_filter::Filter;
 use crate::api::http::paging::OFFSET;
 use crate::api::http::params::Params;
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{Access, Body, EPOCH, Methods, VALID_FROM, optional, required, schema};
+use crate::api::http::spec::{
+    ASSET, Body, EPOCH, Methods, VALID_FROM, limit_param, optional, required, schema,
+};
 use crate::api::http::suggest::nearest;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route, parse};
 use crate::api::routes::asset_filter::pattern;
-use crate::api::wire;
-use crate::api::wire::outcome;
+use crate::api::wire::{self, outcome};
 
 /// Assets in one answer.
 const LIMIT: usize = 10_000;
@@ -29,12 +30,11 @@ pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "asset.upsert",
         methods: Methods::Any,
-        access: Access::Write,
         body: Body::OpenFields,
         about: "Makes an asset, or changes one. A rule given replaces the rule, a rule not given leaves it; any other \
                 field is kept as metadata (4 KiB in all) and merged.",
         params: &[
-            required("assetId", schema::ID, "the asset"),
+            ASSET,
             optional(
                 "type",
                 schema::TEXT,
@@ -47,7 +47,7 @@ pub(crate) const ROUTES: &[Route] = &[
             ),
             VALID_FROM,
         ],
-        answer: r##"{"$ref":"#/components/schemas/Written"}"##,
+        response: schema::of::<outcome::Written>,
         refusals: &[
             "rule_cycle",
             "root_has_no_rule",
@@ -55,27 +55,23 @@ pub(crate) const ROUTES: &[Route] = &[
             "rules_too_old",
         ],
         handler: |request| Box::pin(upsert(request)),
+        ..Route::WRITE
     },
     Route {
         name: "asset.get",
         methods: Methods::Any,
-        access: Access::Read,
-        body: Body::Fields,
         about: "An asset with its rule and its other fields.",
         params: &[
-            required("assetId", schema::ID, "the asset"),
+            ASSET,
             optional("type", schema::TEXT, "only if it is of this type"),
             EPOCH,
         ],
-        answer: r##"{"$ref":"#/components/schemas/Asset"}"##,
-        refusals: &[],
+        response: schema::of::<wire::Asset>,
         handler: |request| Box::pin(get(request)),
+        ..Route::READ
     },
     Route {
         name: "asset.find",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "The assets whose id is `q`, or matches it as a regular expression, and that have the type.",
         params: &[
             optional(
@@ -84,18 +80,15 @@ pub(crate) const ROUTES: &[Route] = &[
                 "an exact id, or a regular expression (linear-time syntax: no look-around)",
             ),
             optional("type", schema::TEXT, "only of this type"),
-            optional("limit", schema::LIMIT, LIMIT_ABOUT),
+            limit_param(LIMIT_ABOUT),
             OFFSET,
         ],
-        answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Asset"}}"##,
-        refusals: &[],
+        response: schema::of::<Vec<wire::Asset>>,
         handler: |request| Box::pin(find(request)),
+        ..Route::READ
     },
     Route {
         name: "asset.query",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "The assets that match a Mongo query, a subset of which is taken: equality, `$or`, `$and`, `$in`, `$ne`, \
                 `$exists`, `$regex`, dotted paths.",
         params: &[
@@ -104,12 +97,12 @@ pub(crate) const ROUTES: &[Route] = &[
                 r#"{"type":"object"}"#,
                 "the query, e.g. `q[$or][0][balancerule.to]=g`",
             ),
-            optional("limit", schema::LIMIT, LIMIT_ABOUT),
+            limit_param(LIMIT_ABOUT),
             OFFSET,
         ],
-        answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Asset"}}"##,
-        refusals: &[],
+        response: schema::of::<Vec<wire::Asset>>,
         handler: |request| Box::pin(query(request)),
+        ..Route::READ
     },
 ];
 
@@ -128,11 +121,11 @@ async fn upsert(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         // It is given back as JSON, so what no JSON reader takes (1e999) isn't let in.
         if serde_json::from_str::<Value>(&text).is_err() {
             let (field, got) = (name.clone(), value.excerpt());
-            return Err(ApiError::Invalid {
+            return Err(ApiError::invalid(
                 field,
                 got,
-                expected: "JSON whose numbers fit into a double".to_owned(),
-            });
+                "JSON whose numbers fit into a double",
+            ));
         }
         metadata.insert(name.clone(), text);
     }
@@ -154,8 +147,7 @@ async fn upsert(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             valid_from,
         },
     };
-    let receipt = request.submit(action).await?;
-    outcome::response(&request, receipt).await
+    outcome::submit(&request, action).await
 }
 
 async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {

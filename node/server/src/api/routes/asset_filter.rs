@@ -142,17 +142,8 @@ pub(crate) fn pattern(text: &str) -> Result<Regex, String> {
         })
 }
 
-/// A list, or a query string's numbered fields.
-fn elements(json: &Json) -> Option<Vec<&Json>> {
-    match json {
-        Json::List(items) => Some(items.iter().collect()),
-        Json::Object(fields) => (0..fields.len()).map(|i| fields.get(&i.to_string())).collect(),
-        _ => None,
-    }
-}
-
 fn branches(name: &str, json: &Json, allowed: &mut Budget) -> Result<Vec<Filter>, String> {
-    let branches = elements(json).filter(|branches| !branches.is_empty());
+    let branches = json.items().filter(|branches| !branches.is_empty());
     branches
         .ok_or_else(|| format!("a list of queries in {name}"))?
         .into_iter()
@@ -174,7 +165,7 @@ fn conditions(json: &Json, allowed: &mut Budget) -> Result<Vec<Condition>, Strin
             ("$eq", value) => Ok(Condition::Equals(value.clone())),
             ("$ne", value) => Ok(Condition::Differs(value.clone())),
             ("$in", value) => {
-                let all = elements(value).ok_or("a list of values in $in")?;
+                let all = value.items().ok_or("a list of values in $in")?;
                 allowed.values(all.len())?;
                 Ok(Condition::In(all.into_iter().cloned().collect()))
             }

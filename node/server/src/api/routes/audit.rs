@@ -5,40 +5,36 @@
 //! is spent by it.
 
 use ledger::{Action, PublicKey};
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::{Value, json};
 
 use crate::api::http::parse::{self, list, public_key, whole};
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
-use crate::api::wire::outcome;
 use crate::api::wire::sealed::audit_id;
+use crate::api::wire::{Object, outcome};
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "audit.requestApproval",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "Whose approvals the next seal wants, and the name of its audit. `success` if it wants none, as EAF \
                 answers without rules; who is named in the payload gives his with audit.approve.",
         params: &[
             optional("assetId", schema::ID, "the asset whose seal is wanted"),
             optional("epoch", schema::EPOCH, "its epoch"),
         ],
-        answer: r##"{"$ref":"#/components/schemas/Approval"}"##,
-        refusals: &[],
-        handler: |request| Box::pin(self::request(request)),
+        response: schema::of::<Approval>,
+        handler: |request| Box::pin(request_approval(request)),
+        ..Route::READ
     },
     Route {
         name: "audit.setRule",
-        methods: Methods::Post,
-        access: Access::Write,
-        body: Body::Fields,
         about: "Says how many of whose approvals an asset's seals need; 0 lifts it. Admins only, but in a development \
                 cluster.",
         params: &[
-            required("assetId", schema::ID, "the asset"),
+            ASSET,
             required("approvals", schema::COUNT, "how many"),
             optional(
                 "auditors",
@@ -46,43 +42,53 @@ pub(crate) const ROUTES: &[Route] = &[
                 "of these: Ed25519 public keys; the gateways' key if not given, in a development cluster",
             ),
         ],
-        answer: r##"{"$ref":"#/components/schemas/Written"}"##,
+        response: schema::of::<outcome::Written>,
         refusals: &["audit_rule_unsatisfiable", "not_admin"],
         handler: |request| Box::pin(set_rule(request)),
+        ..Route::WRITE
     },
     Route {
         name: "audit.approve",
-        methods: Methods::Post,
-        access: Access::Write,
-        body: Body::Fields,
         about: "An auditor, who is whoever signs, approves the next seal.",
-        params: &[
-            required("assetId", schema::ID, "the asset"),
-            required("epoch", schema::EPOCH, "the epoch"),
-        ],
-        answer: r##"{"$ref":"#/components/schemas/Approved"}"##,
+        params: ASSET_AND_EPOCH,
+        response: schema::of::<outcome::Approved>,
         refusals: &["not_auditor"],
         handler: |request| Box::pin(approve(request)),
+        ..Route::WRITE
     },
 ];
 
-async fn request(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct Approval {
+    service: &'static str,
+    success: bool,
+    r#type: &'static str,
+    #[schemars(with = "Object")]
+    payload: Value,
+    audit_id: String,
+}
+
+fn approval(success: bool, payload: Value, audit_id: String) -> ApiResponse {
+    ApiResponse::json(Approval {
+        service: "audit",
+        success,
+        r#type: "approval",
+        payload,
+        audit_id,
+    })
+}
+
+async fn request_approval(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let asset = request.params.optional("assetId", parse::asset)?;
     let epoch = request.params.optional("epoch", parse::epoch)?;
     let Some((asset, epoch)) = asset.clone().zip(epoch) else {
         if asset.is_some() != epoch.is_some() {
             let field = if asset.is_some() { "epoch" } else { "assetId" };
-            let expected = "both assetId and epoch, or neither".to_owned();
-            return Err(ApiError::Missing {
-                field: field.to_owned(),
-                expected,
-            });
+            return Err(ApiError::missing(field, "both assetId and epoch, or neither"));
         }
         let id = ledger::crypto::jws::base64url(&request.backend.nonce()[..12]);
-        return Ok(json!({
-            "service": "audit", "success": true, "type": "approval", "payload": {}, "auditId": id,
-        })
-        .into());
+        return Ok(approval(true, json!({}), id));
     };
     let ledger = request.ledger_at(epoch).await?;
     require_asset(&ledger, &asset)?;
@@ -91,20 +97,9 @@ async fn request(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         .map(|asset| asset.audit.clone())
         .unwrap_or_default();
     let next = ledger.seals(&asset, epoch).len();
-    Ok(json!({
-        "service": "audit",
-        "success": rule.approvals == 0,
-        "type": "approval",
-        "payload": {
-            "assetId": asset,
-            "epoch": epoch,
-            "version": next,
-            "want": rule.approvals,
-            "auditors": rule.auditors,
-        },
-        "auditId": audit_id(&asset, epoch, u32::try_from(next).unwrap_or(u32::MAX)),
-    })
-    .into())
+    let payload = json!({ "assetId": asset, "epoch": epoch, "version": next, "want": rule.approvals, "auditors": rule.auditors });
+    let id = audit_id(&asset, epoch, u32::try_from(next).unwrap_or(u32::MAX));
+    Ok(approval(rule.approvals == 0, payload, id))
 }
 
 async fn set_rule(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -124,8 +119,7 @@ async fn set_rule(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         approvals: u32::try_from(request.params.required("approvals", whole(0, 1000))?).unwrap_or(u32::MAX),
         auditors: auditors.into_iter().collect(),
     };
-    let receipt = request.submit(action).await?;
-    outcome::response(&request, receipt).await
+    outcome::submit(&request, action).await
 }
 
 /// The gateways' keys, in a development cluster. A node that has just joined has to learn first which cluster it is.
@@ -140,8 +134,6 @@ async fn gateways(request: &ApiRequest) -> Result<Option<Vec<PublicKey>>, ApiErr
 }
 
 async fn approve(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let asset = request.params.required("assetId", parse::asset)?;
-    let epoch = request.params.required("epoch", parse::epoch)?;
-    let receipt = request.submit(Action::Approve { asset, epoch }).await?;
-    outcome::response(&request, receipt).await
+    let (asset, epoch) = request.params.asset_and_epoch()?;
+    outcome::submit(&request, Action::Approve { asset, epoch }).await
 }

@@ -1,22 +1,23 @@
 //! The cluster itself: `cluster.status`, `.blocks`, `.genesis`, `.order`, `.adoptRules`.
 
 use ledger::base::units::MAX_FIGURE;
-use ledger::crypto::jws::{base64url, thumbprint};
+use ledger::crypto::jws::base64url;
 use ledger::state::rules_version::NEWEST;
-use ledger::{Action, Genesis, PublicKey, Refusal};
+use ledger::{Action, NodeId, Refusal};
+use schemars::JsonSchema;
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::api::http::paging::OFFSET;
 use crate::api::http::parse::{flag, string, whole};
-use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::spec::{Methods, limit_param, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
+use crate::api::routes::access::{Jwk, KeyId, key_id};
 use crate::api::routes::health;
-use crate::api::wire;
-use crate::api::wire::outcome;
+use crate::api::wire::{self, Hex, outcome};
 use crate::backend::{Backend, RequestError};
 use crate::keys::jwks;
-use crate::runtime::admin_command;
-use crate::runtime::admin_command::AdminOutcome;
+use crate::runtime::admin_command::{self, AdminOutcome};
 use crate::runtime::status::BlockSummary;
 
 /// Blocks in one answer.
@@ -25,33 +26,22 @@ const BLOCKS: usize = 1000;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "cluster.status",
-        methods: Methods::GetPost,
-        access: Access::Local,
-        body: Body::Fields,
         about: "Where this node stands. `state` is the ledger's running digest at `applied`; `missing` says what keeps the node from being \
                 ready. Without a `majority` there is no leader, and only reads with `consistency=local` are answered. `rules` says which \
                 rules are in force, which are the newest that this node knows, and which voters haven't said that they know those. \
                 `key` is the key that this node signs with; `members` has the registered keys and addresses, and why this node can't reach \
                 a member; `changing` is true until a change of members is committed. In `time`, `lag_ms` is how far the ledger's time is behind what a majority's clocks have reached, and `skew_ms` \
                 how far this node's clock is ahead of that.",
-        params: &[],
-        answer: r##"{"$ref":"#/components/schemas/Status"}"##,
-        refusals: &[],
+        response: schema::of::<Status>,
         handler: |request| Box::pin(status(request)),
+        ..Route::LOCAL
     },
     Route {
         name: "cluster.blocks",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "The chain of seal blocks, from a log index on.",
         params: &[
             optional("from", schema::COUNT, "the first log index; 0 if not given"),
-            optional(
-                "limit",
-                schema::LIMIT,
-                "at most so many; 100 if not given, at most 1000",
-            ),
+            limit_param("at most so many; 100 if not given, at most 1000"),
             optional(
                 "newest",
                 schema::FLAG,
@@ -59,26 +49,19 @@ pub(crate) const ROUTES: &[Route] = &[
             ),
             OFFSET,
         ],
-        answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Block"}}"##,
-        refusals: &[],
+        response: schema::of::<Vec<wire::Block>>,
         handler: |request| Box::pin(blocks(request)),
+        ..Route::READ
     },
     Route {
         name: "cluster.genesis",
-        methods: Methods::GetPost,
-        access: Access::Local,
-        body: Body::Fields,
         about: "The first entry of the log, as genesis.json has it. Trust it only if the cluster id is one you know.",
-        params: &[],
-        answer: r##"{"$ref":"#/components/schemas/Genesis"}"##,
-        refusals: &[],
+        response: schema::of::<Genesis>,
         handler: |request| Box::pin(genesis(request)),
+        ..Route::LOCAL
     },
     Route {
         name: "cluster.voters",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "The public keys of the nodes that vote, as a JWK set: what whoever verifies certificates holds them against. He \
                 must get it from someone he trusts.",
         params: &[optional(
@@ -86,15 +69,14 @@ pub(crate) const ROUTES: &[Route] = &[
             schema::COUNT,
             "the log index of a block: who voted then; who votes now if not given",
         )],
-        answer: r##"{"$ref":"#/components/schemas/Keys"}"##,
+        response: schema::of::<Keys>,
         refusals: &["unknown_block"],
         handler: |request| Box::pin(voters(request)),
+        ..Route::READ
     },
     Route {
         name: "cluster.order",
         methods: Methods::Post,
-        access: Access::Local,
-        body: Body::Fields,
         about: "An admin's order to this node: a compact JWS that says what to do. `transfer` hands leadership over, \
                 `snapshot` takes a snapshot and drops the log it covers. It counts once, for a minute at most.",
         params: &[required(
@@ -102,7 +84,7 @@ pub(crate) const ROUTES: &[Route] = &[
             schema::STRING,
             "the JWS, typ gridseal-order+jws",
         )],
-        answer: r##"{"$ref":"#/components/schemas/Obeyed"}"##,
+        response: schema::of::<Obeyed>,
         refusals: &[
             "unknown_signer",
             "not_admin",
@@ -117,61 +99,200 @@ pub(crate) const ROUTES: &[Route] = &[
             "outcome_unknown",
         ],
         handler: |request| Box::pin(order(request)),
+        ..Route::LOCAL
     },
     Route {
         name: "cluster.adoptRules",
-        methods: Methods::Post,
-        access: Access::Write,
-        body: Body::Fields,
         about: "Has the cluster work by newer rules from here on, for every epoch without a seal. There is no way back. All voters must know \
                 them. Admins only, but in a development cluster; `gridseal rules adopt` signs for an admin.",
         params: &[required("rules", schema::COUNT, "the number of the rules: 2")],
-        answer: r##"{"$ref":"#/components/schemas/Rules"}"##,
+        response: schema::of::<outcome::Rules>,
         refusals: &["rules_go_forward", "rules_unknown_to", "not_admin"],
         handler: |request| Box::pin(adopt_rules(request)),
+        ..Route::WRITE
     },
 ];
 
-/// Where the node stands, with the ledger's digest at the very index it is of.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Status<'a> {
+    cluster: Hex,
+    generation: Generation,
+    /// Warnings for the operator; the node keeps working.
+    notices: Vec<String>,
+    node: NodeId,
+    leader: Option<NodeId>,
+    majority: bool,
+    term: u64,
+    applied: u64,
+    committed: u64,
+    voters: &'a [NodeId],
+    learners: &'a [NodeId],
+    state: Hex,
+    alarms: &'a [String],
+    missing: Vec<String>,
+    newest_block: Option<wire::Block>,
+    rules: RulesStatus<'a>,
+    removed: bool,
+    key: KeyStatus,
+    members: Vec<Member<'a>>,
+    changing: bool,
+    former_members: Vec<NodeId>,
+    seal: SealSettings,
+    time: TimeStatus<'a>,
+}
+
+/// Its number is 0 until the cluster is recovered.
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Generation {
+    number: u32,
+    id: Hex,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct RulesStatus<'a> {
+    in_force: u32,
+    newest: u32,
+    unknown_to: &'a [NodeId],
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct KeyStatus {
+    x: String,
+    revoked: bool,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Member<'a> {
+    node: NodeId,
+    key: String,
+    peer: Option<&'a String>,
+    unreachable: Option<&'a String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct SealSettings {
+    auto: bool,
+    grace_epochs: u64,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct TimeStatus<'a> {
+    lag_ms: Option<i64>,
+    skew_ms: Option<i64>,
+    jump_blocked_by: &'a [NodeId],
+}
+
+// Serialized by `jwks::set`.
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+struct Keys {
+    keys: Vec<VoterKey>,
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+#[schemars(inline)]
+struct VoterKey {
+    #[serde(flatten)]
+    jwk: Jwk,
+    r#use: String,
+    node: NodeId,
+}
+
+/// The result of an order: the new leader, or the last log index that the snapshot covers.
+#[derive(Serialize, JsonSchema)]
+struct Obeyed {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    leader: Option<NodeId>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("nullable" = true))]
+    snapshot: Option<Option<u64>>,
+}
+
+// `keys::identity::read_genesis` reads this form back.
+#[derive(Serialize, JsonSchema)]
+struct Genesis {
+    format: &'static str,
+    cluster: Hex,
+    salt: String,
+    created: u64,
+    epoch_ms: u64,
+    development: bool,
+    nodes: Vec<GenesisNode>,
+    admins: Vec<KeyId>,
+    gateways: Vec<KeyId>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct GenesisNode {
+    id: NodeId,
+    #[serde(flatten)]
+    key: KeyId,
+}
+
+/// The node's [`Status`]; `state` is the ledger's digest at exactly the index `applied`.
 pub(crate) fn status_json(backend: &dyn Backend) -> Value {
     let status = backend.status();
     let ledger = backend.glance();
     let (health, key) = (backend.health(), backend.node_key());
     let registry = &health.registry;
-    let members = registry.keys.iter().map(|(node, key)| {
-        json!({
-            "node": node,
-            "key": base64url(&key.0),
-            "peer": registry.addresses.get(node),
-            "unreachable": health.unreachable.get(node),
-        })
+    let members = registry.keys.iter().map(|(node, key)| Member {
+        node: *node,
+        key: base64url(&key.0),
+        peer: registry.addresses.get(node),
+        unreachable: health.unreachable.get(node),
     });
     let lineage = backend.lineage();
-    json!({
-        "cluster": ledger.cluster,
-        "generation": { "number": lineage.number(), "id": lineage.id() },
-        "notices": backend.notices(),
-        "node": status.node,
-        "leader": status.current_leader(),
-        "majority": status.silent_for.is_none(),
-        "term": status.term,
-        "applied": ledger.applied,
-        "committed": status.committed,
-        "voters": status.voters,
-        "learners": status.learners,
-        "state": ledger.state,
-        "alarms": status.alarms,
-        "missing": health::missing(&status, &ledger, &health),
-        "newest_block": ledger.newest.as_ref().map(wire::block),
-        "rules": { "in_force": ledger.rules, "newest": NEWEST, "unknown_to": ledger.unaware },
-        "removed": health.removed,
-        "key": { "x": base64url(&key.0), "revoked": registry.revoked.contains(&key) },
-        "members": Value::from_iter(members),
-        "changing": health.changing,
-        "former_members": registry.removed,
-        "seal": { "auto": health.sealing.auto, "grace_epochs": health.sealing.grace_epochs },
-        "time": { "lag_ms": health.lag_ms, "skew_ms": health.skew_ms, "jump_blocked_by": health.jump_blocked_by },
-    })
+    let status = Status {
+        cluster: Hex(ledger.cluster),
+        generation: Generation {
+            number: lineage.number(),
+            id: Hex(lineage.id()),
+        },
+        notices: backend.notices(),
+        node: status.node,
+        leader: status.current_leader(),
+        majority: status.silent_for.is_none(),
+        term: status.term,
+        applied: ledger.applied,
+        committed: status.committed,
+        voters: &status.voters,
+        learners: &status.learners,
+        state: Hex(ledger.state),
+        alarms: &status.alarms,
+        missing: health::missing(&status, &ledger, &health),
+        newest_block: ledger.newest.as_ref().map(wire::block),
+        rules: RulesStatus {
+            in_force: ledger.rules,
+            newest: NEWEST,
+            unknown_to: &ledger.unaware,
+        },
+        removed: health.removed,
+        key: KeyStatus {
+            x: base64url(&key.0),
+            revoked: registry.revoked.contains(&key),
+        },
+        members: members.collect(),
+        changing: health.changing,
+        former_members: registry.removed.iter().copied().collect(),
+        seal: SealSettings {
+            auto: health.sealing.auto,
+            grace_epochs: health.sealing.grace_epochs,
+        },
+        time: TimeStatus {
+            lag_ms: health.lag_ms,
+            skew_ms: health.skew_ms,
+            jump_blocked_by: &health.jump_blocked_by,
+        },
+    };
+    json!(status)
 }
 
 async fn status(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -200,14 +321,8 @@ async fn blocks(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 true => len - visible.end..len - visible.start,
                 false => visible,
             };
-            (
-                blocks[visible]
-                    .iter()
-                    .copied()
-                    .map(|block| wire::block(&BlockSummary::of(block)))
-                    .collect::<Vec<_>>(),
-                len,
-            )
+            let render = |block| json!(wire::block(&BlockSummary::of(block)));
+            (Vec::from_iter(blocks[visible].iter().copied().map(render)), len)
         };
         out.list(page, len, move |out, place| out.item(&blocks[place - offset]))
     }))
@@ -230,11 +345,21 @@ async fn voters(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 }
 
 async fn genesis(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    match request.ledger().genesis() {
-        Some(genesis) => Ok(render(genesis).into()),
-        // Before the first entry there is no cluster to speak of.
-        None => Err(RequestError::NoLeader.into()),
-    }
+    let ledger = request.ledger();
+    // Before the first entry there is no cluster.
+    let genesis = ledger.genesis().ok_or(RequestError::NoLeader)?;
+    let nodes = genesis.nodes.iter().map(|(id, key)| (*id, key_id(key)));
+    Ok(ApiResponse::json(Genesis {
+        format: "gridseal-genesis-v1",
+        cluster: Hex(genesis.cluster()),
+        salt: hex::encode(genesis.salt),
+        created: genesis.created.get(),
+        epoch_ms: genesis.epoch_ms,
+        development: genesis.development,
+        nodes: nodes.map(|(id, key)| GenesisNode { id, key }).collect(),
+        admins: genesis.admins.iter().map(key_id).collect(),
+        gateways: genesis.gateways.iter().map(key_id).collect(),
+    }))
 }
 
 async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -246,39 +371,22 @@ async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let genesis = ledger.genesis().ok_or(RequestError::NoLeader)?;
         (node, admin_command::read(&token, node, genesis, ledger.now())?)
     };
-    let order = read.ok_or_else(|| ApiError::Invalid {
-        field: "order".to_owned(),
-        got: format!("{} bytes", token.len()),
-        expected: format!("a compact JWS with an order to node {node} of this cluster"),
+    let order = read.ok_or_else(|| {
+        ApiError::invalid_bytes(
+            "order",
+            token.as_bytes(),
+            format!("a compact JWS with an order to node {node} of this cluster"),
+        )
     })?;
-    Ok(match request.backend.obey(order).await? {
-        AdminOutcome::Leads(leader) => json!({ "leader": leader }),
-        AdminOutcome::Snapshot(index) => json!({ "snapshot": index }),
-    }
-    .into())
+    let (leader, snapshot) = match request.backend.obey(order).await? {
+        AdminOutcome::Leads(leader) => (Some(leader), None),
+        AdminOutcome::Snapshot(index) => (None, Some(index)),
+    };
+    Ok(ApiResponse::json(Obeyed { leader, snapshot }))
 }
 
 async fn adopt_rules(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let rules = request.params.required("rules", whole(1, NEWEST.into()))?;
     let rules = u32::try_from(rules).unwrap_or(NEWEST);
-    let receipt = request.submit(Action::AdoptRules { rules }).await?;
-    outcome::response(&request, receipt).await
-}
-
-/// The form in which [`crate::keys::identity::read_genesis`] reads it back.
-fn render(genesis: &Genesis) -> Value {
-    let key = |key: &PublicKey| json!({ "x": base64url(&key.0), "kid": thumbprint(key) });
-    let node =
-        |(id, key): &(u64, PublicKey)| json!({ "id": id, "x": base64url(&key.0), "kid": thumbprint(key) });
-    json!({
-        "format": "gridseal-genesis-v1",
-        "cluster": genesis.cluster(),
-        "salt": hex::encode(genesis.salt),
-        "created": genesis.created,
-        "epoch_ms": genesis.epoch_ms,
-        "development": genesis.development,
-        "nodes": genesis.nodes.iter().map(node).collect::<Vec<_>>(),
-        "admins": genesis.admins.iter().map(key).collect::<Vec<_>>(),
-        "gateways": genesis.gateways.iter().map(key).collect::<Vec<_>>(),
-    })
+    outcome::submit(&request, Action::AdoptRules { rules }).await
 }

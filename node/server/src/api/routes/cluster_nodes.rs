@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use ledger::NodeId;
+use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
-use crate::api::http::spec::{Access, Body, Methods};
+use crate::api::http::spec::schema;
 use crate::api::http::state::Neighbours;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
-use crate::api::routes::cluster::status_json;
-use crate::backend::Backend;
+use crate::api::routes::cluster::{Status, status_json};
 use crate::client;
 
 /// What was asked for one client is as good for the next.
@@ -20,16 +20,31 @@ const FRESH: Duration = Duration::from_millis(500);
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "cluster.nodes",
-    methods: Methods::GetPost,
-    access: Access::Local,
-    body: Body::Fields,
     about: "All nodes of this node's cluster file, each with its own `cluster.status` or the `error` why there is none; and in `agreed` \
             which nodes have the same seals up to the newest block that all of them have, and which `differ`; `agreement` says it in a sentence.",
-    params: &[],
-    answer: r##"{"$ref":"#/components/schemas/Nodes"}"##,
-    refusals: &[],
+    response: schema::of::<Nodes>,
     handler: |request| Box::pin(nodes(request)),
+    ..Route::LOCAL
 }];
+
+#[derive(Serialize, JsonSchema)]
+struct Nodes<'a> {
+    nodes: Vec<Node<'a>>,
+    agreed: Option<Agreed>,
+    agreement: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Node<'a> {
+    node: NodeId,
+    api: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Status")]
+    status: Option<&'a Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<&'a String>,
+}
 
 impl Neighbours {
     async fn ask(&self, place: usize, ask: &client::ApiRequest) -> Result<Value, String> {
@@ -93,24 +108,24 @@ impl Neighbours {
             || "Nothing is sealed yet.".to_owned(),
             |agreed| agreed.sentence(&self.ids),
         );
-        let nodes = self
-            .ids
-            .iter()
-            .enumerate()
-            .zip(&statuses)
-            .map(|((place, id), status)| {
-                let api = self.client.address(place);
-                match status {
-                    Ok(status) => json!({ "node": id, "api": api, "status": status }),
-                    Err(error) => json!({ "node": id, "api": api, "error": error }),
-                }
-            });
-        json!({ "nodes": Value::from_iter(nodes), "agreed": agreed, "agreement": agreement })
+        let nodes = statuses.iter().enumerate().map(|(place, status)| Node {
+            node: self.ids[place],
+            api: self.client.address(place),
+            status: status.as_ref().ok(),
+            error: status.as_ref().err(),
+        });
+        let nodes = nodes.collect();
+        json!(Nodes {
+            nodes,
+            agreed,
+            agreement
+        })
     }
 }
 
-/// Who has the seals that most have.
-#[derive(Debug, PartialEq, Eq, Serialize)]
+/// Which nodes have the same seals as most others, up to `block`.
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
 struct Agreed {
     block: u64,
     nodes: Vec<NodeId>,
@@ -181,8 +196,7 @@ async fn nodes(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         return Ok(value.clone().into());
     }
     let asked = Instant::now();
-    let backend: &dyn Backend = &*request.backend;
-    let value = neighbours.look(&status_json(backend)).await;
+    let value = neighbours.look(&status_json(&*request.backend)).await;
     *last = Some((asked, value.clone()));
     Ok(value.into())
 }

@@ -6,19 +6,18 @@ use ledger::crypto::jws::base64url;
 use ledger::model::contract::{Change, Contract, ContractId, Delivery, Direction, Record, Status, Terms};
 use ledger::query::listing::Listing;
 use ledger::{Action, Outcome, Refusal, Wh};
-use serde_json::json;
 
 use crate::api::http::paging::OFFSET;
 use crate::api::http::params::Params;
 use crate::api::http::parse::{self, rounded, whole, word};
 use crate::api::http::request::half;
-use crate::api::http::spec::{Access, Body, EPOCH, Methods, Param, VALID_FROM, optional, required, schema};
+use crate::api::http::route::Handler;
+use crate::api::http::spec::{EPOCH, Param, VALID_FROM, limit_param, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
 use crate::api::wire::{self, outcome};
 
 /// Contracts in one answer.
 const LIMIT: usize = 10_000;
-const ANSWER: &str = r##"{"$ref":"#/components/schemas/WrittenContract"}"##;
 const DIRECTION: &str = r#"{"type":"string","enum":["to","from"]}"#;
 const STATUS: &str = r#"{"type":"string","enum":["proposed","active","suspended","cancelled"]}"#;
 const DELIVERY: &str = r#"{"type":"string","enum":["as_available","matched","firm","shared"]}"#;
@@ -31,30 +30,21 @@ const DELIVERIES: &[Delivery] = &[
 
 const CONTRACT: &[Param] = &[required("contractId", schema::ID, "the contract"), VALID_FROM];
 
-const fn change(
-    name: &'static str,
-    about: &'static str,
-    handler: fn(ApiRequest) -> futures::future::BoxFuture<'static, Result<ApiResponse, ApiError>>,
-) -> Route {
+const fn change(name: &'static str, about: &'static str, handler: Handler) -> Route {
     Route {
         name,
-        methods: Methods::Post,
-        access: Access::Write,
-        body: Body::Fields,
         about,
         params: CONTRACT,
-        answer: ANSWER,
+        response: schema::of::<wire::WrittenContract>,
         refusals: &["unknown_contract", "contract_status", "rules_too_old"],
         handler,
+        ..Route::WRITE
     }
 }
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "contract.add",
-        methods: Methods::Post,
-        access: Access::Write,
-        body: Body::Fields,
         about: "Makes a contract (PPA) between an asset, whose sealing serves it, and a partner.",
         params: &[
             required("assetId", schema::ID, "the owner"),
@@ -104,7 +94,7 @@ pub(crate) const ROUTES: &[Route] = &[
             optional("fulfillment", schema::ANY, "EAF's; not kept"),
             optional("lastClearedEpoch", schema::ANY, "EAF's; not kept"),
         ],
-        answer: ANSWER,
+        response: schema::of::<wire::WrittenContract>,
         refusals: &[
             "contract_exists",
             "same_party",
@@ -112,39 +102,31 @@ pub(crate) const ROUTES: &[Route] = &[
             "rules_too_old",
         ],
         handler: |request| Box::pin(add(request)),
+        ..Route::WRITE
     },
     Route {
         name: "contract.get",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "A contract with what it has booked so far.",
         params: &[required("contractId", schema::ID, "the contract"), EPOCH],
-        answer: r##"{"$ref":"#/components/schemas/Contract"}"##,
+        response: schema::of::<wire::Contract>,
         refusals: &["unknown_contract"],
         handler: |request| Box::pin(get(request)),
+        ..Route::READ
     },
     Route {
         name: "contract.list",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "The contracts, in id order.",
         params: &[
             optional("assetId", schema::ID, "only this owner's"),
             optional("partnerId", schema::ID, "only with this partner"),
             optional("status", STATUS, "only in this status"),
             EPOCH,
-            optional(
-                "limit",
-                schema::LIMIT,
-                "at most so many; 1000 if not given, at most 10000",
-            ),
+            limit_param("at most so many; 1000 if not given, at most 10000"),
             OFFSET,
         ],
-        answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Contract"}}"##,
-        refusals: &[],
+        response: schema::of::<Vec<wire::Contract>>,
         handler: |request| Box::pin(list(request)),
+        ..Route::READ
     },
     change(
         "contract.confirm",
@@ -209,13 +191,13 @@ async fn add(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     else {
         return outcome::response(&request, receipt).await;
     };
-    let mut body = wire::contract(contract);
-    body["index"] = json!(index);
     let partners = request.ledger().list_contracts_of(&contract.terms.partner);
-    if let Some(note) = note(contract, partners) {
-        body["note"] = json!(note);
-    }
-    Ok(ApiResponse::for_receipt(&receipt, body))
+    let body = wire::WrittenContract {
+        fields: wire::contract_fields(contract, None),
+        index: *index,
+        note: note(contract, partners),
+    };
+    Ok(ApiResponse::json(body).at(Some(receipt.now)))
 }
 
 /// What may surprise whoever made this contract; `partners` are the partner's own.
@@ -269,11 +251,7 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let epoch = request.params.terms_of()?;
     let ledger = request.ledger();
     match ledger.contract_in(&id, epoch.unwrap_or_else(|| ledger.epoch_now())) {
-        Some(contract) => {
-            let mut body = wire::contract(&contract);
-            body["age"] = json!(ledger.contract_age(&id));
-            Ok(body.into())
-        }
+        Some(contract) => Ok(wire::contract(&contract, None, ledger.contract_age(&id)).into()),
         None => Err(Refusal::UnknownContract { contract: id }.into()),
     }
 }
@@ -315,6 +293,5 @@ async fn make(request: ApiRequest, change: Change) -> Result<ApiResponse, ApiErr
             valid_from,
         },
     };
-    let receipt = request.submit(action).await?;
-    outcome::response(&request, receipt).await
+    outcome::submit(&request, action).await
 }

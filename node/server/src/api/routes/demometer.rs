@@ -11,11 +11,12 @@ use ledger::base::canonical::Canonical as _;
 use ledger::base::units::MAX_SETTLEMENT;
 use ledger::crypto::digest::digest;
 use ledger::{Action, AssetId, Epoch, GramsCo2, Label, Ledger, Settlement, Wh};
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
-use crate::api::http::parse::{ParseError, rounded};
+use crate::api::http::parse::rounded;
 use crate::api::http::request::accepted;
-use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::spec::{Methods, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 
 /// A quarter of an hour, in milliseconds.
@@ -35,8 +36,6 @@ const LABEL: &str = "virtual_1";
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "demometer.populate24h",
     methods: Methods::GetPost,
-    access: Access::Write,
-    body: Body::Fields,
     about: "Books the last 24 hours of a made-up household, 96 readings of 15 minutes, into those epochs in which the \
             meter has reported nothing yet.",
     params: &[
@@ -47,7 +46,7 @@ pub(crate) const ROUTES: &[Route] = &[Route {
             "its consumption a year in kWh; 3500 if not given",
         ),
     ],
-    answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Reading"}}"##,
+    response: schema::of::<Vec<Reading>>,
     refusals: &[
         "root_is_no_meter",
         "out_of_range",
@@ -55,7 +54,19 @@ pub(crate) const ROUTES: &[Route] = &[Route {
         "too_many_archived",
     ],
     handler: |request| Box::pin(populate(request)),
+    ..Route::WRITE
 }];
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct Reading<'a> {
+    meter_id: &'a str,
+    time: u64,
+    epoch: u64,
+    consumption: i64,
+    reading: i64,
+    processed: bool,
+}
 
 /// A quarter of an hour of the household.
 struct Quarter {
@@ -118,33 +129,29 @@ async fn populate(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     // What was populated through another node must be seen here, or it would be booked again.
     request.backend.barrier().await?;
     let label = Label::try_from(LABEL).map_err(|what| request.params.invalid("meterId", what))?;
-    let (quarters, booked) = {
-        let quarters = {
-            let ledger = request.ledger();
-            let epoch_ms = ledger.epoch_ms().unwrap_or(QUARTER_MS);
-            quarters(&meter, kwha, ledger.now().get(), epoch_ms)
-        };
-        let mut epochs: BTreeMap<Epoch, i64> = BTreeMap::new();
-        for quarter in &quarters {
-            *epochs.entry(quarter.epoch).or_default() += quarter.energy;
-        }
-        let mut booked = BTreeMap::new();
-        for (epoch, energy) in epochs {
-            let ledger = request.ledger_at(epoch).await?;
-            if !reported(&ledger, &meter, epoch) {
-                booked.insert(epoch, energy);
-            }
-        }
-        (quarters, booked)
+    let quarters = {
+        let ledger = request.ledger();
+        let epoch_ms = ledger.epoch_ms().unwrap_or(QUARTER_MS);
+        quarters(&meter, kwha, ledger.now().get(), epoch_ms)
     };
+    let mut epochs: BTreeMap<Epoch, i64> = BTreeMap::new();
+    for quarter in &quarters {
+        *epochs.entry(quarter.epoch).or_default() += quarter.energy;
+    }
+    let mut booked = BTreeMap::new();
+    for (epoch, energy) in epochs {
+        let ledger = request.ledger_at(epoch).await?;
+        if !reported(&ledger, &meter, epoch) {
+            booked.insert(epoch, energy);
+        }
+    }
     let settlements = booked
         .iter()
         .map(|(epoch, energy)| {
-            let consumption = Wh::new(*energy).map_err(|error| ParseError::Range(error.to_string()));
             Ok(Settlement {
                 meter: meter.clone(),
                 epoch: *epoch,
-                consumption: consumption.map_err(|_| request.params.invalid("kwha", "less"))?,
+                consumption: Wh::new(*energy).map_err(|_| request.params.invalid("kwha", "less"))?,
                 label: label.clone(),
                 co2eq: GramsCo2::ZERO,
                 autoseal: None,
@@ -164,16 +171,16 @@ async fn populate(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let mut total = 0;
     let readings = quarters.iter().map(|quarter| {
         total += quarter.energy;
-        json!({
-            "meterId": meter,
-            "time": quarter.begins,
-            "epoch": quarter.epoch,
-            "consumption": quarter.energy,
-            "reading": total,
-            "processed": booked.contains_key(&quarter.epoch),
-        })
+        Reading {
+            meter_id: meter.as_str(),
+            time: quarter.begins,
+            epoch: quarter.epoch.get(),
+            consumption: quarter.energy,
+            reading: total,
+            processed: booked.contains_key(&quarter.epoch),
+        }
     });
-    Ok(ApiResponse::from(Value::from_iter(readings)).at(now))
+    Ok(ApiResponse::list(readings).at(now))
 }
 
 #[cfg(test)]

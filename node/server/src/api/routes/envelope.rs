@@ -9,14 +9,12 @@ use ledger::crypto::jws::base64url_decode;
 
 use crate::api::http::parse::ParseError;
 use crate::api::http::request::{accepted, admit};
-use crate::api::http::spec::{Access, Body, Methods, optional};
+use crate::api::http::spec::{Body, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route, batch_errors, parse};
 use crate::api::wire::outcome::{self, Submitted};
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "envelope.submit",
-    methods: Methods::Post,
-    access: Access::Write,
     body: Body::Bytes,
     about: "Orders an action that its client signed: the envelope's canonical bytes (application/octet-stream), or JSON \
             with them in base64url. The answer has the shape of the action's own.",
@@ -25,7 +23,7 @@ pub(crate) const ROUTES: &[Route] = &[Route {
         r#"{"type":"string","contentEncoding":"base64url"}"#,
         "the canonical bytes",
     )],
-    answer: r##"{"$ref":"#/components/schemas/AnyWritten"}"##,
+    response: schema::of::<outcome::AnyWritten>,
     refusals: &[
         "bad_signature",
         "unknown_signer",
@@ -36,6 +34,7 @@ pub(crate) const ROUTES: &[Route] = &[Route {
         "bad_address",
     ],
     handler: |request| Box::pin(submit(request)),
+    ..Route::WRITE
 }];
 
 const EXPECTED: &str =
@@ -50,11 +49,8 @@ async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         Some(bytes) => bytes.to_vec(),
         None => request.params.required("envelope", read)?,
     };
-    let envelope = Envelope::from_bytes(&bytes).map_err(|error| ApiError::Invalid {
-        field: "envelope".to_owned(),
-        got: format!("{} bytes", bytes.len()),
-        expected: format!("{EXPECTED} ({error})"),
-    })?;
+    let envelope = Envelope::from_bytes(&bytes)
+        .map_err(|error| ApiError::invalid_bytes("envelope", &bytes, format!("{EXPECTED} ({error})")))?;
     let settled = Submitted::signed(&envelope.action);
     admit(&*request.backend, request.limits, &envelope.action).await?;
     let receipt = accepted(request.backend.submit_envelope(envelope).await?).map_err(|error| {

@@ -21,14 +21,14 @@ use futures::{FutureExt as _, SinkExt as _, StreamExt as _, stream};
 use ledger::model::seal::Seal;
 use ledger::{Applied, AssetId, Epoch, Event, Statement};
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::time::{Instant, timeout_at};
 
 use crate::api::http::params::Params;
 use crate::api::http::parse::{self, ParseError};
 use crate::api::http::response::NOW;
-use crate::api::http::spec::{Access, Body, Methods, optional, schema};
-use crate::api::http::{ApiError, ApiResponse, AppState, Json, Route, body, query};
+use crate::api::http::spec::{optional, schema};
+use crate::api::http::{ApiError, AppState, Json, Route, body, query};
 use crate::api::wire;
 use crate::backend::{Backend, RequestError};
 use crate::runtime::events::{EventId, NodeEvent, Subscription, SubscriptionItem};
@@ -51,9 +51,6 @@ const READ: u32 = 1000;
 /// What can be asked for.
 pub(crate) const ROUTE: Route = Route {
     name: "events",
-    methods: Methods::GetPost,
-    access: Access::Local,
-    body: Body::Fields,
     about: "What happens from now on, as server-sent events. With the header Last-Event-ID: what happened since.",
     params: &[
         optional("assetId", schema::ID, "only statements and seals of this asset"),
@@ -64,9 +61,7 @@ pub(crate) const ROUTE: Route = Route {
             "only these, with commas between them: statement, seal, certificate, leader, alarm, epochs; the first five if not given",
         ),
     ],
-    answer: "{}",
-    refusals: &[],
-    handler: |_| async { Ok(ApiResponse::from(Value::Null)) }.boxed(),
+    ..Route::LOCAL
 };
 
 /// What one listener wants.
@@ -79,8 +74,7 @@ struct EventFilter {
     positions: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
     Statement,
     Seal,

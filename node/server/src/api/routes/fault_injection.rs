@@ -39,11 +39,7 @@ pub(crate) async fn inject(
     let expected = "{\"node\": 2, \"harm\": …}, with one of cut, deaf, mute, slow, wrong, stop, kill, mend; and \"other\": 3 for the \
                     link to that node alone";
     let order = order.map(|Json(order)| Some(order));
-    let order = order.map_err(|_| ApiError::Invalid {
-        field: "body".to_owned(),
-        got: "something else".to_owned(),
-        expected: expected.to_owned(),
-    });
+    let order = order.map_err(|_| ApiError::invalid("body", "something else".to_owned(), expected));
     handle(&state, from, &headers, order).await
 }
 
@@ -66,7 +62,7 @@ async fn forward(
     headers: &HeaderMap,
     order: Result<Option<FaultCommand>, ApiError>,
 ) -> Result<Response, ApiError> {
-    let refused = |why: &str| ApiError::Unbreakable { why: why.to_owned() };
+    let refused = |why: &str| ApiError::Unbreakable(why.to_owned());
     csrf::may_write(headers)?;
     if !is_loopback(from) || !has_loopback_host(headers) {
         return Err(refused(

@@ -6,32 +6,24 @@ use ledger::model::contract::ContractId;
 use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::parse::{self, ParseError, list};
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{Access, Body, EPOCH, Methods, VALID_FROM, required, schema};
+use crate::api::http::spec::{ASSET, EPOCH, VALID_FROM, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route};
 use crate::api::wire::{self, outcome};
-
-const ANSWER: &str = r##"{"type":"array","items":{"$ref":"#/components/schemas/Contract"}}"##;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "meritorder.get",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "An asset's own contracts in the order they are served, whatever their status.",
-        params: &[required("assetId", schema::ID, "the asset"), EPOCH, OFFSET, LIMIT],
-        answer: ANSWER,
-        refusals: &[],
+        params: &[ASSET, EPOCH, OFFSET, LIMIT],
+        response: schema::of::<Vec<wire::Contract>>,
         handler: |request| Box::pin(get(request)),
+        ..Route::READ
     },
     Route {
         name: "meritorder.set",
-        methods: Methods::Post,
-        access: Access::Write,
-        body: Body::Fields,
         about: "Gives the listed contracts of an asset the priorities 1, 2, 3…; contracts not listed keep theirs.",
         params: &[
-            required("assetId", schema::ID, "the asset"),
+            ASSET,
             required(
                 "mol",
                 r#"{"type":"array","items":{"oneOf":[{"type":"string"},{"type":"object","required":["contractId"],"properties":{"contractId":{"type":"string"}}}]}}"#,
@@ -39,7 +31,7 @@ pub(crate) const ROUTES: &[Route] = &[
             ),
             VALID_FROM,
         ],
-        answer: ANSWER,
+        response: schema::of::<Vec<wire::Contract>>,
         refusals: &[
             "unknown_contract",
             "foreign_contract",
@@ -47,6 +39,7 @@ pub(crate) const ROUTES: &[Route] = &[
             "rules_too_old",
         ],
         handler: |request| Box::pin(set(request)),
+        ..Route::WRITE
     },
 ];
 
@@ -91,6 +84,5 @@ async fn set(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             valid_from,
         },
     };
-    let receipt = request.submit(action).await?;
-    outcome::response(&request, receipt).await
+    outcome::submit(&request, action).await
 }

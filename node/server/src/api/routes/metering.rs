@@ -6,13 +6,11 @@
 
 use ledger::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
 use ledger::{Action, AssetId, Ledger, Timestamp, Wh};
-use serde_json::{Value, json};
 
 use super::asset::search_pattern;
-use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::spec::{optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, batch_errors, epochs, parse};
-use crate::api::wire;
-use crate::api::wire::outcome;
+use crate::api::wire::{self, outcome};
 use crate::backend::RequestError;
 
 /// Meters in one answer.
@@ -21,9 +19,6 @@ const NEWEST: usize = 50;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "metering.updateReading",
-        methods: Methods::Post,
-        access: Access::Write,
-        body: Body::Fields,
         about: "Takes down what a counter shows. The first reading begins; with each later one, what has flowed since is booked, spread \
                 evenly over the epochs between. One that isn't newer, or is lower, changes nothing: `processed` is false.",
         params: &[
@@ -39,7 +34,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 "when it was read, in milliseconds since 1970 or as a date; now if not given",
             ),
         ],
-        answer: r##"{"$ref":"#/components/schemas/CounterReading"}"##,
+        response: schema::of::<wire::CounterReading>,
         refusals: &[
             "root_is_no_meter",
             "out_of_range",
@@ -47,32 +42,27 @@ pub(crate) const ROUTES: &[Route] = &[
             "archive_busy",
         ],
         handler: |request| Box::pin(update(request)),
+        ..Route::WRITE
     },
     Route {
         name: "metering.lastReading",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "The last reading of a meter's counter; null if there is none.",
         params: &[required("meterId", schema::ID, "the meter")],
-        answer: r##"{"oneOf":[{"$ref":"#/components/schemas/CounterReading"},{"type":"null"}]}"##,
-        refusals: &[],
+        response: schema::of::<Option<wire::CounterReading>>,
         handler: |request| Box::pin(last(request)),
+        ..Route::READ
     },
     Route {
         name: "metering.assets",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "The last readings of the 50 meters that were read last, or of those that match.",
         params: &[optional(
             "q",
             schema::STRING,
             "a meter's exact id, or a regular expression",
         )],
-        answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/CounterReading"}}"##,
-        refusals: &[],
+        response: schema::of::<Vec<wire::CounterReading>>,
         handler: |request| Box::pin(assets(request)),
+        ..Route::READ
     },
 ];
 
@@ -144,7 +134,8 @@ async fn last(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let meter = request.params.required("meterId", parse::asset)?;
     let ledger = request.ledger();
     let last = ledger.last_reading(&meter);
-    Ok(json!(last.map(|last| wire::reading(&meter, last, !last.stage))).into())
+    let reading = last.map(|last| wire::reading(&meter, last, !last.stage));
+    Ok(ApiResponse::json(reading))
 }
 
 async fn assets(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -162,5 +153,5 @@ async fn assets(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let visible = found
         .into_iter()
         .map(|(meter, reading)| wire::reading(meter, reading, !reading.stage));
-    Ok(Value::from_iter(visible).into())
+    Ok(ApiResponse::list(visible))
 }

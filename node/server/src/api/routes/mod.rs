@@ -84,7 +84,6 @@ mod tests {
     #[test]
     fn schemas_are_json() {
         for route in all() {
-            serde_json::from_str::<serde_json::Value>(route.answer).expect(route.name);
             for param in route.params {
                 serde_json::from_str::<serde_json::Value>(param.schema).expect(param.name);
             }

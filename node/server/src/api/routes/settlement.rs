@@ -2,15 +2,15 @@
 //!
 //! It is a calculator by the tariff of [`ledger::model::tariff`], and books nothing.
 
-use serde_json::{Map, Value};
+use ledger::base::units::MAX_SETTLEMENT;
+use ledger::model::tariff;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::api::http::parse::{rounded, whole};
-use crate::api::http::spec::{Access, Body, Methods, required, schema};
+use crate::api::http::spec::{Methods, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
-use crate::api::wire;
-use ledger::base::units::MAX_SETTLEMENT;
-use ledger::model::statement::LABELS_OF_READINGS;
-use ledger::model::tariff;
+use crate::api::wire::Sum;
 
 /// The latest moment: as far as epochs reach is farther than any client needs.
 const LATEST: i64 = 1 << 50;
@@ -19,8 +19,6 @@ const TIME: &str = r#"{"type":"integer","minimum":0,"maximum":1125899906842624}"
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "settlement.retrieve",
     methods: Methods::Post,
-    access: Access::Local,
-    body: Body::Fields,
     about: "Splits a consumption over a time into the tariffs `virtual_1` (06:00 to 22:00 UTC) and `virtual_2` (the \
             night), with its CO2 at 380 g/kWh. Books nothing.",
     params: &[
@@ -28,10 +26,19 @@ pub(crate) const ROUTES: &[Route] = &[Route {
         required("startTime", TIME, "in milliseconds since 1970"),
         required("endTime", TIME, "in milliseconds since 1970, after startTime"),
     ],
-    answer: r##"{"$ref":"#/components/schemas/Tariffs"}"##,
-    refusals: &[],
+    response: schema::of::<Tariffs>,
     handler: |request| Box::pin(retrieve(request)),
+    ..Route::LOCAL
 }];
+
+#[derive(Serialize, JsonSchema)]
+struct Tariffs {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    virtual_1: Option<Sum>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    virtual_2: Option<Sum>,
+    co2eq: Sum,
+}
 
 async fn retrieve(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let consumption = request
@@ -44,12 +51,10 @@ async fn retrieve(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     }
     let consumption = i128::from(consumption);
     let split = tariff::split(consumption, start.unsigned_abs(), end.unsigned_abs());
-    let mut body = Map::new();
-    for (label, share) in LABELS_OF_READINGS.iter().zip(split) {
-        if share != 0 {
-            body.insert(label.to_string(), wire::sum(share));
-        }
-    }
-    body.insert("co2eq".to_owned(), wire::sum(tariff::co2(consumption)));
-    Ok(Value::Object(body).into())
+    let [virtual_1, virtual_2] = split.map(|share| (share != 0).then_some(Sum(share)));
+    Ok(ApiResponse::json(Tariffs {
+        virtual_1,
+        virtual_2,
+        co2eq: Sum(tariff::co2(consumption)),
+    }))
 }

@@ -150,9 +150,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                     }
                 }
                 Err(no_frame) => {
-                    let error = ApiError::Frame {
-                        message: no_frame.to_string(),
-                    };
+                    let error = ApiError::Frame(no_frame.to_string());
                     failed(&self.state, &error).put(0, &mut self.outbox);
                     self.last = true;
                 }
@@ -173,9 +171,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     fn ask(&mut self, frame: Frame) {
         let (number, bytes) = (frame.number, frame.content.len());
         let Some(question) = StreamRequest::read(frame) else {
-            let error = ApiError::Frame {
-                message: "neither settlements nor an envelope".to_owned(),
-            };
+            let error = ApiError::Frame("neither settlements nor an envelope".to_owned());
             failed(&self.state, &error).put(number, &mut self.outbox);
             self.last = true;
             return;
@@ -216,8 +212,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 }
 
 async fn settle(state: &AppState, nonce: Option<ledger::Nonce>, bytes: &[u8]) -> Result<Receipt, ApiError> {
-    let mut action = Action::from_bytes(bytes)
-        .map_err(|error| malformed("settlements", bytes, &format!("a canonical Settle ({error})")))?;
+    let mut action = Action::from_bytes(bytes).map_err(|error| {
+        ApiError::invalid_bytes("settlements", bytes, format!("a canonical Settle ({error})"))
+    })?;
     match &mut action {
         Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
             bounded(state, settlements.len())?;
@@ -227,7 +224,7 @@ async fn settle(state: &AppState, nonce: Option<ledger::Nonce>, bytes: &[u8]) ->
             bounded(state, batch.rows.len())?
         }
         _ => {
-            return Err(malformed(
+            return Err(ApiError::invalid_bytes(
                 "settlements",
                 bytes,
                 "settlements or totals; others are signed",
@@ -244,8 +241,9 @@ fn locate(error: ApiError, state: &AppState, action: impl FnOnce() -> Option<Act
 }
 
 async fn envelope(state: &AppState, bytes: &[u8]) -> Result<Receipt, ApiError> {
-    let envelope = Envelope::from_bytes(bytes)
-        .map_err(|error| malformed("envelope", bytes, &format!("a canonical envelope ({error})")))?;
+    let envelope = Envelope::from_bytes(bytes).map_err(|error| {
+        ApiError::invalid_bytes("envelope", bytes, format!("a canonical envelope ({error})"))
+    })?;
     admit(&*state.backend, state.limits, &envelope.action).await?;
     accepted(state.backend.submit_envelope(envelope).await?).map_err(|error| {
         let again = || Envelope::from_bytes(bytes).ok().map(|envelope| envelope.action);
@@ -256,23 +254,12 @@ async fn envelope(state: &AppState, bytes: &[u8]) -> Result<Receipt, ApiError> {
 fn bounded(state: &AppState, count: usize) -> Result<(), ApiError> {
     let limit = state.limits.batch;
     if count == 0 {
-        return Err(ApiError::Missing {
-            field: "settlements".to_owned(),
-            expected: "at least one settlement".to_owned(),
-        });
+        return Err(ApiError::missing("settlements", "at least one settlement"));
     }
     if count > limit {
         return Err(ApiError::BatchTooLarge { count, limit });
     }
     Ok(())
-}
-
-fn malformed(field: &str, bytes: &[u8], expected: &str) -> ApiError {
-    ApiError::Invalid {
-        field: field.to_owned(),
-        got: format!("{} bytes", bytes.len()),
-        expected: expected.to_owned(),
-    }
 }
 
 fn done(receipt: &Receipt) -> StreamResponse {
@@ -294,6 +281,6 @@ fn failed(state: &AppState, error: &ApiError) -> StreamResponse {
         status: status.as_u16(),
         now: error.now().unwrap_or_else(|| state.now()),
         code: code.to_owned(),
-        message: error.message(),
+        message: error.to_string(),
     }
 }

@@ -410,7 +410,7 @@ fn codes_that_are_documented_are_those_that_are_answered() {
     let name = || "x".to_owned();
     let expected = name();
     let faults = [
-        ApiError::Json(crate::api::http::json::Malformed { message: name() }),
+        ApiError::Json(crate::api::http::json::Malformed(name())),
         ApiError::Query(crate::api::http::query::Malformed {
             name: name(),
             message: "x",
@@ -427,7 +427,7 @@ fn codes_that_are_documented_are_those_that_are_answered() {
         ApiError::ForeignPage,
         ApiError::Prefetch,
         ApiError::Gzip(name()),
-        ApiError::ContentCoding { got: name() },
+        ApiError::ContentCoding(name()),
         ApiError::BodyLost,
         ApiError::BodyTooLarge { limit: 1 },
         ApiError::BatchTooLarge { count: 2, limit: 1 },
@@ -435,15 +435,8 @@ fn codes_that_are_documented_are_those_that_are_answered() {
             got: name(),
             expected: "y",
         },
-        ApiError::Missing {
-            field: name(),
-            expected: expected.clone(),
-        },
-        ApiError::Invalid {
-            field: name(),
-            got: name(),
-            expected: expected.clone(),
-        },
+        ApiError::missing(name(), expected.clone()),
+        ApiError::invalid(name(), name(), expected.clone()),
         ApiError::OutOfRange {
             field: name(),
             got: name(),
@@ -482,7 +475,7 @@ fn codes_that_are_documented_are_those_that_are_answered() {
         assert!(known, "{status} {code} is not in the table");
         assert!(status.is_client_error() || [503, 504].contains(&status.as_u16()));
         assert!(
-            !fault.body(ledger::Timestamp::ZERO)["error"]["message"]
+            !json!(fault.body(ledger::Timestamp::ZERO))["error"]["message"]
                 .as_str()
                 .unwrap_or_default()
                 .is_empty()

@@ -79,9 +79,11 @@ fn holds(schema: &Value, value: &Value, document: &Value, at: &str) -> Result<()
 fn check(client: &Client, action: &str, body: Value) -> Value {
     let document = openapi::document();
     let route = routes::all().find(|route| route.name == action).expect(action);
-    let schema: Value = serde_json::from_str(route.answer).expect("JSON");
+    let operation = &document["paths"][format!("/api/{}/{}", route.service(), route.action())]["post"];
+    let schema = &operation["responses"]["200"]["content"]["application/json"]["schema"];
+    assert!(schema.is_object(), "{action} has no schema");
     let answer = client.done(action, body);
-    holds(&schema, &answer, &document, action).expect("the promised shape");
+    holds(schema, &answer, &document, action).expect("the promised shape");
     answer
 }
 

@@ -118,7 +118,7 @@ fn all_vectors_through_http() {
                 .expect("a contract");
             let balanced = balanced.get("balanced").unwrap_or(balanced);
             assert_eq!(
-                &crate::api::wire::contract(contract)["balanced"],
+                &crate::api::wire::contract(contract, None, None)["balanced"],
                 balanced,
                 "{} {id}",
                 path.display()

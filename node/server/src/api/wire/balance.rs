@@ -1,12 +1,14 @@
 //! A balance on its way to the client: its figures, who traded with whom, and the statements that it is over.
 
-use ledger::Ledger;
-use ledger::{AssetId, Epoch};
-use serde_json::{Map, Value};
+use ledger::AssetId;
+use ledger::query::read::EafFigures;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::{Map, Value, json};
 
 use super::journal_reader::JournalPrefix;
 use super::peers::Peers;
-use super::records;
+use super::records::{Booking, Sum};
 use crate::api::http::ApiError;
 use crate::api::http::json_writer::JsonWriter;
 use crate::backend::Backend;
@@ -14,33 +16,95 @@ use crate::backend::Backend;
 /// A balance over more statements than this lists neither them nor the peers, where there are many balances in one answer.
 pub(crate) const LISTED: usize = 1_000;
 
-/// A balance.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct OpenBalance<'a> {
+    #[serde(rename = "assetId")]
+    asset: &'a str,
+    epoch: u64,
+    r#in: Sum,
+    out: Sum,
+    /// Energy from the upstream minus energy to it once sealed; an open balance ignores contracts. In unsealedBalance: `out` minus `in`.
+    pub(crate) energy: Sum,
+    upstream: &'a str,
+    upstream_from: &'a str,
+    upstream_to: &'a str,
+    upstreamenergy: Sum,
+    balancesum: Sum,
+    pub(crate) co2eq: Sum,
+    in_co2eq: Sum,
+    out_co2eq: Sum,
+    upstreamco2eq: Sum,
+    clearing: Clearing<'a>,
+    // Placeholders: `Balance::write` streams these two.
+    #[schemars(with = "Vec<Booking>")]
+    transactions: (),
+    #[schemars(with = "Peers")]
+    peers: (),
+    /// In latestBalances: when the epoch begins, in milliseconds since 1970.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    time: Option<u64>,
+    /// The number of statements left out of `transactions` and `peers`, which are then empty.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    omitted: Option<usize>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+pub(crate) struct Clearing<'a> {
+    pub(crate) from: &'a str,
+    pub(crate) to: &'a str,
+    pub(crate) epoch: u64,
+    pub(crate) energy: Sum,
+    pub(crate) co2eq: Sum,
+}
+
+impl<'a> OpenBalance<'a> {
+    /// `energy` and `co2eq` are those exchanged with the upstream, as in a seal.
+    pub(crate) fn new(
+        asset: &'a AssetId,
+        figures: &EafFigures,
+        [upstream, from, to]: [&'a AssetId; 3],
+        clearing: Clearing<'a>,
+    ) -> OpenBalance<'a> {
+        OpenBalance {
+            asset: asset.as_str(),
+            epoch: clearing.epoch,
+            r#in: Sum(figures.energy_in),
+            out: Sum(figures.energy_out),
+            energy: Sum(figures.upstream_energy),
+            upstream: upstream.as_str(),
+            upstream_from: from.as_str(),
+            upstream_to: to.as_str(),
+            upstreamenergy: Sum(figures.upstream_energy),
+            balancesum: Sum(figures.balance_sum),
+            co2eq: Sum(figures.upstream_co2),
+            in_co2eq: Sum(figures.co2_in),
+            out_co2eq: Sum(figures.co2_out),
+            upstreamco2eq: Sum(figures.upstream_co2),
+            clearing,
+            transactions: (),
+            peers: (),
+            time: None,
+            omitted: None,
+        }
+    }
+}
+
+/// An open or sealed balance, ready to be streamed.
 #[derive(Debug)]
 pub(crate) struct Balance {
-    /// What it says beside the lists.
     pub(crate) fields: Map<String, Value>,
     statements: JournalPrefix,
 }
 
 impl Balance {
-    /// A balance with these fields, over the first `len` statements of its journal.
-    pub(crate) fn new(
-        ledger: &Ledger,
-        (asset, epoch): (&AssetId, Epoch),
-        len: usize,
-        fields: Value,
-    ) -> Balance {
-        let mut fields = match fields {
-            Value::Object(fields) => fields,
-            _ => Map::new(),
-        };
-        for list in ["peers", "transactions"] {
-            fields.insert(list.to_owned(), Value::Null);
-        }
-        Balance {
-            fields,
-            statements: JournalPrefix::of(ledger, asset, epoch, len),
-        }
+    /// `fields` is an [`OpenBalance`] or contains one.
+    pub(crate) fn new(fields: impl Serialize, statements: JournalPrefix) -> Balance {
+        let fields = json!(fields)
+            .as_object_mut()
+            .map(std::mem::take)
+            .unwrap_or_default();
+        Balance { fields, statements }
     }
 
     /// How many statements it is over.
@@ -75,15 +139,9 @@ impl Balance {
                     peers.write(out).await?;
                 }
                 "transactions" => {
-                    out.begin(b'[');
-                    let mut parts = self.statements.read(backend, listed.clone());
-                    while let Some((_, part)) = parts.next().await? {
-                        for statement in &*part {
-                            out.item(&records::statement(statement));
-                            out.flush_if_full().await?;
-                        }
-                    }
-                    out.end(b']');
+                    self.statements
+                        .write(backend, listed.clone(), out, |_, _, _| {})
+                        .await?
                 }
                 _ => out.item(value),
             }

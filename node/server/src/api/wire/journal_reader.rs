@@ -8,7 +8,9 @@ use std::ops::Range;
 
 use ledger::{AssetId, Epoch, Ledger, Statement};
 
+use super::records::{self, Booking};
 use crate::api::http::ApiError;
+use crate::api::http::json_writer::JsonWriter;
 use crate::api::http::request::ledger_at;
 use crate::backend::Backend;
 
@@ -49,6 +51,28 @@ impl JournalPrefix {
     /// All there are at this moment.
     pub(crate) fn all(ledger: &Ledger, asset: &AssetId, epoch: Epoch) -> JournalPrefix {
         JournalPrefix::of(ledger, asset, epoch, ledger.journal_len(asset, epoch))
+    }
+
+    /// Writes some of them as a list. `annotate` also gets each statement's position in the journal.
+    pub(crate) async fn write(
+        &self,
+        backend: &dyn Backend,
+        places: Range<usize>,
+        out: &mut JsonWriter,
+        annotate: impl Fn(usize, &Statement, &mut Booking),
+    ) -> Result<(), ApiError> {
+        out.begin(b'[');
+        let mut parts = self.read(backend, places);
+        while let Some((begin, part)) = parts.next().await? {
+            for (place, statement) in (begin..).zip(&*part) {
+                let mut booking = records::statement(statement);
+                annotate(place, statement, &mut booking);
+                out.item(&booking);
+                out.flush_if_full().await?;
+            }
+        }
+        out.end(b']');
+        Ok(())
     }
 
     /// Reads some of them, part by part.

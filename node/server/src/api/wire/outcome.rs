@@ -4,16 +4,151 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ledger::log::outcome::{Autoseal, Held};
+use ledger::log::outcome::Autoseal;
 use ledger::model::seal::SealRef;
 use ledger::{Action, Epoch, Ledger, Outcome, Settlement, Statement, StatementId};
 use parking_lot::RwLockReadGuard;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::json;
 
-use super::{records, sealed};
+use super::records::{self, Booking, Contract, CounterReading, Hex, WrittenContract};
+use super::sealed::{self, Sealed};
+use crate::api::http::error::ErrorDetail;
 use crate::api::http::json_writer::JsonWriter;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, request};
 use crate::backend::{Backend, Receipt, RequestError};
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Written {
+    index: u64,
+    /// The first epoch that a change of terms applies to, where terms belong to epochs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    valid_from: Option<u64>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Approved {
+    index: u64,
+    approvals: u32,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Rules {
+    index: u64,
+    rules: u32,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Roster {
+    index: u64,
+    roster: Hex,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Settled<'a> {
+    index: u64,
+    #[schemars(with = "Booking")]
+    statement: Option<Booking<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    autoseal: Option<AutosealResult<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Accepted<'a> {
+    index: u64,
+    accepted: u32,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    autoseals: Vec<AutosealResult<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct AutosealResult<'a> {
+    settlement: u32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seal: Option<SealId<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<ErrorDetail>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Set<'a> {
+    index: u64,
+    statements: Vec<Booking<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SetMany {
+    index: u64,
+    accepted: usize,
+    booked: u32,
+    /// How many of `booked` replaced an earlier value.
+    corrected: usize,
+    unchanged: usize,
+    late: u32,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct SealId<'a> {
+    #[serde(rename = "assetId")]
+    asset: &'a str,
+    epoch: u64,
+    version: u32,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SealName<'a> {
+    #[serde(flatten)]
+    id: SealId<'a>,
+    digest: Hex,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+#[serde(rename_all = "camelCase")]
+struct Held<'a> {
+    asset_id: &'a str,
+    code: &'static str,
+}
+
+// Streamed by `epoch_sealed`.
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+pub(crate) struct EpochSealed<'a> {
+    block: Option<u64>,
+    held: Vec<Held<'a>>,
+    index: u64,
+    seals: Vec<AnySeal<'a>>,
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+#[schemars(untagged, inline)]
+enum AnySeal<'a> {
+    Full(Box<Sealed<'a>>),
+    Brief(SealName<'a>),
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+#[schemars(untagged)]
+pub(crate) enum AnyWritten<'a> {
+    Roster(Roster),
+    Written(Written),
+    Approved(Approved),
+    Contract(WrittenContract<'a>),
+    MeritOrder(Vec<Contract<'a>>),
+    Settled(Settled<'a>),
+    Accepted(Accepted<'a>),
+    Sealed(Box<Sealed<'a>>),
+    EpochSealed(EpochSealed<'a>),
+    Set(Set<'a>),
+    SetMany(SetMany),
+    Reading(CounterReading<'a>),
+    Rules(Rules),
+}
 
 /// What was asked of settlements: their outcome doesn't say it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,7 +188,12 @@ impl Submitted {
     }
 }
 
-/// The answer to a receipt that is no refusal.
+/// Submits an action other than settlements and returns its response.
+pub(crate) async fn submit(request: &ApiRequest, action: Action) -> Result<ApiResponse, ApiError> {
+    response(request, request.submit(action).await?).await
+}
+
+/// The response to a receipt.
 pub(crate) async fn response(request: &ApiRequest, receipt: Receipt) -> Result<ApiResponse, ApiError> {
     settlement_response(request, receipt, Submitted::Many(0, BTreeSet::new())).await
 }
@@ -64,125 +204,129 @@ pub(crate) async fn settlement_response(
     receipt: Receipt,
     submitted: Submitted,
 ) -> Result<ApiResponse, ApiError> {
-    let body = match &receipt.outcome {
+    let now = Some(receipt.now);
+    let (index, valid_from) = (
+        receipt.outcome.index().unwrap_or(receipt.index),
+        changed_from(&receipt.outcome),
+    );
+    let response = match &receipt.outcome {
         Outcome::Refused { refusal } => {
-            return Err(ApiError::Refused {
-                refusal: refusal.clone(),
-                now: Some(receipt.now),
-            });
+            let refusal = refusal.clone();
+            return Err(ApiError::Refused { refusal, now });
         }
-        Outcome::Began { cluster, index } => json!({ "cluster": cluster, "index": index }),
-        Outcome::Asset { index, .. } | Outcome::AuditRule { index } | Outcome::Node { index } => {
-            json!({ "index": index })
+        // No client can submit the genesis, so this has no schema.
+        Outcome::Began { cluster, .. } => json!({ "cluster": cluster, "index": index }).into(),
+        Outcome::Asset { .. }
+        | Outcome::AssetFrom { .. }
+        | Outcome::AuditRule { .. }
+        | Outcome::Node { .. } => {
+            let valid_from = valid_from.map(Epoch::get);
+            ApiResponse::json(Written { index, valid_from })
         }
-        Outcome::AssetFrom {
-            index, valid_from, ..
-        } => json!({ "valid_from": valid_from, "index": index }),
-        Outcome::ContractFrom {
-            index,
-            contract,
-            valid_from,
-        } => {
-            let mut body = records::contract_from(contract, *valid_from);
-            body["index"] = json!(index);
-            body
+        Outcome::Contract { contract, .. } | Outcome::ContractFrom { contract, .. } => {
+            let (fields, note) = (records::contract_fields(contract, valid_from), None);
+            ApiResponse::json(WrittenContract { fields, index, note })
         }
-        Outcome::MeritOrderFrom {
-            contracts,
-            valid_from,
-            ..
-        } => {
-            let contracts = contracts.iter();
-            contracts
-                .map(|contract| records::contract_from(contract, *valid_from))
-                .collect()
+        Outcome::MeritOrder { contracts, .. } | Outcome::MeritOrderFrom { contracts, .. } => {
+            ApiResponse::list(
+                contracts
+                    .iter()
+                    .map(|contract| records::contract(contract, valid_from, None)),
+            )
         }
-        Outcome::Totals {
-            index,
+        &Outcome::Totals {
             first,
             count,
             booked,
             late,
+            ..
         } => match submitted {
             Submitted::Single(epoch) => {
                 let ledger = ledger_at(&*request.backend, epoch).await?;
-                let booked: Vec<Statement> = ledger.booked(epoch, *index, *first, *count).collect();
-                let statements: Vec<_> = booked.iter().map(records::statement).collect();
-                json!({ "statements": statements, "index": index })
+                let booked: Vec<Statement> = ledger.booked(epoch, index, first, count).collect();
+                let statements = booked.iter().map(records::statement).collect();
+                ApiResponse::json(Set { index, statements })
             }
             Submitted::Many(accepted, epochs) => {
                 let mut corrected = 0;
-                for epoch in epochs.into_iter().filter(|_| *booked > 0) {
+                for epoch in epochs.into_iter().filter(|_| booked > 0) {
                     let ledger = ledger_at(&*request.backend, epoch).await?;
-                    corrected += ledger.corrected(epoch, *index, *first, *count);
+                    corrected += ledger.corrected(epoch, index, first, count);
                 }
-                json!({
-                    "accepted": accepted,
-                    "booked": booked,
-                    "corrected": corrected,
-                    "unchanged": accepted.saturating_sub(*booked as usize),
-                    "late": late,
-                    "index": index,
+                ApiResponse::json(SetMany {
+                    index,
+                    accepted,
+                    booked,
+                    corrected,
+                    unchanged: accepted.saturating_sub(booked as usize),
+                    late,
                 })
             }
         },
         Outcome::Reading {
-            index,
             meter,
             reading,
             processed,
+            ..
         } => {
             let mut body = records::reading(meter, reading, *processed);
-            body["index"] = json!(index);
-            body
+            body.index = Some(index);
+            ApiResponse::json(body)
         }
-        Outcome::Rules { index, rules } => json!({ "rules": rules, "index": index }),
-        Outcome::Roster { index, roster } => json!({ "roster": roster, "index": index }),
-        Outcome::Approved { index, approvals } => json!({ "index": index, "approvals": approvals }),
-        Outcome::Contract { index, contract } => {
-            let mut body = records::contract(contract);
-            body["index"] = json!(index);
-            body
-        }
-        Outcome::MeritOrder { contracts, .. } => contracts.iter().map(records::contract).collect(),
-        Outcome::Settled {
+        &Outcome::Rules { rules, .. } => ApiResponse::json(Rules { index, rules }),
+        &Outcome::Roster { roster, .. } => ApiResponse::json(Roster {
             index,
+            roster: Hex(roster),
+        }),
+        &Outcome::Approved { approvals, .. } => ApiResponse::json(Approved { index, approvals }),
+        Outcome::Settled {
             first,
             count,
             autoseals,
-        } => {
-            if let Submitted::Single(epoch) = submitted {
-                let (index, position) = (*index, *first);
-                let id = StatementId { index, position };
+            ..
+        } => match submitted {
+            Submitted::Single(epoch) => {
+                let id = StatementId {
+                    index,
+                    position: *first,
+                };
                 let statement = ledger_at(&*request.backend, epoch).await?.statement(epoch, id);
-                let mut body =
-                    json!({ "statement": statement.as_ref().map(records::statement), "index": index });
-                if let Some(sealed) = autoseals.first() {
-                    body["autoseal"] = autoseal(sealed);
-                }
-                return Ok(ApiResponse::for_receipt(&receipt, body));
+                ApiResponse::json(Settled {
+                    index,
+                    statement: statement.as_ref().map(records::statement),
+                    autoseal: autoseals.first().map(autoseal),
+                })
             }
-            let mut body = json!({ "accepted": count, "index": index });
-            if !autoseals.is_empty() {
-                body["autoseals"] = autoseals.iter().map(autoseal).collect();
-            }
-            body
-        }
-        Outcome::Sealed { index, seal } => {
+            Submitted::Many(..) => ApiResponse::json(Accepted {
+                index,
+                accepted: *count,
+                autoseals: autoseals.iter().map(autoseal).collect(),
+            }),
+        },
+        Outcome::Sealed { seal, .. } => {
             let (backend, seal) = (Arc::clone(&request.backend), seal.clone());
-            let signed = backend.signed(*index).await;
+            let signed = backend.signed(index).await;
             let statements = ledger_at(&*backend, seal.epoch)
                 .await?
                 .journal_len(&seal.asset, seal.epoch);
-            let answer = ApiResponse::streamed(statements, move |mut out| async move {
+            ApiResponse::streamed(statements, move |mut out| async move {
                 write_seal(&*backend, &seal, signed, &mut out).await?;
                 out.finish().await
-            });
-            return Ok(ApiResponse::for_receipt(&receipt, answer));
+            })
         }
         Outcome::EpochSealed { .. } => return epoch_sealed(request, receipt, Detail::Full).await,
     };
-    Ok(ApiResponse::for_receipt(&receipt, body))
+    Ok(response.at(now))
+}
+
+/// The first epoch that a change of terms applies to.
+fn changed_from(outcome: &Outcome) -> Option<Epoch> {
+    match outcome {
+        Outcome::AssetFrom { valid_from, .. }
+        | Outcome::ContractFrom { valid_from, .. }
+        | Outcome::MeritOrderFrom { valid_from, .. } => Some(*valid_from),
+        _ => None,
+    }
 }
 
 /// The ledger, to show what was just done. If it can't be shown, nothing must say that it was not done.
@@ -234,8 +378,9 @@ pub(crate) async fn epoch_sealed(
         out.field("block", &(!seals.is_empty()).then_some(index));
         out.name("held");
         out.begin(b'[');
-        for Held { asset, refusal } in &held {
-            out.item(&records::held(asset, refusal));
+        for held in &held {
+            let (asset_id, code) = (held.asset.as_str(), held.refusal.code());
+            out.item(&Held { asset_id, code });
             out.flush_if_full().await?;
         }
         out.end(b']');
@@ -248,9 +393,10 @@ pub(crate) async fn epoch_sealed(
                 Detail::Brief => {
                     let ledger = ledger_at(&*backend, seal.epoch).await?;
                     let record = ledger.seal_record(&seal.asset, seal.epoch, Some(seal.version));
-                    record
-                        .iter()
-                        .for_each(|record| out.item(&records::seal_name(record)));
+                    if let Some(record) = record {
+                        let (id, digest) = (seal_id(seal), Hex(record.digest));
+                        out.item(&json!(SealName { id, digest }));
+                    }
                 }
             }
             out.flush_if_full().await?;
@@ -262,13 +408,18 @@ pub(crate) async fn epoch_sealed(
     Ok(written.at(Some(receipt.now)))
 }
 
-/// What became of an `autoseal` within a batch.
-pub(crate) fn autoseal(autoseal: &Autoseal) -> Value {
-    match &autoseal.result {
-        Ok(seal) => json!({
-            "settlement": autoseal.settlement,
-            "seal": { "assetId": seal.asset, "epoch": seal.epoch, "version": seal.version },
-        }),
-        Err(refusal) => json!({ "settlement": autoseal.settlement, "error": records::refusal(refusal) }),
+fn seal_id(seal: &SealRef) -> SealId<'_> {
+    SealId {
+        asset: seal.asset.as_str(),
+        epoch: seal.epoch.get(),
+        version: seal.version,
+    }
+}
+
+fn autoseal(autoseal: &Autoseal) -> AutosealResult<'_> {
+    AutosealResult {
+        settlement: autoseal.settlement,
+        seal: autoseal.result.as_ref().ok().map(seal_id),
+        error: autoseal.result.as_ref().err().map(ErrorDetail::of),
     }
 }

@@ -15,20 +15,31 @@ use std::collections::BTreeMap;
 
 use ledger::model::statement::KindName;
 use ledger::{AssetId, Statement};
-use serde_json::{Map, Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
-use super::records::sum;
+use super::records::Sum;
 use crate::api::http::ApiError;
 use crate::api::http::json_writer::JsonWriter;
 
 /// Pairs of peers that are told apart.
 const MOST_PAIRS: usize = 10_000;
 
-/// The peers of an asset.
-#[derive(Debug)]
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Peer<'a> {
+    energy: Sum,
+    /// Its share for each peer on the other side; empty if there are more than 10 000 pairs.
+    tx: BTreeMap<&'a str, Sum>,
+}
+
+#[derive(Debug, JsonSchema)]
 pub(crate) struct Peers<'a> {
+    #[schemars(skip)]
     asset: &'a AssetId,
+    #[schemars(with = "BTreeMap<String, Peer>")]
     from: BTreeMap<AssetId, i128>,
+    #[schemars(with = "BTreeMap<String, Peer>")]
     to: BTreeMap<AssetId, i128>,
 }
 
@@ -85,12 +96,12 @@ fn weights(these: &BTreeMap<AssetId, i128>, those: &BTreeMap<AssetId, i128>) -> 
 }
 
 /// A peer with so much energy, and those on the other side.
-fn peer_of(energy: i128, those: &BTreeMap<AssetId, i128>, weights: &[i128]) -> Value {
-    let shares = those.keys().zip(shares(energy, weights));
-    let tx: Map<String, Value> = shares
-        .map(|(other, share)| (other.to_string(), sum(share)))
-        .collect();
-    json!({ "energy": sum(energy), "tx": tx })
+fn peer_of<'a>(energy: i128, those: &'a BTreeMap<AssetId, i128>, weights: &[i128]) -> Peer<'a> {
+    let shares = shares(energy, weights).into_iter().map(Sum);
+    Peer {
+        energy: Sum(energy),
+        tx: those.keys().map(AssetId::as_str).zip(shares).collect(),
+    }
 }
 
 /// Splits `total` in proportion to the weights, exactly. Nothing to weigh by: nobody gets anything.
@@ -128,8 +139,7 @@ mod tests {
         for (count, pairs) in [(100, 100), (101, 0)] {
             let flows = names.iter().take(count).map(|name| (name.clone(), 5)).collect();
             let visible = peer_of(5, &flows, &weights(&flows, &flows));
-            assert_eq!(visible["energy"], 5);
-            assert_eq!(visible["tx"].as_object().map(Map::len), Some(pairs));
+            assert_eq!((visible.energy.0, visible.tx.len()), (5, pairs));
         }
     }
 

@@ -2,202 +2,291 @@
 
 use std::ops::Not;
 
-use ledger::model::asset::{Asset, AssetId};
 use ledger::model::balancing_rule::Rule;
-use ledger::model::contract::{Contract, Delivery, Record, WHOLE_SHARE};
+use ledger::model::contract::{self, Delivery, Record, WHOLE_SHARE};
 use ledger::model::reading::Reading;
-use ledger::model::seal::Served;
 use ledger::model::statement::KindName;
 use ledger::query::listing::Listing;
-use ledger::state::journal::SealRecord;
-use ledger::{ContractId, Epoch, GramsCo2, MicroCurrency, Refusal, Statement, StatementId, Wh};
+use ledger::{AssetId, ContractId, Digest, Epoch, MicroCurrency, Statement, StatementId, Wh};
+use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 use serde_json::{Map, Value, json};
 
-use crate::api::http::ApiError;
 use crate::runtime::status::BlockSummary;
 
-/// Sums are wider than any single figure; JSON readers are exact up to 2^53 and near beyond.
+/// Any JSON object.
+pub(crate) type Object = Map<String, Value>;
+
+/// Sums are wider than any single figure; JSON readers are exact up to 2^53 and approximate beyond.
 pub(crate) fn sum(figure: i128) -> Value {
     i64::try_from(figure).map_or_else(|_| Value::from(figure as f64), Value::from)
 }
 
-/// An asset with the rule that it has in some epoch: EAF's fields, then its other fields as they were given.
-pub(crate) fn asset(asset: &Asset, rule: &Rule) -> Value {
-    let mut fields: Map<String, Value> = asset
-        .metadata
-        .iter()
-        // A signed envelope may carry what is no JSON; it is shown as the text that it is.
-        .map(|(name, text)| {
-            (
-                name.clone(),
-                serde_json::from_str(text).unwrap_or_else(|_| text.as_str().into()),
-            )
-        })
-        .collect();
-    fields.insert("assetId".to_owned(), json!(asset.id));
-    fields.insert("type".to_owned(), json!(asset.kind));
-    fields.insert("balancerule".to_owned(), json!(rule));
-    Value::Object(fields)
-}
+/// A field that is serialized as [`sum`].
+#[derive(JsonSchema)]
+#[schemars(inline, description = "")]
+pub(crate) struct Sum(pub(crate) i128);
 
-/// A contract with what it has booked so far.
-pub(crate) fn contract(contract: &Contract) -> Value {
-    let terms = &contract.terms;
-    let mut value = json!({
-        "contractId": terms.id,
-        "assetId": terms.asset,
-        "partnerId": terms.partner,
-        "direction": terms.direction,
-        "status": contract.status,
-        "priority": contract.priority,
-        "delivery": terms.delivery,
-        "energy": terms.energy,
-        "load_min": terms.load_min,
-        "load_max": terms.load_max,
-        "energy_total": terms.energy_total,
-        "valid_from": terms.valid_from,
-        "valid_until": terms.valid_until,
-        "price": terms.price,
-        "balanced": sum(contract.balanced),
-    });
-    if let Delivery::Shared { share } = terms.delivery {
-        value["share"] = json!(share.map(|share| f64::from(share) / f64::from(WHOLE_SHARE)));
+impl Serialize for Sum {
+    fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
+        sum(self.0).serialize(out)
     }
-    value
 }
 
-/// One of a list, as it is in an epoch, with its number in the order in which all were made.
-pub(crate) fn listed(contracts: &Listing<Record>, place: usize, epoch: Epoch) -> Value {
-    let mut value = contract(&contracts.at(place).as_of(epoch));
-    value["age"] = json!(contracts.number(place));
-    value
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline, with = "String", extend("pattern" = "^[0-9a-f]{64}$"))]
+pub(crate) struct Hex(pub(crate) Digest);
+
+/// An asset, with any other fields that it was given.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Asset<'a> {
+    // First, so that the fields below win over metadata of the same name.
+    #[serde(flatten)]
+    metadata: Object,
+    #[serde(rename = "assetId")]
+    id: &'a str,
+    r#type: Option<&'a str>,
+    #[schemars(with = "RuleSchema")]
+    balancerule: &'a Rule,
 }
 
-/// A contract that was made or changed: `valid_from` says from which epoch on.
-pub(crate) fn contract_from(changed: &Contract, valid_from: Epoch) -> Value {
-    let mut value = contract(changed);
-    value["valid_from"] = json!(valid_from);
-    value
-}
-
-/// A statement as it is shown. There may be a million of them, so none is made a [`Value`] first; its fields stand in the order
-/// of their names, as those of every value do.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Booking<'a> {
-    /// For whom it is late, in a list of such.
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+#[schemars(inline)]
+struct RuleSchema {
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) asset_id: Option<&'a AssetId>,
-    /// Whether it takes something back.
+    from: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    to: Option<String>,
+}
+
+/// An [`Asset`] with the rule that it has in some epoch.
+pub(crate) fn asset(asset: &ledger::model::asset::Asset, rule: &Rule) -> Value {
+    // A signed envelope may carry invalid JSON, which is returned as a string.
+    let parse = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| text.into());
+    let metadata = asset.metadata.iter();
+    json!(Asset {
+        metadata: metadata.map(|(name, text)| (name.clone(), parse(text))).collect(),
+        id: asset.id.as_str(),
+        r#type: asset.kind.as_deref(),
+        balancerule: rule
+    })
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ContractFields<'a> {
+    #[serde(rename = "contractId")]
+    id: &'a str,
+    #[serde(rename = "assetId")]
+    asset: &'a str,
+    #[serde(rename = "partnerId")]
+    partner: &'a str,
+    direction: &'static str,
+    status: &'static str,
+    priority: i64,
+    delivery: &'static str,
+    energy: i64,
+    load_min: i64,
+    load_max: Option<i64>,
+    energy_total: Option<i64>,
+    valid_from: Option<u64>,
+    valid_until: Option<u64>,
+    price: i64,
+    balanced: Sum,
+    /// Only for the delivery `shared`; null shares by need.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("nullable" = true))]
+    share: Option<Option<f64>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Contract<'a> {
+    #[serde(flatten)]
+    fields: ContractFields<'a>,
+    /// Its number in the order in which contracts were added, from 0. Sellers with the same claim take turns by it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    age: Option<u32>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct WrittenContract<'a> {
+    #[serde(flatten)]
+    pub(crate) fields: ContractFields<'a>,
+    pub(crate) index: u64,
+    /// A warning about effects of this contract that may be unexpected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) note: Option<String>,
+}
+
+/// A contract with what it has booked so far. `changed_from` replaces `valid_from` in the response to a change.
+pub(crate) fn contract_fields(
+    contract: &contract::Contract,
+    changed_from: Option<Epoch>,
+) -> ContractFields<'_> {
+    let terms = &contract.terms;
+    let fraction = |share| f64::from(share) / f64::from(WHOLE_SHARE);
+    ContractFields {
+        id: terms.id.as_str(),
+        asset: terms.asset.as_str(),
+        partner: terms.partner.as_str(),
+        direction: terms.direction.as_str(),
+        status: contract.status.as_str(),
+        priority: contract.priority,
+        delivery: terms.delivery.as_str(),
+        energy: terms.energy.get(),
+        load_min: terms.load_min.get(),
+        load_max: terms.load_max.map(Wh::get),
+        energy_total: terms.energy_total.map(Wh::get),
+        valid_from: changed_from.or(terms.valid_from).map(Epoch::get),
+        valid_until: terms.valid_until.map(Epoch::get),
+        price: terms.price.get(),
+        balanced: Sum(contract.balanced),
+        share: match terms.delivery {
+            Delivery::Shared { share } => Some(share.map(fraction)),
+            _ => None,
+        },
+    }
+}
+
+/// A [`Contract`].
+pub(crate) fn contract(
+    contract: &contract::Contract,
+    changed_from: Option<Epoch>,
+    age: Option<u32>,
+) -> Value {
+    let fields = contract_fields(contract, changed_from);
+    json!(Contract { fields, age })
+}
+
+/// A [`Contract`] of a list, with its terms in an epoch.
+pub(crate) fn listed(contracts: &Listing<Record>, place: usize, epoch: Epoch) -> Value {
+    let age = contracts.number(place);
+    contract(&contracts.at(place).as_of(epoch), None, Some(age))
+}
+
+// A response may have a million of these, so they are not converted to a `Value` first. The fields are declared in the order of
+// their names, as a `Value` would write them.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename = "Statement", rename_all = "camelCase")]
+pub(crate) struct Booking<'a> {
+    /// In a list of late statements: the asset for which it is late.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) asset_id: Option<&'a str>,
+    /// True if it reverses an excess of another statement, and so runs in the opposite direction.
     #[serde(skip_serializing_if = "Not::not")]
     back: bool,
-    co2eq: GramsCo2,
+    co2eq: i64,
     #[serde(skip_serializing_if = "Option::is_none")]
-    contract_id: Option<&'a ContractId>,
-    energy: Wh,
-    epoch: Epoch,
-    from: &'a AssetId,
+    contract_id: Option<&'a str>,
+    #[schemars(range(min = 0))]
+    energy: i64,
+    epoch: u64,
+    from: &'a str,
+    /// The log index of the entry that booked it, and its position in that entry.
     #[serde(serialize_with = "as_text")]
+    #[schemars(with = "String")]
     id: StatementId,
-    /// Whether the other side is the asset's upstream, as EAF marks it.
+    /// Whether the other side is the asset's upstream.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) is_upstream: Option<bool>,
+    #[schemars(with = "String", extend("enum" = KindName::ALL))]
     kind: KindName,
     label: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    meter: Option<&'a AssetId>,
+    meter: Option<&'a str>,
     /// Whether a seal covers it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) sealed: Option<bool>,
-    /// When its epoch begins.
+    /// When its epoch begins, in milliseconds since 1970.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) time: Option<u64>,
-    to: &'a AssetId,
+    to: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    value: Option<MicroCurrency>,
+    value: Option<i64>,
 }
 
 fn as_text<S: Serializer>(id: &StatementId, out: S) -> Result<S::Ok, S::Error> {
     out.collect_str(id)
 }
 
-/// A statement.
 pub(crate) fn statement(statement: &Statement) -> Booking<'_> {
     Booking {
         asset_id: None,
         back: statement.back,
-        co2eq: statement.co2eq,
-        contract_id: statement.contract(),
-        energy: statement.energy,
-        epoch: statement.epoch,
-        from: &statement.from,
+        co2eq: statement.co2eq.get(),
+        contract_id: statement.contract().map(ContractId::as_str),
+        energy: statement.energy.get(),
+        epoch: statement.epoch.get(),
+        from: statement.from.as_str(),
         id: statement.id,
         is_upstream: None,
         kind: statement.kind_name(),
         label: statement.label(),
-        meter: statement.meter(),
+        meter: statement.meter().map(AssetId::as_str),
         sealed: None,
         time: None,
-        to: &statement.to,
-        value: statement.value(),
+        to: statement.to.as_str(),
+        value: statement.value().map(MicroCurrency::get),
     }
 }
 
-/// A reading of a counter, as EAF shows it.
-pub(crate) fn reading(meter: &AssetId, reading: &Reading, processed: bool) -> Value {
-    json!({
-        "meterId": meter,
-        "time": reading.time.get(),
-        "reading": reading.reading,
-        "virtual_0": sum(reading.by_day.wide() + reading.by_night.wide()),
-        "virtual_1": reading.by_day,
-        "virtual_2": reading.by_night,
-        "consumption": reading.consumption,
-        "co2eq": reading.co2eq,
-        "processed": processed,
-    })
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CounterReading<'a> {
+    #[serde(rename = "meterId")]
+    meter: &'a str,
+    time: u64,
+    reading: i64,
+    /// Total consumption since the first reading.
+    virtual_0: Sum,
+    /// The daytime part of `virtual_0`.
+    virtual_1: i64,
+    /// The night-time part of `virtual_0`.
+    virtual_2: i64,
+    /// Consumption since the previous reading.
+    consumption: i64,
+    co2eq: i64,
+    processed: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) index: Option<u64>,
 }
 
-/// A seal by its name and digest.
-pub(crate) fn seal_name(record: &SealRecord) -> Value {
-    let seal = &record.seal;
-    json!({ "assetId": seal.asset, "epoch": seal.epoch, "version": seal.version, "digest": record.digest })
-}
-
-/// A contract's turn in a seal: `{contractId, energy}`, and the reason only where the energy is 0.
-pub(crate) fn served(served: &Served) -> Value {
-    let mut value = json!({ "contractId": served.contract, "energy": served.energy });
-    if let Some(total) = served.total {
-        value["total"] = json!(total);
+pub(crate) fn reading<'a>(meter: &'a AssetId, reading: &Reading, processed: bool) -> CounterReading<'a> {
+    CounterReading {
+        meter: meter.as_str(),
+        time: reading.time.get(),
+        reading: reading.reading.get(),
+        virtual_0: Sum(reading.by_day.wide() + reading.by_night.wide()),
+        virtual_1: reading.by_day.get(),
+        virtual_2: reading.by_night.get(),
+        consumption: reading.consumption.get(),
+        co2eq: reading.co2eq.get(),
+        processed,
+        index: None,
     }
-    if let Some(reason) = served.reason {
-        value["reason"] = json!(reason);
-    }
-    value
 }
 
-/// An asset that a whole-epoch sealing left open, or an autoseal that was refused.
-pub(crate) fn held(asset: &AssetId, refusal: &Refusal) -> Value {
-    json!({ "assetId": asset, "code": refusal.code() })
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Block {
+    index: u64,
+    count: u32,
+    root: Hex,
+    previous: Hex,
+    state: Hex,
+    digest: Hex,
+    signatures: usize,
+    certified: bool,
 }
 
-/// A refusal that stands within an answer.
-pub(crate) fn refusal(refusal: &Refusal) -> Value {
-    ApiError::from(refusal.clone()).to_json()
-}
-
-/// A block and how many signed it.
-pub(crate) fn block(block: &BlockSummary) -> Value {
+pub(crate) fn block(block: &BlockSummary) -> Block {
     let header = &block.header;
-    json!({
-        "index": header.index,
-        "count": header.count,
-        "root": header.root,
-        "previous": header.previous,
-        "state": header.state,
-        "digest": block.digest,
-        "signatures": block.signatures,
-        "certified": block.certified,
-    })
+    Block {
+        index: header.index,
+        count: header.count,
+        root: Hex(header.root),
+        previous: Hex(header.previous),
+        state: Hex(header.state),
+        digest: Hex(block.digest),
+        signatures: block.signatures,
+        certified: block.certified,
+    }
 }

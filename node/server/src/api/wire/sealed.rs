@@ -7,25 +7,67 @@
 //! `seal` is a compact JWT ([`crate::keys::jwt`]) which this node issues only for a block that it signed. It is null when the
 //! node's own calculation wasn't done within about a second of sealing; `balancing.balance` has it later.
 
-use ledger::Ledger;
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::base64url;
+use ledger::model::merit_order::Reason;
 use ledger::state::journal::SealRecord;
-use ledger::{AssetId, Epoch};
+use ledger::{AssetId, Epoch, Ledger, Wh};
+use schemars::JsonSchema;
+use serde::Serialize;
 use serde_json::json;
 
-use super::balance::Balance;
-use super::records;
+use super::balance::{Balance, Clearing, OpenBalance};
+use super::journal_reader::JournalPrefix;
+use super::records::{self, Hex, Sum};
 use crate::backend::Backend;
 use crate::keys::jwt::{self, Claims};
 
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Sealed<'a> {
+    #[serde(flatten)]
+    balance: OpenBalance<'a>,
+    audit_id: &'a str,
+    /// A compact EdDSA JWT issued by this node; null until the node has signed the seal's block.
+    seal: Option<String>,
+    version: u32,
+    watermark: u64,
+    residual: i64,
+    position: i64,
+    contracts: Vec<Served<'a>>,
+    digest: Hex,
+    previous: Hex,
+    /// The log index of the seal's block.
+    block: u64,
+    index: u64,
+    /// What the asset has to sell (negative: must buy) over the whole journal; only where epochs are allocated as a whole.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    standing: Option<i64>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+#[serde(rename_all = "camelCase")]
+struct Served<'a> {
+    contract_id: &'a str,
+    /// Booked since the previous version; negative if reversed.
+    energy: i64,
+    /// Delivered in the epoch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    total: Option<i64>,
+    /// Why the energy is 0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String", extend("enum" = Reason::ALL))]
+    reason: Option<Reason>,
+}
+
 /// A seal that still lacks its token.
-pub(crate) struct Sealed {
+pub(crate) struct UnsignedSeal {
     balance: Balance,
     claims: Claims,
 }
 
-impl Sealed {
+impl UnsignedSeal {
     /// The balance, with the token if this node signed the block.
     pub(crate) fn finish(self, backend: &dyn Backend, signed: bool) -> Balance {
         let mut balance = self.balance;
@@ -43,7 +85,7 @@ impl Sealed {
 }
 
 /// Everything about a seal but its token.
-pub(crate) fn render(ledger: &Ledger, record: &SealRecord) -> Sealed {
+pub(crate) fn render(ledger: &Ledger, record: &SealRecord) -> UnsignedSeal {
     let (seal, figures) = (&record.seal, ledger.eaf_figures(record));
     let upstream = if figures.upstream_energy > 0 {
         &seal.upstream_from
@@ -55,36 +97,38 @@ pub(crate) fn render(ledger: &Ledger, record: &SealRecord) -> Sealed {
         ..0 => (&seal.upstream_from, &seal.asset),
         _ => (&seal.asset, &seal.upstream_to),
     };
-    let mut fields = json!({
-        "assetId": seal.asset,
-        "epoch": seal.epoch,
-        "in": records::sum(figures.energy_in),
-        "out": records::sum(figures.energy_out),
-        "energy": records::sum(figures.upstream_energy),
-        "upstream": upstream,
-        "upstream_from": seal.upstream_from,
-        "upstream_to": seal.upstream_to,
-        "upstreamenergy": records::sum(figures.upstream_energy),
-        "balancesum": records::sum(figures.balance_sum),
-        "co2eq": records::sum(figures.upstream_co2),
-        "in_co2eq": records::sum(figures.co2_in),
-        "out_co2eq": records::sum(figures.co2_out),
-        "upstreamco2eq": records::sum(figures.upstream_co2),
-        "clearing": { "from": from, "to": to, "epoch": seal.epoch, "energy": -seal.residual.get(), "co2eq": records::sum(figures.closing_co2) },
-        "auditId": audit,
-        "version": seal.version,
-        "watermark": seal.watermark,
-        "residual": seal.residual,
-        "position": seal.position,
-        "contracts": seal.contracts.iter().map(records::served).collect::<Vec<_>>(),
-        "digest": record.digest,
-        "previous": seal.previous,
-        "block": record.index,
-        "index": record.index,
+    let clearing = Clearing {
+        from: from.as_str(),
+        to: to.as_str(),
+        epoch: seal.epoch.get(),
+        energy: Sum(-seal.residual.wide()),
+        co2eq: Sum(figures.closing_co2),
+    };
+    let upstreams = [upstream, &seal.upstream_from, &seal.upstream_to];
+    let contracts = seal.contracts.iter().map(|served| Served {
+        contract_id: served.contract.as_str(),
+        energy: served.energy.get(),
+        total: served.total.map(Wh::get),
+        reason: served.reason,
     });
-    if let Some(standing) = seal.standing {
-        fields["standing"] = json!(standing);
-    }
+    let fields = Sealed {
+        balance: OpenBalance::new(&seal.asset, &figures, upstreams, clearing),
+        audit_id: &audit,
+        seal: None,
+        version: seal.version,
+        watermark: seal.watermark,
+        residual: seal.residual.get(),
+        position: seal.position.get(),
+        contracts: contracts.collect(),
+        digest: Hex(record.digest),
+        previous: Hex(seal.previous),
+        block: record.index,
+        index: record.index,
+        standing: seal.standing.map(Wh::get),
+    };
+    let watermark = usize::try_from(seal.watermark).unwrap_or(usize::MAX);
+    let statements = JournalPrefix::of(ledger, &seal.asset, seal.epoch, watermark);
+    let balance = Balance::new(fields, statements);
     let claims = Claims {
         asset_id: seal.asset.to_string(),
         epoch: seal.epoch.get(),
@@ -100,11 +144,7 @@ pub(crate) fn render(ledger: &Ledger, record: &SealRecord) -> Sealed {
         // The token is issued now, by the ledger's time; whole seconds, as RFC 7519 has them.
         iat: ledger.now().get() / 1000,
     };
-    let watermark = usize::try_from(seal.watermark).unwrap_or(usize::MAX);
-    Sealed {
-        balance: Balance::new(ledger, (&seal.asset, seal.epoch), watermark, fields),
-        claims,
-    }
+    UnsignedSeal { balance, claims }
 }
 
 /// The name under which an audit of a seal is known: of which asset, epoch and version.

@@ -7,59 +7,46 @@
 
 use ledger::model::seal::SealRef;
 use ledger::{AssetId, Epoch, Ledger, Refusal};
-use serde_json::{Value, json};
+use schemars::JsonSchema;
 
 use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::parse::page;
 use crate::api::http::request::{ledger_at, require_asset};
-use crate::api::http::spec::{Access, Body, Methods, Param, optional, required, schema};
+use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
-use crate::api::wire;
-use crate::api::wire::balance::{Balance, LISTED};
+use crate::api::wire::Sum;
+use crate::api::wire::balance::{Balance, Clearing, LISTED, OpenBalance};
+use crate::api::wire::journal_reader::JournalPrefix;
 use crate::api::wire::sealed;
 use crate::backend::Backend;
 
 /// Balances in one answer.
 const MOST: usize = 100;
-const PARAMS: &[Param] = &[
-    required("assetId", schema::ID, "the asset"),
-    required("epoch", schema::EPOCH, "the epoch"),
-];
-const BALANCE: &str =
-    r##"{"oneOf":[{"$ref":"#/components/schemas/Sealed"},{"$ref":"#/components/schemas/OpenBalance"}]}"##;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.balance",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "The newest sealed balance, or the open one if there is none.",
-        params: PARAMS,
-        answer: BALANCE,
-        refusals: &[],
+        params: ASSET_AND_EPOCH,
+        response: schema::of::<AnyBalance>,
         handler: |request| Box::pin(balance(request)),
+        ..Route::READ_SEALED
     },
     Route {
         name: "balancing.unsealedBalance",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "The open balance of an epoch that isn't sealed.",
-        params: PARAMS,
-        answer: r##"{"$ref":"#/components/schemas/OpenBalance"}"##,
+        params: ASSET_AND_EPOCH,
+        response: schema::of::<OpenBalance>,
         refusals: &["already_sealed"],
         handler: |request| Box::pin(unsealed(request)),
+        ..Route::READ_SEALED
     },
     Route {
         name: "balancing.sealedBalance",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "All versions of the seal, the newest first; none if it isn't sealed.",
         params: &[
-            PARAMS[0],
-            PARAMS[1],
+            ASSET_AND_EPOCH[0],
+            ASSET_AND_EPOCH[1],
             OFFSET,
             LIMIT,
             optional(
@@ -68,32 +55,26 @@ pub(crate) const ROUTES: &[Route] = &[
                 "leave out `transactions` and `peers`; `omitted` says how many statements there are",
             ),
         ],
-        answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Sealed"}}"##,
-        refusals: &[],
+        response: schema::of::<Vec<sealed::Sealed>>,
         handler: |request| Box::pin(versions(request)),
+        ..Route::READ_SEALED
     },
     Route {
         name: "balancing.isSealed",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "Whether there is a seal.",
-        params: PARAMS,
-        answer: r#"{"type":"boolean"}"#,
-        refusals: &[],
+        params: ASSET_AND_EPOCH,
+        response: schema::of::<bool>,
         handler: |request| Box::pin(is_sealed(request)),
+        ..Route::READ_SEALED
     },
     Route {
         name: "balancing.latestBalances",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "The balances of `n` epochs in a row, newest first, each with the `time` at which its epoch begins: back from the \
                 newest in which the asset has a statement and that isn't in the future, or is before `before`. Where a balance is \
                 over more than 1000 statements, `transactions` and `peers` are empty and `omitted` says how many they are; \
                 balancing.balance has them.",
         params: &[
-            required("assetId", schema::ID, "the asset"),
+            ASSET,
             optional("n", schema::LIMIT, "how many; 1 if not given, at most 100"),
             optional(
                 "before",
@@ -101,11 +82,19 @@ pub(crate) const ROUTES: &[Route] = &[
                 "only epochs before this one, the future included",
             ),
         ],
-        answer: r##"{"type":"array","items":{"oneOf":[{"$ref":"#/components/schemas/Sealed"},{"$ref":"#/components/schemas/OpenBalance"}]}}"##,
-        refusals: &[],
+        response: schema::of::<Vec<AnyBalance>>,
         handler: |request| Box::pin(latest(request)),
+        ..Route::READ_SEALED
     },
 ];
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+#[schemars(untagged, inline)]
+enum AnyBalance<'a> {
+    Sealed(Box<sealed::Sealed<'a>>),
+    Open(Box<OpenBalance<'a>>),
+}
 
 /// What an open balance calls its energy.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -137,31 +126,17 @@ fn open(ledger: &Ledger, asset: &AssetId, epoch: Epoch, meaning: Energy) -> Bala
     } else {
         (&upstream_to, asset, &upstream_to)
     };
-    let fields = json!({
-        "assetId": asset,
-        "epoch": epoch,
-        "in": wire::sum(figures.energy_in),
-        "out": wire::sum(figures.energy_out),
-        "energy": wire::sum(energy),
-        "upstream": upstream,
-        "upstream_from": upstream_from,
-        "upstream_to": upstream_to,
-        "upstreamenergy": wire::sum(figures.upstream_energy),
-        "balancesum": wire::sum(figures.balance_sum),
-        "co2eq": wire::sum(co2),
-        "in_co2eq": wire::sum(figures.co2_in),
-        "out_co2eq": wire::sum(figures.co2_out),
-        "upstreamco2eq": wire::sum(figures.upstream_co2),
-        "clearing": {
-            "from": from,
-            "to": to,
-            "epoch": epoch,
-            "energy": wire::sum(clearing),
-            "co2eq": wire::sum(co2 + figures.upstream_co2),
-        },
-    });
-    let len = ledger.journal_len(asset, epoch);
-    Balance::new(ledger, (asset, epoch), len, fields)
+    let clearing = Clearing {
+        from: from.as_str(),
+        to: to.as_str(),
+        epoch: epoch.get(),
+        energy: Sum(clearing),
+        co2eq: Sum(co2 + figures.upstream_co2),
+    };
+    let upstreams = [upstream, &upstream_from, &upstream_to];
+    let mut fields = OpenBalance::new(asset, &figures, upstreams, clearing);
+    (fields.energy, fields.co2eq) = (Sum(energy), Sum(co2));
+    Balance::new(fields, JournalPrefix::all(ledger, asset, epoch))
 }
 
 /// The newest sealed balance, or the open one.
@@ -177,8 +152,7 @@ async fn newest(backend: &dyn Backend, asset: &AssetId, epoch: Epoch) -> Result<
 }
 
 fn asset_and_epoch(request: &ApiRequest) -> Result<(AssetId, Epoch), ApiError> {
-    let asset = request.params.required("assetId", parse::asset)?;
-    let epoch = request.params.required("epoch", parse::epoch)?;
+    let (asset, epoch) = request.params.asset_and_epoch()?;
     require_asset(&request.ledger(), &asset)?;
     Ok((asset, epoch))
 }
@@ -251,7 +225,7 @@ async fn versions(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 async fn is_sealed(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let (asset, epoch) = asset_and_epoch(&request)?;
     let sealed = !request.ledger_at(epoch).await?.seals(&asset, epoch).is_empty();
-    Ok(Value::from(sealed).into())
+    Ok(ApiResponse::json(sealed))
 }
 
 async fn latest(request: ApiRequest) -> Result<ApiResponse, ApiError> {

@@ -2,13 +2,15 @@
 
 use ledger::query::overview::{EpochState, Flows, Party};
 use ledger::{AssetId, Epoch, Ledger, ROOT};
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
+use crate::api::http::error::ErrorDetail;
 use crate::api::http::parse::page;
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::spec::{ASSET, limit_param, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
-use crate::api::wire;
+use crate::api::wire::Sum;
 
 /// Epochs in one answer.
 const MOST: usize = 1000;
@@ -22,28 +24,18 @@ const DEEPEST: usize = 8;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.epochs",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "How far the newest epochs are, newest first: how many statements and seals each has, how many assets are open. Of an \
                 epoch in the archive, which is sealed and certified, it only says that it is there.",
         params: &[
             optional("before", schema::EPOCH, "only epochs before this one"),
-            optional(
-                "limit",
-                schema::LIMIT,
-                "at most so many; 100 if not given, at most 1000",
-            ),
+            limit_param("at most so many; 100 if not given, at most 1000"),
         ],
-        answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Epoch"}}"##,
-        refusals: &[],
+        response: schema::of::<Vec<EpochSummary>>,
         handler: |request| Box::pin(epochs(request)),
+        ..Route::READ_SEALED
     },
     Route {
         name: "balancing.epoch",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "Who delivered to whom in an epoch, among an asset and those directly below it, each with all that is below; what \
                 contracts delivered; and what is open, with the reason. The largest are named, the others are one.",
         params: &[
@@ -53,52 +45,142 @@ pub(crate) const ROUTES: &[Route] = &[
                 schema::ID,
                 "the group; if not given the outermost one that has more than one part",
             ),
-            optional(
-                "limit",
-                schema::LIMIT,
-                "name at most so many; 20 if not given, at most 100",
-            ),
+            limit_param("name at most so many; 20 if not given, at most 100"),
         ],
-        answer: r##"{"$ref":"#/components/schemas/EpochFlows"}"##,
+        response: schema::of::<EpochFlows>,
         refusals: &["unknown_asset"],
         handler: |request| Box::pin(epoch(request)),
+        ..Route::READ_SEALED
     },
     Route {
         name: "balancing.course",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "What an asset, with everything below it, got from others and gave them in each of its newest epochs, newest first. With \
                 each of them only the difference counts. Of the epochs in the archive it reads the newest 48, and only says of others that they are there.",
         params: &[
-            required("assetId", schema::ID, "the asset"),
+            ASSET,
             optional("before", schema::EPOCH, "only epochs before this one"),
-            optional(
-                "limit",
-                schema::LIMIT,
-                "at most so many; 48 if not given, at most 1000",
-            ),
+            limit_param("at most so many; 48 if not given, at most 1000"),
         ],
-        answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Exchanged"}}"##,
-        refusals: &[],
+        response: schema::of::<Vec<Exchanged>>,
         handler: |request| Box::pin(time_series(request)),
+        ..Route::READ_SEALED
     },
 ];
 
-fn state(state: &EpochState, epoch_ms: u64) -> Value {
-    let mut value = json!({
-        "epoch": state.epoch,
-        "time": state.epoch.get().saturating_mul(epoch_ms),
-        "archived": state.figures.is_none(),
-        "certified": state.figures.is_none_or(|figures| figures.certified),
-    });
-    if let Some(figures) = state.figures {
-        value["statements"] = figures.statements.into();
-        value["seals"] = figures.seals.into();
-        value["corrections"] = figures.corrections.into();
-        value["open"] = figures.open.into();
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Epoch")]
+struct EpochSummary {
+    epoch: u64,
+    /// When it begins, in milliseconds since 1970.
+    time: u64,
+    archived: bool,
+    /// Whether all its seals are certified.
+    certified: bool,
+    #[serde(flatten)]
+    counts: Option<EpochCounts>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct EpochCounts {
+    statements: usize,
+    /// Counts every version.
+    seals: usize,
+    /// How many of the seals correct another one.
+    corrections: usize,
+    /// Assets with statements that no seal covers.
+    open: usize,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Exchanged {
+    epoch: u64,
+    /// When it begins, in milliseconds since 1970.
+    time: u64,
+    /// Watt-hours received from others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    got: Option<Sum>,
+    /// Watt-hours delivered to others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    gave: Option<Sum>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct EpochFlows<'a> {
+    #[serde(flatten)]
+    summary: EpochSummary,
+    /// The group.
+    asset_id: &'a str,
+    /// The group that contains this one.
+    upstream: Option<String>,
+    parties: Vec<FlowParty<'a>>,
+    /// Energy delivered, minus what flowed back. `from` and `to` are indices into `parties`, from 0.
+    flows: Vec<Flow>,
+    /// What contracts delivered.
+    deliveries: Vec<Delivery<'a>>,
+    /// How many contracts delivered.
+    contracts: usize,
+    /// The assets that are still open.
+    held: Vec<OpenAsset<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+#[serde(untagged)]
+enum FlowParty<'a> {
+    /// `group` is true if the asset has others below it.
+    #[serde(rename_all = "camelCase")]
+    Asset { asset_id: &'a str, group: bool },
+    /// The number of assets that moved less energy and are not named.
+    Others { others: usize },
+    /// Everything that is not below the group.
+    Outside { outside: bool },
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Flow {
+    from: usize,
+    to: usize,
+    energy: Sum,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+#[serde(rename_all = "camelCase")]
+struct Delivery<'a> {
+    contract_id: &'a str,
+    asset_id: &'a str,
+    partner_id: &'a str,
+    direction: &'static str,
+    energy: Sum,
+    price: i64,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+#[serde(rename_all = "camelCase")]
+struct OpenAsset<'a> {
+    asset_id: &'a str,
+    /// It has a seal, and statements came after it.
+    late: bool,
+    /// Why it can't be sealed.
+    error: Option<ErrorDetail>,
+}
+
+fn summary(state: &EpochState, epoch_ms: u64) -> EpochSummary {
+    EpochSummary {
+        epoch: state.epoch.get(),
+        time: state.epoch.get().saturating_mul(epoch_ms),
+        archived: state.figures.is_none(),
+        certified: state.figures.is_none_or(|figures| figures.certified),
+        counts: state.figures.map(|figures| EpochCounts {
+            statements: figures.statements,
+            seals: figures.seals,
+            corrections: figures.corrections,
+            open: figures.open,
+        }),
     }
-    value
 }
 
 async fn epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -107,8 +189,8 @@ async fn epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let ledger = request.ledger();
     let epoch_ms = ledger.epoch_ms().unwrap_or_default();
     let states = ledger.epoch_states(before, limit);
-    let states = states.iter().map(|known| state(known, epoch_ms));
-    Ok(Value::from_iter(states).into())
+    let states = states.iter().map(|known| summary(known, epoch_ms));
+    Ok(ApiResponse::list(states))
 }
 
 async fn time_series(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -136,13 +218,14 @@ async fn time_series(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             }
             here => here,
         };
-        let mut value = json!({ "epoch": epoch, "time": epoch.get().saturating_mul(epoch_ms) });
-        if let Some((got, gave)) = exchanged {
-            (value["got"], value["gave"]) = (wire::sum(got), wire::sum(gave));
-        }
-        series.push(value);
+        series.push(Exchanged {
+            epoch: epoch.get(),
+            time: epoch.get().saturating_mul(epoch_ms),
+            got: exchanged.map(|(got, _)| Sum(got)),
+            gave: exchanged.map(|(_, gave)| Sum(gave)),
+        });
     }
-    Ok(Value::from(series).into())
+    Ok(ApiResponse::json(series))
 }
 
 async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -162,23 +245,44 @@ async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     });
     let deliveries = deliveries.iter().filter_map(|(id, energy)| {
         let terms = &ledger.contract(id)?.terms;
-        Some(json!({
-            "contractId": id, "assetId": terms.asset, "partnerId": terms.partner, "direction": terms.direction,
-            "energy": wire::sum(*energy), "price": terms.price,
-        }))
+        Some(Delivery {
+            contract_id: id.as_str(),
+            asset_id: terms.asset.as_str(),
+            partner_id: terms.partner.as_str(),
+            direction: terms.direction.as_str(),
+            energy: Sum(*energy),
+            price: terms.price.get(),
+        })
     });
     let held = ledger.open_and_why(epoch, limit);
-    let held = held.iter().map(|(asset, is_sealed, refusal)| {
-        json!({ "assetId": asset, "late": is_sealed, "error": refusal.as_ref().map(wire::refusal) })
+    let held = held.iter().map(|(asset, is_sealed, refusal)| OpenAsset {
+        asset_id: asset.as_str(),
+        late: *is_sealed,
+        error: refusal.as_ref().map(ErrorDetail::of),
     });
-    let mut value = state(&ledger.epoch_state(epoch), ledger.epoch_ms().unwrap_or_default());
-    value["assetId"] = json!(group);
-    value["deliveries"] = Value::from_iter(deliveries);
-    value["contracts"] = contracts.into();
-    value["held"] = Value::from_iter(held);
-    value["upstream"] = json!(upstream(&ledger, &group));
-    draw(&mut value, &flows);
-    Ok(value.into())
+    let parties = flows.parties.iter().map(|party| match party {
+        Party::Asset { asset, is_group } => FlowParty::Asset {
+            asset_id: asset.as_str(),
+            group: *is_group,
+        },
+        &Party::Others(others) => FlowParty::Others { others },
+        Party::Outside => FlowParty::Outside { outside: true },
+    });
+    let lines = flows.flows.iter().map(|&(from, to, energy)| Flow {
+        from,
+        to,
+        energy: Sum(energy),
+    });
+    Ok(ApiResponse::json(EpochFlows {
+        summary: summary(&ledger.epoch_state(epoch), ledger.epoch_ms().unwrap_or_default()),
+        asset_id: group.as_str(),
+        upstream: upstream(&ledger, &group).map(|upstream| upstream.to_string()),
+        parties: parties.collect(),
+        flows: lines.collect(),
+        deliveries: deliveries.collect(),
+        contracts,
+        held: held.collect(),
+    }))
 }
 
 /// Who delivered to whom in a group, or in the outermost one that has more than one part.
@@ -203,17 +307,4 @@ fn upstream(ledger: &Ledger, group: &AssetId) -> Option<AssetId> {
     let rule = &ledger.asset(group)?.rule;
     let to = rule.upstream_to();
     (group != &*ROOT).then(|| if to == *ROOT { rule.upstream_from() } else { to })
-}
-
-fn draw(value: &mut Value, flows: &Flows) {
-    let parties = flows.parties.iter().map(|party| match party {
-        Party::Asset { asset, is_group } => json!({ "assetId": asset, "group": is_group }),
-        Party::Others(count) => json!({ "others": count }),
-        Party::Outside => json!({ "outside": true }),
-    });
-    let lines = flows.flows.iter();
-    let lines =
-        lines.map(|(from, to, energy)| json!({ "from": from, "to": to, "energy": wire::sum(*energy) }));
-    value["parties"] = Value::from_iter(parties);
-    value["flows"] = Value::from_iter(lines);
 }

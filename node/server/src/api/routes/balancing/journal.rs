@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use ledger::{AssetId, Epoch, Ledger, ROOT, Statement, StatementId};
 use regex::Regex;
+use schemars::JsonSchema;
 
 use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::request::{ledger_at, require_asset};
-use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::spec::{ASSET, limit_param, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::routes::asset::search_pattern;
-use crate::api::wire;
-use crate::api::wire::Booking;
 use crate::api::wire::journal_reader::JournalPrefix;
+use crate::api::wire::{self, Booking};
 
 /// Late statements in one answer.
 const LATE: usize = 10_000;
@@ -21,82 +21,73 @@ const LATE: usize = 10_000;
 const NEWEST: usize = 50;
 /// Epochs that `statements`, when none is given, and `assets` look back over.
 const EPOCHS_BACK: usize = 50;
-const STATEMENTS: &str = r##"{"type":"array","items":{"$ref":"#/components/schemas/Statement"}}"##;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.journal",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "The statements of an asset's epoch in booking order, and how many of them the newest seal covers.",
         params: &[
-            required("assetId", schema::ID, "the asset"),
+            ASSET,
             required("epoch", schema::EPOCH, "the epoch"),
             OFFSET,
             LIMIT,
         ],
-        answer: r##"{"$ref":"#/components/schemas/Journal"}"##,
-        refusals: &[],
+        response: schema::of::<Journal>,
         handler: |request| Box::pin(journal(request)),
+        ..Route::READ_SEALED
     },
     Route {
         name: "balancing.late",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "The statements past a seal's watermark, each with the asset for which it is late.",
         params: &[
             optional("assetId", schema::ID, "only what is late for this asset"),
             optional("epoch", schema::EPOCH, "only in this epoch"),
             OFFSET,
-            optional(
-                "limit",
-                schema::LIMIT,
-                "at most so many; 1000 if not given, at most 10000",
-            ),
+            limit_param("at most so many; 1000 if not given, at most 10000"),
         ],
-        answer: STATEMENTS,
-        refusals: &[],
+        response: schema::of::<Vec<Booking>>,
         handler: |request| Box::pin(late(request)),
+        ..Route::READ_SEALED
     },
     Route {
         name: "balancing.statements",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "An asset's statements as EAF shows them: with `sealed`, the `time` of the epoch, and whether the other \
                 side is its upstream. Without an epoch: the newest 50, newest first.",
         params: &[
-            required("assetId", schema::ID, "the asset"),
+            ASSET,
             optional("epoch", schema::EPOCH, "the epoch"),
             OFFSET,
             LIMIT,
         ],
-        answer: STATEMENTS,
-        refusals: &[],
+        response: schema::of::<Vec<Booking>>,
         handler: |request| Box::pin(statements(request)),
+        ..Route::READ_SEALED
     },
     Route {
         name: "balancing.assets",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "The newest 50 open statements, newest first, of the assets last booked on or of those that match.",
         params: &[optional(
             "q",
             schema::STRING,
             "an asset's exact id, or a regular expression",
         )],
-        answer: STATEMENTS,
-        refusals: &[],
+        response: schema::of::<Vec<Booking>>,
         handler: |request| Box::pin(assets(request)),
+        ..Route::READ_SEALED
     },
 ];
 
+// Streamed by `journal`.
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+struct Journal<'a> {
+    statements: Vec<Booking<'a>>,
+    version: Option<u32>,
+    watermark: u64,
+}
+
 async fn journal(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let asset = request.params.required("assetId", parse::asset)?;
-    let epoch = request.params.required("epoch", parse::epoch)?;
+    let (asset, epoch) = request.params.asset_and_epoch()?;
     let page = Page::from_params(&request.params)?;
     let (statements, seal) = {
         let ledger = request.ledger_at(epoch).await?;
@@ -111,15 +102,9 @@ async fn journal(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             let visible = out.select_page(page, statements.len);
             out.begin(b'{');
             out.name("statements");
-            out.begin(b'[');
-            let mut parts = statements.read(&*request.backend, visible);
-            while let Some((_, part)) = parts.next().await? {
-                for statement in &*part {
-                    out.item(&wire::statement(statement));
-                    out.flush_if_full().await?;
-                }
-            }
-            out.end(b']');
+            statements
+                .write(&*request.backend, visible, &mut out, |_, _, _| {})
+                .await?;
             out.field("version", &seal.map(|(version, _)| version));
             out.field("watermark", &seal.map_or(0, |(_, watermark)| watermark));
             out.end(b'}');
@@ -145,7 +130,7 @@ async fn late(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         out.list(page, len, move |out, place| {
             let (asset, statement) = &late[place - offset];
             let mut booking = wire::statement(statement);
-            booking.asset_id = Some(asset);
+            booking.asset_id = Some(asset.as_str());
             out.item(&booking);
         })
     }))
@@ -171,18 +156,16 @@ impl Annotations {
         }
     }
 
-    /// The statement at a place of the journal.
-    fn of<'a>(&self, place: usize, statement: &'a Statement) -> Booking<'a> {
+    /// Annotates the statement at a position of the journal.
+    fn add(&self, place: usize, statement: &Statement, booking: &mut Booking) {
         let other = if statement.from == self.asset {
             &statement.to
         } else {
             &statement.from
         };
-        let mut booking = wire::statement(statement);
         booking.is_upstream = Some(self.upstreams.contains(other));
         booking.sealed = Some(place < self.sealed);
         booking.time = Some(self.time);
-        booking
     }
 }
 
@@ -196,7 +179,9 @@ async fn statements(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         return Ok(ApiResponse::streamed(NEWEST, move |out| {
             out.list(page, newest.len(), move |out, place| {
                 let (marks, place, statement) = &newest[place];
-                out.item(&marks.of(*place, statement));
+                let mut booking = wire::statement(statement);
+                marks.add(*place, statement, &mut booking);
+                out.item(&booking);
             })
         }));
     };
@@ -211,15 +196,11 @@ async fn statements(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         statements.at_once,
         move |mut out| async move {
             let visible = out.select_page(page, statements.len);
-            out.begin(b'[');
-            let mut parts = statements.read(&*request.backend, visible);
-            while let Some((begin, part)) = parts.next().await? {
-                for (place, statement) in (begin..).zip(&*part) {
-                    out.item(&marks.of(place, statement));
-                    out.flush_if_full().await?;
-                }
-            }
-            out.end(b']');
+            let annotate =
+                |place, statement: &Statement, booking: &mut Booking| marks.add(place, statement, booking);
+            statements
+                .write(&*request.backend, visible, &mut out, annotate)
+                .await?;
             out.finish().await
         },
     ))
@@ -282,11 +263,7 @@ async fn assets(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             found.pop_first();
         }
     }
-    let newest = found
-        .values()
-        .rev()
-        .map(|statement| serde_json::json!(wire::statement(statement)));
-    Ok(serde_json::Value::from_iter(newest).into())
+    Ok(ApiResponse::list(found.values().rev().map(wire::statement)))
 }
 
 /// The assets asked for, each with its newest epochs that may have open statements. A statement has one id, on whichever

@@ -1,49 +1,130 @@
 //! What convinces a stranger: `balancing.proof`, and EAF's `balancing.decodeSeal`.
 
 use ledger::crypto::jws::thumbprint;
+use ledger::log::generation::GenerationProof;
 use ledger::{NodeId, PublicKey, Refusal};
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
 
 use crate::api::http::parse::whole;
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{Access, Body, Methods, optional, required, schema};
+use crate::api::http::spec::{ASSET, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::api::wire::{Hex, Object};
 use crate::keys::jwt;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.proof",
-        methods: Methods::GetPost,
-        access: Access::ReadSealed,
-        body: Body::Fields,
         about: "All that offline verification of a seal needs but the node keys: content, Merkle path, block header, \
                 signatures (a JWS), voters; and the headers between, where a later block carries the signatures. Right after \
                 sealing it waits some seconds for the signatures; if it has too few all the same, ask again.",
         params: &[
-            required("assetId", schema::ID, "the asset"),
+            ASSET,
             required("epoch", schema::EPOCH, "the epoch"),
             optional("version", schema::COUNT, "the newest if not given"),
         ],
-        answer: r##"{"$ref":"#/components/schemas/Proof"}"##,
+        response: schema::of::<Proof>,
         refusals: &["not_sealed", "unknown_version"],
         handler: |request| Box::pin(proof(request)),
+        ..Route::READ_SEALED
     },
     Route {
         name: "balancing.decodeSeal",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "What a seal's token says, and in `verified` whether one of the cluster's nodes signed it (`node`).",
         params: &[required("seal", schema::STRING, "the token: a compact JWT")],
-        answer: r##"{"$ref":"#/components/schemas/DecodedSeal"}"##,
-        refusals: &[],
+        response: schema::of::<DecodedSeal>,
         handler: |request| Box::pin(decode(request)),
+        ..Route::READ
     },
 ];
 
+#[derive(Serialize, JsonSchema)]
+struct Proof {
+    #[serde(flatten)]
+    #[schemars(with = "ProofSchema")]
+    proof: ledger::query::certificate::Proof,
+    /// After a recovery: the generation that the header's state commits to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "GenerationSchema")]
+    generation: Option<GenerationProof>,
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+struct ProofSchema {
+    /// The seal's content: everything that its digest covers.
+    seal: Object,
+    /// The Merkle path: `leaf_index`, `hashes`.
+    path: Object,
+    header: HeaderSchema,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    chain: Vec<HeaderSchema>,
+    certificate: CertificateSchema,
+    voters: Vec<Value>,
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+#[schemars(inline)]
+struct HeaderSchema {
+    cluster: Hex,
+    index: u64,
+    count: u32,
+    root: Hex,
+    previous: Hex,
+    state: Hex,
+    voters: Hex,
+}
+
+/// A JWS in general JSON serialization.
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+#[schemars(inline)]
+struct CertificateSchema {
+    payload: String,
+    signatures: Vec<SignatureSchema>,
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+#[schemars(inline)]
+struct SignatureSchema {
+    protected: String,
+    signature: String,
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+#[schemars(inline)]
+struct GenerationSchema {
+    lineage: Vec<RecoverySchema>,
+    state: Hex,
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+#[schemars(inline)]
+struct RecoverySchema {
+    block: u64,
+    head: Hex,
+    recovery: Hex,
+}
+
+/// The token's claims, and which node signed it.
+#[derive(Serialize, JsonSchema)]
+struct DecodedSeal {
+    // First, so that the fields below win over claims of the same name.
+    #[serde(flatten)]
+    #[schemars(with = "Object")]
+    claims: Value,
+    verified: bool,
+    node: Option<NodeId>,
+}
+
 async fn proof(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let asset = request.params.required("assetId", parse::asset)?;
-    let epoch = request.params.required("epoch", parse::epoch)?;
+    let (asset, epoch) = request.params.asset_and_epoch()?;
     let version = request
         .params
         .optional("version", whole(0, i64::from(u32::MAX)))?;
@@ -65,12 +146,8 @@ async fn proof(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let ledger = request.ledger_at(epoch).await?;
     match ledger.proof(&asset, epoch, version) {
         Some(proof) => {
-            let opening = ledger.generation_proof(proof.header.index);
-            let mut proof = serde_json::to_value(proof).unwrap_or_default();
-            if let Some(opening) = opening {
-                proof["generation"] = json!(opening);
-            }
-            Ok(proof.into())
+            let generation = ledger.generation_proof(proof.header.index);
+            Ok(ApiResponse::json(Proof { proof, generation }))
         }
         None => Err(ApiError::NotFound {
             code: "unknown_version",
@@ -94,8 +171,9 @@ async fn decode(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             .find(|(_, key)| token.kid.as_deref() == Some(&*thumbprint(key)))
     };
     let node = signer.filter(|(_, key)| token.verify(key)).map(|(node, _)| node);
-    let mut body: Value = token.payload;
-    body["verified"] = node.is_some().into();
-    body["node"] = json!(node);
-    Ok(body.into())
+    Ok(ApiResponse::json(DecodedSeal {
+        claims: token.payload,
+        verified: node.is_some(),
+        node,
+    }))
 }

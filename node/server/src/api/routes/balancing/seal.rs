@@ -2,25 +2,18 @@
 
 use ledger::Action;
 
-use crate::api::http::spec::{Access, Body, Methods, Param, optional, required, schema};
+use crate::api::http::spec::{ASSET_AND_EPOCH, Methods, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 use crate::api::wire::outcome::{self, Detail};
-
-const PARAMS: &[Param] = &[
-    required("assetId", schema::ID, "the asset"),
-    required("epoch", schema::EPOCH, "the epoch"),
-];
-const ANSWER: &str = r##"{"$ref":"#/components/schemas/Sealed"}"##;
+use crate::api::wire::sealed;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.seal",
         methods: Methods::GetPost,
-        access: Access::Write,
-        body: Body::Fields,
         about: "Seals an asset's epoch: closes its balance, serves its contracts, fixes the watermark.",
-        params: PARAMS,
-        answer: ANSWER,
+        params: ASSET_AND_EPOCH,
+        response: schema::of::<sealed::Sealed>,
         refusals: &[
             "root_not_sealable",
             "already_sealed",
@@ -30,15 +23,13 @@ pub(crate) const ROUTES: &[Route] = &[
             "out_of_range",
         ],
         handler: |request| Box::pin(seal(request)),
+        ..Route::WRITE
     },
     Route {
         name: "balancing.correct",
-        methods: Methods::Post,
-        access: Access::Write,
-        body: Body::Fields,
         about: "Makes the next version of a seal over what came late.",
-        params: PARAMS,
-        answer: ANSWER,
+        params: ASSET_AND_EPOCH,
+        response: schema::of::<sealed::Sealed>,
         refusals: &[
             "root_not_sealable",
             "not_sealed",
@@ -48,12 +39,10 @@ pub(crate) const ROUTES: &[Route] = &[
             "out_of_range",
         ],
         handler: |request| Box::pin(correct(request)),
+        ..Route::WRITE
     },
     Route {
         name: "balancing.sealEpoch",
-        methods: Methods::Post,
-        access: Access::Write,
-        body: Body::Fields,
         about: "Seals and corrects all that an epoch has open, in one action.",
         params: &[
             required("epoch", schema::EPOCH, "the epoch"),
@@ -68,24 +57,20 @@ pub(crate) const ROUTES: &[Route] = &[
                 "show no more of each seal than its name and digest: for epochs of many assets",
             ),
         ],
-        answer: r##"{"$ref":"#/components/schemas/EpochSealed"}"##,
-        refusals: &[],
+        response: schema::of::<outcome::EpochSealed>,
         handler: |request| Box::pin(epoch(request)),
+        ..Route::WRITE
     },
 ];
 
 async fn seal(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let asset = request.params.required("assetId", parse::asset)?;
-    let epoch = request.params.required("epoch", parse::epoch)?;
-    let receipt = request.submit(Action::Seal { asset, epoch }).await?;
-    outcome::response(&request, receipt).await
+    let (asset, epoch) = request.params.asset_and_epoch()?;
+    outcome::submit(&request, Action::Seal { asset, epoch }).await
 }
 
 async fn correct(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let asset = request.params.required("assetId", parse::asset)?;
-    let epoch = request.params.required("epoch", parse::epoch)?;
-    let receipt = request.submit(Action::Correct { asset, epoch }).await?;
-    outcome::response(&request, receipt).await
+    let (asset, epoch) = request.params.asset_and_epoch()?;
+    outcome::submit(&request, Action::Correct { asset, epoch }).await
 }
 
 async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {

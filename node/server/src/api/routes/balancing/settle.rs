@@ -5,10 +5,9 @@ use ledger::{Action, GramsCo2, RosterBatch, Settlement};
 
 use crate::api::http::params::Params;
 use crate::api::http::parse::{LAST_EPOCH, list, whole};
-use crate::api::http::spec::{Access, Body, Methods, Param, optional, required, schema};
+use crate::api::http::spec::{Body, Methods, Param, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, batch_errors, parse};
-use crate::api::wire::outcome;
-use crate::api::wire::outcome::Submitted;
+use crate::api::wire::outcome::{self, Submitted};
 
 const PARAMS: &[Param] = &[
     required(
@@ -59,48 +58,42 @@ pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.addSettlement",
         methods: Methods::GetPost,
-        access: Access::Write,
-        body: Body::Fields,
         about: "Books a metered amount.",
         params: PARAMS,
-        answer: r##"{"$ref":"#/components/schemas/Settled"}"##,
+        response: schema::of::<outcome::Settled>,
         refusals: REFUSALS,
         handler: |request| Box::pin(one(request, ADD)),
+        ..Route::WRITE
     },
     Route {
         name: "balancing.addSettlements",
-        methods: Methods::Post,
-        access: Access::Write,
         body: Body::Batch,
         about: "Books metered amounts in the order given, all or none. Packed (`application/vnd.gridseal.batch`): roster \
                 (32 bytes), epoch (8), label (length in 2 bytes, UTF-8), number of rows (4), then 20 bytes a row: the meter's \
                 place in the roster from 0 (4), consumption in Wh (8), co2eq in g (8), big-endian.",
         params: PARAMS,
-        answer: r##"{"$ref":"#/components/schemas/Accepted"}"##,
+        response: schema::of::<outcome::Accepted>,
         refusals: &["root_is_no_meter", "out_of_range", "unknown_roster"],
         handler: |request| Box::pin(many(request, ADD)),
+        ..Route::WRITE
     },
     Route {
         name: "balancing.setSettlement",
-        methods: Methods::Post,
-        access: Access::Write,
-        body: Body::Fields,
         about: "Says how much a meter drew in an epoch under a label. What that is more or less than what is there is booked: a \
                 value that is sent again changes nothing, and a better one corrects it.",
         params: TOTAL,
-        answer: r##"{"$ref":"#/components/schemas/Set"}"##,
+        response: schema::of::<outcome::Set>,
         refusals: &["root_is_no_meter", "out_of_range", "rules_too_old"],
         handler: |request| Box::pin(one(request, SET)),
+        ..Route::WRITE
     },
     Route {
         name: "balancing.setSettlements",
-        methods: Methods::Post,
-        access: Access::Write,
         body: Body::Batch,
         about: "The same for many, all or none: `booked` of them changed something, `late` of those came after a seal. Packed as for \
                 addSettlements, with what was drawn for the consumption.",
         params: TOTAL,
-        answer: r##"{"$ref":"#/components/schemas/SetMany"}"##,
+        response: schema::of::<outcome::SetMany>,
         refusals: &[
             "root_is_no_meter",
             "out_of_range",
@@ -108,12 +101,10 @@ pub(crate) const ROUTES: &[Route] = &[
             "rules_too_old",
         ],
         handler: |request| Box::pin(many(request, SET)),
+        ..Route::WRITE
     },
     Route {
         name: "balancing.addRoster",
-        methods: Methods::Post,
-        access: Access::Write,
-        body: Body::Fields,
         about: "Takes down a list of meters, once and for all, so that packed batches name each by its place. The roster's \
                 name is the digest of the list; giving a list again changes nothing.",
         params: &[required(
@@ -121,9 +112,10 @@ pub(crate) const ROUTES: &[Route] = &[
             r#"{"type":"array","minItems":1,"items":{"type":"string","minLength":1,"maxLength":128}}"#,
             "the meters, in the order in which batches count them from 0",
         )],
-        answer: r##"{"$ref":"#/components/schemas/Roster"}"##,
+        response: schema::of::<outcome::Roster>,
         refusals: &["root_is_no_meter"],
         handler: |request| Box::pin(roster(request)),
+        ..Route::WRITE
     },
 ];
 
@@ -201,23 +193,19 @@ fn batch(request: &ApiRequest, mode: Mode) -> Result<Action, ApiError> {
         return Ok((mode.packed)(packed(bytes, request.limits.batch)?));
     }
     if request.batch.is_empty() {
-        return Err(ApiError::Missing {
-            field: "body".to_owned(),
-            expected: "a JSON array of settlements, or NDJSON, with at least one".to_owned(),
-        });
+        return Err(ApiError::missing(
+            "body",
+            "a JSON array of settlements, or NDJSON, with at least one",
+        ));
     }
     let settlements = request.batch.iter().map(mode.read).collect::<Result<_, _>>()?;
     Ok((mode.listed)(settlements))
 }
 
 fn packed(bytes: &[u8], limit: usize) -> Result<RosterBatch, ApiError> {
-    let batch = RosterBatch::from_bytes(bytes).map_err(|error| ApiError::Invalid {
-        field: "body".to_owned(),
-        got: format!("{} bytes", bytes.len()),
-        expected: format!(
+    let batch = RosterBatch::from_bytes(bytes).map_err(|error| ApiError::invalid_bytes("body", bytes, format!(
             "a packed batch: roster (32 bytes), epoch (8), label (2 + n), number of rows (4), 20 bytes a row ({error})"
-        ),
-    })?;
+        )))?;
     match batch.rows.len() {
         count if count > limit => Err(ApiError::BatchTooLarge { count, limit }),
         _ => Ok(batch),
@@ -229,15 +217,13 @@ async fn roster(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         .params
         .required("meters", list("a list of meters' ids", parse::asset))?;
     if meters.is_empty() {
-        return Err(ApiError::Missing {
-            field: "meters".to_owned(),
-            expected: "at least one meter".to_owned(),
-        });
+        return Err(ApiError::missing("meters", "at least one meter"));
     }
-    let receipt = request
-        .submit(Action::AddRoster {
+    outcome::submit(
+        &request,
+        Action::AddRoster {
             meters: meters.into(),
-        })
-        .await?;
-    outcome::response(&request, receipt).await
+        },
+    )
+    .await
 }

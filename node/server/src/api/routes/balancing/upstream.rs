@@ -2,12 +2,11 @@
 
 use ledger::base::units::MAX_FIGURE;
 use ledger::model::balancing_rule::Rule;
-use serde_json::json;
 
 use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::parse::{self, rounded};
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{Access, Body, EPOCH, Methods, optional, required, schema};
+use crate::api::http::spec::{ASSET, EPOCH, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
 use crate::api::routes::asset::PresentRules;
 use crate::api::wire;
@@ -18,23 +17,17 @@ const MANY: usize = 1_000;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.peers",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "The assets whose rule names this one: its direct downstream.",
-        params: &[required("assetId", schema::ID, "the asset"), OFFSET, LIMIT],
-        answer: r##"{"type":"array","items":{"$ref":"#/components/schemas/Asset"}}"##,
-        refusals: &[],
+        params: &[ASSET, OFFSET, LIMIT],
+        response: schema::of::<Vec<wire::Asset>>,
         handler: |request| Box::pin(peers(request)),
+        ..Route::READ
     },
     Route {
         name: "balancing.getUpstream",
-        methods: Methods::GetPost,
-        access: Access::Read,
-        body: Body::Fields,
         about: "The upstream of an asset: whom it draws a deficit from, or whom it delivers a surplus to.",
         params: &[
-            required("assetId", schema::ID, "the asset"),
+            ASSET,
             optional(
                 "energy",
                 schema::SIGNED,
@@ -42,9 +35,9 @@ pub(crate) const ROUTES: &[Route] = &[
             ),
             EPOCH,
         ],
-        answer: r#"{"type":"string"}"#,
-        refusals: &[],
+        response: schema::of::<String>,
         handler: |request| Box::pin(upstream(request)),
+        ..Route::READ
     },
 ];
 
@@ -79,5 +72,5 @@ async fn upstream(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     require_asset(&request.ledger(), &id)?;
     let epoch = epoch.unwrap_or_else(|| request.ledger().epoch_now());
     let [from, to] = request.ledger_at(epoch).await?.upstreams_in(&id, epoch);
-    Ok(json!(if energy < 0 { from } else { to }).into())
+    Ok(ApiResponse::json(if energy < 0 { from } else { to }))
 }
