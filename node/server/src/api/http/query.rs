@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use percent_encoding::percent_decode_str;
+
 use super::json::{Json, MAX_DEPTH};
 
 /// The media type of forms.
@@ -89,22 +91,13 @@ fn insert(into: &mut BTreeMap<String, Json>, path: &[&str], value: String) -> Re
     }
 }
 
-/// `+` is a space, `%41` a byte; `None` for broken escapes and what is no UTF-8.
+/// `+` is a space, `%41` a byte. `None` for an invalid escape or invalid UTF-8.
 fn unescape(text: &str) -> Option<String> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.bytes();
-    while let Some(byte) = rest.next() {
-        bytes.push(match byte {
-            b'+' => b' ',
-            b'%' => {
-                let mut digit = || rest.next().and_then(|c| char::from(c).to_digit(16));
-                let (high, low) = (digit()?, digit()?);
-                u8::try_from(high << 4 | low).ok()?
-            }
-            byte => byte,
-        });
-    }
-    String::from_utf8(bytes).ok()
+    // The decoder would pass an invalid escape through.
+    let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    let is_valid = text.split('%').skip(1).all(is_escape);
+    let text = is_valid.then(|| text.replace('+', " "))?;
+    Some(percent_decode_str(&text).decode_utf8().ok()?.into_owned())
 }
 
 #[cfg(test)]
@@ -123,6 +116,7 @@ mod tests {
         for (query, tree) in [
             ("", "{}"),
             ("a=1&b=x+y%21", r#"{"a":"1","b":"x y!"}"#),
+            ("a=%2B%2541%c3%A4", r#"{"a":"+%41ä"}"#),
             ("a", r#"{"a":""}"#),
             ("a==", r#"{"a":"="}"#),
             (
@@ -144,6 +138,8 @@ mod tests {
     fn broken_queries_are_refused() {
         for (query, part) in [
             ("a=%", "broken escape"),
+            ("a=%4", "broken escape"),
+            ("a=%%41", "broken escape"),
             ("a=%zz", "broken escape"),
             ("a=%ff", "broken escape"),
             ("%e4=1", "broken escape"),
