@@ -1,51 +1,35 @@
-//! The codes that any action may answer.
+//! The error codes that are not specific to one action.
 
-/// Codes that any action may answer, with their status and meaning, for the document.
+/// Status, code and meaning, for the OpenAPI document.
 pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         400,
         "malformed_json",
-        "the body is no JSON, is nested too deep or names a field twice; the message has line and column",
+        "the body is invalid JSON, is nested too deep or repeats a field; the message has line and column",
     ),
-    (400, "malformed_query", "the query or form can't be read"),
-    (
-        400,
-        "malformed_gzip",
-        "the body says that it is packed with gzip and can't be unpacked",
-    ),
-    (
-        400,
-        "malformed_frame",
-        "what came on a stream is no frame; the stream ends",
-    ),
+    (400, "malformed_query", "the query or form is malformed"),
+    (400, "malformed_gzip", "the body can't be decompressed"),
+    (400, "malformed_frame", "invalid frame; the stream is closed"),
     (
         403,
         "unsigned_refused",
-        "the node signs for nobody, as the cluster takes signed envelopes only or the node has no gateway.key: use envelope.submit",
+        "unsigned requests are disabled, because the cluster accepts only signed envelopes or the node has no gateway.key; use envelope.submit",
     ),
     (
         403,
         "foreign_page",
-        "a web page of another origin may not write here; ask from outside a browser, or from a server",
+        "a web page of another origin may not write here; send the request from outside a browser",
     ),
-    (
-        403,
-        "prefetch",
-        "a browser fetches this because its user may open it; that doesn't write",
-    ),
+    (403, "prefetch", "a browser prefetch may not write"),
     (
         403,
         "unbreakable",
-        "this can't be broken on purpose; the message says why",
+        "fault injection is not available; the message says why",
     ),
-    (
-        403,
-        "bad_signature",
-        "the signature under an envelope does not fit",
-    ),
-    (403, "unknown_signer", "nobody knows the signer of an envelope"),
+    (403, "bad_signature", "the envelope's signature is invalid"),
+    (403, "unknown_signer", "the envelope's signer is unknown"),
     (403, "not_admin", "only an admin may do this"),
-    (403, "not_auditor", "the signer is no auditor of the asset"),
+    (403, "not_auditor", "the signer is not an auditor of the asset"),
     (
         404,
         "unknown_action",
@@ -53,16 +37,12 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     ),
     (404, "unknown_asset", "there is no such asset"),
     (404, "unknown_contract", "there is no such contract"),
-    (
-        405,
-        "method_not_allowed",
-        "not with this method; see the Allow header",
-    ),
+    (405, "method_not_allowed", "wrong method; see the Allow header"),
     (408, "body_lost", "the body didn't arrive within 30 seconds"),
     (
         409,
         "out_of_range",
-        "a figure is beyond what the ledger takes; of settlements `field` names it, with its row in a batch, from 0",
+        "a value exceeds the ledger's limits; for settlements `field` names it, with its zero-based row in a batch",
     ),
     (
         409,
@@ -72,17 +52,17 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         409,
         "expired",
-        "the envelope, or the wait for the log, took longer than its not_after allows",
+        "the envelope's not_after passed before it reached the log",
     ),
     (
         413,
         "body_too_large",
-        "the body is larger than the node takes; `limit` is in bytes",
+        "the body is larger than the node accepts; `limit` is in bytes",
     ),
     (
         413,
         "batch_too_large",
-        "the batch has more settlements than the node takes",
+        "the batch has more settlements than the node accepts",
     ),
     (
         413,
@@ -92,18 +72,17 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         413,
         "too_many_archived",
-        "the settlements are of more archived epochs, `needed`, than may come back into memory at once, `limit`; send them in \
-         parts",
+        "the settlements touch more archived epochs (`needed`) than can be loaded at once (`limit`); split the request",
     ),
     (
         415,
         "unsupported_media_type",
-        "the body is of a kind that the action doesn't take",
+        "the action doesn't accept this Content-Type",
     ),
     (
         415,
         "unsupported_content_encoding",
-        "the body is packed with something else than gzip, which `got` names",
+        "the Content-Encoding (`got`) is not gzip",
     ),
     (
         422,
@@ -115,7 +94,7 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
         "invalid_parameter",
         "`field` is not what was `expected`; `got` shows it",
     ),
-    (422, "out_of_range", "the number in `field` is beyond its bounds"),
+    (422, "out_of_range", "the number in `field` is out of range"),
     (
         422,
         "unknown_parameter",
@@ -124,19 +103,18 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         426,
         "upgrade_required",
-        "a stream is asked for with Connection: Upgrade and Upgrade: gridseal-stream/1",
+        "a stream needs the headers Connection: Upgrade and Upgrade: gridseal-stream/1",
     ),
     (
         429,
         "busy",
-        "too much is under way; the request had no effect; see Retry-After",
+        "too many requests are in progress; the request had no effect; see Retry-After",
     ),
     (
         429,
         "archive_busy",
-        "the request is about archived epochs, and there is no room to bring them back: others do so at this moment, or memory is \
-         full of late values; the request had no effect; once others are through, or what is late is corrected, there is room; see \
-         Retry-After",
+        "the request touches archived epochs that can't be loaded now, because other requests are loading epochs or memory is \
+         full of late values; the request had no effect; retry when they finish or the late values are corrected; see Retry-After",
     ),
     (
         503,
@@ -146,17 +124,17 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         503,
         "alarm",
-        "this node's own calculation differs from its ledger's; ask another node",
+        "this node's own calculation differs from its ledger's; use another node",
     ),
     (
         503,
         "archive_damaged",
-        "a file of this node's archive is damaged or gone, and no other node gave it yet; ask another node, or again: see Retry-After",
+        "a file of this node's archive is corrupt or missing and not yet repaired from another node; use another node or retry; see Retry-After",
     ),
-    (503, "stopping", "the node shuts down; the request had no effect"),
+    (503, "stopping", "the node is stopping; the request had no effect"),
     (
         504,
         "outcome_unknown",
-        "it may still take effect: retry with the same Idempotency-Key to learn",
+        "the request may still take effect; retry with the same Idempotency-Key to find out",
     ),
 ];

@@ -1,35 +1,19 @@
-//! The HTTP edge of a node: `POST` and `GET /api/<service>/<action>`, and what operators ask.
+//! A node's HTTP API: `POST` and `GET /api/<service>/<action>`, and the operator endpoints.
 //!
 //! ```text
-//! request ─ route ─ Call (body + query → Params) ─ handler ─┬─ submit ─ Backend ─ … ─ receipt ─ outcome ─ Answer
-//!                                                           └─ barrier ─ read the ledger ─────────────── Answer
-//!                      every error on the way is a Fault ─ status, code, message, once ───────────────── JSON
+//! request ─ Route ─ ApiRequest (body + query → Params) ─ handler ─┬─ submit ─ Backend ─ receipt ─ outcome ─ ApiResponse
+//!                                                                 └─ barrier ─ read the ledger ──────────── ApiResponse
 //! ```
 //!
-//! | file | what |
-//! |---|---|
-//! | [`backend`] | what the edge asks of a node |
-//! | `route` | the table of actions: routing, parameters, OpenAPI |
-//! | `body`, `call`, `json`, `query`, `params` | from bytes to values that can't be wrong |
-//! | `epochs`, `ids` | what new settlements and new ids must be |
-//! | `asset`, `contract`, `meritorder`, `balancing`, … | one file a service |
-//! | `outcome`, `wire` | from the ledger's words to JSON |
-//! | `answer`, `writer`, `paging` | long answers piece by piece, and in pages where clients ask for them |
-//! | `room` | the memory that all requests may take together |
-//! | `error`, `codes`, `rows` | from what went wrong to a status, a place and what would be right |
-//! | `browser` | who may not write |
-//! | `openapi` | the document, made of the table and checked in |
-//! | `stream` | settlements in binary frames, past HTTP and JSON |
-//! | `breaking` | faults on purpose |
-//! | `events` | what happens, as it happens |
-//! | `health`, `page` | for operators |
+//! `routes` has the handlers, `wire` the response bodies that they share, and `http` the plumbing. `openapi` generates the document
+//! from the route table. The API reaches the node only through [`backend`].
 //!
-//! What always holds: every answer carries the ledger's time (`GridSeal-Now`, and `now` in errors); a write is
-//! answered after it was applied here, or with an error that says whether it may still have an effect; a
-//! read shows all that was acknowledged before it, unless the client says `consistency=local`; there is no 500.
+//! Invariants: every response carries the ledger's time (`GridSeal-Now`, and `now` in errors); a write returns after it was applied
+//! on this node, or with an error that says whether it may still take effect; a read sees every write acknowledged before it, unless
+//! the client sends `consistency=local`; the status is never 500.
 //!
-//! Absent on purpose: sockets, clocks and randomness (this runs in a simulator as it is); knowledge of Raft; EAF's
-//! `contract.process`, which counted energy on a contract by hand: here only sealing does.
+//! Deliberately absent: sockets, clocks and randomness (this code runs unchanged in the simulator); knowledge of Raft; EAF's
+//! `contract.process`, which counted energy on a contract by hand. Here only sealing does that.
 
 mod error_codes;
 mod http;
@@ -54,13 +38,13 @@ use crate::base::config::Cluster;
 use crate::metrics::Metrics;
 use http::memory_budget::MemoryBudget;
 use http::spec::Access;
-use http::state::{Limits, Neighbours};
+use http::state::{ClusterNodes, Limits};
 use http::{ApiError, ApiRequest, ApiResponse, AppState, Route, csrf, ids};
 use routes::{events, fault_injection, health, stream, web_page};
 
 pub use routes::takes_text;
 
-/// Whether `service.action` changes nothing, however often it is asked. One that this build doesn't know may.
+/// Whether `service.action` is read-only. False for an action that this build doesn't know.
 pub fn reads(name: &str) -> bool {
     let route = name
         .split_once('.')
@@ -80,7 +64,7 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
         limits,
         budget: MemoryBudget::new(cluster.limits.memory_bytes),
         metrics: Arc::new(Metrics::new()),
-        neighbours: Arc::new(Neighbours::new(cluster)),
+        cluster_nodes: Arc::new(ClusterNodes::new(cluster)),
     };
     Router::new()
         .route("/", get(web_page::index))
@@ -100,7 +84,7 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
         .with_state(state)
 }
 
-/// Everything under `/api/`, and what isn't there.
+/// Handles the actions under `/api/` and all unknown paths.
 async fn dispatch(State(state): State<AppState>, request: Request) -> Response {
     let started = Instant::now();
     let path = request.uri().path().to_owned();
@@ -119,7 +103,7 @@ async fn dispatch(State(state): State<AppState>, request: Request) -> Response {
 
 fn find(path: &str, method: &Method) -> Result<&'static Route, ApiError> {
     let inner = path.strip_prefix("/api/");
-    // What is outside is no action, but may have been meant as one.
+    // A path outside `/api/` is not an action, but still gets a suggestion.
     let mut parts = inner
         .unwrap_or(path.trim_start_matches('/'))
         .trim_end_matches('/')

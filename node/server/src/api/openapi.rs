@@ -1,8 +1,7 @@
-//! The OpenAPI document: made of the table that routes, so it can't say anything else than what is served.
+//! The OpenAPI document, generated from the route table and the response types.
 //!
-//! It is checked in as `openapi.json`, so that a change of the API shows in a diff; a test says when it is out of
-//! date, and `UPDATE=1 cargo test -p gridseal-server openapi` writes it. The named answers stand in `schemas.json`; the tests hold
-//! every answer against them.
+//! It is checked in as `openapi.json`, so that an API change shows in a diff. A test fails when that file is out of date, and
+//! `UPDATE=1 cargo test -p gridseal-server openapi` rewrites it. Other tests validate every action's response against its schema.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -32,7 +31,7 @@ pub(crate) async fn serve(State(state): State<AppState>) -> Response {
     (headers, DOCUMENT.as_str()).into_response()
 }
 
-/// The document as text. Made once: the table never changes.
+/// The document as text, generated once.
 static DOCUMENT: LazyLock<String> = LazyLock::new(|| lines(&document(), 0) + "\n");
 
 /// Each parameter, response and field of a schema has a line, so that a diff says what has changed.
@@ -52,7 +51,7 @@ fn lines(value: &Value, depth: usize) -> String {
     format!("{open}{end} {}{end}{close}", items.join(&format!(",{end} ")))
 }
 
-/// A schema that stands in the table as text. A test reads them all.
+/// Parses a parameter's schema. A test checks that all are valid JSON.
 fn schema(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_default()
 }
@@ -111,7 +110,7 @@ pub(crate) fn document() -> Value {
         json!({ "description": "not ready; `missing` lists the reasons" });
     let mut events = operation(&events::ROUTE, "get", &mut schemas, &mut errors);
     events["tags"] = json!(["operation"]);
-    events["responses"]["200"] = json!({ "description": "events, until the client or the node ends", "content": { "text/event-stream": {} } });
+    events["responses"]["200"] = json!({ "description": "events, until the client disconnects or the node stops", "content": { "text/event-stream": {} } });
     paths[events::PATH]["get"] = events;
     json!({
         "openapi": "3.1.0",
@@ -119,13 +118,12 @@ pub(crate) fn document() -> Value {
             "title": "GridSeal",
             "version": env!("CARGO_PKG_VERSION"),
             "license": { "name": "Apache-2.0", "identifier": "Apache-2.0" },
-            "description": "Every node serves the same API. Numbers may stand in strings, and ids that are whole \
-                numbers may be sent as such. New ids are taken down composed (Unicode's NFC) and without outer spaces. Bodies may \
-                be packed with gzip. Rows of a batch are counted from 0. Energy is in watt-hours, \
-                co2eq in grams, money in millionths of the currency. Every answer carries the ledger's time in \
-                milliseconds in the header GridSeal-Now. Long lists come whole, or in pages: `limit` says how many, and while \
-                there are more, the header GridSeal-Next says the `offset` of the next page. Errors are {error: {code, message, field?, …}, now}; programs \
-                go by the code.",
+            "description": "Every node serves the same API. Numbers may be sent as strings, and ids that are integers as numbers. \
+                New ids are normalized to Unicode NFC and trimmed. Request bodies may be compressed with gzip. Rows of a batch \
+                are counted from 0. Energy is in watt-hours, co2eq in grams, money in millionths of the currency. Every response \
+                has the ledger's time in milliseconds in the header GridSeal-Now. Long lists are returned whole, or in pages: \
+                `limit` is the page size, and while there are more items, the header GridSeal-Next has the `offset` of the next \
+                page. Errors are {error: {code, message, field?, …}, now}; programs should match on the code.",
         },
         "paths": paths,
         "components": { "schemas": schemas.take_definitions(true), "responses": errors, "headers": {
@@ -152,7 +150,7 @@ fn operation(
     if matches!(route.access, Access::Read | Access::ReadSealed) {
         parameters.push(json!({
             "name": "consistency", "in": "query",
-            "description": "`local`: what this node has applied, without asking the others",
+            "description": "`local`: read what this node has applied, without contacting the others",
             "schema": { "type": "string", "enum": ["linearizable", "local"] },
         }));
     }
@@ -227,8 +225,7 @@ fn body(route: &Route) -> Value {
     json!({ "required": !required.is_empty() || route.body != Body::Fields, "content": content })
 }
 
-/// The answer, and every error that this route may answer, by status. Routes have many of those in common, so they stand in `named`, by
-/// their codes.
+/// The route's responses by status. Routes share most errors, so those go into `named`, keyed by their codes.
 fn responses(route: &Route, schemas: &mut SchemaGenerator, named: &mut Map<String, Value>) -> Value {
     let now = json!({ "GridSeal-Now": { "$ref": "#/components/headers/GridSeal-Now" } });
     let mut headers = now.clone();
@@ -241,7 +238,7 @@ fn responses(route: &Route, schemas: &mut SchemaGenerator, named: &mut Map<Strin
     let mut responses =
         json!({ "200": { "description": "success", "headers": headers, "content": content } });
     let mut errors: BTreeMap<u16, Vec<(&str, &str)>> = BTreeMap::new();
-    for (status, code, about) in ERROR_CODES.iter().filter(|(_, code, _)| may(route, code)) {
+    for (status, code, about) in ERROR_CODES.iter().filter(|(_, code, _)| may_return(route, code)) {
         errors.entry(*status).or_default().push((code, about));
     }
     for code in route
@@ -269,8 +266,8 @@ fn responses(route: &Route, schemas: &mut SchemaGenerator, named: &mut Map<Strin
     responses
 }
 
-/// Whether a route can answer this code at all.
-fn may(route: &Route, code: &str) -> bool {
+/// Whether a route can return this error code.
+fn may_return(route: &Route, code: &str) -> bool {
     let (writes, reads) = (
         route.access == Access::Write,
         matches!(route.access, Access::Read | Access::ReadSealed),
@@ -290,7 +287,7 @@ fn may(route: &Route, code: &str) -> bool {
         "alarm" => writes || route.access == Access::ReadSealed,
         "no_leader" | "stopping" => writes || reads,
         "archive_damaged" => reads,
-        // A path that isn't in the document answers it, or the stream, which is no action.
+        // Only unknown paths and the binary stream return these.
         "unknown_action" | "malformed_frame" | "upgrade_required" => false,
         _ => true,
     }

@@ -1,5 +1,5 @@
-//! Which row of a batch the ledger means. It refuses a batch as a whole and says why, not where; whoever sent thousands of
-//! settlements must learn that too.
+//! Finds the row of a batch that caused a refusal. The ledger refuses a batch as a whole and gives the reason but not the row, which
+//! a client that sent thousands of settlements needs.
 
 use ledger::base::units::MAX_SETTLEMENT;
 use ledger::{Action, Epoch, Ledger, ROOT, Refusal};
@@ -38,9 +38,7 @@ pub(crate) fn locate(
     };
     match found {
         Some((row, field, got, expected)) => ApiError::RefusedRow {
-            field: name(row, field),
-            got,
-            expected,
+            row: Box::new(ApiError::invalid(name(row, field), got, expected)),
             refused: Box::new(error),
         },
         None => error,
@@ -57,9 +55,18 @@ fn bad_row(ledger: &Ledger, action: &Action, refusal: &Refusal) -> Option<BadRow
     };
     // What only newer rules know was refused before, so it is the epoch that keeps the older ones.
     let older = |row, epoch: Epoch| {
-        let expected = "an epoch without a seal of older rules, which know no totals; balancing.addSettlement adds to this one";
+        let expected = "an epoch not sealed under older rules, which don't support totals; use balancing.addSettlement for this one";
         let is_older = matches!(refusal, Refusal::RulesTooOld { .. }) && ledger.check_totals(epoch).is_err();
         is_older.then(|| (row, "epoch", epoch.to_string(), expected.to_owned()))
+    };
+    let root = |row| {
+        let expected = "a meter other than the root, which all assets balance against";
+        (
+            row,
+            "meterId",
+            format!("{:?}", ROOT.as_str()),
+            expected.to_owned(),
+        )
     };
     let flow = match action {
         Action::SetTotals { .. } | Action::SetRosterTotals { .. } => "drawn",
@@ -69,34 +76,23 @@ fn bad_row(ledger: &Ledger, action: &Action, refusal: &Refusal) -> Option<BadRow
         Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
             settlements.iter().enumerate().find_map(|(row, settlement)| {
                 if *refusal == (Refusal::RootIsNoMeter {}) {
-                    let expected =
-                        "a meter: this one is the root, which all others balance against".to_owned();
-                    return (settlement.meter == *ROOT)
-                        .then(|| (row, "meterId", format!("{:?}", ROOT.as_str()), expected));
+                    return (settlement.meter == *ROOT).then(|| root(row));
                 }
                 older(row, settlement.epoch)
                     .or_else(|| figure(row, flow, settlement.consumption.get()))
                     .or_else(|| figure(row, "co2eq", settlement.co2eq.get()))
             })
         }
-        Action::UpdateReading { time, reading, .. } => {
-            let (field, got, expected) = if is_refused("time") {
-                let got = time.map_or_else(|| "not given".to_owned(), |time| time.to_string());
-                let now = ledger.now();
-                (
-                    "time",
-                    got,
-                    format!("at most a day after the ledger's time, which is {now}"),
-                )
-            } else if is_refused("reading") {
-                let expected = format!("at most {MAX_SETTLEMENT} above the reading before");
-                ("reading", reading.to_string(), expected)
-            } else {
-                let expected = "a meter: this one is the root, which all others balance against";
-                ("meterId", format!("{:?}", ROOT.as_str()), expected.to_owned())
-            };
-            Some((0, field, got, expected))
+        Action::UpdateReading { time, .. } if is_refused("time") => {
+            let got = time.map_or_else(|| "not given".to_owned(), |time| time.to_string());
+            let expected = format!("at most a day after the ledger's time, which is {}", ledger.now());
+            Some((0, "time", got, expected))
         }
+        Action::UpdateReading { reading, .. } if is_refused("reading") => {
+            let expected = format!("at most {MAX_SETTLEMENT} above the previous reading");
+            Some((0, "reading", reading.to_string(), expected))
+        }
+        Action::UpdateReading { .. } => Some(root(0)),
         Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
             let meters = ledger.roster(&batch.roster)?.len();
             if let Some(invalid) = older(0, batch.epoch) {

@@ -1,7 +1,7 @@
-//! A request's body: how its bytes arrive, how they are packed, and what they say they are.
+//! Reads a request body, decompresses it and determines its media type.
 //!
-//! What always holds: a body is kept only up to the configured size, packed and unpacked, and if it arrives within
-//! [`TIMEOUT`]; what it is taken for is what its `Content-Type` says, never what it looks like.
+//! A body must fit the configured size both compressed and decompressed, and arrive within [`TIMEOUT`]. Its type is taken from
+//! `Content-Type`, never guessed from the content.
 
 use std::io::Read as _;
 use std::time::Duration;
@@ -19,22 +19,22 @@ use super::spec::Body;
 
 /// How long a body may take to arrive.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// So much is read and thrown away behind a body that is too large: most clients send all of it before they listen, and would see the
-/// connection reset instead of the reason.
+/// Bytes that are read and discarded after an oversized body. Most clients send everything before they read the response, and would
+/// see a connection reset instead of the error.
 const DISCARDED_BYTES: usize = 64 << 20;
-/// Packed bodies beyond this are unpacked aside: other requests need not wait for that.
+/// Larger compressed bodies are decompressed off the async executor.
 const LARGE: usize = 16 << 10;
 
 /// The media type of a packed batch: the canonical bytes of a [`ledger::RosterBatch`].
 pub(crate) const PACKED: &str = "application/vnd.gridseal.batch";
 
-/// How long a body will be, as far as it says so; most that don't are shorter than this.
+/// The announced length of a body, or an estimate that covers most bodies without one.
 pub(crate) fn announced(body: &HttpBody, limit: usize) -> usize {
     let length = body.size_hint().upper().unwrap_or(1 << 20);
     usize::try_from(length).map_or(limit, |length| length.min(limit))
 }
 
-/// The whole body, unpacked, of at most `limit` bytes.
+/// The whole body, decompressed, of at most `limit` bytes.
 pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> Result<Bytes, ApiError> {
     let codings: Vec<_> = headers
         .get_all(CONTENT_ENCODING)
@@ -43,7 +43,7 @@ pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> R
         .map(|coding| coding.trim().to_ascii_lowercase())
         .filter(|coding| !matches!(coding.as_str(), "" | "identity"))
         .collect();
-    let is_packed = match codings.as_slice() {
+    let is_gzip = match codings.as_slice() {
         [] => false,
         [gzip] if matches!(gzip.as_str(), "gzip" | "x-gzip") => true,
         others => {
@@ -51,25 +51,28 @@ pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> R
         }
     };
     let bytes = collect(body, limit, headers).await?;
-    match is_packed && !bytes.is_empty() {
-        true => raft::block_in_place_if(bytes.len() > LARGE, || unpack(&bytes, limit)),
+    match is_gzip && !bytes.is_empty() {
+        true => raft::block_in_place_if(bytes.len() > LARGE, || decompress(&bytes, limit)),
         false => Ok(bytes),
     }
 }
 
-/// Unpacks no more than `limit` bytes, however many there are.
-fn unpack(bytes: &[u8], limit: usize) -> Result<Bytes, ApiError> {
-    let mut unpacked = Vec::new();
+/// Stops after `limit` bytes of output.
+fn decompress(bytes: &[u8], limit: usize) -> Result<Bytes, ApiError> {
+    let mut decompressed = Vec::new();
     let most = limit as u64 + 1;
-    match MultiGzDecoder::new(bytes).take(most).read_to_end(&mut unpacked) {
+    match MultiGzDecoder::new(bytes)
+        .take(most)
+        .read_to_end(&mut decompressed)
+    {
         Err(error) => Err(ApiError::Gzip(error.to_string())),
         Ok(length) if length > limit => Err(ApiError::BodyTooLarge { limit }),
-        Ok(_) => Ok(unpacked.into()),
+        Ok(_) => Ok(decompressed.into()),
     }
 }
 
 async fn collect(mut body: HttpBody, limit: usize, headers: &HeaderMap) -> Result<Bytes, ApiError> {
-    // What says that it is too large isn't kept at all.
+    // A body that announces an excessive length is not buffered.
     if body.size_hint().lower() <= limit as u64 {
         let whole = Limited::new(&mut body, limit).collect();
         match tokio::time::timeout(TIMEOUT, whole).await {
@@ -78,7 +81,7 @@ async fn collect(mut body: HttpBody, limit: usize, headers: &HeaderMap) -> Resul
             _ => return Err(ApiError::BodyLost),
         }
     }
-    // Whoever waits for leave to send it need not.
+    // A client that waits for `100 Continue` has sent nothing to discard.
     if !headers.contains_key(EXPECT) {
         let mut rest = Limited::new(body, DISCARDED_BYTES);
         let discarding = async { while let Some(Ok(_)) = rest.frame().await {} };
@@ -87,7 +90,6 @@ async fn collect(mut body: HttpBody, limit: usize, headers: &HeaderMap) -> Resul
     Err(ApiError::BodyTooLarge { limit })
 }
 
-/// What a body says it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Media {
     Json,

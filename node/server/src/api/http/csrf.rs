@@ -1,4 +1,4 @@
-//! What browsers ask without their user's will: it must not write.
+//! Refuses writes that a browser sends without its user's intent: cross-origin requests and prefetches.
 
 use axum::http::HeaderMap;
 
@@ -8,7 +8,6 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name).map(|value| value.to_str().unwrap_or_default())
 }
 
-/// Refuses to write for a page of another origin, and for a browser that fetches what its user may never open.
 pub(crate) fn may_write(headers: &HeaderMap) -> Result<(), ApiError> {
     if is_cross_origin(headers) {
         return Err(ApiError::ForeignPage);
@@ -19,9 +18,9 @@ pub(crate) fn may_write(headers: &HeaderMap) -> Result<(), ApiError> {
     }
 }
 
-/// Whether a browser asks on behalf of a page of another origin. It would keep the answer from the page, but the write would be
-/// done: any page that someone visits could settle at a node on the same machine. Browsers say where a request comes from
-/// (W3C Fetch Metadata, `Sec-Fetch-Site`; older ones RFC 6454, `Origin`), and nobody else does.
+/// Whether a browser sends this for a page of another origin. It would hide the response from the page, but the write would happen:
+/// any visited page could settle at a node on the same machine. Only browsers report a request's origin (W3C Fetch Metadata,
+/// `Sec-Fetch-Site`; older ones RFC 6454, `Origin`).
 fn is_cross_origin(headers: &HeaderMap) -> bool {
     match (header(headers, "sec-fetch-site"), header(headers, "origin")) {
         (Some(site), _) => !matches!(site, "same-origin" | "none"),

@@ -1,9 +1,9 @@
-//! The epochs of new settlements: none lies beyond the year 2200.
+//! Parses epochs. New settlements may not be later than the year 2200.
 //!
-//! Whoever names one that does has sent a time: Unix seconds would be booked 51,000 years ahead, and stay the meter's latest
-//! balance for ever. The ledger itself takes any epoch, and goes on applying what old logs have.
+//! A larger epoch is a timestamp sent by mistake: Unix seconds would be booked 51,000 years ahead and stay the meter's latest balance
+//! forever. The ledger itself accepts any epoch, so old logs still apply.
 //!
-//! The epochs of terms may be given as dates, too ([`dated`]).
+//! The epochs of terms may also be given as dates ([`dated`]).
 
 use jiff::civil::{Date, DateTime};
 use jiff::tz::Offset;
@@ -38,7 +38,7 @@ pub(crate) enum DayEdge {
     Last,
 }
 
-/// Reads an epoch, or a date that lies in it.
+/// Parses an epoch, or a date within it.
 pub(crate) fn dated(epoch_ms: i64, of_day: DayEdge) -> impl Fn(&Json) -> Result<Epoch, ParseError> {
     move |json| {
         let date = match json {
@@ -120,12 +120,12 @@ pub(crate) fn check(epoch_ms: i64, action: &Action) -> Result<(), ApiError> {
         .map_err(|invalid| invalid.into_api_error(field, &number))
 }
 
-/// What an epoch is, for whoever sent something else, and which one was probably meant.
+/// Explains what an epoch is, and suggests one if the client sent a timestamp.
 pub(crate) fn help(epoch_ms: i64, sent: &Json) -> String {
     let what = format!(": the milliseconds since 1970, divided by {epoch_ms}");
     match whole(0, i64::MAX)(sent).ok().and_then(time) {
         Some((unit, ms)) => format!(
-            "{what}. It looks like Unix {unit}, which lie in epoch {}",
+            "{what}. It looks like Unix {unit}, which are in epoch {}",
             ms / epoch_ms
         ),
         None => what,
@@ -208,15 +208,15 @@ mod tests {
         let sent = |text: &str| Json::Text(text.to_owned());
         for (text, part) in [
             ("8099616", "divided by 900000"),
-            ("1766563200", "Unix seconds, which lie in epoch 1962848"),
-            ("1766563200000", "Unix milliseconds, which lie in epoch 1962848"),
+            ("1766563200", "Unix seconds, which are in epoch 1962848"),
+            ("1766563200000", "Unix milliseconds, which are in epoch 1962848"),
             (
                 "1766563200000000",
-                "Unix microseconds, which lie in epoch 1962848",
+                "Unix microseconds, which are in epoch 1962848",
             ),
             (
                 "1766563200000000000",
-                "Unix nanoseconds, which lie in epoch 1962848",
+                "Unix nanoseconds, which are in epoch 1962848",
             ),
             ("99999999999999999999999999", "divided by 900000"),
             ("2026-12-24T08:00:00Z", "divided by 900000"),

@@ -1,11 +1,10 @@
-//! Errors: from what went wrong to a status, once.
+//! API errors and their HTTP status, code and message.
 //!
-//! A [`ApiError`] says what; [`ApiError::status`] is the only place that knows HTTP's numbers. The body is
-//! `{"error": {"code", "message", "field"?, …}, "err"?, "now"}`: `code` is for programs and never changes, `message`
-//! is for people, `field` names the parameter, and what a refusal is about stands beside them (`assets`, `seal`, …).
-//! `err` is EAF's own string where EAF had one.
+//! [`ApiError::status`] is the only place that assigns status codes. The body is `{"error": {"code", "message", "field"?, …}, "err"?,
+//! "now"}`: `code` is for programs and never changes, `message` is for people, `field` names the parameter, and further fields
+//! identify the subject of a refusal (`assets`, `seal`, …). `err` is EAF's own string where EAF had one.
 //!
-//! Absent on purpose: a 500. What the edge can't answer is either refused before it has an effect or unknown.
+//! There is deliberately no 500: a request that fails either had no effect or is reported as `outcome_unknown`.
 
 use std::time::Duration;
 
@@ -23,10 +22,10 @@ use crate::backend::{ChangeRefusal, RequestError};
 use crate::base::stream_protocol::PROTOCOL;
 use crate::runtime::admin_command::AdminError;
 
-/// What a client may expect to have changed by then, where nothing better is known, in seconds.
+/// The default `Retry-After`.
 const RETRY_AFTER_SECONDS: u64 = 1;
 
-/// What makes a cluster work by the newest rules.
+/// The command that adopts the newest rules.
 const ADOPT: &str = "gridseal rules adopt 2";
 
 /// Why a request failed. `field` names a parameter, `got` is what the client sent, and `now` is the ledger's time of a refusal.
@@ -101,12 +100,10 @@ pub(crate) enum ApiError {
         refusal: Refusal,
         now: Option<Timestamp>,
     },
-    /// The ledger refused a batch because of one row.
-    #[error("{field} is {got}; expected {expected}")]
+    /// The ledger refused a batch because of one row. `row` gives the message and the field, `refused` the status and code.
+    #[error("{row}")]
     RefusedRow {
-        field: String,
-        got: String,
-        expected: String,
+        row: Box<ApiError>,
         refused: Box<ApiError>,
     },
     #[error("the cluster uses older rules, which don't support this; an admin adopts the newest: {ADOPT}")]
@@ -181,7 +178,6 @@ impl ApiError {
         }
     }
 
-    /// Status and code.
     pub(crate) fn status(&self) -> (StatusCode, &'static str) {
         match self {
             ApiError::Json(_) => (StatusCode::BAD_REQUEST, "malformed_json"),
@@ -245,7 +241,7 @@ impl ApiError {
         }
     }
 
-    /// What stands beside code and message.
+    /// The fields besides `code` and `message`.
     fn data(&self) -> Map<String, Value> {
         let data = match self {
             ApiError::NoSuchAction { hint: Some(hint), .. } => json!({ "hint": hint }),
@@ -268,15 +264,8 @@ impl ApiError {
                 json!({ "needed": ledger::state::rules_version::NEWEST, "command": ADOPT })
             }
             ApiError::Refused { refusal, .. } => refusal_data(refusal),
-            ApiError::RefusedRow {
-                field,
-                got,
-                expected,
-                refused,
-            } => {
-                let mut data = Value::Object(refused.data());
-                (data["field"], data["got"], data["expected"]) = (json!(field), json!(got), json!(expected));
-                data
+            ApiError::RefusedRow { row, refused } => {
+                return refused.data().into_iter().chain(row.data()).collect();
             }
             ApiError::Request(RequestError::ChangeRefused(why)) => match why {
                 ChangeRefusal::NoMajorityLeft { voters, silent } => {
@@ -292,10 +281,7 @@ impl ApiError {
             }
             _ => json!({}),
         };
-        match data {
-            Value::Object(fields) => fields,
-            _ => Map::new(),
-        }
+        data.as_object().cloned().unwrap_or_default()
     }
 
     /// The ledger's time that came with it, if any did.
@@ -307,7 +293,6 @@ impl ApiError {
         }
     }
 
-    /// The `error` object.
     pub(crate) fn detail(&self) -> ErrorDetail {
         let mut data = self.data();
         ErrorDetail {
@@ -326,7 +311,6 @@ impl ApiError {
         }
     }
 
-    /// Headers that belong to it.
     pub(crate) fn headers(&self) -> Vec<(HeaderName, HeaderValue)> {
         let retry = |after: Duration| {
             let seconds = after.as_secs() + u64::from(after.subsec_nanos() > 0);
@@ -415,7 +399,7 @@ fn refused(refusal: &Refusal) -> StatusCode {
     }
 }
 
-/// What a refusal is about.
+/// The fields that identify a refusal's subject.
 fn refusal_data(refusal: &Refusal) -> Value {
     match refusal {
         Refusal::UnknownAsset { asset } | Refusal::SameParty { asset } | Refusal::NotAuditor { asset } => {

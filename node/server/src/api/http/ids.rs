@@ -1,9 +1,8 @@
-//! Ids in one form: two texts that look the same must not become two meters.
+//! Normalizes ids, so that two strings that look the same don't become two meters.
 //!
-//! `"pv1 "` and `"pv1"` look the same, and so do an `ä` of one character and one of two. So a *new* id is taken down
-//! composed (Unicode's NFC) and without outer spaces. One that the ledger has in another form, from a time before this rule or
-//! from a node that doesn't know it, is used as it was sent. What can't be changed, because it is signed or named by its
-//! digest, is refused where it would make a new id of another form.
+//! `"pv1 "` and `"pv1"` look the same, and so do a precomposed and a decomposed `ä`. So a *new* id is normalized to Unicode NFC and
+//! trimmed. An id that the ledger already has in another form, from before this rule or from a node without it, is used as sent. An
+//! action that can't be changed, because it is signed or named by its digest, is refused if it would create an unnormalized id.
 
 use ledger::{Action, AssetId, Ledger, Settlement};
 use unicode_normalization::{UnicodeNormalization as _, is_nfc};
@@ -15,7 +14,6 @@ use super::spec::Access;
 use crate::backend::Backend;
 use crate::runtime::status;
 
-/// What an id is of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
     Asset,
@@ -49,7 +47,7 @@ pub(crate) fn has_ids(parameter: &str) -> bool {
     Kind::of(parameter).is_some()
 }
 
-/// The form in which a new id is taken down; `None` if it has it.
+/// The normalized form of an id; `None` if it already has it.
 fn normalized(id: &str) -> Option<String> {
     // Nearly all ids are of this kind, and each settlement has one.
     if let [first, .., last] = id.as_bytes()
@@ -124,7 +122,7 @@ fn first_unnormalized(action: &Action, has: &dyn Fn(Kind, &str) -> bool) -> Opti
         Some(ApiError::invalid(
             field(),
             Json::Text(id.to_owned()).excerpt(),
-            format!("{normalized:?}: new ids are composed (Unicode's NFC) and have no outer spaces"),
+            format!("{normalized:?}: new ids must be in Unicode NFC, without leading or trailing spaces"),
         ))
     };
     let asset = |id: &AssetId, field: &str| check(Kind::Asset, id.as_str(), &|| field.to_owned());
@@ -156,17 +154,17 @@ fn first_unnormalized(action: &Action, has: &dyn Fn(Kind, &str) -> bool) -> Opti
 
 /// Refuses an action that can't be changed and would make a new id of another form.
 pub(crate) async fn check(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
-    // Nearly always there is none, and nobody need wait for the ledger.
+    // The common case, which needs no barrier.
     if first_unnormalized(action, &|_, _| false).is_none() {
         return Ok(());
     }
-    // Another node may have taken the id down.
+    // The id may have been created through another node.
     backend.barrier().await?;
     let ledger = status::read(backend.ledger());
     first_unnormalized(action, &|kind, id| kind.has(&ledger, id)).map_or(Ok(()), Err)
 }
 
-/// Gives the meters of settlements that nobody signed the form of ids.
+/// Normalizes the meter ids of unsigned settlements.
 pub(crate) async fn normalize_meters(
     backend: &dyn Backend,
     settlements: &mut [Settlement],

@@ -1,11 +1,11 @@
-//! JSON as clients send it, with every number kept as it was written.
+//! Request JSON, with every number kept as it was written.
 //!
-//! Floating point never stands between a client and the ledger: `2.4999999999999999999` is not 2.5, and an
-//! integer beyond 2^53 is not its neighbour. So a number stays text until [`super::params`] rounds it, once.
-//! A query string becomes the same tree ([`super::query`]), which is why strings may hold numbers.
+//! No value passes through floating point on its way to the ledger: `2.4999999999999999999` is not 2.5, and an integer above 2^53
+//! stays exact. A number remains text until [`super::parse`] rounds it, once. A query string is parsed into the same tree
+//! ([`super::query`]), which is why strings may hold numbers.
 //!
-//! What always holds: nesting is at most [`MAX_DEPTH`], a name stands in an object once, and what is malformed
-//! is refused with its line and column. The syntax is serde_json's; absent on purpose is any extension of it.
+//! Nesting is limited to [`MAX_DEPTH`], duplicate names are refused, and syntax errors report line and column. The syntax is
+//! serde_json's, without extensions.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -22,29 +22,24 @@ pub(crate) const MAX_DEPTH: usize = 16;
 pub(crate) enum Json {
     /// Nothing; the same as not given.
     Null,
-    /// `true` or `false`.
     Flag(bool),
     /// A number, exactly as written.
     Number(String),
-    /// A string.
     Text(String),
-    /// A list.
     List(Vec<Json>),
-    /// Named values.
     Object(BTreeMap<String, Json>),
 }
 
-/// Why bytes are no JSON that is taken here, and where.
+/// Why a body is invalid JSON, with line and column where they are known.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct Malformed(pub(crate) String);
 
 impl Json {
-    /// Reads one document.
     pub(crate) fn parse(bytes: &[u8]) -> Result<Json, Malformed> {
         let text = std::str::from_utf8(bytes)
             .map_err(|error| Malformed(format!("not UTF-8 from byte {}", error.valid_up_to())))?;
-        // Windows begins a text with a mark of its byte order.
+        // Windows tools write a byte order mark.
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         // The whole is checked first, so that the position in the message is one in the whole.
         let raw: &RawValue = serde_json::from_str(text).map_err(|error| Malformed(error.to_string()))?;
@@ -165,7 +160,7 @@ impl<'de> Deserialize<'de> for Fields<'de> {
                 while let Some((Name(name), value)) = map.next_entry()? {
                     if fields.contains_key(&name) {
                         return Err(A::Error::custom(format_args!(
-                            "the name {} stands twice in one object",
+                            "the name {} appears twice in one object",
                             quoted(&name)
                         )));
                     }
@@ -222,8 +217,8 @@ mod tests {
             ("{} x", "trailing characters at line 1 column 4"),
             ("01", "column"),
             ("NaN", "column"),
-            (r#"{"a":1,"a":2}"#, "the name \"a\" stands twice"),
-            (r#"{"x":{"a":1,"\u0061":2}}"#, "the name \"a\" stands twice"),
+            (r#"{"a":1,"a":2}"#, "the name \"a\" appears twice"),
+            (r#"{"x":{"a":1,"\u0061":2}}"#, "the name \"a\" appears twice"),
             (r#""\ud800""#, "hex escape"),
         ] {
             let error = parse(text).expect_err(text);

@@ -1,7 +1,7 @@
-//! JSON that goes to the client as it is written: an answer of any length takes no more memory than a few pieces.
+//! Streams JSON to the client, so that a response of any length needs only a few chunks of memory.
 //!
-//! Whoever writes waits in [`JsonWriter::flush_if_full`] until the client has taken what came before. What always holds: nothing is written
-//! while the ledger is held, for a client may take its time.
+//! The writer waits in [`JsonWriter::flush_if_full`] until the client has read the previous chunk. Never write while holding the
+//! ledger's lock: a client may be slow.
 
 use bytes::Bytes;
 use futures::channel::mpsc;
@@ -13,25 +13,21 @@ use serde::Serialize;
 use super::error::ApiError;
 use super::paging::Page;
 
-/// Bytes of a piece.
 const CHUNK_BYTES: usize = 64 << 10;
 
-/// A part of an answer.
 #[derive(Debug)]
 pub(crate) struct Chunk {
-    /// Its text.
     pub(crate) text: Bytes,
     /// Where the list's next page begins, as far as it is known by now.
     pub(crate) next: Option<usize>,
 }
 
-/// An answer as it is written. An error is its end.
+/// A streamed response. An error ends it.
 pub(crate) type Chunks = BoxStream<'static, Result<Chunk, ApiError>>;
 
-/// What writes an answer.
 pub(crate) type Write = Box<dyn FnOnce(JsonWriter) -> BoxFuture<'static, Result<(), ApiError>> + Send>;
 
-/// The pieces of what `write` writes, which is done as they are taken.
+/// The chunks that `write` produces. It runs only while they are polled.
 pub(crate) fn chunks(write: Write) -> Chunks {
     let (chunks, written) = mpsc::channel(0);
     let writing = write(JsonWriter {
@@ -46,7 +42,6 @@ pub(crate) fn chunks(write: Write) -> Chunks {
     stream::select(written.map(Ok), end).boxed()
 }
 
-/// Where an answer is written to.
 #[derive(Debug)]
 pub(crate) struct JsonWriter {
     text: Vec<u8>,
@@ -99,7 +94,7 @@ impl JsonWriter {
         self.put(value);
     }
 
-    /// Hands on what is written once it is a piece, and waits until it is taken.
+    /// Sends the buffer once it is a full chunk, and waits until the client has read it.
     pub(crate) async fn flush_if_full(&mut self) -> Result<(), ApiError> {
         if self.text.len() >= CHUNK_BYTES {
             self.flush().await;
@@ -115,24 +110,24 @@ impl JsonWriter {
             text: std::mem::replace(&mut self.text, Vec::with_capacity(CHUNK_BYTES)).into(),
             next: self.next,
         };
-        // Who takes the pieces also polls this: if nobody does, this isn't reached.
+        // The receiver also polls this future, so the send can't fail.
         let _ = self.chunks.send(chunk).await;
     }
 
-    /// Hands on the rest.
+    /// Sends the rest.
     pub(crate) async fn finish(mut self) -> Result<(), ApiError> {
         self.flush().await;
         Ok(())
     }
 
-    /// Which of so many are on the page that was asked for; the answer says where the next one begins.
+    /// The requested page of a list of `len` items. Records the next page's offset for the response header.
     pub(crate) fn select_page(&mut self, page: Page, len: usize) -> std::ops::Range<usize> {
         let visible = page.of(len);
         self.next = (visible.end < len).then_some(visible.end);
         visible
     }
 
-    /// Writes a list, or the page of it that was asked for, and nothing else. `item` writes the one at a place.
+    /// Writes a page of a list as the whole response. `item` writes the item at an index.
     pub(crate) async fn list(
         mut self,
         page: Page,

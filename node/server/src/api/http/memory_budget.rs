@@ -1,8 +1,8 @@
-//! Room: the memory that all requests under way may take together.
+//! Limits the memory that all requests in progress may use together.
 //!
-//! What a request takes is estimated before it takes it: bodies by their length, answers by the rows that are held while they are
-//! written. What is small takes none, for the number of connections is limited. Where there is no room, requests wait in the
-//! order in which they came, and after a while are answered 429.
+//! A request's need is estimated in advance: a body by its length, a response by the rows held while it is written. Small amounts are
+//! not counted, because the number of connections is limited. When the budget is used up, requests wait in arrival order and get a
+//! 429 after a timeout.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,19 +18,17 @@ const SMALL: usize = 64 << 10;
 /// How long a request waits: clients give up later, and are told when to come again.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The room of a node.
 #[derive(Clone, Debug)]
 pub(crate) struct MemoryBudget {
     shares: Arc<Semaphore>,
     all: u32,
 }
 
-/// Room that a request has taken, until it is dropped.
+/// A part of the budget, released on drop.
 #[derive(Debug, Default)]
 pub(crate) struct Permit(#[expect(dead_code, reason = "it is held")] Option<OwnedSemaphorePermit>);
 
 impl MemoryBudget {
-    /// So many bytes.
     pub(crate) fn new(bytes: usize) -> MemoryBudget {
         let all = u32::try_from(bytes / UNIT).unwrap_or(u32::MAX >> 3).max(1);
         MemoryBudget {
@@ -39,7 +37,7 @@ impl MemoryBudget {
         }
     }
 
-    /// Waits until there is room for so many bytes. Who wants more than there is at all gets all.
+    /// Waits until `bytes` are available. A request for more than the whole budget gets all of it.
     pub(crate) async fn acquire(&self, bytes: usize) -> Permit {
         if bytes < SMALL {
             return Permit::default();
@@ -49,10 +47,7 @@ impl MemoryBudget {
         Permit(Arc::clone(&self.shares).acquire_many_owned(shares).await.ok())
     }
 
-    /// The same, but not for ever.
-    ///
-    /// # Errors
-    /// `Busy`.
+    /// The same, but fails with `Busy` after [`TIMEOUT`].
     pub(crate) async fn acquire_timeout(&self, bytes: usize) -> Result<Permit, RequestError> {
         let permit = tokio::time::timeout(TIMEOUT, self.acquire(bytes)).await;
         permit.map_err(|_| RequestError::Busy { retry_after: TIMEOUT })

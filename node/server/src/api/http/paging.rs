@@ -1,7 +1,7 @@
-//! Pages: the one way in which clients take long lists in parts.
+//! Pagination, the same for every long list.
 //!
-//! `offset` leaves out so many from the beginning, `limit` is how many come at most. While there is more, the header
-//! `GridSeal-Next` says the `offset` of the next page.
+//! `offset` is the number of items to skip and `limit` the maximum to return. While there are more, the header `GridSeal-Next` has
+//! the `offset` of the next page.
 
 use std::ops::Range;
 
@@ -15,16 +15,14 @@ use super::spec::{Param, limit_param, optional, schema};
 /// The header that carries the next page's offset.
 pub(crate) const NEXT: HeaderName = HeaderName::from_static("gridseal-next");
 
-/// For lists that come whole if nobody asks for less.
-pub(crate) const LIMIT: Param = limit_param("at most so many; all if not given");
-/// For every list.
+/// For lists that are returned whole by default.
+pub(crate) const LIMIT: Param = limit_param("maximum number of items; all by default");
 pub(crate) const OFFSET: Param = optional(
     "offset",
     schema::COUNT,
-    "leave out so many from the beginning; see the header GridSeal-Next",
+    "number of items to skip; see the header GridSeal-Next",
 );
 
-/// A part of a list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Page {
     offset: usize,
@@ -32,19 +30,18 @@ pub(crate) struct Page {
 }
 
 impl Page {
-    /// All there is.
     #[cfg(test)]
     pub(crate) const ALL: Page = Page {
         offset: 0,
         limit: usize::MAX,
     };
 
-    /// What a request asks for: all, if it doesn't say.
+    /// The requested page; everything by default.
     pub(crate) fn from_params(params: &Params) -> Result<Page, ApiError> {
         Page::within(params, usize::MAX, usize::MAX)
     }
 
-    /// What a request asks for: `usual` if it doesn't say, and never more than `most`.
+    /// The requested page: `usual` items by default, and at most `most`.
     pub(crate) fn within(params: &Params, usual: usize, most: usize) -> Result<Page, ApiError> {
         let offset = params.optional("offset", whole(0, i64::MAX))?.unwrap_or(0);
         Ok(Page {
@@ -59,7 +56,6 @@ impl Page {
         begin..self.offset.saturating_add(self.limit).min(len)
     }
 
-    /// How many are left out, and how many come at most.
     pub(crate) fn offset_and_limit(self) -> (usize, usize) {
         (self.offset, self.limit)
     }

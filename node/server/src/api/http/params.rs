@@ -18,7 +18,6 @@ pub(crate) struct Params {
     /// What stands before each name in messages: `[3].` in a batch.
     prefix: String,
     fields: BTreeMap<String, Json>,
-    /// How long an epoch lasts.
     epoch_ms: i64,
 }
 
@@ -53,7 +52,6 @@ impl Params {
         format!("{}{}", self.prefix, name.chars().take(80).collect::<String>())
     }
 
-    /// A parameter that may be missing.
     pub(crate) fn optional<T>(
         &self,
         name: &'static str,
@@ -72,7 +70,6 @@ impl Params {
         }
     }
 
-    /// A parameter that must be there.
     pub(crate) fn required<T>(
         &self,
         name: &'static str,
@@ -150,7 +147,6 @@ impl Params {
             .filter(move |(name, _)| declared.iter().any(|param| param.name == *name))
     }
 
-    /// A fault about one of the parameters.
     pub(crate) fn invalid(&self, name: &'static str, expected: impl Display) -> ApiError {
         let got = self
             .fields

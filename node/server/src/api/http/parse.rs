@@ -1,9 +1,8 @@
-//! From what was sent to typed values that can't be wrong, or an error that names the field, what came, and
-//! what was expected.
+//! Parsers from request values to validated types. An error names the field, the value received and what was expected.
 //!
-//! A reader is a function from [`Json`] to a value. Numbers may stand in strings everywhere, as EAF's clients and
-//! every query string send them; fractions of figures are rounded here and nowhere else, halves away from zero,
-//! and without floating point. `null` is the same as not given, and so is what JavaScript writes into a query for it.
+//! A parser is a function from [`Json`] to a value. Numbers may always be sent as strings, as EAF's clients and query strings do.
+//! Fractions are rounded only here, half away from zero and without floating point. `null` means not given, and so does the
+//! `undefined` that JavaScript writes into a query.
 
 use std::fmt::Display;
 
@@ -16,10 +15,9 @@ use ledger::{Epoch, GramsCo2, Label, MicroCurrency, PublicKey, Wh};
 use super::error::ApiError;
 use super::json::Json;
 
-/// The last epoch there is.
 pub(crate) const LAST_EPOCH: i64 = EPOCHS.cast_signed() - 1;
 
-/// What a reader expected instead.
+/// What a parser expected instead.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ParseError {
     /// Something of another kind or form.
@@ -30,9 +28,7 @@ pub(crate) enum ParseError {
     Within {
         /// Which part, as it is appended to the field's name.
         part: String,
-        /// What came.
         got: String,
-        /// What was expected there.
         invalid: Box<ParseError>,
     },
 }
@@ -89,7 +85,7 @@ pub(crate) fn text(json: &Json) -> Result<String, ParseError> {
     }
 }
 
-/// Text of any length and kind; whoever takes it bounds it.
+/// Any string; the caller limits its length.
 pub(crate) fn string(json: &Json) -> Result<String, ParseError> {
     match json {
         Json::Text(text) => Ok(text.clone()),
@@ -113,12 +109,10 @@ pub(crate) fn asset(json: &Json) -> Result<AssetId, ParseError> {
     named(json, ID)
 }
 
-/// A contract's id.
 pub(crate) fn contract(json: &Json) -> Result<ContractId, ParseError> {
     named(json, ID)
 }
 
-/// A settlement's label.
 pub(crate) fn label(json: &Json) -> Result<Label, ParseError> {
     named(json, format_args!("{ID}, not starting with a dot"))
 }
@@ -190,7 +184,6 @@ pub(crate) fn rounded(min: i64, max: i64) -> impl Fn(&Json) -> Result<i64, Parse
     }
 }
 
-/// An epoch.
 pub(crate) fn epoch(json: &Json) -> Result<Epoch, ParseError> {
     let value = whole(0, LAST_EPOCH)(json)?;
     Epoch::new(value.unsigned_abs()).or_else(expected)
@@ -236,7 +229,7 @@ pub(crate) fn share(json: &Json) -> Result<u32, ParseError> {
     }
 }
 
-/// Watt-hours that are agreed on, not negative. Whoever writes 0.2 means kWh or MWh, and must not get a contract that delivers nothing.
+/// Agreed watt-hours, not negative. A client that sends 0.2 means kWh or MWh, and must not get a contract that delivers nothing.
 pub(crate) fn energy(json: &Json) -> Result<Wh, ParseError> {
     match rounded(0, MAX_FIGURE)(json)? {
         0 if number(json).is_some_and(is_fraction) => {
@@ -246,7 +239,7 @@ pub(crate) fn energy(json: &Json) -> Result<Wh, ParseError> {
     }
 }
 
-/// Millionths of the currency, signed. Whoever writes 0.12 or 5e-05 means the currency itself, and must not get a price of 0.
+/// Millionths of the currency, signed. A client that sends 0.12 or 5e-05 means whole units, and must not get a price of 0.
 pub(crate) fn money(json: &Json) -> Result<MicroCurrency, ParseError> {
     if number(json).is_some_and(is_fraction) {
         return expected("whole millionths of the currency: 0.12 are 120000");

@@ -1,7 +1,7 @@
-//! Query strings and forms as EAF's clients write them: `a[b]=c` nests, `a[]=x` lists.
+//! Parses query strings and forms as EAF's clients write them: `a[b]=c` is an object, `a[]=x` a list.
 //!
-//! Everything is a string here; [`super::params`] reads the numbers in them. What always holds: depth and number
-//! of values are bounded, a name stands once, and broken escapes are refused rather than guessed.
+//! All values are strings here; [`super::parse`] reads the numbers in them. Depth and number of values are limited, and duplicate
+//! names and invalid escapes are refused.
 
 use std::collections::BTreeMap;
 
@@ -9,18 +9,14 @@ use percent_encoding::percent_decode_str;
 
 use super::json::{Json, MAX_DEPTH};
 
-/// The media type of forms.
 pub(crate) const FORM: &str = "application/x-www-form-urlencoded";
-/// Values in one query.
 const MAX_VALUES: usize = 1000;
 
-/// Why a query is not taken.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{name}: {message}")]
 pub(crate) struct Malformed {
     /// At which name, as far as it could be read.
     pub(crate) name: String,
-    /// What is wrong.
     pub(crate) message: &'static str,
 }
 
@@ -37,9 +33,9 @@ pub(crate) fn parse(query: &str) -> Result<BTreeMap<String, Json>, Malformed> {
         if count >= MAX_VALUES {
             return Err(fail("there are more than 1000 values"));
         }
-        let name = unescape(name).ok_or_else(|| fail("the name has a broken escape"))?;
+        let name = unescape(name).ok_or_else(|| fail("the name has an invalid escape"))?;
         let value = unescape(value)
-            .ok_or_else(|| fail("the value has a broken escape, or isn't UTF-8 (ä is %C3%A4)"))?;
+            .ok_or_else(|| fail("the value has an invalid escape, or isn't UTF-8 (ä is %C3%A4)"))?;
         let path = path(&name).ok_or_else(|| fail("brackets don't match: expected name[part][part]"))?;
         if path.len() > MAX_DEPTH {
             return Err(fail("nested too deep"));
@@ -137,12 +133,12 @@ mod tests {
     #[test]
     fn broken_queries_are_refused() {
         for (query, part) in [
-            ("a=%", "broken escape"),
-            ("a=%4", "broken escape"),
-            ("a=%%41", "broken escape"),
-            ("a=%zz", "broken escape"),
-            ("a=%ff", "broken escape"),
-            ("%e4=1", "broken escape"),
+            ("a=%", "invalid escape"),
+            ("a=%4", "invalid escape"),
+            ("a=%%41", "invalid escape"),
+            ("a=%zz", "invalid escape"),
+            ("a=%ff", "invalid escape"),
+            ("%e4=1", "invalid escape"),
             ("a[b=1", "brackets"),
             ("[a]=1", "brackets"),
             ("a]b[=1", "brackets"),

@@ -1,6 +1,6 @@
-//! One request on its way to its handler: the route, its parameters, and the node behind it.
+//! A parsed request as its handler sees it: the parameters, and access to the node.
 //!
-//! Body and query are merged, the body winning, as EAF does.
+//! Body and query are merged; as in EAF, the body wins.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use super::json::{Json, Malformed};
 use super::memory_budget::Permit;
 use super::params::Params;
 use super::spec::{Access, Body, Param};
-use super::state::{AppState, Limits, Neighbours};
+use super::state::{AppState, ClusterNodes, Limits};
 use super::{epochs, ids, query};
 use crate::backend::{Backend, Receipt, RequestError};
 use crate::runtime::status;
@@ -29,23 +29,18 @@ pub(crate) const IDEMPOTENCY_KEY: &str = "idempotency-key";
 /// A body that is understood takes so many times the memory of its text: a settlement of 75 bytes takes about a kilobyte.
 const PARSED_SIZE_FACTOR: usize = 16;
 
-/// A request that was understood.
 pub(crate) struct ApiRequest {
-    /// The node.
     pub(crate) backend: Arc<dyn Backend>,
     /// The parameters; empty for a batch.
     pub(crate) params: Params,
-    /// A batch's items.
     pub(crate) batch: Vec<Params>,
     /// A body of bytes or a packed batch, where the route takes one.
     pub(crate) bytes: Option<Bytes>,
-    /// What it may ask for.
     pub(crate) limits: Limits,
     /// From the Idempotency-Key, if one was given.
     pub(crate) nonce: Option<Nonce>,
-    /// The other nodes.
-    pub(crate) neighbours: Arc<Neighbours>,
-    /// Room for what came.
+    pub(crate) cluster_nodes: Arc<ClusterNodes>,
+    /// The memory budget for the parsed body.
     _permit: Permit,
 }
 
@@ -106,22 +101,20 @@ impl ApiRequest {
             });
         }
         let params = Params::new(declared, kind, String::new(), fields, limits.epoch_ms)?;
-        Ok((
-            ApiRequest {
-                backend: Arc::clone(&state.backend),
-                params,
-                batch,
-                bytes,
-                limits,
-                nonce,
-                neighbours: Arc::clone(&state.neighbours),
-                _permit: permit,
-            },
-            consistency,
-        ))
+        let request = ApiRequest {
+            backend: Arc::clone(&state.backend),
+            params,
+            batch,
+            bytes,
+            limits,
+            nonce,
+            cluster_nodes: Arc::clone(&state.cluster_nodes),
+            _permit: permit,
+        };
+        Ok((request, consistency))
     }
 
-    /// Makes sure that what is read is what the client asked for.
+    /// Waits for the read barrier if needed, and refuses sealed reads on a node with an alarm.
     pub(crate) async fn await_consistency(
         &self,
         access: Access,
@@ -139,12 +132,12 @@ impl ApiRequest {
         Ok(())
     }
 
-    /// Orders an action; a refusal is a fault.
+    /// Submits an action; a refusal is an error.
     pub(crate) async fn submit(&self, action: Action) -> Result<Receipt, ApiError> {
         self.submit_as(action, self.nonce).await
     }
 
-    /// Orders another one, which the client's key doesn't name.
+    /// Submits a further action, which the client's Idempotency-Key doesn't cover.
     pub(crate) async fn submit_without_key(&self, action: Action) -> Result<Receipt, ApiError> {
         self.submit_as(action, None).await
     }
@@ -165,7 +158,7 @@ impl ApiRequest {
     }
 }
 
-/// Refuses an action that the ledger would take and nobody can mean.
+/// Refuses an action that the ledger would accept but that is certainly a mistake.
 pub(crate) async fn admit(backend: &dyn Backend, limits: Limits, action: &Action) -> Result<(), ApiError> {
     epochs::check(limits.epoch_ms, action)?;
     check_rules(backend, action).await?;
@@ -187,7 +180,7 @@ async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), ApiEr
     Ok(())
 }
 
-/// What [`ApiRequest::ledger_at`] shows, for whoever writes an answer.
+/// [`ApiRequest::ledger_at`] for a streamed response.
 pub(crate) async fn ledger_at(
     backend: &dyn Backend,
     epoch: Epoch,
@@ -204,7 +197,7 @@ pub(crate) async fn ledger_at(
     }
 }
 
-/// The receipt, unless the ledger said no.
+/// Turns a refusal into an error.
 pub(crate) fn accepted(receipt: Receipt) -> Result<Receipt, ApiError> {
     match receipt.outcome {
         Outcome::Refused { refusal } => Err(ApiError::Refused {
@@ -226,7 +219,7 @@ pub(crate) fn require_asset(ledger: &Ledger, asset: &AssetId) -> Result<(), ApiE
 /// How current a read is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Consistency {
-    /// It shows all that was acknowledged before it was asked.
+    /// It sees every write that was acknowledged before the request.
     Linearizable,
     /// It shows what this node has applied.
     Local,
@@ -304,7 +297,7 @@ fn unexpected(field: impl Into<String>, got: &Json, expected: &str) -> ApiError 
 fn items(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, ApiError> {
     let parsed = Json::parse(body).map_err(|mut error| {
         if error.0.starts_with("trailing characters") {
-            error.0 += "; if it has one object a line, its Content-Type is application/x-ndjson";
+            error.0 += "; for one object per line, use the Content-Type application/x-ndjson";
         }
         error
     })?;
@@ -333,16 +326,11 @@ fn lines(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, ApiError> {
         }
         let json =
             Json::parse(line).map_err(|error| Malformed(format!("line {}: {}", number + 1, error.0)))?;
-        match json {
-            Json::Object(fields) => items.push(fields),
-            other => {
-                return Err(unexpected(
-                    format!("[{}]", items.len()),
-                    &other,
-                    "a JSON object a line",
-                ));
-            }
-        }
+        let Json::Object(fields) = json else {
+            let field = format!("[{}]", items.len());
+            return Err(unexpected(field, &json, "one JSON object per line"));
+        };
+        items.push(fields);
     }
     Ok(items)
 }

@@ -1,7 +1,7 @@
-//! An answer: JSON, and the ledger's time of which it is true.
+//! A response: JSON, and the ledger's time at which it is valid.
 //!
-//! Short ones are a value. What grows with a group or with history is written piece by piece as the client takes it
-//! ([`super::json_writer`]); if it turns out to be short, it is sent like any other.
+//! A short response is a value. One that grows with a group or with history is streamed as the client reads it
+//! ([`super::json_writer`]); if it turns out to be short, it is sent in one piece.
 
 use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
@@ -17,13 +17,13 @@ use super::json_writer::{self, JsonWriter, Write};
 use super::memory_budget::MemoryBudget;
 use super::paging::NEXT;
 
-/// The header that carries the ledger's time in milliseconds, in every answer.
+/// The ledger's time in milliseconds, in every response.
 pub(crate) const NOW: HeaderName = HeaderName::from_static("gridseal-now");
 
-/// What a row takes while an answer is written: a statement, an asset or a peer.
+/// Estimated bytes per row of a streamed response: a statement, an asset or a peer.
 const ROW: usize = 100;
 
-/// What an action answers when it isn't refused.
+/// A successful response.
 pub(crate) struct ApiResponse {
     body: Content,
     /// The ledger's time, where the action knows it better than the edge.
@@ -45,7 +45,7 @@ impl ApiResponse {
         Value::from_iter(items.map(|item| serde_json::json!(item))).into()
     }
 
-    /// An answer that is written as it is taken, with at most so many rows in memory at once.
+    /// A streamed response, with at most `rows` rows in memory at once.
     pub(crate) fn streamed<F>(
         rows: usize,
         write: impl FnOnce(JsonWriter) -> F + Send + 'static,
@@ -60,12 +60,13 @@ impl ApiResponse {
         ApiResponse { body, now: None }
     }
 
-    /// The same, true of another time.
+    /// Sets the ledger's time.
     pub(crate) fn at(self, now: Option<Timestamp>) -> ApiResponse {
         ApiResponse { now, ..self }
     }
 
-    /// The response, once its beginning is there. What was `done` already is told however long there is no room for it.
+    /// Builds the HTTP response once its first chunks exist. For a write that is already `done`, it waits for memory without a
+    /// timeout.
     pub(crate) async fn respond(
         self,
         budget: &MemoryBudget,
@@ -93,7 +94,7 @@ impl ApiResponse {
                     let _held = &permit;
                     chunk.map(|chunk| chunk.text).map_err(|error| {
                         let why = error.to_string();
-                        tracing::warn!(why, "an answer broke off");
+                        tracing::warn!(why, "streamed response aborted");
                         why
                     })
                 });
@@ -117,7 +118,6 @@ impl From<Value> for ApiResponse {
     }
 }
 
-/// A JSON response.
 pub(crate) fn json(status: StatusCode, body: Value, now: Timestamp) -> Response {
     response(status, Body::from(body.to_string()), now)
 }

@@ -1,8 +1,7 @@
-//! The table of actions: what the router routes, what parameters it lets through, and what the OpenAPI document
-//! says are one and the same list.
+//! An entry of the route table, which drives routing, parameter checking and the OpenAPI document.
 //!
-//! What always holds: a handler can read only parameters that its route declares (checked in debug builds and
-//! tests), and a request can't carry others, except where a route says that it keeps them.
+//! A handler can read only the parameters that its route declares (checked in debug builds and tests). A request with other
+//! parameters is refused, unless the route keeps them.
 
 use axum::http::Method;
 use futures::future::BoxFuture;
@@ -54,19 +53,15 @@ impl Route {
         }
     }
 
-    /// The part before the dot.
     pub(crate) fn service(&self) -> &'static str {
-        self.name
-            .split_once('.')
-            .map_or(self.name, |(service, _)| service)
+        self.name.split('.').next().unwrap_or_default()
     }
 
-    /// The part after it.
     pub(crate) fn action(&self) -> &'static str {
         self.name.split_once('.').map_or(self.name, |(_, action)| action)
     }
 
-    /// Whether it may be asked with this method. `HEAD` is a `GET` whose body nobody sends, and so nobody who means to write.
+    /// Whether it accepts this method. `HEAD` counts as `GET`, but never for a write.
     pub(crate) fn allows(&self, method: &Method) -> bool {
         let list = self.methods.list();
         match *method {
@@ -75,7 +70,6 @@ impl Route {
         }
     }
 
-    /// Whether it declares this parameter.
     pub(crate) fn declares(&self, name: &str) -> bool {
         self.params.iter().any(|param| param.name == name)
     }

@@ -2,10 +2,9 @@
 
 use axum::http::Method;
 
-/// Which HTTP methods an action answers to.
+/// The HTTP methods that an action accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Methods {
-    /// `POST` only.
     Post,
     /// `GET` too: everything that reads, and what EAF served so.
     GetPost,
@@ -42,7 +41,7 @@ pub(crate) enum Access {
     Read,
     /// Reads what seals vouch for: refused on a node with an alarm.
     ReadSealed,
-    /// Needs no ledger, or wants to be answered in any state of the node.
+    /// Needs no ledger, or must work in any state of the node.
     Local,
 }
 
@@ -59,20 +58,14 @@ pub(crate) enum Body {
     Bytes,
 }
 
-/// One parameter.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Param {
-    /// Its name.
     pub(crate) name: &'static str,
-    /// Its JSON schema.
     pub(crate) schema: &'static str,
-    /// Whether it must be given.
     pub(crate) required: bool,
-    /// One sentence.
     pub(crate) about: &'static str,
 }
 
-/// A parameter that must be given.
 pub(crate) const fn required(name: &'static str, schema: &'static str, about: &'static str) -> Param {
     Param {
         name,
@@ -82,7 +75,6 @@ pub(crate) const fn required(name: &'static str, schema: &'static str, about: &'
     }
 }
 
-/// A parameter that may be given.
 pub(crate) const fn optional(name: &'static str, schema: &'static str, about: &'static str) -> Param {
     Param {
         name,
@@ -104,14 +96,14 @@ pub(crate) const fn limit_param(about: &'static str) -> Param {
 pub(crate) const VALID_FROM: Param = optional(
     "valid_from",
     schema::DATED,
-    "the first epoch that it holds for, or a date in it; by default after what was booked (see Concepts)",
+    "the first epoch that it applies to, or a date in it; by default the one after what was booked (see Concepts)",
 );
 
-/// Of whatever reads terms.
+/// For actions that read terms.
 pub(crate) const EPOCH: Param = optional(
     "epoch",
     schema::DATED,
-    "the terms of this epoch, or of a date in it; by default those of the present one",
+    "the terms of this epoch, or of a date in it; by default those of the current one",
 );
 
 /// JSON schemas of responses and of common parameters.
@@ -125,28 +117,20 @@ pub(crate) mod schema {
 
     /// An asset's or contract's id.
     pub(crate) const ID: &str = r#"{"type":"string","minLength":1,"maxLength":128}"#;
-    /// Any short text.
     pub(crate) const TEXT: &str = r#"{"type":"string","maxLength":256}"#;
-    /// An epoch.
     pub(crate) const EPOCH: &str = r#"{"type":"integer","minimum":0,"maximum":1099511627775}"#;
     /// An epoch, or a date in it.
     pub(crate) const DATED: &str = r#"{"type":["integer","string"],"minimum":0,"maximum":1099511627775,"examples":[1337,"2026-12-01T00:00+01:00"]}"#;
-    /// A moment.
     pub(crate) const TIME: &str = r#"{"type":["integer","string"],"minimum":946684800000}"#;
     /// A figure of one settlement.
     pub(crate) const SETTLED: &str = r#"{"type":"number","minimum":-1099511627776,"maximum":1099511627776}"#;
-    /// A quantity of energy.
     pub(crate) const ENERGY: &str = r#"{"type":"number","minimum":0,"maximum":9007199254740991}"#;
     /// A signed amount of money, or a rank.
     pub(crate) const SIGNED: &str =
         r#"{"type":"number","minimum":-9007199254740991,"maximum":9007199254740991}"#;
-    /// A count.
     pub(crate) const COUNT: &str = r#"{"type":"integer","minimum":0}"#;
-    /// Yes or no.
     pub(crate) const FLAG: &str = r#"{"type":"boolean"}"#;
-    /// Whatever comes.
     pub(crate) const ANY: &str = "{}";
-    /// A bare string.
     pub(crate) const STRING: &str = r#"{"type":"string"}"#;
     /// A page's size.
     pub(crate) const LIMIT: &str = r#"{"type":"integer","minimum":1}"#;

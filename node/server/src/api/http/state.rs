@@ -16,7 +16,7 @@ use crate::base::config::Cluster;
 use crate::client::Client;
 use crate::metrics::Metrics;
 
-/// What one request may ask for.
+/// Limits for one request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
     /// Largest body, in bytes.
@@ -27,14 +27,13 @@ pub(crate) struct Limits {
     pub(crate) epoch_ms: i64,
 }
 
-/// What all requests share.
 #[derive(Clone)]
 pub(crate) struct AppState {
     pub(crate) backend: Arc<dyn Backend>,
     pub(crate) limits: Limits,
     pub(crate) budget: MemoryBudget,
     pub(crate) metrics: Arc<Metrics>,
-    pub(crate) neighbours: Arc<Neighbours>,
+    pub(crate) cluster_nodes: Arc<ClusterNodes>,
 }
 
 impl AppState {
@@ -42,7 +41,6 @@ impl AppState {
         self.backend.glance().now
     }
 
-    /// What is answered instead.
     pub(crate) fn error_response(&self, error: &ApiError) -> Response {
         let now = error.now().unwrap_or_else(|| self.now());
         let mut response = super::response::json(error.status().0, json!(error.body(now)), now);
@@ -53,22 +51,22 @@ impl AppState {
 
 /// The nodes of the cluster file.
 #[derive(Debug)]
-pub(crate) struct Neighbours {
+pub(crate) struct ClusterNodes {
     pub(crate) ids: Vec<NodeId>,
     pub(crate) client: Client,
-    /// The last answer, and when it was asked for.
-    pub(crate) last: Mutex<Option<(Instant, Value)>>,
+    /// The cached response of `cluster.nodes`, and when it was requested.
+    pub(crate) cache: Mutex<Option<(Instant, Value)>>,
 }
 
-impl Neighbours {
+impl ClusterNodes {
     /// How long another node may take to return its status; a healthy one responds at once.
     pub(crate) const TIMEOUT: Duration = Duration::from_millis(700);
 
-    pub(crate) fn new(cluster: &Cluster) -> Neighbours {
-        Neighbours {
+    pub(crate) fn new(cluster: &Cluster) -> ClusterNodes {
+        ClusterNodes {
             ids: cluster.nodes.iter().map(|node| node.id).collect(),
             client: Client::new(cluster.nodes.iter().map(|node| node.api.clone()), Self::TIMEOUT),
-            last: Mutex::new(None),
+            cache: Mutex::new(None),
         }
     }
 }

@@ -2,18 +2,18 @@
 
 /// The name that was probably meant: the one with the fewest letters to change, if they are at most so many, and fewer than half.
 pub(crate) fn nearest(
-    asked: &str,
+    given: &str,
     names: impl Iterator<Item = &'static str>,
     most: usize,
 ) -> Option<&'static str> {
     // What can't be within the distance isn't measured.
-    if asked.len() > 64 {
+    if given.len() > 64 {
         return None;
     }
     let plain = |name: &str| name.to_lowercase().replace(['_', '-'], "");
-    let asked = plain(asked);
+    let given = plain(given);
     let (distance, name) = names
-        .map(|name| (distance(&asked, &plain(name)), name))
+        .map(|name| (distance(&given, &plain(name)), name))
         .min_by_key(|(distance, _)| *distance)?;
     (distance <= most && 2 * distance < name.len()).then_some(name)
 }

@@ -23,7 +23,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "access.publicKey",
-        about: "The key with which this node signs tokens, and what verifiers should require of them.",
+        about: "The key with which this node signs tokens, and the options for verifying them.",
         response: schema::of::<NodeKey>,
         handler: |request| Box::pin(public_key(request)),
         ..Route::LOCAL

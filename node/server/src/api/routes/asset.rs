@@ -20,30 +20,25 @@ use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route, par
 use crate::api::routes::asset_filter::pattern;
 use crate::api::wire::{self, outcome};
 
-/// Assets in one answer.
+/// Assets per response.
 const LIMIT: usize = 10_000;
 /// To go through more takes longer than others should wait.
 const MANY: usize = 1_000;
-const LIMIT_ABOUT: &str = "at most so many, in id order; 1000 if not given, at most 10000";
+const LIMIT_ABOUT: &str = "maximum number of assets, in id order; default 1000, at most 10000";
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "asset.upsert",
         methods: Methods::Any,
         body: Body::OpenFields,
-        about: "Makes an asset, or changes one. A rule given replaces the rule, a rule not given leaves it; any other \
-                field is kept as metadata (4 KiB in all) and merged.",
+        about: "Creates or updates an asset. Its rule is replaced only if one is given. Any other field is stored as metadata (4 KiB in all) and merged.",
         params: &[
             ASSET,
-            optional(
-                "type",
-                schema::TEXT,
-                "what it is, as EAF's clients say it: `balance`, `meter`, …",
-            ),
+            optional("type", schema::TEXT, "EAF's type, e.g. `balance`, `meter`"),
             optional(
                 "balancerule",
-                r#"{"type":"object","properties":{"from":{"type":"string"},"to":{"type":"string"},"updated":{"description":"EAF's; not kept"}},"additionalProperties":false}"#,
-                "whom it draws a deficit from, and whom it delivers a surplus to",
+                r#"{"type":"object","properties":{"from":{"type":"string"},"to":{"type":"string"},"updated":{"description":"EAF's; ignored"}},"additionalProperties":false}"#,
+                "the assets that it draws a deficit from and delivers a surplus to",
             ),
             VALID_FROM,
         ],
@@ -89,7 +84,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "asset.query",
-        about: "The assets that match a Mongo query, a subset of which is taken: equality, `$or`, `$and`, `$in`, `$ne`, \
+        about: "The assets that match a Mongo query, in this subset: equality, `$or`, `$and`, `$in`, `$ne`, \
                 `$exists`, `$regex`, dotted paths.",
         params: &[
             required(
@@ -110,7 +105,7 @@ async fn upsert(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let params = &request.params;
     let mut metadata = BTreeMap::new();
     for (name, value) in params.others() {
-        // Kept as a note it would do nothing, and nobody would know.
+        // A misspelled parameter would silently become metadata.
         if nearest(name, ["balancerule", "valid_from"].into_iter(), 2).is_some() {
             return Err(ApiError::Unknown {
                 field: name.clone(),
@@ -196,7 +191,7 @@ async fn find(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     }))
 }
 
-/// The answer with those assets that are meant, as they all are at one moment, each with its present rule.
+/// Streams the matching assets from one snapshot, each with its current rule.
 fn list(
     request: ApiRequest,
     page: Page,
@@ -230,7 +225,7 @@ impl PresentRules {
     }
 }
 
-/// What `q` asks for, if it does: a name, and the same as a pattern of names.
+/// The parameter `q`, as an exact id and as a regular expression.
 pub(crate) fn search_pattern(params: &Params) -> Result<Option<(String, Regex)>, ApiError> {
     let q = params.optional("q", parse::string)?.filter(|q| !q.is_empty());
     q.map(|q| match pattern(&q) {

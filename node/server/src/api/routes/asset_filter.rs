@@ -1,4 +1,4 @@
-//! A safe subset of Mongo's queries, as EAF's `asset.query` takes them.
+//! A safe subset of Mongo queries, for EAF's `asset.query`.
 //!
 //! ```text
 //! query      { path: condition, …, "$or": [query…], "$and": [query…] }      all must hold
@@ -7,10 +7,9 @@
 //! path       name.name…
 //! ```
 //!
-//! A string in a query equals a number of the same text too, for query strings know no numbers. What always holds:
-//! depth is bounded by the parser before, the number of conditions and of regular expressions here, and the latter take
-//! linear time: a query is held against every asset while nothing can be applied. Absent on purpose: `$where`
-//! and everything else that computes.
+//! A string in a query also equals a number with the same text, because query strings have no numbers. A query is matched against
+//! every asset while no entry can be applied, so its cost is bounded: the parser limits depth, this module limits conditions and
+//! regular expressions, and those run in linear time. `$where` and other computing operators are deliberately absent.
 
 use regex::{Regex, RegexBuilder};
 use serde_json::Value;
@@ -48,9 +47,7 @@ impl Budget {
 
 #[derive(Debug)]
 enum Term {
-    /// One of these.
     Or(Vec<Filter>),
-    /// All of these.
     And(Vec<Filter>),
     /// What stands at a path.
     At(Vec<String>, Condition),
@@ -97,7 +94,6 @@ impl Filter {
         Ok(Filter(terms))
     }
 
-    /// Whether an object matches.
     pub(crate) fn matches(&self, object: &Value) -> bool {
         self.0.iter().all(|term| match term {
             Term::Or(branches) => branches.iter().any(|branch| branch.matches(object)),

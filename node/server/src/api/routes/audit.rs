@@ -1,8 +1,7 @@
-//! Audits: who must approve before an asset's epoch is sealed.
+//! Audits: the approvals needed before an asset's epoch is sealed.
 //!
-//! The rule and the approvals are in the log, the auditing itself is outside: an auditor looks at the open
-//! balance in its own time and approves, and no node ever calls anyone. An approval counts for the next seal and
-//! is spent by it.
+//! The rule and the approvals are in the log; the auditing itself is external. An auditor inspects the open balance at any time and
+//! approves it, and nodes never call auditors. An approval applies to the next seal only.
 
 use ledger::{Action, PublicKey};
 use schemars::JsonSchema;
@@ -19,10 +18,10 @@ use crate::api::wire::{Object, outcome};
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "audit.requestApproval",
-        about: "Whose approvals the next seal wants, and the name of its audit. `success` if it wants none, as EAF \
-                answers without rules; who is named in the payload gives his with audit.approve.",
+        about: "The approvals that the next seal needs, and its audit id. `success` is true if it needs none, as in EAF without rules. \
+                The auditors in the payload approve with audit.approve.",
         params: &[
-            optional("assetId", schema::ID, "the asset whose seal is wanted"),
+            optional("assetId", schema::ID, "the asset to be sealed"),
             optional("epoch", schema::EPOCH, "its epoch"),
         ],
         response: schema::of::<Approval>,
@@ -31,15 +30,14 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "audit.setRule",
-        about: "Says how many of whose approvals an asset's seals need; 0 lifts it. Admins only, but in a development \
-                cluster.",
+        about: "Sets how many approvals an asset's seals need, and from whom; 0 removes the rule. Admins only, except in a development cluster.",
         params: &[
             ASSET,
             required("approvals", schema::COUNT, "how many"),
             optional(
                 "auditors",
                 r#"{"type":"array","items":{"type":"string"}}"#,
-                "of these: Ed25519 public keys; the gateways' key if not given, in a development cluster",
+                "the auditors' Ed25519 public keys; in a development cluster, the gateways' key by default",
             ),
         ],
         response: schema::of::<outcome::Written>,
@@ -49,7 +47,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "audit.approve",
-        about: "An auditor, who is whoever signs, approves the next seal.",
+        about: "Approves the next seal. The signer must be an auditor of the asset.",
         params: ASSET_AND_EPOCH,
         response: schema::of::<outcome::Approved>,
         refusals: &["not_auditor"],

@@ -20,18 +20,18 @@ use crate::keys::jwks;
 use crate::runtime::admin_command::{self, AdminOutcome};
 use crate::runtime::status::BlockSummary;
 
-/// Blocks in one answer.
+/// Blocks per response.
 const BLOCKS: usize = 1000;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "cluster.status",
-        about: "Where this node stands. `state` is the ledger's running digest at `applied`; `missing` says what keeps the node from being \
-                ready. Without a `majority` there is no leader, and only reads with `consistency=local` are answered. `rules` says which \
-                rules are in force, which are the newest that this node knows, and which voters haven't said that they know those. \
-                `key` is the key that this node signs with; `members` has the registered keys and addresses, and why this node can't reach \
-                a member; `changing` is true until a change of members is committed. In `time`, `lag_ms` is how far the ledger's time is behind what a majority's clocks have reached, and `skew_ms` \
-                how far this node's clock is ahead of that.",
+        about: "This node's status. `state` is the ledger's running digest at `applied`; `missing` lists why the node is not ready. \
+                Without a `majority` there is no leader, and only reads with `consistency=local` are served. `rules` has the version \
+                in force, the newest that this node supports, and the voters that haven't announced support for it. `key` is this \
+                node's signing key; `members` has the registered keys and addresses, and why this node can't reach a member; \
+                `changing` is true until a membership change is committed. In `time`, `lag_ms` is how far the ledger's time is behind \
+                the time that a majority's clocks have reached, and `skew_ms` how far this node's clock is ahead of that.",
         response: schema::of::<Status>,
         handler: |request| Box::pin(status(request)),
         ..Route::LOCAL
@@ -40,12 +40,12 @@ pub(crate) const ROUTES: &[Route] = &[
         name: "cluster.blocks",
         about: "The chain of seal blocks, from a log index on.",
         params: &[
-            optional("from", schema::COUNT, "the first log index; 0 if not given"),
-            limit_param("at most so many; 100 if not given, at most 1000"),
+            optional("from", schema::COUNT, "the first log index; default 0"),
+            limit_param("maximum number of items; default 100, at most 1000"),
             optional(
                 "newest",
                 schema::FLAG,
-                "the last ones from there instead of the first; `offset` leaves out the newest of them",
+                "return the last blocks instead of the first; `offset` then skips the newest",
             ),
             OFFSET,
         ],
@@ -62,12 +62,11 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "cluster.voters",
-        about: "The public keys of the nodes that vote, as a JWK set: what whoever verifies certificates holds them against. He \
-                must get it from someone he trusts.",
+        about: "The public keys of the voters as a JWK set, for verifying certificates. A verifier must get it from a trusted source.",
         params: &[optional(
             "block",
             schema::COUNT,
-            "the log index of a block: who voted then; who votes now if not given",
+            "the log index of a block, to get its voters; the current voters by default",
         )],
         response: schema::of::<Keys>,
         refusals: &["unknown_block"],
@@ -77,8 +76,8 @@ pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "cluster.order",
         methods: Methods::Post,
-        about: "An admin's order to this node: a compact JWS that says what to do. `transfer` hands leadership over, \
-                `snapshot` takes a snapshot and drops the log it covers. It counts once, for a minute at most.",
+        about: "An admin's order to this node: a compact JWS with a command. `transfer` hands leadership over, \
+                `snapshot` takes a snapshot and drops the log it covers. It is valid once, for at most a minute.",
         params: &[required(
             "order",
             schema::STRING,
@@ -103,9 +102,9 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "cluster.adoptRules",
-        about: "Has the cluster work by newer rules from here on, for every epoch without a seal. There is no way back. All voters must know \
-                them. Admins only, but in a development cluster; `gridseal rules adopt` signs for an admin.",
-        params: &[required("rules", schema::COUNT, "the number of the rules: 2")],
+        about: "Switches the cluster to newer rules, for every epoch without a seal. This can't be undone. All voters must support \
+                them. Admins only, except in a development cluster; `gridseal rules adopt` signs for an admin.",
+        params: &[required("rules", schema::COUNT, "the rules version: 2")],
         response: schema::of::<outcome::Rules>,
         refusals: &["rules_go_forward", "rules_unknown_to", "not_admin"],
         handler: |request| Box::pin(adopt_rules(request)),

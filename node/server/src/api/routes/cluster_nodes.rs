@@ -1,4 +1,4 @@
-//! All nodes of the cluster at a glance: `cluster.nodes`. A node knows only itself, so this one asks the others as a client does.
+//! `cluster.nodes`: the status of all nodes. A node knows only its own, so it queries the others as a client.
 
 use std::time::Duration;
 
@@ -10,18 +10,18 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
 use crate::api::http::spec::schema;
-use crate::api::http::state::Neighbours;
+use crate::api::http::state::ClusterNodes;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::routes::cluster::{Status, status_json};
 use crate::client;
 
-/// What was asked for one client is as good for the next.
-const FRESH: Duration = Duration::from_millis(500);
+/// How long a response is cached.
+const CACHE_TTL: Duration = Duration::from_millis(500);
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "cluster.nodes",
-    about: "All nodes of this node's cluster file, each with its own `cluster.status` or the `error` why there is none; and in `agreed` \
-            which nodes have the same seals up to the newest block that all of them have, and which `differ`; `agreement` says it in a sentence.",
+    about: "All nodes of this node's cluster file, each with its own `cluster.status` or an `error`. `agreed` lists the nodes that \
+            have the same seals up to the newest block that all have, and those that `differ`; `agreement` is the same as a sentence.",
     response: schema::of::<Nodes>,
     handler: |request| Box::pin(nodes(request)),
     ..Route::LOCAL
@@ -46,49 +46,49 @@ struct Node<'a> {
     error: Option<&'a String>,
 }
 
-impl Neighbours {
-    async fn ask(&self, place: usize, ask: &client::ApiRequest) -> Result<Value, String> {
-        match timeout(Self::TIMEOUT, self.client.request(place, ask)).await {
-            Err(_) => Err(format!("no answer within {} ms", Self::TIMEOUT.as_millis())),
+impl ClusterNodes {
+    async fn fetch(&self, place: usize, request: &client::ApiRequest) -> Result<Value, String> {
+        match timeout(Self::TIMEOUT, self.client.request(place, request)).await {
+            Err(_) => Err(format!("no response within {} ms", Self::TIMEOUT.as_millis())),
             Ok(Err(error)) => Err(error.to_string()),
-            Ok(Ok(Err(silence))) => Err(silence),
-            Ok(Ok(Ok(answer))) if answer.is_ok() => Ok(answer.body),
-            Ok(Ok(Ok(answer))) => Err(format!("{} {}", answer.status, answer.code())),
+            Ok(Ok(Err(error))) => Err(error),
+            Ok(Ok(Ok(response))) if response.is_ok() => Ok(response.body),
+            Ok(Ok(Ok(response))) => Err(format!("{} {}", response.status, response.code())),
         }
     }
 
-    /// What every node says of itself.
     async fn statuses(&self, own: &Value) -> Vec<Result<Value, String>> {
         let status = client::ApiRequest::new("cluster.status", &json!({})).local();
-        let asked = self.ids.iter().enumerate().map(|(place, id)| {
+        let requests = self.ids.iter().enumerate().map(|(place, id)| {
             let status = &status;
             async move {
                 match own["node"] == *id {
                     true => Ok(own.clone()),
-                    false => self.ask(place, status).await,
+                    false => self.fetch(place, status).await,
                 }
             }
         });
-        join_all(asked).await
+        join_all(requests).await
     }
 
     /// The digest of each node's block at an index. It vouches for all blocks before, and so for all their seals.
     async fn digests(&self, index: u64, newest: &[(usize, &Value)]) -> Vec<(NodeId, Value)> {
-        let ask = client::ApiRequest::new("cluster.blocks", &json!({ "from": index, "limit": 1 })).local();
-        let asked = newest.iter().map(|(place, block)| {
-            let ask = &ask;
+        let request =
+            client::ApiRequest::new("cluster.blocks", &json!({ "from": index, "limit": 1 })).local();
+        let requests = newest.iter().map(|(place, block)| {
+            let request = &request;
             async move {
                 let digest = match block["index"] == index {
                     true => block["digest"].clone(),
-                    false => self.ask(*place, ask).await.ok()?[0]["digest"].clone(),
+                    false => self.fetch(*place, request).await.ok()?[0]["digest"].clone(),
                 };
                 Some((self.ids[*place], digest))
             }
         });
-        join_all(asked).await.into_iter().flatten().collect()
+        join_all(requests).await.into_iter().flatten().collect()
     }
 
-    async fn look(&self, own: &Value) -> Value {
+    async fn survey(&self, own: &Value) -> Value {
         let statuses = self.statuses(own).await;
         let newest: Vec<(usize, &Value)> = statuses
             .iter()
@@ -148,22 +148,21 @@ impl Agreed {
         }
     }
 
-    /// For people.
     fn sentence(&self, all: &[NodeId]) -> String {
         let Agreed { block, nodes, differ } = self;
         let same = named(nodes);
         let found = match (&nodes[..], &differ[..]) {
             _ if all.len() == 1 => {
-                return "There is one node only, so nobody checks what it computes.".to_owned();
+                return "There is one node only, so no other node checks its results.".to_owned();
             }
             ([_], []) => {
                 return format!(
-                    "Only {same} can be asked, so there is nothing to compare its sealed results with."
+                    "Only {same} could be queried, so there is nothing to compare its sealed results with."
                 );
             }
             (_, []) => format!("All sealed results up to block {block} are the same on {same}."),
             _ => format!(
-                "The sealed results up to block {block} differ: {} has others than {same}.",
+                "The sealed results up to block {block} differ: {} disagrees with {same}.",
                 named(differ)
             ),
         };
@@ -187,17 +186,17 @@ fn named(nodes: &[NodeId]) -> String {
 }
 
 async fn nodes(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let neighbours = &request.neighbours;
-    // Whoever comes meanwhile waits for the same answer.
-    let mut last = neighbours.last.lock().await;
-    if let Some((asked, value)) = &*last
-        && asked.elapsed() < FRESH
+    let cluster_nodes = &request.cluster_nodes;
+    // Concurrent requests wait for the same response.
+    let mut cache = cluster_nodes.cache.lock().await;
+    if let Some((requested, value)) = &*cache
+        && requested.elapsed() < CACHE_TTL
     {
         return Ok(value.clone().into());
     }
-    let asked = Instant::now();
-    let value = neighbours.look(&status_json(&*request.backend)).await;
-    *last = Some((asked, value.clone()));
+    let requested = Instant::now();
+    let value = cluster_nodes.survey(&status_json(&*request.backend)).await;
+    *cache = Some((requested, value.clone()));
     Ok(value.into())
 }
 
@@ -207,7 +206,7 @@ mod tests {
 
     #[test]
     fn one_sentence_says_who_agrees() {
-        let said = |digests: &[(NodeId, &str)], all: &[NodeId]| {
+        let describe = |digests: &[(NodeId, &str)], all: &[NodeId]| {
             let digests = digests.iter().map(|(id, digest)| (*id, json!(digest)));
             Agreed::of(7, digests.collect()).sentence(all)
         };
@@ -223,15 +222,15 @@ mod tests {
             ),
             (
                 &[(2, "a")],
-                "Only node 2 can be asked, so there is nothing to compare its sealed results with.",
+                "Only node 2 could be queried, so there is nothing to compare its sealed results with.",
             ),
             (
                 &[(1, "a"), (2, "b"), (3, "a")],
-                "The sealed results up to block 7 differ: node 2 has others than nodes 1 and 3.",
+                "The sealed results up to block 7 differ: node 2 disagrees with nodes 1 and 3.",
             ),
         ] {
-            assert_eq!(said(digests, &all), sentence);
+            assert_eq!(describe(digests, &all), sentence);
         }
-        assert!(said(&[(1, "a")], &[1]).contains("one node only"));
+        assert!(describe(&[(1, "a")], &[1]).contains("one node only"));
     }
 }

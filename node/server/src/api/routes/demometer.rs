@@ -1,9 +1,9 @@
-//! A meter for demonstrations: the last 24 hours of a household that doesn't exist.
+//! A demonstration meter: the last 24 hours of a fictional household.
 //!
-//! `demometer.populate24h` makes 96 readings of 15 minutes from a standard profile, scaled to a yearly consumption and
-//! roughened by noise that only meter and quarter-hour decide, so that every node and every retry makes the same. Epochs in
-//! which the meter has reported already are left alone: asking twice books nothing twice, with an `Idempotency-Key` or without.
-//! Unlike EAF's it needs no internet, and no clock but the ledger's.
+//! `demometer.populate24h` generates 96 readings of 15 minutes from a standard profile, scaled to a yearly consumption. The noise
+//! depends only on the meter and the quarter-hour, so every node and every retry generates the same readings. Epochs in which the
+//! meter has already reported are skipped, so a repeated request books nothing twice, with or without an `Idempotency-Key`. Unlike
+//! EAF's, it needs no internet and uses only the ledger's clock.
 
 use std::collections::BTreeMap;
 
@@ -19,9 +19,7 @@ use crate::api::http::request::accepted;
 use crate::api::http::spec::{Methods, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 
-/// A quarter of an hour, in milliseconds.
 const QUARTER_MS: u64 = 900_000;
-/// Quarters in a day.
 const QUARTERS: u64 = 96;
 /// A household's consumption a year, in kWh, if none is given.
 const KWH: i64 = 3500;
@@ -30,21 +28,16 @@ const KWH: i64 = 3500;
 const PROFILE: [u64; 24] = [
     24, 20, 18, 17, 18, 23, 34, 43, 45, 44, 44, 46, 51, 49, 44, 42, 44, 52, 64, 70, 67, 58, 47, 36,
 ];
-/// The label of what is booked.
 const LABEL: &str = "virtual_1";
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "demometer.populate24h",
     methods: Methods::GetPost,
-    about: "Books the last 24 hours of a made-up household, 96 readings of 15 minutes, into those epochs in which the \
+    about: "Books the last 24 hours of a fictional household, 96 readings of 15 minutes, into those epochs in which the \
             meter has reported nothing yet.",
     params: &[
         required("meterId", schema::ID, "the meter"),
-        optional(
-            "kwha",
-            schema::ENERGY,
-            "its consumption a year in kWh; 3500 if not given",
-        ),
+        optional("kwha", schema::ENERGY, "kWh per year; default 3500"),
     ],
     response: schema::of::<Vec<Reading>>,
     refusals: &[
@@ -162,7 +155,7 @@ async fn populate(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         true => None,
         false => {
             let action = Action::Settle { settlements };
-            // Its name is what it does: two who ask at the same moment book it once.
+            // The nonce is derived from the action, so concurrent requests book it once.
             let name = digest("demometer.nonce", &action.to_bytes()).0;
             let nonce = name.first_chunk().copied();
             Some(accepted(request.backend.submit(action, nonce).await?)?.now)

@@ -1,7 +1,6 @@
-//! `envelope.submit`: for clients who hold their own key.
+//! `envelope.submit`: for clients that hold their own key.
 //!
-//! The envelope carries its own nonce, so an Idempotency-Key has no meaning here. The answer has the shape of the
-//! action that was signed.
+//! The envelope has its own nonce, so an Idempotency-Key is ignored. The response is that of the signed action.
 
 use ledger::Envelope;
 use ledger::base::canonical::Canonical;
@@ -16,8 +15,8 @@ use crate::api::wire::outcome::{self, Submitted};
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "envelope.submit",
     body: Body::Bytes,
-    about: "Orders an action that its client signed: the envelope's canonical bytes (application/octet-stream), or JSON \
-            with them in base64url. The answer has the shape of the action's own.",
+    about: "Submits an action that its client signed: the envelope's canonical bytes (application/octet-stream), or JSON \
+            with them in base64url. Returns that action's response.",
     params: &[optional(
         "envelope",
         r#"{"type":"string","contentEncoding":"base64url"}"#,

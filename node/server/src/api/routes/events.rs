@@ -1,8 +1,8 @@
-//! `GET /api/events`: what happens, as server-sent events (WHATWG HTML, "Server-sent events").
+//! `GET /api/events`: server-sent events (WHATWG HTML, "Server-sent events").
 //!
-//! What belongs to one log entry comes together, and the last of it has the entry's index as its id: whoever comes back with that
-//! (`Last-Event-ID`), to whichever node, misses nothing, and may get again what he had of an entry. What he takes is written when he
-//! takes it; if he is slower than the ledger, he hears of a gap ([`crate::runtime::events`]).
+//! The events of one log entry are sent together, and the last has the entry's index as its id. A client that reconnects to any node
+//! with that id (`Last-Event-ID`) misses nothing, but may receive part of an entry again. Events are written as the client reads
+//! them; a client that is slower than the ledger gets a `gap` event ([`crate::runtime::events`]).
 //!
 //! The id is a field of that last event, because some `EventSource` libraries ignore a block without data. Where there is no event to
 //! carry it, such clients (they send `Accept: text/event-stream`) get a `position` event; line readers get the id alone.
@@ -34,37 +34,33 @@ use crate::backend::{Backend, RequestError};
 use crate::runtime::events::{EventId, NodeEvent, Subscription, SubscriptionItem};
 use crate::runtime::status;
 
-/// Where they are served.
 pub(crate) const PATH: &str = "/api/events";
 
-/// The header with which whoever comes back says what he had.
-const LAST: &str = "last-event-id";
-/// After so long without a word the position is told, which shows that the connection lives.
-const QUIET: Duration = Duration::from_secs(15);
-/// Epochs that change are told of no more often.
-const PACE: Duration = Duration::from_secs(1);
-/// Bytes of a piece.
+const LAST_EVENT_ID: &str = "last-event-id";
+/// An idle stream sends its position this often, as a keep-alive.
+const KEEP_ALIVE: Duration = Duration::from_secs(15);
+/// The minimum interval between `epochs` events.
+const EPOCHS_INTERVAL: Duration = Duration::from_secs(1);
 const CHUNK_BYTES: usize = 64 << 10;
 /// Statements that are read from the ledger at once.
 const READ: u32 = 1000;
 
-/// What can be asked for.
+/// Declares the parameters; [`serve`] is the handler.
 pub(crate) const ROUTE: Route = Route {
     name: "events",
-    about: "What happens from now on, as server-sent events. With the header Last-Event-ID: what happened since.",
+    about: "Server-sent events from now on, or from the id in the header Last-Event-ID.",
     params: &[
         optional("assetId", schema::ID, "only statements and seals of this asset"),
         optional("epoch", schema::EPOCH, "only statements and seals of this epoch"),
         optional(
             "kinds",
             schema::STRING,
-            "only these, with commas between them: statement, seal, certificate, leader, alarm, epochs; the first five if not given",
+            "a comma-separated list of: statement, seal, certificate, leader, alarm, epochs; the first five if not given",
         ),
     ],
     ..Route::LOCAL
 };
 
-/// What one listener wants.
 #[derive(Debug)]
 struct EventFilter {
     kinds: Vec<Kind>,
@@ -105,7 +101,7 @@ fn kinds(given: &Json) -> Result<Vec<Kind>, ParseError> {
     let kinds: Option<Vec<Kind>> = text.split(',').map(kind).collect();
     kinds.ok_or_else(|| {
         let names = KINDS.map(|(name, _)| name).join(", ");
-        ParseError::Expected(format!("some of {names}, with commas between them"))
+        ParseError::Expected(format!("a comma-separated list of {names}"))
     })
 }
 
@@ -141,13 +137,12 @@ impl EventFilter {
     }
 }
 
-/// The index in `Last-Event-ID`. What no node wrote is a position that nobody knows any more.
+/// The id in `Last-Event-ID`. An invalid one is treated as a position that is no longer available.
 fn last(headers: &HeaderMap) -> Option<EventId> {
-    let last = headers.get(LAST)?.to_str().unwrap_or_default().trim();
+    let last = headers.get(LAST_EVENT_ID)?.to_str().unwrap_or_default().trim();
     (!last.is_empty()).then(|| EventId::parse(last).unwrap_or_default())
 }
 
-/// Answers `GET /api/events`.
 pub(crate) async fn serve(State(state): State<AppState>, request: Request) -> Response {
     let started = Instant::now();
     let response = match EventFilter::read(&state, &request) {
@@ -173,7 +168,7 @@ fn listen(state: &AppState, filter: EventFilter, after: Option<EventId>) -> Resp
         changed: None,
         epochs_sent: Instant::now(),
     };
-    // Whoever takes the pieces also has them written.
+    // Polling the body drives the writer.
     let writer = writer.run(listener).into_stream();
     let end = writer.filter_map(|_| std::future::ready(None));
     let chunks = stream::select(chunks, end).map(Ok::<Bytes, std::convert::Infallible>);
@@ -185,10 +180,8 @@ fn listen(state: &AppState, filter: EventFilter, after: Option<EventId>) -> Resp
     response
 }
 
-/// Nobody takes what is written.
 struct Disconnected;
 
-/// Writes what one listener hears.
 struct EventWriter {
     backend: Arc<dyn Backend>,
     filter: EventFilter,
@@ -219,10 +212,10 @@ impl EventWriter {
         self.flush(listener.id()).await?;
         self.check_position(&mut listener).await?;
         loop {
-            let due = self.changed.map(|_| self.epochs_sent + PACE);
-            let quiet = self.written + QUIET;
-            let heard = timeout_at(due.unwrap_or(quiet).min(quiet), listener.next()).await;
-            match heard {
+            let due = self.changed.map(|_| self.epochs_sent + EPOCHS_INTERVAL);
+            let quiet = self.written + KEEP_ALIVE;
+            let item = timeout_at(due.unwrap_or(quiet).min(quiet), listener.next()).await;
+            match item {
                 Err(_) => {}
                 Ok(None) => return Ok(()),
                 Ok(Some(SubscriptionItem::Gap)) => {
@@ -241,13 +234,13 @@ impl EventWriter {
                     }
                 }
             }
-            if self.epochs_sent.elapsed() >= PACE
+            if self.epochs_sent.elapsed() >= EPOCHS_INTERVAL
                 && let Some((first, last)) = self.changed.take()
             {
                 self.event(Kind::Epochs, &json!({ "first": first, "last": last }));
                 self.epochs_sent = Instant::now();
             }
-            if !self.text.is_empty() || self.written.elapsed() >= QUIET {
+            if !self.text.is_empty() || self.written.elapsed() >= KEEP_ALIVE {
                 self.flush(listener.id()).await?;
             }
         }

@@ -1,7 +1,7 @@
-//! `/api/break`: what a development cluster's nodes suffer on purpose, and what they are to suffer ([`crate::fault_injection`]).
+//! `/api/break`: lists and injects faults in a development cluster ([`crate::fault_injection`]).
 //!
-//! Only this machine may ask, and in a browser only this node's own page: neither one of another origin, nor one whose name was pointed
-//! here, which would be of the same origin. So the name by which the node was called must be one of this machine.
+//! Only clients on this machine are accepted, and in a browser only this node's own page. A page of another origin is refused, and so
+//! is one that gets the same origin by DNS rebinding: the `Host` header must name the loopback interface.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -17,10 +17,9 @@ use crate::api::http::{ApiError, AppState, csrf, response};
 use crate::fault_injection::FaultCommand;
 use crate::runtime::listen::From;
 
-/// Where it is served.
 pub(crate) const PATH: &str = "/api/break";
 
-/// What is broken.
+/// Lists the active faults.
 pub(crate) async fn list(
     State(state): State<AppState>,
     from: Option<Extension<From>>,
@@ -29,53 +28,51 @@ pub(crate) async fn list(
     handle(&state, from, &headers, Ok(None)).await
 }
 
-/// Breaks or mends a node, or the link between two.
+/// Injects or clears a fault on a node, or on the link between two.
 pub(crate) async fn inject(
     State(state): State<AppState>,
     from: Option<Extension<From>>,
     headers: HeaderMap,
-    order: Result<Json<FaultCommand>, JsonRejection>,
+    command: Result<Json<FaultCommand>, JsonRejection>,
 ) -> Response {
     let expected = "{\"node\": 2, \"harm\": …}, with one of cut, deaf, mute, slow, wrong, stop, kill, mend; and \"other\": 3 for the \
                     link to that node alone";
-    let order = order.map(|Json(order)| Some(order));
-    let order = order.map_err(|_| ApiError::invalid("body", "something else".to_owned(), expected));
-    handle(&state, from, &headers, order).await
+    let command = command.map(|Json(command)| Some(command));
+    let command = command.map_err(|_| ApiError::invalid("body", "something else".to_owned(), expected));
+    handle(&state, from, &headers, command).await
 }
 
 async fn handle(
     state: &AppState,
     from: Option<Extension<From>>,
     headers: &HeaderMap,
-    order: Result<Option<FaultCommand>, ApiError>,
+    command: Result<Option<FaultCommand>, ApiError>,
 ) -> Response {
     let from = from.as_ref().map_or("", |Extension(From(from))| from);
-    match forward(state, from, headers, order).await {
-        Ok(broken) => broken,
-        Err(error) => state.error_response(&error),
-    }
+    let result = forward(state, from, headers, command).await;
+    result.unwrap_or_else(|error| state.error_response(&error))
 }
 
 async fn forward(
     state: &AppState,
     from: &str,
     headers: &HeaderMap,
-    order: Result<Option<FaultCommand>, ApiError>,
+    command: Result<Option<FaultCommand>, ApiError>,
 ) -> Result<Response, ApiError> {
     let refused = |why: &str| ApiError::Unbreakable(why.to_owned());
     csrf::may_write(headers)?;
     if !is_loopback(from) || !has_loopback_host(headers) {
         return Err(refused(
-            "only from this machine, and under one of its own names, as 127.0.0.1",
+            "faults can be injected only from this machine, with a loopback host name such as 127.0.0.1",
         ));
     }
     let Some(parent) = state.backend.parent() else {
         return Err(refused(
-            "only a development cluster that `gridseal up` started can be broken on purpose",
+            "only a development cluster that `gridseal up` started supports fault injection",
         ));
     };
-    let broken = parent.ask(order?).await.map_err(|why| refused(&why))?;
-    let body = json!({ "nodes": broken.nodes, "links": broken.links, "here": state.backend.status().node });
+    let faults = parent.ask(command?).await.map_err(|why| refused(&why))?;
+    let body = json!({ "nodes": faults.nodes, "links": faults.links, "here": state.backend.status().node });
     Ok(response::json(StatusCode::OK, body, state.now()))
 }
 

@@ -1,4 +1,4 @@
-//! Whether to send this node work: `/healthz`, `/readyz`, `/metrics`.
+//! Liveness, readiness and metrics: `/healthz`, `/readyz`, `/metrics`.
 
 use std::time::Duration;
 
@@ -11,11 +11,11 @@ use serde_json::json;
 
 use crate::api::http::response::NOW;
 use crate::api::http::{AppState, body, response};
-use crate::backend::{Health, NodeStatus, RequestError};
+use crate::backend::{Backend, Health, NodeStatus, RequestError};
 use crate::metrics::prometheus_text;
 use crate::runtime::status::LedgerStatus;
 
-/// What keeps a node from being ready; nothing, if it is.
+/// The reasons why a node is not ready; empty if it is.
 pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Health) -> Vec<String> {
     if health.removed {
         return vec![RequestError::Removed.to_string()];
@@ -28,11 +28,11 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
         });
     }
     if !ledger.begun {
-        // Until then it has no time, knows no signer, and would refuse for good what it is asked.
+        // Until then it has no time, knows no signer, and would refuse requests permanently.
         missing.push("the genesis is not applied yet".to_owned());
     }
     match status.ready_at {
-        None => missing.push("it isn't known yet what was committed when the node started".to_owned()),
+        None => missing.push("the commit index at the node's start isn't known yet".to_owned()),
         Some(index) if ledger.applied < index => {
             missing.push(format!(
                 "the log is applied up to {} of the {index} that were committed at the start",
@@ -45,50 +45,39 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
     missing
 }
 
-/// What that means for those who use the node, and what they can do.
+fn not_ready(backend: &dyn Backend) -> Vec<String> {
+    missing(&backend.status(), &backend.glance(), &backend.health())
+}
+
+/// Explains the consequences of a lost majority and the remedy.
 fn no_majority(voters: &[NodeId], silent_for: Duration) -> String {
     let voters: Vec<String> = voters.iter().map(ToString::to_string).collect();
     format!(
-        "no majority of the nodes {} has answered for {} s: nothing can be written, and reads are answered only with \
-         ?consistency=local; start the nodes that are down, or repair the network between them. If a majority has lost its data for \
-         good, see `gridseal help recover`",
+        "no majority of the nodes {} has responded for {} s: nothing can be written, and reads are served only with \
+         ?consistency=local; start the nodes that are down, or repair the network between them. If a majority has lost its data permanently, see `gridseal help recover`",
         voters.join(", "),
         silent_for.as_secs()
     )
 }
 
-/// The process lives.
 pub(crate) async fn healthz(State(state): State<AppState>) -> Response {
     response::json(StatusCode::OK, json!({ "alive": true }), state.now())
 }
 
 /// The node can take work: it has a leader, has applied the genesis and what was committed when it started, and has no alarm.
 pub(crate) async fn readyz(State(state): State<AppState>) -> Response {
-    let missing = missing(
-        &state.backend.status(),
-        &state.backend.glance(),
-        &state.backend.health(),
-    );
-    let status = if missing.is_empty() {
-        StatusCode::OK
-    } else {
-        StatusCode::SERVICE_UNAVAILABLE
+    let missing = not_ready(&*state.backend);
+    let status = match missing.is_empty() {
+        true => StatusCode::OK,
+        false => StatusCode::SERVICE_UNAVAILABLE,
     };
-    response::json(
-        status,
-        json!({ "ready": missing.is_empty(), "missing": missing }),
-        state.now(),
-    )
+    let body = json!({ "ready": missing.is_empty(), "missing": missing });
+    response::json(status, body, state.now())
 }
 
 /// The metrics as OpenMetrics, or in Prometheus's text format (which `promtool` reads) for a client whose `Accept` doesn't name OpenMetrics.
 pub(crate) async fn metrics(State(state): State<AppState>, headers: HeaderMap) -> Response {
-    let ready = missing(
-        &state.backend.status(),
-        &state.backend.glance(),
-        &state.backend.health(),
-    )
-    .is_empty();
+    let ready = not_ready(&*state.backend).is_empty();
     let text = state.metrics.text(&*state.backend, ready);
     let (kind, text) =
         match !headers.contains_key(ACCEPT) || body::accepts(&headers, "application/openmetrics-text") {

@@ -1,8 +1,8 @@
-//! Readings of counters: `metering.updateReading`, `.lastReading`, `.assets`.
+//! Meter register readings: `metering.updateReading`, `.lastReading`, `.assets`.
 //!
-//! The ledger keeps the last reading of each meter and books what has flowed since. A reading that follows after more epochs than one log
-//! entry may fill, or more archived ones than may come back into memory at once, is taken in stages, as if the counter had been read
-//! on the way. Who breaks off leaves the last stage; the next reading goes on from there.
+//! The ledger stores each meter's last reading and books the consumption since. A reading that spans more epochs than one log entry
+//! may fill, or more archived epochs than can be loaded at once, is submitted in stages, as interpolated readings. If the request is
+//! aborted, the last stage remains and the next reading continues from it.
 
 use ledger::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
 use ledger::{Action, AssetId, Ledger, Timestamp, Wh};
@@ -13,21 +13,17 @@ use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, batch_errors, e
 use crate::api::wire::{self, outcome};
 use crate::backend::RequestError;
 
-/// Meters in one answer.
+/// Meters per response.
 const NEWEST: usize = 50;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "metering.updateReading",
-        about: "Takes down what a counter shows. The first reading begins; with each later one, what has flowed since is booked, spread \
-                evenly over the epochs between. One that isn't newer, or is lower, changes nothing: `processed` is false.",
+        about: "Records a register reading. The first is the baseline; each later one books the consumption since the previous one, \
+                spread evenly over the epochs between. One that isn't newer, or is lower, changes nothing: `processed` is false.",
         params: &[
-            required(
-                "meterId",
-                schema::ID,
-                "the meter; it becomes an asset if it is none yet",
-            ),
-            required("reading", schema::ENERGY, "what the counter shows, in Wh"),
+            required("meterId", schema::ID, "the meter; created if it is new"),
+            required("reading", schema::ENERGY, "the register value, in Wh"),
             optional(
                 "time",
                 schema::TIME,
@@ -46,7 +42,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "metering.lastReading",
-        about: "The last reading of a meter's counter; null if there is none.",
+        about: "The last reading of a meter's register; null if there is none.",
         params: &[required("meterId", schema::ID, "the meter")],
         response: schema::of::<Option<wire::CounterReading>>,
         handler: |request| Box::pin(last(request)),
@@ -54,7 +50,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "metering.assets",
-        about: "The last readings of the 50 meters that were read last, or of those that match.",
+        about: "The last readings of the 50 meters that were read most recently, optionally filtered by `q`.",
         params: &[optional(
             "q",
             schema::STRING,
@@ -68,16 +64,16 @@ pub(crate) const ROUTES: &[Route] = &[
 
 /// The next stage on the way to a reading that is too far from the last one to be taken at once: what the counter showed when the first
 /// epoch began that is one too many.
-fn stage(ledger: &Ledger, asked: &Action, most_archived: usize) -> Option<Action> {
+fn stage(ledger: &Ledger, action: &Action, most_archived: usize) -> Option<Action> {
     let Action::UpdateReading {
         meter, time, reading, ..
-    } = asked
+    } = action
     else {
         return None;
     };
     let (last, epoch_ms) = (ledger.last_reading(meter)?, ledger.epoch_ms()?);
     let (from, to) = (last.time.get(), time.unwrap_or(ledger.now()).get());
-    let archived = ledger.needs_of(asked).into_iter().nth(most_archived);
+    let archived = ledger.needs_of(action).into_iter().nth(most_archived);
     let many = from.checked_div(epoch_ms)? + MOST_EPOCHS;
     let begins = epoch_ms.checked_mul(archived.map_or(many, |epoch| epoch.get().min(many)))?;
     // What will be refused in the end isn't begun.
@@ -97,20 +93,20 @@ fn stage(ledger: &Ledger, asked: &Action, most_archived: usize) -> Option<Action
 
 async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let params = &request.params;
-    let asked = Action::UpdateReading {
+    let action = Action::UpdateReading {
         meter: params.required("meterId", parse::asset)?,
         time: params.optional("time", epochs::moment)?,
         reading: params.required("reading", parse::energy)?,
         stage: false,
     };
-    // Another node may have taken down the last one.
+    // The previous reading may have come through another node.
     request.backend.barrier().await?;
     let mut most_archived = usize::MAX;
     loop {
-        let stage = stage(&request.ledger(), &asked, most_archived);
+        let stage = stage(&request.ledger(), &action, most_archived);
         let submitted = match &stage {
             Some(stage) => request.submit_without_key(stage.clone()).await,
-            None => request.submit(asked.clone()).await,
+            None => request.submit(action.clone()).await,
         };
         match submitted {
             Ok(_) if stage.is_some() => {}
@@ -119,12 +115,8 @@ async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 most_archived = most;
             }
             Err(error) => {
-                return Err(batch_errors::locate(
-                    error,
-                    &*request.backend,
-                    batch_errors::single,
-                    || Some(asked),
-                ));
+                let (backend, name) = (&*request.backend, batch_errors::single);
+                return Err(batch_errors::locate(error, backend, name, || Some(action)));
             }
         }
     }

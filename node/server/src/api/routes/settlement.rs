@@ -1,6 +1,6 @@
-//! `settlement.retrieve`: what a consumption over a time comes to by tariff.
+//! `settlement.retrieve`: splits a consumption over a period by tariff.
 //!
-//! It is a calculator by the tariff of [`ledger::model::tariff`], and books nothing.
+//! It only calculates, with [`ledger::model::tariff`], and books nothing.
 
 use ledger::base::units::MAX_SETTLEMENT;
 use ledger::model::tariff;
@@ -19,7 +19,7 @@ const TIME: &str = r#"{"type":"integer","minimum":0,"maximum":1125899906842624}"
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "settlement.retrieve",
     methods: Methods::Post,
-    about: "Splits a consumption over a time into the tariffs `virtual_1` (06:00 to 22:00 UTC) and `virtual_2` (the \
+    about: "Splits a consumption over a period into the tariffs `virtual_1` (06:00 to 22:00 UTC) and `virtual_2` (the \
             night), with its CO2 at 380 g/kWh. Books nothing.",
     params: &[
         required("consumption", schema::SETTLED, "in Wh"),

@@ -1,8 +1,8 @@
-//! The node's end of the binary stream; what travels on it is described in [`crate::base::stream_protocol`].
+//! The server side of the binary stream; [`crate::base::stream_protocol`] describes the format.
 //!
-//! One task serves one connection: it reads what has arrived, asks the node for each frame, and writes all answers
-//! that are ready in one piece. A client that asks faster than the node answers, or reads slower, finds its bytes
-//! left in the socket: questions, their bytes and unread answers are bounded, and so is the time for the next question.
+//! One task serves one connection: it reads what has arrived, submits each frame, and writes all finished responses at once. A client
+//! that sends faster than the node responds, or reads too slowly, gets backpressure from the socket. Open requests, their bytes,
+//! unread responses and the idle time before the next request are all limited.
 
 use std::io;
 use std::pin::{Pin, pin};
@@ -29,16 +29,15 @@ use crate::backend::Receipt;
 use crate::base::stream_protocol::{self, Frame, PROTOCOL, StreamRequest, StreamResponse};
 use crate::runtime::listen::SILENCE;
 
-/// Questions of one connection that may be open at once.
+/// Requests of one connection that may be open at once.
 const WINDOW: usize = 4_096;
-/// Answers that may wait for a client to read them, in bytes; beyond, none of its questions is taken.
+/// Responses that may wait for a client to read them, in bytes; beyond, none of its requests is taken.
 const UNREAD: usize = 1 << 20;
-/// Room made for one read.
+/// Buffer space for one read.
 const READ: usize = 64 << 10;
-/// Whoever moves less than this within [`SILENCE`], and has no question open, is silent.
+/// A connection without open requests is idle if it transfers less than this within [`SILENCE`].
 const SLOWEST: usize = 64 << 10;
 
-/// Answers `GET /api/stream`.
 pub(crate) async fn open(State(state): State<AppState>, mut request: Request) -> Response {
     if request.method() != Method::GET || !wants_stream(request.headers()) {
         return state.error_response(&ApiError::NoUpgrade);
@@ -51,7 +50,7 @@ pub(crate) async fn open(State(state): State<AppState>, mut request: Request) ->
             Err(error) => Err(io::Error::other(error)),
         };
         if let Err(error) = served {
-            tracing::debug!(%error, "a stream ended");
+            tracing::debug!(%error, "stream closed with an error");
         }
     });
     let mut response = Response::default();
@@ -68,23 +67,22 @@ fn wants_stream(headers: &HeaderMap) -> bool {
     filter.is_some_and(|filter| filter.trim().eq_ignore_ascii_case(PROTOCOL))
 }
 
-/// What became of one question: its number, its bytes, and the answer.
+/// What became of one request: its number, its bytes, and the response.
 type Completed = (u64, usize, StreamResponse);
 
-/// One connection.
 struct Connection<S> {
     state: AppState,
     io: S,
     inbox: BytesMut,
     outbox: BytesMut,
     open: FuturesUnordered<BoxFuture<'static, Completed>>,
-    /// Bytes of the open questions.
+    /// Bytes of the open requests.
     open_bytes: usize,
-    /// No question follows: the client has closed its side, or sent what is no frame.
+    /// No request follows: the client has closed its side, or sent what is no frame.
     last: bool,
     /// Bytes that came and went since the silence began anew.
     moved: usize,
-    /// Over when no question has been open for too long.
+    /// Over when no request has been open for too long.
     silence: Pin<Box<Sleep>>,
 }
 
@@ -110,13 +108,13 @@ pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(state: AppState, io
 impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         loop {
-            // First what arrived, then what is answered, then one write: each step feeds the next.
-            let starved = self.poll_questions(cx)?;
+            // Read requests, collect responses, then write once: each step feeds the next.
+            let starved = self.poll_requests(cx)?;
             if !self.open.is_empty() || self.moved >= SLOWEST {
                 self.moved = 0;
                 self.silence.as_mut().reset(Instant::now() + SILENCE);
             }
-            self.poll_answers(cx);
+            self.poll_responses(cx);
             let flushed = self.poll_flush(cx)?;
             if self.last && self.open.is_empty() && flushed.is_ready() {
                 return pin!(&mut self.io).poll_shutdown(cx);
@@ -136,11 +134,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             && self.open_bytes < 2 * self.state.limits.body_bytes
     }
 
-    /// Takes questions while there is room; whether it ran out of them.
-    fn poll_questions(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
+    /// Accepts requests while there is capacity. Returns whether it ran out of input.
+    fn poll_requests(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
         while !self.last && self.has_capacity() {
             match stream_protocol::take(&mut self.inbox, self.state.limits.body_bytes) {
-                Ok(Some(frame)) => self.ask(frame),
+                Ok(Some(frame)) => self.dispatch(frame),
                 Ok(None) => {
                     self.inbox.reserve(READ);
                     match pin!(self.io.read_buf(&mut self.inbox)).poll(cx)? {
@@ -159,19 +157,19 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         Ok(self.last)
     }
 
-    /// Takes all answers, read or not: a question that nobody goes on with would keep its place at the node, and there are no more than
-    /// a window of them.
-    fn poll_answers(&mut self, cx: &mut Context<'_>) {
+    /// Collects all finished responses, even if the client isn't reading: an unpolled request would keep its slot in the node, and
+    /// there are at most [`WINDOW`].
+    fn poll_responses(&mut self, cx: &mut Context<'_>) {
         while let Poll::Ready(Some((number, bytes, reply))) = self.open.poll_next_unpin(cx) {
             self.open_bytes -= bytes;
             reply.put(number, &mut self.outbox);
         }
     }
 
-    fn ask(&mut self, frame: Frame) {
+    fn dispatch(&mut self, frame: Frame) {
         let (number, bytes) = (frame.number, frame.content.len());
-        let Some(question) = StreamRequest::read(frame) else {
-            let error = ApiError::Frame("neither settlements nor an envelope".to_owned());
+        let Some(request) = StreamRequest::read(frame) else {
+            let error = ApiError::Frame("the frame contains neither settlements nor an envelope".to_owned());
             failed(&self.state, &error).put(number, &mut self.outbox);
             self.last = true;
             return;
@@ -180,7 +178,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         let state = self.state.clone();
         self.open.push(Box::pin(async move {
             let started = Instant::now();
-            let (name, result) = match question {
+            let (name, result) = match request {
                 StreamRequest::Settle { nonce, action } => {
                     ("stream.settle", settle(&state, nonce, &action).await)
                 }
@@ -195,7 +193,6 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }));
     }
 
-    /// Writes what is answered.
     fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while self.outbox.has_remaining() {
             match Pin::new(&mut self.io).poll_write(cx, &self.outbox)? {
@@ -227,7 +224,7 @@ async fn settle(state: &AppState, nonce: Option<ledger::Nonce>, bytes: &[u8]) ->
             return Err(ApiError::invalid_bytes(
                 "settlements",
                 bytes,
-                "settlements or totals; others are signed",
+                "settlements or totals; other actions must be signed",
             ));
         }
     }

@@ -1,5 +1,5 @@
-//! The page at `/`: who delivered energy to whom, and how the nodes are. Its files lie in `node/server/src/page` and are served as they are;
-//! it asks this node's own API, and loads nothing from elsewhere.
+//! The web page at `/`, which shows energy flows and node status. Its files are in `node/server/src/page` and are served unchanged.
+//! It calls only this node's API and loads nothing from elsewhere.
 
 use axum::body::Body;
 use axum::extract::{Path, State};
@@ -40,12 +40,10 @@ const CHARTS: &str = "plotly.js";
 const POLICY: &str = "default-src 'none'; connect-src 'self'; script-src 'self'; style-src 'self' 'unsafe-inline'; \
                       img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/// The page.
 pub(crate) async fn index(State(state): State<AppState>) -> Response {
     serve(&state, "text/html; charset=utf-8", INDEX, "no-cache")
 }
 
-/// What it loads.
 pub(crate) async fn file(State(state): State<AppState>, Path(name): Path<String>) -> Response {
     if name == CHARTS {
         let mut library = serve(
@@ -54,9 +52,9 @@ pub(crate) async fn file(State(state): State<AppState>, Path(name): Path<String>
             charts::PACKED,
             "public, max-age=31536000, immutable",
         );
-        // Every browser unpacks it.
-        let packed = HeaderValue::from_static("gzip");
-        library.headers_mut().insert(CONTENT_ENCODING, packed);
+        // Every browser accepts gzip.
+        let gzip = HeaderValue::from_static("gzip");
+        library.headers_mut().insert(CONTENT_ENCODING, gzip);
         return library;
     }
     match FILES.iter().find(|(known, ..)| *known == name) {
@@ -65,11 +63,16 @@ pub(crate) async fn file(State(state): State<AppState>, Path(name): Path<String>
     }
 }
 
-fn serve(state: &AppState, kind: &'static str, content: impl Into<Body>, keep: &'static str) -> Response {
+fn serve(
+    state: &AppState,
+    kind: &'static str,
+    content: impl Into<Body>,
+    cache_control: &'static str,
+) -> Response {
     let fixed = |name: HeaderName, value| (name, HeaderValue::from_static(value));
     let headers = [
         fixed(CONTENT_TYPE, kind),
-        fixed(CACHE_CONTROL, keep),
+        fixed(CACHE_CONTROL, cache_control),
         fixed(CONTENT_SECURITY_POLICY, POLICY),
         fixed(X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (NOW, HeaderValue::from(state.now().get())),
@@ -89,7 +92,7 @@ mod tests {
         }
     }
 
-    /// Browsers keep it for a year.
+    /// Browsers cache it for a year.
     #[test]
     fn the_address_of_the_library_for_charts_names_its_version() {
         let library = charts::script();

@@ -1,4 +1,4 @@
-//! Batches: what is refused is named by row, field and value, with what would be right; in every encoding.
+//! Batch refusals name the row, field and value and what was expected, in every encoding.
 
 use ledger::base::canonical::Canonical;
 use ledger::model::roster::{Row, roster_id};

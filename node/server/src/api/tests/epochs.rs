@@ -1,4 +1,4 @@
-//! Epochs at a glance: how far they are, and who delivered to whom.
+//! Epoch overviews: progress and energy flows.
 
 use serde_json::{Value, json};
 

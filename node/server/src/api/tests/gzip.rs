@@ -1,4 +1,4 @@
-//! Bodies packed with gzip.
+//! Request bodies compressed with gzip.
 
 use std::io::Write as _;
 

@@ -1,4 +1,4 @@
-//! Answers that grow with a group or with history.
+//! Responses that grow with a group or with history.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Readings of counters, as EAF's clients send and show them.
+//! Register readings, as EAF's clients send and show them.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! What a node says of itself, and how it behaves when it isn't well.
+//! A node's status, and its behaviour when it is unhealthy.
 
 use std::time::Duration;
 

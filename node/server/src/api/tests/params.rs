@@ -1,4 +1,4 @@
-//! Readers of single parameters.
+//! Parsers of single parameters.
 
 use ledger::base::units::MAX_FIGURE;
 use ledger::{AssetId, Epoch, MicroCurrency, PublicKey, Wh};

@@ -1,4 +1,4 @@
-//! What the ledger refuses: the status, the code and what it is about.
+//! The ledger's refusals: status, code and details.
 
 use serde_json::json;
 

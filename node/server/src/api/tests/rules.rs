@@ -1,4 +1,4 @@
-//! What belongs to newer rules is refused before it reaches the log, and says how they are adopted.
+//! Actions of newer rules are refused before they reach the log, with a hint on how to adopt them.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! Every answer has the shape that the OpenAPI document promises.
+//! Every response matches its schema in the OpenAPI document.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! The binary stream against the same node as everything else, and frames that are none.
+//! The binary stream, including malformed frames.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::{Client, Solo, key};
 use crate::api::http::AppState;
 use crate::api::http::memory_budget::MemoryBudget;
-use crate::api::http::state::{Limits, Neighbours};
+use crate::api::http::state::{ClusterNodes, Limits};
 use crate::api::routes::stream;
 use crate::backend::Backend;
 use crate::backend::RequestError;
@@ -71,7 +71,7 @@ fn open_within(solo: &Arc<Solo>, limits: Limits) -> DuplexStream {
         backend: Arc::clone(solo) as Arc<dyn Backend>,
         limits,
         metrics: Arc::new(Metrics::new()),
-        neighbours: Arc::new(Neighbours::new(&Cluster::shipped())),
+        cluster_nodes: Arc::new(ClusterNodes::new(&Cluster::shipped())),
     };
     tokio::spawn(stream::serve(edge, far));
     near

@@ -1,4 +1,4 @@
-//! Terms by epoch: what holds from when on, said and read, in epochs and in dates.
+//! Terms by epoch: setting and reading them, by epoch and by date.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Totals: what a meter drew in an epoch, however often it is said.
+//! Totals: what a meter drew in an epoch, however often it is sent.
 
 use ledger::base::canonical::Canonical;
 use ledger::model::roster::{Row, roster_id};

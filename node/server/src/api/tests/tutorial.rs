@@ -1,4 +1,4 @@
-//! Lesson 5 as its script calls it, and what EAF's clients look at afterwards.
+//! Lesson 5 as its script calls it, and what EAF's clients read afterwards.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! A balance on its way to the client: its figures, who traded with whom, and the statements that it is over.
+//! The response for a balance: its figures, its peers and the statements that it covers.
 
 use ledger::AssetId;
 use ledger::query::read::EafFigures;
@@ -13,7 +13,7 @@ use crate::api::http::ApiError;
 use crate::api::http::json_writer::JsonWriter;
 use crate::backend::Backend;
 
-/// A balance over more statements than this lists neither them nor the peers, where there are many balances in one answer.
+/// In a response with many balances, one with more statements than this lists neither them nor its peers.
 pub(crate) const LISTED: usize = 1_000;
 
 #[derive(Serialize, JsonSchema)]

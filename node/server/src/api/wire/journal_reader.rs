@@ -1,7 +1,7 @@
-//! The beginning of a journal, read in parts.
+//! Reads a prefix of a journal in batches.
 //!
-//! A journal's statements never change and none is put between others. So the first `len` of them can be read bit by bit, while
-//! others are booked, and say the same as if they had been read at once.
+//! A journal is append-only, so reading its first `len` statements in batches while others are booked gives the same result as
+//! reading them at once.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -24,7 +24,6 @@ const ARCHIVED_AT_ONCE: usize = 50_000;
 pub(crate) struct JournalPrefix {
     pub(crate) asset: AssetId,
     pub(crate) epoch: Epoch,
-    /// How many there are.
     pub(crate) len: usize,
     /// How many are in memory at once while they are read.
     pub(crate) at_once: usize,
@@ -85,7 +84,6 @@ impl JournalPrefix {
     }
 }
 
-/// What is still to be read.
 pub(crate) struct Batches<'a> {
     prefix: &'a JournalPrefix,
     backend: &'a dyn Backend,

@@ -1,5 +1,4 @@
-//! What an action answered, as JSON: one shape an outcome, whichever way the action came (unsigned, or in an
-//! envelope).
+//! The responses to writes: one shape per outcome, whether the action came unsigned or in an envelope.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -150,7 +149,7 @@ pub(crate) enum AnyWritten<'a> {
     Rules(Rules),
 }
 
-/// What was asked of settlements: their outcome doesn't say it.
+/// Which settlements were submitted; their outcome doesn't record it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Submitted {
     /// One, of this epoch: its statements are shown.
@@ -174,7 +173,7 @@ impl Submitted {
         }
     }
 
-    /// The same of a signed action, whose answer is that of the single settlement if it is one.
+    /// The same for a signed action. With exactly one settlement, it gets the single settlement's response.
     pub(crate) fn signed(action: &Action) -> Submitted {
         match action {
             Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
@@ -193,12 +192,11 @@ pub(crate) async fn submit(request: &ApiRequest, action: Action) -> Result<ApiRe
     response(request, request.submit(action).await?).await
 }
 
-/// The response to a receipt.
 pub(crate) async fn response(request: &ApiRequest, receipt: Receipt) -> Result<ApiResponse, ApiError> {
     settlement_response(request, receipt, Submitted::Many(0, BTreeSet::new())).await
 }
 
-/// The answer to a receipt that is no refusal, of settlements that were asked for so.
+/// The response to a receipt, given which settlements were submitted.
 pub(crate) async fn settlement_response(
     request: &ApiRequest,
     receipt: Receipt,
@@ -353,16 +351,15 @@ async fn write_seal(
     written.map_err(|_| ApiError::Request(RequestError::Unknown))
 }
 
-/// How much of each seal an answer says.
+/// How much of each seal a response includes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Detail {
-    /// All there is.
     Full,
     /// Its name and digest.
     Brief,
 }
 
-/// The answer to a whole-epoch sealing.
+/// Streams an [`EpochSealed`].
 pub(crate) async fn epoch_sealed(
     request: &ApiRequest,
     receipt: Receipt,

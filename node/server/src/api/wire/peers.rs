@@ -1,15 +1,15 @@
-//! Who traded with whom: how much of what each peer delivered went to which other peer.
+//! Splits what each peer delivered to an asset among the peers that received from it.
 //!
 //! ```text
 //! from[x].energy             what x delivered to the asset
-//! from[x].tx[y]              how much of it is y's share: to[y] / Σ to × from[x]
+//! from[x].tx[y]              y's share of it: to[y] / Σ to × from[x]
 //! to[y].tx[x]                the reverse
 //! ```
 //!
-//! Energy has no colour: shares are proportional. They add up exactly: what integer division leaves over goes to the
-//! largest remainders, and among equals to the least id. The closing entry (`.end`) is no peer's doing and is left out.
+//! Energy is fungible, so shares are proportional. They add up exactly: the remainder of the integer division goes to the largest
+//! remainders, ties to the lowest id. The closing entry (`.end`) belongs to no peer and is left out.
 //!
-//! Where hundreds deliver and hundreds receive, `tx` is empty: there are more pairs than anyone reads, or has memory for.
+//! With hundreds of peers on both sides, `tx` is empty: there would be too many pairs to read or to hold in memory.
 
 use std::collections::BTreeMap;
 
@@ -44,7 +44,6 @@ pub(crate) struct Peers<'a> {
 }
 
 impl<'a> Peers<'a> {
-    /// None yet.
     pub(crate) fn of(asset: &'a AssetId) -> Peers<'a> {
         Peers {
             asset,
@@ -53,7 +52,6 @@ impl<'a> Peers<'a> {
         }
     }
 
-    /// Adds a statement of the asset's.
     pub(crate) fn add(&mut self, statement: &Statement) {
         if statement.kind_name() == KindName::Residual {
             return;
@@ -71,7 +69,6 @@ impl<'a> Peers<'a> {
         }
     }
 
-    /// Writes them.
     pub(crate) async fn write(&self, out: &mut JsonWriter) -> Result<(), ApiError> {
         out.begin(b'{');
         for (name, these, those) in [("from", &self.from, &self.to), ("to", &self.to, &self.from)] {

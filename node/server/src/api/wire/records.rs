@@ -1,4 +1,4 @@
-//! The JSON shapes of the ledger's things. Wire types are not domain types: names here are the API's.
+//! The JSON forms of ledger records. Wire types are separate from domain types, and use the API's names.
 
 use std::ops::Not;
 

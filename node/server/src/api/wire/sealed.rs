@@ -1,11 +1,11 @@
-//! How a seal looks: EAF's figures, SPEC's fields, and this node's token.
+//! The response for a seal: EAF's figures, the seal's own fields, and this node's token.
 //!
-//! `in`, `out` and their CO2 are over the whole watermark; `energy` is `upstreamenergy`, what came from the upstream less
-//! what went to it, after the contracts; `balancesum` is EAF's, before step 3. `upstream` is the side on which that energy
-//! flowed. `block` is the log index of the seal's block, which is also the `index` of the entry that made it.
+//! `in`, `out` and their CO2 cover everything up to the watermark. `energy` equals `upstreamenergy`: energy from the upstream minus
+//! energy to it, after contracts. `balancesum` is EAF's, before step 3. `upstream` is the side on which that energy flowed. `block`
+//! is the log index of the seal's block, which is also the `index` of the entry that made it.
 //!
-//! `seal` is a compact JWT ([`crate::keys::jwt`]) which this node issues only for a block that it signed. It is null when the
-//! node's own calculation wasn't done within about a second of sealing; `balancing.balance` has it later.
+//! `seal` is a compact JWT ([`crate::keys::jwt`]), which this node issues only for a block that it signed. It is null if the node's
+//! own calculation didn't finish within about a second of sealing; `balancing.balance` returns it later.
 
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::base64url;
@@ -77,7 +77,7 @@ impl UnsignedSeal {
         balance
     }
 
-    /// The same for whoever reads. He doesn't wait for a signature: what isn't signed by now has no token.
+    /// The same for a read, which doesn't wait for a signature: a block that isn't signed yet has no token.
     pub(crate) fn read(self, backend: &dyn Backend) -> Balance {
         let signed = backend.has_signed(self.claims.block);
         self.finish(backend, signed)

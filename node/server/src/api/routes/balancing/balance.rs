@@ -1,9 +1,8 @@
 //! Balances: `balancing.balance`, `.unsealedBalance`, `.sealedBalance`, `.isSealed`, `.latestBalances`.
 //!
-//! A sealed balance looks as [`crate::api::wire::sealed`] says. An open one has the same figures over the journal as it is at that moment; its
-//! `clearing` is what sealing would book, with the sign of `out − in + upstreamenergy`. Its `energy` is, as in EAF, `out − in` in
-//! `unsealedBalance`; everywhere else it is what it will be when sealed, but for contracts: what came from the upstream, less what
-//! went there.
+//! [`crate::api::wire::sealed`] describes a sealed balance. An open one has the same figures over the current journal; its `clearing`
+//! is what sealing would book, with the sign of `out − in + upstreamenergy`. In `unsealedBalance` its `energy` is `out − in`, as in
+//! EAF. Elsewhere it is the value after sealing, ignoring contracts: energy from the upstream minus energy to it.
 
 use ledger::model::seal::SealRef;
 use ledger::{AssetId, Epoch, Ledger, Refusal};
@@ -20,7 +19,7 @@ use crate::api::wire::journal_reader::JournalPrefix;
 use crate::api::wire::sealed;
 use crate::backend::Backend;
 
-/// Balances in one answer.
+/// Balances per response.
 const MOST: usize = 100;
 
 pub(crate) const ROUTES: &[Route] = &[
@@ -52,7 +51,7 @@ pub(crate) const ROUTES: &[Route] = &[
             optional(
                 "brief",
                 schema::FLAG,
-                "leave out `transactions` and `peers`; `omitted` says how many statements there are",
+                "omit `transactions` and `peers`; `omitted` says how many statements there are",
             ),
         ],
         response: schema::of::<Vec<sealed::Sealed>>,
@@ -69,17 +68,16 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.latestBalances",
-        about: "The balances of `n` epochs in a row, newest first, each with the `time` at which its epoch begins: back from the \
-                newest in which the asset has a statement and that isn't in the future, or is before `before`. Where a balance is \
-                over more than 1000 statements, `transactions` and `peers` are empty and `omitted` says how many they are; \
-                balancing.balance has them.",
+        about: "The balances of `n` consecutive epochs, newest first, each with the `time` at which its epoch begins: back from the \
+                newest in which the asset has a statement and that isn't in the future, or is before `before`. If a balance covers \
+                more than 1000 statements, `transactions` and `peers` are empty and `omitted` has the count; balancing.balance returns them.",
         params: &[
             ASSET,
-            optional("n", schema::LIMIT, "how many; 1 if not given, at most 100"),
+            optional("n", schema::LIMIT, "how many; default 1, at most 100"),
             optional(
                 "before",
                 schema::EPOCH,
-                "only epochs before this one, the future included",
+                "only epochs before this one, including future ones",
             ),
         ],
         response: schema::of::<Vec<AnyBalance>>,
@@ -157,7 +155,6 @@ fn asset_and_epoch(request: &ApiRequest) -> Result<(AssetId, Epoch), ApiError> {
     Ok((asset, epoch))
 }
 
-/// The answer that is one balance.
 fn response(request: ApiRequest, balance: Balance) -> ApiResponse {
     ApiResponse::streamed(balance.len(), |mut out| async move {
         balance.write(&*request.backend, &mut out).await?;

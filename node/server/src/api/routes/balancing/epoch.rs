@@ -1,4 +1,4 @@
-//! Epochs at a glance: `balancing.epochs`, `balancing.epoch`, `balancing.course`.
+//! Epoch overviews: `balancing.epochs`, `.epoch`, `.course`.
 
 use ledger::query::overview::{EpochState, Flows, Party};
 use ledger::{AssetId, Epoch, Ledger, ROOT};
@@ -12,11 +12,11 @@ use crate::api::http::spec::{ASSET, limit_param, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 use crate::api::wire::Sum;
 
-/// Epochs in one answer.
+/// Epochs per response.
 const MOST: usize = 1000;
-/// Assets that are named in an answer, and contracts.
+/// Assets that are named in one response, and contracts.
 const NAMED: usize = 100;
-/// Epochs that are read from the archive for one answer.
+/// Epochs that are read from the archive for one response.
 const READ: usize = 48;
 /// Groups within each other that are looked through.
 const DEEPEST: usize = 8;
@@ -24,11 +24,11 @@ const DEEPEST: usize = 8;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.epochs",
-        about: "How far the newest epochs are, newest first: how many statements and seals each has, how many assets are open. Of an \
-                epoch in the archive, which is sealed and certified, it only says that it is there.",
+        about: "The progress of the latest epochs, newest first: the numbers of statements, seals and open assets. An archived epoch, \
+                which is sealed and certified, is listed without these numbers.",
         params: &[
             optional("before", schema::EPOCH, "only epochs before this one"),
-            limit_param("at most so many; 100 if not given, at most 1000"),
+            limit_param("maximum number of items; default 100, at most 1000"),
         ],
         response: schema::of::<Vec<EpochSummary>>,
         handler: |request| Box::pin(epochs(request)),
@@ -36,8 +36,8 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.epoch",
-        about: "Who delivered to whom in an epoch, among an asset and those directly below it, each with all that is below; what \
-                contracts delivered; and what is open, with the reason. The largest are named, the others are one.",
+        about: "An epoch's energy flows among an asset and those directly below it, each including its own downstream; the contracts' \
+                deliveries; and the open assets, with the reason. The largest parties are named and the rest combined.",
         params: &[
             required("epoch", schema::EPOCH, "the epoch"),
             optional(
@@ -45,7 +45,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 schema::ID,
                 "the group; if not given the outermost one that has more than one part",
             ),
-            limit_param("name at most so many; 20 if not given, at most 100"),
+            limit_param("maximum number of named items; default 20, at most 100"),
         ],
         response: schema::of::<EpochFlows>,
         refusals: &["unknown_asset"],
@@ -54,12 +54,12 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.course",
-        about: "What an asset, with everything below it, got from others and gave them in each of its newest epochs, newest first. With \
-                each of them only the difference counts. Of the epochs in the archive it reads the newest 48, and only says of others that they are there.",
+        about: "The energy that an asset, including its downstream, received from and delivered to others in its latest epochs, newest \
+                first, netted per counterparty. The newest 48 archived epochs are read; older ones are listed without figures.",
         params: &[
             ASSET,
             optional("before", schema::EPOCH, "only epochs before this one"),
-            limit_param("at most so many; 48 if not given, at most 1000"),
+            limit_param("maximum number of items; default 48, at most 1000"),
         ],
         response: schema::of::<Vec<Exchanged>>,
         handler: |request| Box::pin(time_series(request)),

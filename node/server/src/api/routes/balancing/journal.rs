@@ -15,7 +15,7 @@ use crate::api::routes::asset::search_pattern;
 use crate::api::wire::journal_reader::JournalPrefix;
 use crate::api::wire::{self, Booking};
 
-/// Late statements in one answer.
+/// Late statements per response.
 const LATE: usize = 10_000;
 /// EAF's page of statements.
 const NEWEST: usize = 50;
@@ -40,10 +40,10 @@ pub(crate) const ROUTES: &[Route] = &[
         name: "balancing.late",
         about: "The statements past a seal's watermark, each with the asset for which it is late.",
         params: &[
-            optional("assetId", schema::ID, "only what is late for this asset"),
+            optional("assetId", schema::ID, "only for this asset"),
             optional("epoch", schema::EPOCH, "only in this epoch"),
             OFFSET,
-            limit_param("at most so many; 1000 if not given, at most 10000"),
+            limit_param("maximum number of items; default 1000, at most 10000"),
         ],
         response: schema::of::<Vec<Booking>>,
         handler: |request| Box::pin(late(request)),
@@ -65,7 +65,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.assets",
-        about: "The newest 50 open statements, newest first, of the assets last booked on or of those that match.",
+        about: "The newest 50 open statements, newest first, of the most recently booked assets or of those that match `q`.",
         params: &[optional(
             "q",
             schema::STRING,

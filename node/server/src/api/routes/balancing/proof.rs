@@ -1,4 +1,4 @@
-//! What convinces a stranger: `balancing.proof`, and EAF's `balancing.decodeSeal`.
+//! Third-party verification: `balancing.proof`, and EAF's `balancing.decodeSeal`.
 
 use ledger::crypto::jws::thumbprint;
 use ledger::log::generation::GenerationProof;
@@ -17,9 +17,9 @@ use crate::keys::jwt;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.proof",
-        about: "All that offline verification of a seal needs but the node keys: content, Merkle path, block header, \
+        about: "Everything needed to verify a seal offline, except the node keys: content, Merkle path, block header, \
                 signatures (a JWS), voters; and the headers between, where a later block carries the signatures. Right after \
-                sealing it waits some seconds for the signatures; if it has too few all the same, ask again.",
+                sealing it waits a few seconds for the signatures; retry if there are still too few.",
         params: &[
             ASSET,
             required("epoch", schema::EPOCH, "the epoch"),
@@ -32,7 +32,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.decodeSeal",
-        about: "What a seal's token says, and in `verified` whether one of the cluster's nodes signed it (`node`).",
+        about: "Decodes a seal's token. `verified` is true if one of the cluster's nodes (`node`) signed it.",
         params: &[required("seal", schema::STRING, "the token: a compact JWT")],
         response: schema::of::<DecodedSeal>,
         handler: |request| Box::pin(decode(request)),
@@ -139,7 +139,7 @@ async fn proof(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             .seal_record(&asset, epoch, version)
             .map(|record| record.index)
     };
-    // Who has just sealed asks for what the nodes are about to sign.
+    // Right after sealing, the nodes are still signing the block.
     if let Some(block) = block {
         request.backend.certified(block).await;
     }

@@ -27,7 +27,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.correct",
-        about: "Makes the next version of a seal over what came late.",
+        about: "Creates the next version of a seal, which covers the late statements.",
         params: ASSET_AND_EPOCH,
         response: schema::of::<sealed::Sealed>,
         refusals: &[
@@ -43,7 +43,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.sealEpoch",
-        about: "Seals and corrects all that an epoch has open, in one action.",
+        about: "Seals and corrects everything that is open in an epoch, in one action.",
         params: &[
             required("epoch", schema::EPOCH, "the epoch"),
             optional(
@@ -54,7 +54,7 @@ pub(crate) const ROUTES: &[Route] = &[
             optional(
                 "brief",
                 schema::FLAG,
-                "show no more of each seal than its name and digest: for epochs of many assets",
+                "return only each seal's name and digest; for epochs with many assets",
             ),
         ],
         response: schema::of::<outcome::EpochSealed>,

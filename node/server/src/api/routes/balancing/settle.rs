@@ -10,11 +10,7 @@ use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, batch_errors, p
 use crate::api::wire::outcome::{self, Submitted};
 
 const PARAMS: &[Param] = &[
-    required(
-        "meterId",
-        schema::ID,
-        "the meter; it becomes an asset if it is none yet",
-    ),
+    required("meterId", schema::ID, "the meter; created if it is new"),
     required("epoch", schema::EPOCH, "the market time unit it was measured in"),
     required(
         "consumption",
@@ -24,17 +20,13 @@ const PARAMS: &[Param] = &[
     required(
         "label",
         schema::ID,
-        "the tariff or channel; labels that start with a dot are the ledger's",
+        "the tariff or channel; labels that start with a dot are reserved for the ledger",
     ),
-    optional(
-        "co2eq",
-        schema::SETTLED,
-        "grams of CO2 equivalent; 0 if not given",
-    ),
+    optional("co2eq", schema::SETTLED, "grams of CO2 equivalent; default 0"),
     optional(
         "autoseal",
         schema::COUNT,
-        "seal this meter so many epochs earlier once this is booked",
+        "after booking, seal this meter's epoch that is this many epochs earlier",
     ),
 ];
 const TOTAL: &[Param] = &[
@@ -49,7 +41,7 @@ const TOTAL: &[Param] = &[
     optional(
         "co2eq",
         schema::SETTLED,
-        "grams of CO2 equivalent of the amount given; 0 if not given",
+        "grams of CO2 equivalent of the amount given; default 0",
     ),
 ];
 const REFUSALS: &[&str] = &["root_is_no_meter", "out_of_range"];
@@ -79,8 +71,8 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.setSettlement",
-        about: "Says how much a meter drew in an epoch under a label. What that is more or less than what is there is booked: a \
-                value that is sent again changes nothing, and a better one corrects it.",
+        about: "Sets the total that a meter drew in an epoch under a label. The difference from the booked total is booked, so a \
+                repeated value changes nothing and a new one corrects it.",
         params: TOTAL,
         response: schema::of::<outcome::Set>,
         refusals: &["root_is_no_meter", "out_of_range", "rules_too_old"],
@@ -90,8 +82,8 @@ pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.setSettlements",
         body: Body::Batch,
-        about: "The same for many, all or none: `booked` of them changed something, `late` of those came after a seal. Packed as for \
-                addSettlements, with what was drawn for the consumption.",
+        about: "Sets many totals, all or none: `booked` of them changed something, `late` of those came after a seal. Packed as for \
+                addSettlements, with `drawn` in place of the consumption.",
         params: TOTAL,
         response: schema::of::<outcome::SetMany>,
         refusals: &[
@@ -105,8 +97,8 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.addRoster",
-        about: "Takes down a list of meters, once and for all, so that packed batches name each by its place. The roster's \
-                name is the digest of the list; giving a list again changes nothing.",
+        about: "Registers an immutable list of meters, so that packed batches can refer to each by its position. The roster's \
+                name is the digest of the list; sending a list again changes nothing.",
         params: &[required(
             "meters",
             r#"{"type":"array","minItems":1,"items":{"type":"string","minLength":1,"maxLength":128}}"#,
@@ -119,50 +111,42 @@ pub(crate) const ROUTES: &[Route] = &[
     },
 ];
 
-fn settlement(params: &Params) -> Result<Settlement, ApiError> {
+/// `energy` names the parameter that has the watt-hours.
+fn settlement(params: &Params, energy: &'static str) -> Result<Settlement, ApiError> {
     Ok(Settlement {
         meter: params.required("meterId", parse::asset)?,
         epoch: params.settled_epoch()?,
-        consumption: params.required("consumption", parse::signed_energy)?,
-        label: params.required("label", parse::label)?,
-        co2eq: params.optional("co2eq", parse::co2)?.unwrap_or(GramsCo2::ZERO),
-        autoseal: params
-            .optional("autoseal", whole(0, LAST_EPOCH))?
-            .map(i64::unsigned_abs),
-    })
-}
-
-fn total(params: &Params) -> Result<Settlement, ApiError> {
-    Ok(Settlement {
-        meter: params.required("meterId", parse::asset)?,
-        epoch: params.settled_epoch()?,
-        consumption: params.required("drawn", parse::signed_energy)?,
+        consumption: params.required(energy, parse::signed_energy)?,
         label: params.required("label", parse::label)?,
         co2eq: params.optional("co2eq", parse::co2)?.unwrap_or(GramsCo2::ZERO),
         autoseal: None,
     })
 }
 
+fn with_autoseal(params: &Params) -> Result<Settlement, ApiError> {
+    let mut settlement = settlement(params, "consumption")?;
+    let autoseal = params.optional("autoseal", whole(0, LAST_EPOCH))?;
+    settlement.autoseal = autoseal.map(i64::unsigned_abs);
+    Ok(settlement)
+}
+
 /// What becomes of settlements.
 #[derive(Clone, Copy)]
 struct Mode {
-    /// Reads one.
     read: fn(&Params) -> Result<Settlement, ApiError>,
-    /// The action on a list of them.
     listed: fn(Vec<Settlement>) -> Action,
-    /// The action on a packed batch.
     packed: fn(RosterBatch) -> Action,
 }
 
 /// They are added to what is there.
 const ADD: Mode = Mode {
-    read: settlement,
+    read: with_autoseal,
     listed: |settlements| Action::Settle { settlements },
     packed: |batch| Action::SettleRoster { batch },
 };
 /// They are what should be there.
 const SET: Mode = Mode {
-    read: total,
+    read: |params| settlement(params, "drawn"),
     listed: |totals| Action::SetTotals { totals },
     packed: |batch| Action::SetRosterTotals { batch },
 };

@@ -1,4 +1,4 @@
-//! Who balances whom: `balancing.peers`, `.getUpstream`.
+//! Upstream and downstream assets: `balancing.peers`, `.getUpstream`.
 
 use ledger::base::units::MAX_FIGURE;
 use ledger::model::balancing_rule::Rule;
@@ -25,13 +25,13 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.getUpstream",
-        about: "The upstream of an asset: whom it draws a deficit from, or whom it delivers a surplus to.",
+        about: "The upstream of an asset: the asset that it draws a deficit from or delivers a surplus to.",
         params: &[
             ASSET,
             optional(
                 "energy",
                 schema::SIGNED,
-                "negative: a deficit, as if not given; else a surplus",
+                "negative or not given: a deficit; otherwise a surplus",
             ),
             EPOCH,
         ],
