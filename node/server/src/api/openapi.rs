@@ -189,21 +189,12 @@ fn operation(
 }
 
 fn body(route: &Route) -> Value {
-    let properties: Map<String, Value> = route
-        .params
-        .iter()
-        .map(|param| {
-            let mut schema = schema(param.schema);
-            schema["description"] = param.about.into();
-            (param.name.to_owned(), schema)
-        })
-        .collect();
-    let required: Vec<_> = route
-        .params
-        .iter()
-        .filter(|param| param.required)
-        .map(|param| param.name)
-        .collect();
+    let (mut properties, mut required) = (json!({}), Vec::new());
+    for param in route.params {
+        properties[param.name] = schema(param.schema);
+        properties[param.name]["description"] = param.about.into();
+        required.extend(param.required.then_some(param.name));
+    }
     let fields = json!({
         "type": "object",
         "properties": properties,
@@ -241,11 +232,8 @@ fn responses(route: &Route, schemas: &mut SchemaGenerator, named: &mut Map<Strin
     for (status, code, about) in ERROR_CODES.iter().filter(|(_, code, _)| may_return(route, code)) {
         errors.entry(*status).or_default().push((code, about));
     }
-    for code in route
-        .refusals
-        .iter()
-        .filter(|code| !ERROR_CODES.iter().any(|(_, known, _)| known == *code))
-    {
+    let is_general = |code: &str| ERROR_CODES.iter().any(|(_, known, _)| *known == code);
+    for code in route.refusals.iter().filter(|code| !is_general(code)) {
         let status = if code.starts_with("unknown_") { 404 } else { 409 };
         errors.entry(status).or_default().push((code, ""));
     }
@@ -268,10 +256,8 @@ fn responses(route: &Route, schemas: &mut SchemaGenerator, named: &mut Map<Strin
 
 /// Whether a route can return this error code.
 fn may_return(route: &Route, code: &str) -> bool {
-    let (writes, reads) = (
-        route.access == Access::Write,
-        matches!(route.access, Access::Read | Access::ReadSealed),
-    );
+    let writes = route.access == Access::Write;
+    let reads = matches!(route.access, Access::Read | Access::ReadSealed);
     let names = |name: &str| route.declares(name);
     match code {
         _ if route.refusals.contains(&code) => true,

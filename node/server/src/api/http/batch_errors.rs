@@ -11,7 +11,6 @@ use crate::runtime::status;
 /// What is wrong in a row: its place, the field, its value, and what would be right.
 type BadRow = (usize, &'static str, String, String);
 
-/// The name of a field of a row in a batch.
 pub(crate) fn in_batch(row: usize, field: &str) -> String {
     format!("[{row}].{field}")
 }
@@ -45,7 +44,6 @@ pub(crate) fn locate(
     }
 }
 
-/// The first row that has what was refused.
 fn bad_row(ledger: &Ledger, action: &Action, refusal: &Refusal) -> Option<BadRow> {
     let is_refused = |name: &str| matches!(refusal, Refusal::OutOfRange { figure } if figure == name);
     let figure = |row, field, figure: i64| {

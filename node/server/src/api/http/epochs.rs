@@ -41,10 +41,7 @@ pub(crate) enum DayEdge {
 /// Parses an epoch, or a date within it.
 pub(crate) fn dated(epoch_ms: i64, of_day: DayEdge) -> impl Fn(&Json) -> Result<Epoch, ParseError> {
     move |json| {
-        let date = match json {
-            Json::Text(text) => date(text, of_day),
-            _ => None,
-        };
+        let date = json.as_text().and_then(|text| date(text, of_day));
         let form = ", or a date such as 2026-12-01T00:00+01:00 (without an offset UTC)";
         match date {
             None => parse::epoch(json).map_err(|invalid| invalid.and(form)),
@@ -58,10 +55,7 @@ pub(crate) fn dated(epoch_ms: i64, of_day: DayEdge) -> impl Fn(&Json) -> Result<
 
 /// Reads a moment of our days: milliseconds since 1970, or a date.
 pub(crate) fn moment(json: &Json) -> Result<Timestamp, ParseError> {
-    let date = match json {
-        Json::Text(text) => date(text, DayEdge::First),
-        _ => None,
-    };
+    let date = json.as_text().and_then(|text| date(text, DayEdge::First));
     let ms = date
         .filter(|ms| (BEGIN_MS..END_MS).contains(ms))
         .map_or_else(|| whole(BEGIN_MS, END_MS - 1)(json), Ok)

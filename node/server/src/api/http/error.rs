@@ -22,7 +22,6 @@ use crate::backend::{ChangeRefusal, RequestError};
 use crate::base::stream_protocol::PROTOCOL;
 use crate::runtime::admin_command::AdminError;
 
-/// The default `Retry-After`.
 const RETRY_AFTER_SECONDS: u64 = 1;
 
 /// The command that adopts the newest rules.
@@ -284,7 +283,6 @@ impl ApiError {
         data.as_object().cloned().unwrap_or_default()
     }
 
-    /// The ledger's time that came with it, if any did.
     pub(crate) fn now(&self) -> Option<Timestamp> {
         match self {
             ApiError::Refused { now, .. } | ApiError::KeyReused { now } => *now,
@@ -376,7 +374,6 @@ fn refusal_message(refusal: &Refusal) -> String {
     }
 }
 
-/// The parameter that was probably meant by one that isn't there.
 fn suggestion(field: &str, known: &[&'static str]) -> Option<&'static str> {
     let name = field.rsplit("].").next().unwrap_or_default();
     nearest(name, known.iter().copied(), 2)

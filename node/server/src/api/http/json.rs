@@ -74,6 +74,13 @@ impl Json {
         })
     }
 
+    pub(crate) fn as_text(&self) -> Option<&str> {
+        match self {
+            Json::Text(text) => Some(text),
+            _ => None,
+        }
+    }
+
     /// The items of a list, or of a query string's `a[0]=x&a[1]=y`.
     pub(crate) fn items(&self) -> Option<Vec<&Json>> {
         match self {

@@ -88,7 +88,6 @@ impl JsonWriter {
         self.text.push(b':');
     }
 
-    /// Writes a name and what belongs to it.
     pub(crate) fn field(&mut self, name: &str, value: &impl Serialize) {
         self.name(name);
         self.put(value);
@@ -114,7 +113,6 @@ impl JsonWriter {
         let _ = self.chunks.send(chunk).await;
     }
 
-    /// Sends the rest.
     pub(crate) async fn finish(mut self) -> Result<(), ApiError> {
         self.flush().await;
         Ok(())

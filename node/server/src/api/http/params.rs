@@ -117,12 +117,10 @@ impl Params {
         self.required("epoch", epochs::settled(self.epoch_ms))
     }
 
-    /// The epoch from which on terms hold, if one is given.
     pub(crate) fn valid_from(&self) -> Result<Option<Epoch>, ApiError> {
         self.optional("valid_from", epochs::dated(self.epoch_ms, DayEdge::First))
     }
 
-    /// The last epoch in which terms hold, if one is given.
     pub(crate) fn valid_until(&self) -> Result<Option<Epoch>, ApiError> {
         self.optional("valid_until", epochs::dated(self.epoch_ms, DayEdge::Last))
     }
@@ -132,14 +130,12 @@ impl Params {
         self.optional("epoch", epochs::dated(self.epoch_ms, DayEdge::First))
     }
 
-    /// What is given beside the declared parameters.
     pub(crate) fn others(&self) -> impl Iterator<Item = (&String, &Json)> {
         self.fields
             .iter()
             .filter(|(name, _)| self.declared(name).is_none())
     }
 
-    /// The declared parameters, to be given another form.
     pub(crate) fn declared_mut(&mut self) -> impl Iterator<Item = (&String, &mut Json)> {
         let declared = self.declared;
         self.fields

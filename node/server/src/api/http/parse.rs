@@ -74,7 +74,6 @@ impl ParseError {
     }
 }
 
-/// Any text of at most 256 characters without control characters.
 pub(crate) fn text(json: &Json) -> Result<String, ParseError> {
     const WHAT: &str = "a string of at most 256 characters, none of them a control character";
     match json {
@@ -93,7 +92,6 @@ pub(crate) fn string(json: &Json) -> Result<String, ParseError> {
     }
 }
 
-/// Yes or no; a query spells it.
 pub(crate) fn flag(json: &Json) -> Result<bool, ParseError> {
     match json {
         Json::Flag(flag) => Ok(*flag),
@@ -134,7 +132,6 @@ fn named<T: for<'a> TryFrom<&'a str, Error: Display>>(
     }
 }
 
-/// The text of a number, from a number or a string.
 fn number(json: &Json) -> Option<&str> {
     match json {
         Json::Number(text) | Json::Text(text) => Some(text),
@@ -194,12 +191,10 @@ fn settled(json: &Json) -> Result<i64, ParseError> {
     rounded(-MAX_FIGURE, MAX_FIGURE)(json).or_else(|_| rounded(-MAX_SETTLEMENT, MAX_SETTLEMENT)(json))
 }
 
-/// Watt-hours of a settlement, signed.
 pub(crate) fn signed_energy(json: &Json) -> Result<Wh, ParseError> {
     Wh::new(settled(json)?).or_else(expected)
 }
 
-/// Grams of CO2 of a settlement, signed.
 pub(crate) fn co2(json: &Json) -> Result<GramsCo2, ParseError> {
     GramsCo2::new(settled(json)?).or_else(expected)
 }
@@ -265,23 +260,16 @@ pub(crate) fn page(limit: usize) -> impl Fn(&Json) -> Result<usize, ParseError> 
     }
 }
 
-/// One of these words.
 pub(crate) fn word<T: Copy>(
     all: &'static [T],
     spell: fn(T) -> &'static str,
 ) -> impl Fn(&Json) -> Result<T, ParseError> {
     move |json| {
-        let found = match json {
-            Json::Text(text) => all.iter().copied().find(|word| spell(*word) == text),
-            _ => None,
-        };
-        let words = || {
-            all.iter()
-                .map(|word| format!("`{}`", spell(*word)))
-                .collect::<Vec<_>>()
-                .join(", ")
-        };
-        found.map_or_else(|| expected(format_args!("one of {}", words())), Ok)
+        if let Some(word) = all.iter().find(|word| json.as_text() == Some(spell(**word))) {
+            return Ok(*word);
+        }
+        let words: Vec<_> = all.iter().map(|word| format!("`{}`", spell(*word))).collect();
+        expected(format_args!("one of {}", words.join(", ")))
     }
 }
 

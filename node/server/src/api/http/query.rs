@@ -20,7 +20,6 @@ pub(crate) struct Malformed {
     pub(crate) message: &'static str,
 }
 
-/// The values of a query, as an object.
 pub(crate) fn parse(query: &str) -> Result<BTreeMap<String, Json>, Malformed> {
     let mut root = BTreeMap::new();
     for (count, pair) in query.split('&').filter(|pair| !pair.is_empty()).enumerate() {

@@ -40,7 +40,6 @@ pub(crate) struct ApiRequest {
     /// From the Idempotency-Key, if one was given.
     pub(crate) nonce: Option<Nonce>,
     pub(crate) cluster_nodes: Arc<ClusterNodes>,
-    /// The memory budget for the parsed body.
     _permit: Permit,
 }
 
@@ -208,7 +207,6 @@ pub(crate) fn accepted(receipt: Receipt) -> Result<Receipt, ApiError> {
     }
 }
 
-/// Refuses to read about an asset that isn't there.
 pub(crate) fn require_asset(ledger: &Ledger, asset: &AssetId) -> Result<(), ApiError> {
     match ledger.asset(asset) {
         Some(_) => Ok(()),
@@ -216,7 +214,6 @@ pub(crate) fn require_asset(ledger: &Ledger, asset: &AssetId) -> Result<(), ApiE
     }
 }
 
-/// How current a read is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Consistency {
     /// It sees every write that was acknowledged before the request.

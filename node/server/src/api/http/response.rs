@@ -6,7 +6,7 @@
 use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use futures::{FutureExt as _, StreamExt as _, stream};
 use ledger::Timestamp;
 use serde::Serialize;
@@ -60,7 +60,6 @@ impl ApiResponse {
         ApiResponse { body, now: None }
     }
 
-    /// Sets the ledger's time.
     pub(crate) fn at(self, now: Option<Timestamp>) -> ApiResponse {
         ApiResponse { now, ..self }
     }
@@ -123,11 +122,6 @@ pub(crate) fn json(status: StatusCode, body: Value, now: Timestamp) -> Response 
 }
 
 fn response(status: StatusCode, body: Body, now: Timestamp) -> Response {
-    let mut response = Response::new(body);
-    *response.status_mut() = status;
-    response
-        .headers_mut()
-        .insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    response.headers_mut().insert(NOW, HeaderValue::from(now.get()));
-    response
+    let media = HeaderValue::from_static("application/json");
+    (status, [(CONTENT_TYPE, media), (NOW, now.get().into())], body).into_response()
 }

@@ -2,7 +2,6 @@
 
 use axum::http::Method;
 
-/// The HTTP methods that an action accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Methods {
     Post,
@@ -13,7 +12,6 @@ pub(crate) enum Methods {
 }
 
 impl Methods {
-    /// All that are allowed, for `Allow` and the document.
     pub(crate) fn list(self) -> &'static [Method] {
         const POST: &[Method] = &[Method::POST];
         const GET_POST: &[Method] = &[Method::GET, Method::POST];
@@ -45,7 +43,6 @@ pub(crate) enum Access {
     Local,
 }
 
-/// What comes in the body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Body {
     /// A JSON object (or a form) with the parameters.
@@ -110,12 +107,10 @@ pub(crate) const EPOCH: Param = optional(
 pub(crate) mod schema {
     use schemars::{JsonSchema, Schema, SchemaGenerator};
 
-    /// The schema of a response type.
     pub(crate) fn of<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
         generator.subschema_for::<T>()
     }
 
-    /// An asset's or contract's id.
     pub(crate) const ID: &str = r#"{"type":"string","minLength":1,"maxLength":128}"#;
     pub(crate) const TEXT: &str = r#"{"type":"string","maxLength":256}"#;
     pub(crate) const EPOCH: &str = r#"{"type":"integer","minimum":0,"maximum":1099511627775}"#;
@@ -132,6 +127,5 @@ pub(crate) mod schema {
     pub(crate) const FLAG: &str = r#"{"type":"boolean"}"#;
     pub(crate) const ANY: &str = "{}";
     pub(crate) const STRING: &str = r#"{"type":"string"}"#;
-    /// A page's size.
     pub(crate) const LIMIT: &str = r#"{"type":"integer","minimum":1}"#;
 }

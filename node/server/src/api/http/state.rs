@@ -19,7 +19,6 @@ use crate::metrics::Metrics;
 /// Limits for one request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
-    /// Largest body, in bytes.
     pub(crate) body_bytes: usize,
     /// Most settlements.
     pub(crate) batch: usize,

@@ -13,13 +13,12 @@ pub(crate) fn nearest(
     let plain = |name: &str| name.to_lowercase().replace(['_', '-'], "");
     let given = plain(given);
     let (distance, name) = names
-        .map(|name| (distance(&given, &plain(name)), name))
+        .map(|name| (levenshtein(&given, &plain(name)), name))
         .min_by_key(|(distance, _)| *distance)?;
     (distance <= most && 2 * distance < name.len()).then_some(name)
 }
 
-/// Levenshtein's.
-fn distance(a: &str, b: &str) -> usize {
+fn levenshtein(a: &str, b: &str) -> usize {
     let b: Vec<char> = b.chars().collect();
     let mut row: Vec<usize> = (0..=b.len()).collect();
     for (i, x) in a.chars().enumerate() {
@@ -46,7 +45,7 @@ mod tests {
             ("kitten", "sitting", 3),
             ("abc", "abc", 0),
         ] {
-            assert_eq!(distance(a, b), d);
+            assert_eq!(levenshtein(a, b), d);
         }
     }
 }

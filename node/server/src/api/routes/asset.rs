@@ -152,10 +152,8 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let ledger = request.ledger();
     require_asset(&ledger, &id)?;
     let rule = ledger.rule_in(&id, epoch.unwrap_or_else(|| ledger.epoch_now()));
-    match ledger
-        .asset(&id)
-        .filter(|asset| kind.is_none() || asset.kind == kind)
-    {
+    let is_of_kind = |asset: &&Asset| kind.is_none() || asset.kind == kind;
+    match ledger.asset(&id).filter(is_of_kind) {
         Some(asset) => Ok(wire::asset(asset, &rule).into()),
         None => Err(ApiError::NotFound {
             code: "unknown_asset",
@@ -172,9 +170,8 @@ async fn find(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let page = Page::within(params, 1000, LIMIT)?;
     let is_of_kind = move |asset: &Asset| kind.is_none() || asset.kind == kind;
     // Who knows the id gets that asset, however many there are.
-    if let Some(id) = search_pattern
-        .as_ref()
-        .and_then(|(q, _)| AssetId::try_from(q.as_str()).ok())
+    if let Some((q, _)) = &search_pattern
+        && let Ok(id) = AssetId::try_from(q.as_str())
     {
         let ledger = request.ledger();
         if let Some(asset) = ledger.asset(&id) {

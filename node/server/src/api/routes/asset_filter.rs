@@ -14,7 +14,7 @@
 use regex::{Regex, RegexBuilder};
 use serde_json::Value;
 
-use crate::api::http::Json;
+use crate::api::http::{Json, parse};
 
 /// Values that one query may compare with.
 const VALUES: usize = 1_000;
@@ -25,7 +25,6 @@ const PATTERNS: usize = 16;
 #[derive(Debug)]
 pub(crate) struct Filter(Vec<Term>);
 
-/// What a query may still have.
 struct Budget {
     values: usize,
     patterns: usize,
@@ -49,7 +48,6 @@ impl Budget {
 enum Term {
     Or(Vec<Filter>),
     And(Vec<Filter>),
-    /// What stands at a path.
     At(Vec<String>, Condition),
 }
 
@@ -148,13 +146,10 @@ fn branches(name: &str, json: &Json, allowed: &mut Budget) -> Result<Vec<Filter>
 }
 
 fn conditions(json: &Json, allowed: &mut Budget) -> Result<Vec<Condition>, String> {
-    let Json::Object(fields) = json else {
-        return Ok(vec![Condition::Equals(json.clone())]);
+    let fields = match json {
+        Json::Object(fields) if fields.keys().any(|name| name.starts_with('$')) => fields,
+        _ => return Ok(vec![Condition::Equals(json.clone())]),
     };
-    let operators = fields.keys().filter(|name| name.starts_with('$')).count();
-    if operators == 0 {
-        return Ok(vec![Condition::Equals(json.clone())]);
-    }
     fields
         .iter()
         .map(|(name, value)| match (name.as_str(), value) {
@@ -165,11 +160,10 @@ fn conditions(json: &Json, allowed: &mut Budget) -> Result<Vec<Condition>, Strin
                 allowed.values(all.len())?;
                 Ok(Condition::In(all.into_iter().cloned().collect()))
             }
-            ("$exists", Json::Flag(wanted)) => Ok(Condition::Exists(*wanted)),
-            ("$exists", Json::Text(text)) if text == "true" || text == "false" => {
-                Ok(Condition::Exists(text == "true"))
-            }
-            ("$exists", _) => Err("true or false in $exists".to_owned()),
+            ("$exists", value) => match parse::flag(value) {
+                Ok(wanted) => Ok(Condition::Exists(wanted)),
+                Err(_) => Err("true or false in $exists".to_owned()),
+            },
             ("$regex", Json::Text(text)) => {
                 allowed.pattern()?;
                 Ok(Condition::Matches(pattern(text)?))

@@ -299,10 +299,8 @@ async fn status(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 }
 
 async fn blocks(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let from = request
-        .params
-        .optional("from", whole(0, MAX_FIGURE))?
-        .unwrap_or(0);
+    let from = request.params.optional("from", whole(0, MAX_FIGURE))?;
+    let from = from.map_or(0, i64::unsigned_abs);
     let page = Page::within(&request.params, 100, BLOCKS)?;
     let newest = request.params.optional("newest", flag)?.unwrap_or(false);
     Ok(ApiResponse::streamed(BLOCKS, move |out| {
@@ -312,8 +310,8 @@ async fn blocks(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let (blocks, len) = {
             let ledger = request.ledger();
             let blocks = match newest {
-                true => ledger.newest_blocks(from.unsigned_abs(), reach),
-                false => ledger.blocks(from.unsigned_abs(), reach).collect(),
+                true => ledger.newest_blocks(from, reach),
+                false => ledger.blocks(from, reach).collect(),
             };
             let (len, visible) = (blocks.len(), page.of(blocks.len()));
             let visible = match newest {

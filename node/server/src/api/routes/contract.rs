@@ -146,10 +146,7 @@ async fn add(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let params = &request.params;
     let words = word(Status::ALL, Status::as_str);
     let (valid_from, valid_until) = (params.valid_from()?, params.valid_until()?);
-    if valid_from
-        .zip(valid_until)
-        .is_some_and(|(first, last)| first > last)
-    {
+    if matches!((valid_from, valid_until), (Some(first), Some(last)) if first > last) {
         return Err(params.invalid("valid_until", "an epoch not before valid_from"));
     }
     params.optional("balanced", rounded(0, 0))?;

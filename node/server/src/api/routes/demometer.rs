@@ -61,7 +61,6 @@ struct Reading<'a> {
     processed: bool,
 }
 
-/// A quarter of an hour of the household.
 struct Quarter {
     begins: u64,
     epoch: Epoch,
@@ -138,19 +137,17 @@ async fn populate(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             booked.insert(epoch, energy);
         }
     }
-    let settlements = booked
-        .iter()
-        .map(|(epoch, energy)| {
-            Ok(Settlement {
-                meter: meter.clone(),
-                epoch: *epoch,
-                consumption: Wh::new(*energy).map_err(|_| request.params.invalid("kwha", "less"))?,
-                label: label.clone(),
-                co2eq: GramsCo2::ZERO,
-                autoseal: None,
-            })
-        })
-        .collect::<Result<Vec<_>, ApiError>>()?;
+    let mut settlements = Vec::new();
+    for (epoch, energy) in &booked {
+        settlements.push(Settlement {
+            meter: meter.clone(),
+            epoch: *epoch,
+            consumption: Wh::new(*energy).map_err(|_| request.params.invalid("kwha", "less"))?,
+            label: label.clone(),
+            co2eq: GramsCo2::ZERO,
+            autoseal: None,
+        });
+    }
     let now = match settlements.is_empty() {
         true => None,
         false => {

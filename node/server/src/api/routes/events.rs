@@ -92,12 +92,7 @@ const KINDS: [(&str, Kind); 6] = [
 
 fn kinds(given: &Json) -> Result<Vec<Kind>, ParseError> {
     let text = parse::string(given)?;
-    let kind = |name: &str| {
-        KINDS
-            .iter()
-            .find(|(known, _)| *known == name.trim())
-            .map(|(_, kind)| *kind)
-    };
+    let kind = |name: &str| Some(KINDS.iter().find(|(known, _)| *known == name.trim())?.1);
     let kinds: Option<Vec<Kind>> = text.split(',').map(kind).collect();
     kinds.ok_or_else(|| {
         let names = KINDS.map(|(name, _)| name).join(", ");
@@ -108,13 +103,8 @@ fn kinds(given: &Json) -> Result<Vec<Kind>, ParseError> {
 impl EventFilter {
     fn read(state: &AppState, request: &Request) -> Result<EventFilter, ApiError> {
         let fields = query::parse(request.uri().query().unwrap_or_default())?;
-        let params = Params::new(
-            ROUTE.params,
-            ROUTE.body,
-            String::new(),
-            fields,
-            state.limits.epoch_ms,
-        )?;
+        let epoch_ms = state.limits.epoch_ms;
+        let params = Params::new(ROUTE.params, ROUTE.body, String::new(), fields, epoch_ms)?;
         let usual = || KINDS[..5].iter().map(|(_, kind)| *kind).collect();
         Ok(EventFilter {
             kinds: params.optional("kinds", kinds)?.unwrap_or_else(usual),
@@ -193,7 +183,6 @@ struct EventWriter {
     written: Instant,
     /// The first and the last epoch that changed and weren't told of.
     changed: Option<(Epoch, Epoch)>,
-    /// When epochs were last told of.
     epochs_sent: Instant,
 }
 

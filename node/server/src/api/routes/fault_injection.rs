@@ -19,13 +19,13 @@ use crate::runtime::listen::From;
 
 pub(crate) const PATH: &str = "/api/break";
 
-/// Lists the active faults.
 pub(crate) async fn list(
     State(state): State<AppState>,
     from: Option<Extension<From>>,
     headers: HeaderMap,
 ) -> Response {
-    handle(&state, from, &headers, Ok(None)).await
+    let result = forward(&state, from, &headers, Ok(None)).await;
+    result.unwrap_or_else(|error| state.error_response(&error))
 }
 
 /// Injects or clears a fault on a node, or on the link between two.
@@ -39,27 +39,18 @@ pub(crate) async fn inject(
                     link to that node alone";
     let command = command.map(|Json(command)| Some(command));
     let command = command.map_err(|_| ApiError::invalid("body", "something else".to_owned(), expected));
-    handle(&state, from, &headers, command).await
-}
-
-async fn handle(
-    state: &AppState,
-    from: Option<Extension<From>>,
-    headers: &HeaderMap,
-    command: Result<Option<FaultCommand>, ApiError>,
-) -> Response {
-    let from = from.as_ref().map_or("", |Extension(From(from))| from);
-    let result = forward(state, from, headers, command).await;
+    let result = forward(&state, from, &headers, command).await;
     result.unwrap_or_else(|error| state.error_response(&error))
 }
 
 async fn forward(
     state: &AppState,
-    from: &str,
+    from: Option<Extension<From>>,
     headers: &HeaderMap,
     command: Result<Option<FaultCommand>, ApiError>,
 ) -> Result<Response, ApiError> {
     let refused = |why: &str| ApiError::Unbreakable(why.to_owned());
+    let from = from.as_ref().map_or("", |Extension(From(from))| from);
     csrf::may_write(headers)?;
     if !is_loopback(from) || !has_loopback_host(headers) {
         return Err(refused(

@@ -22,7 +22,6 @@ pub(super) mod web_page;
 use crate::api::http::Route;
 use crate::api::http::suggest::nearest;
 
-/// All actions, service by service.
 pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
     const SERVICES: &[&[Route]] = &[
         asset::ROUTES,
@@ -47,7 +46,6 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
     SERVICES.iter().copied().flatten()
 }
 
-/// The action of a path, if there is one.
 pub(crate) fn find(service: &str, action: &str) -> Option<&'static Route> {
     all().find(|route| route.service() == service && route.action() == action)
 }
@@ -83,10 +81,8 @@ mod tests {
 
     #[test]
     fn schemas_are_json() {
-        for route in all() {
-            for param in route.params {
-                serde_json::from_str::<serde_json::Value>(param.schema).expect(param.name);
-            }
+        for param in all().flat_map(|route| route.params) {
+            serde_json::from_str::<serde_json::Value>(param.schema).expect(param.name);
         }
     }
 

@@ -76,7 +76,6 @@ struct Connection<S> {
     inbox: BytesMut,
     outbox: BytesMut,
     open: FuturesUnordered<BoxFuture<'static, Completed>>,
-    /// Bytes of the open requests.
     open_bytes: usize,
     /// No request follows: the client has closed its side, or sent what is no frame.
     last: bool,
@@ -87,9 +86,6 @@ struct Connection<S> {
 }
 
 /// Serves a stream until the client closes it, or is silent.
-///
-/// # Errors
-/// What broke the connection.
 pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(state: AppState, io: S) -> io::Result<()> {
     let mut connection = Connection {
         state,
@@ -221,11 +217,8 @@ async fn settle(state: &AppState, nonce: Option<ledger::Nonce>, bytes: &[u8]) ->
             bounded(state, batch.rows.len())?
         }
         _ => {
-            return Err(ApiError::invalid_bytes(
-                "settlements",
-                bytes,
-                "settlements or totals; other actions must be signed",
-            ));
+            let expected = "settlements or totals; other actions must be signed";
+            return Err(ApiError::invalid_bytes("settlements", bytes, expected));
         }
     }
     admit(&*state.backend, state.limits, &action).await?;

@@ -65,7 +65,7 @@ fn other_fields_are_mistakes_and_the_likely_name_is_told() {
         let got = client.post(action, &body);
         is_error(&got, 422, "unknown_parameter", Some(field));
         assert_eq!(got.body["error"]["hint"].as_str(), hint);
-        let message = got.body["error"]["message"].as_str().unwrap_or_default();
+        let message = got.message();
         assert!(
             hint.is_none_or(|hint| message.contains(&format!("did you mean {hint}?"))),
             "{message}"
@@ -92,7 +92,7 @@ fn a_form_that_is_json_is_told_so() {
     ] {
         let got = client.raw("POST", path, &curl, body);
         is_error(&got, 415, "unsupported_media_type", None);
-        let message = got.body["error"]["message"].as_str().unwrap_or_default();
+        let message = got.message();
         assert!(
             message.contains("came as a form") && message.contains("application/json"),
             "{message}"

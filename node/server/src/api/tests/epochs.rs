@@ -86,10 +86,7 @@ fn what_was_taken_back_flowed_back() {
 fn those_who_moved_least_are_one_and_nothing_is_lost() {
     let client = Client::new();
     for (meter, consumption) in [("a", 50), ("b", 30), ("c", 5), ("d", -1), ("e", 0)] {
-        client.done(
-            "balancing.addSettlement",
-            json!({ "meterId": meter, "epoch": 1337, "consumption": consumption, "label": "x" }),
-        );
+        client.settle(meter, 1337, consumption);
     }
     let (root, others) = (ledger::ROOT.as_str(), r#"{"others":2}"#);
     assert_eq!(

@@ -81,11 +81,7 @@ pub(super) fn is_error(got: &Got, status: u16, code: &str, field: Option<&str>) 
         got.body
     );
     assert_eq!(error["field"].as_str(), field, "{}", got.body);
-    assert!(
-        error["message"]
-            .as_str()
-            .is_some_and(|message| !message.is_empty())
-    );
+    assert!(!got.message().is_empty());
     assert!(got.body["now"].is_u64());
 }
 
@@ -202,11 +198,7 @@ fn what_is_no_json_is_refused_with_its_place() {
             "{\"a\":\n!}",
         );
         is_error(&got, 400, "malformed_json", None);
-        assert!(
-            got.body["error"]["message"]
-                .as_str()
-                .is_some_and(|text| text.contains("line 2 column 1"))
-        );
+        assert!(got.message().contains("line 2 column 1"));
         let deep = format!("{}1{}", "[".repeat(5000), "]".repeat(5000));
         is_error(&client.raw("POST", &path, &[], deep), 400, "malformed_json", None);
         let wrong = if route.body == Body::Batch { "{}" } else { "[]" };
@@ -352,13 +344,7 @@ fn batches_are_taken_whole_or_not_at_all() {
         format!("{lines}\n{{\"meterId\""),
     );
     is_error(&got, 400, "malformed_json", None);
-    assert!(
-        got.body["error"]["message"]
-            .as_str()
-            .is_some_and(|text| text.contains("line 5")),
-        "{}",
-        got.body
-    );
+    assert!(got.message().contains("line 5"), "{}", got.body);
     let got = client.raw("POST", "/api/balancing/addSettlements?meterId=x", &ndjson, lines);
     is_error(&got, 422, "unknown_parameter", Some("meterId"));
 }
@@ -474,12 +460,7 @@ fn codes_that_are_documented_are_those_that_are_answered() {
             .any(|(known, name, _)| (*known, *name) == (status.as_u16(), code));
         assert!(known, "{status} {code} is not in the table");
         assert!(status.is_client_error() || [503, 504].contains(&status.as_u16()));
-        assert!(
-            !json!(fault.body(ledger::Timestamp::ZERO))["error"]["message"]
-                .as_str()
-                .unwrap_or_default()
-                .is_empty()
-        );
+        assert!(!fault.to_string().is_empty());
     }
     assert!(
         routes::all()

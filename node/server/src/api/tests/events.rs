@@ -144,10 +144,7 @@ fn a_node_with_an_alarm_tells_of_nothing_that_its_books_say() {
     let (client, _) = taught();
     client.solo.events.put(NodeEvent::Alarm("it is wrong".to_owned()));
     client.done("asset.upsert", json!({ "assetId": "later" }));
-    client.done(
-        "balancing.addSettlement",
-        json!({ "meterId": "later", "epoch": 7, "consumption": 5, "label": "x" }),
-    );
+    client.settle("later", 7, 5);
     let (events, _) = heard(&client, "", 0);
     assert_eq!(
         events.last(),

@@ -39,10 +39,7 @@ fn a_new_id_has_one_form_in_writes_and_reads() {
         "asset.upsert",
         json!({ "assetId": format!(" {DECOMPOSED}\t"), "balancerule": { "to": "haus " }, "note": " kept " }),
     );
-    client.done(
-        "balancing.addSettlement",
-        json!({ "meterId": DECOMPOSED, "epoch": 1, "consumption": 5, "label": "x" }),
-    );
+    client.settle(DECOMPOSED, 1, 5);
     client.done(
         "balancing.addSettlements",
         json!([{ "meterId": format!("{COMPOSED} "), "epoch": 1, "consumption": 5, "label": "x" }]),

@@ -183,14 +183,8 @@ fn the_latest_balances_are_of_epochs_in_a_row_back_from_the_newest_that_has_begu
 #[test]
 fn the_energy_of_an_open_balance_has_the_sign_that_it_has_once_it_is_sealed() {
     let client = Client::new();
-    client.done(
-        "asset.upsert",
-        json!({ "assetId": "pv", "balancerule": { "to": "house" } }),
-    );
-    client.done(
-        "asset.upsert",
-        json!({ "assetId": "load", "balancerule": { "from": "house" } }),
-    );
+    client.set_rule("pv", json!({ "to": "house" }));
+    client.set_rule("load", json!({ "from": "house" }));
     for (meter, energy) in [("pv", 500), ("load", 200)] {
         let settled = json!({ "meterId": meter, "epoch": 7, "consumption": energy, "label": "l" });
         client.done("balancing.addSettlement", settled);
@@ -220,11 +214,7 @@ fn where_there_is_no_room_a_request_waits_and_is_told_to_come_again() {
         client.router.clone().oneshot(request.expect("a request"))
     };
     let journal = format!("/api/balancing/journal?assetId={}&epoch=7", ledger::ROOT.as_str());
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_time()
-        .start_paused(true)
-        .build();
-    runtime.expect("a runtime").block_on(async {
+    super::paused_runtime().block_on(async {
         let held = ask(&journal).await.expect("infallible");
         assert_eq!(held.status(), StatusCode::OK);
         let refused = ask(&journal).await.expect("infallible");

@@ -119,11 +119,7 @@ fn a_reading_that_nobody_can_mean_is_refused_and_says_what_would_be_right() {
     let seconds = json!({ "meterId": "flat", "reading": 5, "time": BEGUN / 1000 });
     let got = client.post("metering.updateReading", &seconds);
     is_error(&got, 422, "out_of_range", Some("time"));
-    assert!(
-        got.body["error"]["message"]
-            .as_str()
-            .is_some_and(|text| text.contains(&BEGUN.to_string()))
-    );
+    assert!(got.message().contains(&BEGUN.to_string()));
     let root = json!({ "meterId": "eaf_generic_balancegroup", "reading": 5 });
     is_error(
         &client.post("metering.updateReading", &root),

@@ -1,6 +1,6 @@
 //! Who may write, and with which method.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::Client;
 use super::errors::{good, is_error, prepared};
@@ -122,10 +122,7 @@ fn in_query(parameters: &Value) -> String {
 #[test]
 fn only_who_means_to_write_writes() {
     let client = prepared();
-    client.done(
-        "balancing.addSettlement",
-        json!({ "meterId": "a", "epoch": 1, "consumption": 1, "label": "x" }),
-    );
+    client.settle("a", 1, 1);
     let state = || client.solo.ledger.read().state();
     let mut written = 0;
     for route in routes::all() {

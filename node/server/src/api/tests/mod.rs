@@ -38,7 +38,7 @@ use ledger::{
     Timestamp,
 };
 use parking_lot::{Mutex, RwLock};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tower::ServiceExt;
 
 use crate::archive::ArchiveStatus;
@@ -285,6 +285,18 @@ struct Got {
     body: Value,
 }
 
+impl Got {
+    fn message(&self) -> &str {
+        self.body["error"]["message"].as_str().expect("an error message")
+    }
+}
+
+fn paused_runtime() -> tokio::runtime::Runtime {
+    let mut builder = tokio::runtime::Builder::new_current_thread();
+    let runtime = builder.enable_time().start_paused(true).build();
+    runtime.expect("a runtime")
+}
+
 impl Client {
     fn new() -> Self {
         let mut cluster = Cluster::shipped();
@@ -321,11 +333,7 @@ impl Client {
 
     fn send(&self, request: Request<Body>) -> Got {
         let answer = self.router.clone().oneshot(request);
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_time()
-            .start_paused(true)
-            .build();
-        runtime.expect("a runtime").block_on(async {
+        paused_runtime().block_on(async {
             let response = tokio::time::timeout(Duration::from_secs(60), answer)
                 .await
                 .expect("an answer")
@@ -363,6 +371,15 @@ impl Client {
             &[("content-type", "application/json")],
             body.to_string(),
         )
+    }
+
+    fn settle(&self, meter: &str, epoch: u64, consumption: i64) -> Value {
+        let body = json!({ "meterId": meter, "epoch": epoch, "consumption": consumption, "label": "x" });
+        self.done("balancing.addSettlement", body)
+    }
+
+    fn set_rule(&self, asset: &str, rule: Value) {
+        self.done("asset.upsert", json!({ "assetId": asset, "balancerule": rule }));
     }
 
     /// `POST` that must succeed.

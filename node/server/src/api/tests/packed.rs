@@ -37,10 +37,7 @@ fn settle(client: &Client, body: Vec<u8>) -> Got {
 #[test]
 fn a_packed_batch_books_what_its_settlements_book() {
     let client = Client::new();
-    client.done(
-        "asset.upsert",
-        json!({ "assetId": "pv", "balancerule": { "to": "house" } }),
-    );
+    client.set_rule("pv", json!({ "to": "house" }));
     let added = client.done("balancing.addRoster", json!({ "meters": ["shed", "pv"] }));
     let batch = batch(&["shed", "pv"], &[(1, 500), (0, -20)]);
     assert_eq!(added["roster"], json!(batch.roster));

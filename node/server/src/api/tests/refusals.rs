@@ -7,10 +7,7 @@ use super::errors::{is_error, prepared};
 #[test]
 fn what_the_ledger_refuses_says_why() {
     let client = prepared();
-    client.done(
-        "asset.upsert",
-        json!({ "assetId": "x", "balancerule": { "to": "y" } }),
-    );
+    client.set_rule("x", json!({ "to": "y" }));
     let long = "m".repeat(5000);
     for (action, body, status, code, field) in [
         (

@@ -35,7 +35,7 @@ fn a_retry_with_the_same_key_books_once_and_answers_the_same() {
         (reused.status.as_u16(), &reused.body["error"]["code"]),
         (409, &json!("nonce_reused"))
     );
-    let message = reused.body["error"]["message"].as_str().expect("a message");
+    let message = reused.message();
     assert!(
         message.contains("Idempotency-Key") && !message.contains("nonce"),
         "{message}"
@@ -75,10 +75,7 @@ fn refusals_are_remembered_too() {
         (first.status.as_u16(), &first.body["error"]["code"]),
         (404, &json!("unknown_asset"))
     );
-    client.done(
-        "balancing.addSettlement",
-        json!({ "meterId": "m", "epoch": 1, "consumption": 5, "label": "x" }),
-    );
+    client.settle("m", 1, 5);
     let second = keyed(&client, "balancing.seal", "k", &seal);
     assert_eq!(second.body["error"]["code"], "unknown_asset");
 }
@@ -103,10 +100,7 @@ fn keys_have_bounds() {
 #[test]
 fn signed_envelopes_are_answered_as_their_actions() {
     let client = Client::new();
-    client.done(
-        "balancing.addSettlement",
-        json!({ "meterId": "m", "epoch": 1, "consumption": 5, "label": "x" }),
-    );
+    client.settle("m", 1, 5);
     let asset = AssetId::try_from("m").expect("a name");
     let action = Action::Seal {
         asset,

@@ -320,10 +320,7 @@ fn sealed_epochs_name_what_they_hold() {
     let client = Client::new();
     client.done("asset.upsert", json!({ "assetId": "m" }));
     client.done("audit.setRule", json!({ "assetId": "m", "approvals": 1 }));
-    client.done(
-        "balancing.addSettlement",
-        json!({ "meterId": "m", "epoch": 1, "consumption": 5, "label": "x" }),
-    );
+    client.settle("m", 1, 5);
     let sealed = client.done("balancing.sealEpoch", json!({ "epoch": 1 }));
     assert_eq!(
         sealed["held"],

@@ -118,9 +118,5 @@ fn an_epoch_that_was_sealed_by_older_rules_takes_no_totals_and_says_so() {
         &json!([total("m", 2, 5), total("m", 1, 5)]),
     );
     is_error(&got, 409, "rules_too_old", Some("[1].epoch"));
-    assert!(
-        got.body["error"]["message"]
-            .as_str()
-            .is_some_and(|text| text.contains("balancing.addSettlement"))
-    );
+    assert!(got.message().contains("balancing.addSettlement"));
 }

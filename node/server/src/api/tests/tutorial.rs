@@ -202,10 +202,7 @@ fn the_token_names_the_seal_and_is_verified_only_if_it_is_a_nodes() {
 fn a_seal_whose_block_this_node_has_not_signed_has_no_token() {
     let client = Client::new();
     client.solo.state.lock().signs = false;
-    client.done(
-        "balancing.addSettlement",
-        json!({ "meterId": "m", "epoch": 1, "consumption": 5, "label": "x" }),
-    );
+    client.settle("m", 1, 5);
     let seal = client.done("balancing.seal", json!({ "assetId": "m", "epoch": 1 }));
     assert_eq!(seal["seal"], json!(null));
     client.solo.state.lock().signs = true;
@@ -225,10 +222,7 @@ fn a_proof_convinces_a_stranger() {
 #[test]
 fn late_values_and_corrections() {
     let (client, _) = taught();
-    client.done(
-        "balancing.addSettlement",
-        json!({ "meterId": "production1", "epoch": 1337, "consumption": 50, "label": "x" }),
-    );
+    client.settle("production1", 1337, 50);
     let late = client.get("/api/balancing/late?epoch=1337").body;
     let late: Vec<_> = late
         .as_array()

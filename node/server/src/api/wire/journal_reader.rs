@@ -32,7 +32,6 @@ pub(crate) struct JournalPrefix {
 }
 
 impl JournalPrefix {
-    /// The first `len`.
     pub(crate) fn of(ledger: &Ledger, asset: &AssetId, epoch: Epoch, len: usize) -> JournalPrefix {
         let few = match len {
             0..=AT_ONCE => read(ledger, asset, epoch, 0..len),
@@ -74,7 +73,6 @@ impl JournalPrefix {
         Ok(())
     }
 
-    /// Reads some of them, part by part.
     pub(crate) fn read<'a>(&'a self, backend: &'a dyn Backend, places: Range<usize>) -> Batches<'a> {
         Batches {
             prefix: self,

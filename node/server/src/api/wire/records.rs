@@ -14,7 +14,6 @@ use serde_json::{Map, Value, json};
 
 use crate::runtime::status::BlockSummary;
 
-/// Any JSON object.
 pub(crate) type Object = Map<String, Value>;
 
 /// Sums are wider than any single figure; JSON readers are exact up to 2^53 and approximate beyond.
@@ -148,7 +147,6 @@ pub(crate) fn contract_fields(
     }
 }
 
-/// A [`Contract`].
 pub(crate) fn contract(
     contract: &contract::Contract,
     changed_from: Option<Epoch>,

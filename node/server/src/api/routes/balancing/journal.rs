@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ledger::model::asset::Asset;
 use ledger::{AssetId, Epoch, Ledger, ROOT, Statement, StatementId};
 use regex::Regex;
 use schemars::JsonSchema;
@@ -96,21 +97,19 @@ async fn journal(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let seal = seal.map(|record| (record.seal.version, record.seal.watermark));
         (JournalPrefix::all(&ledger, &asset, epoch), seal)
     };
-    Ok(ApiResponse::streamed(
-        statements.at_once,
-        move |mut out| async move {
-            let visible = out.select_page(page, statements.len);
-            out.begin(b'{');
-            out.name("statements");
-            statements
-                .write(&*request.backend, visible, &mut out, |_, _, _| {})
-                .await?;
-            out.field("version", &seal.map(|(version, _)| version));
-            out.field("watermark", &seal.map_or(0, |(_, watermark)| watermark));
-            out.end(b'}');
-            out.finish().await
-        },
-    ))
+    let rows = statements.at_once;
+    Ok(ApiResponse::streamed(rows, move |mut out| async move {
+        let visible = out.select_page(page, statements.len);
+        out.begin(b'{');
+        out.name("statements");
+        statements
+            .write(&*request.backend, visible, &mut out, |_, _, _| {})
+            .await?;
+        out.field("version", &seal.map(|(version, _)| version));
+        out.field("watermark", &seal.map_or(0, |(_, watermark)| watermark));
+        out.end(b'}');
+        out.finish().await
+    }))
 }
 
 async fn late(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -192,18 +191,16 @@ async fn statements(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             Annotations::new(&ledger, &asset, epoch),
         )
     };
-    Ok(ApiResponse::streamed(
-        statements.at_once,
-        move |mut out| async move {
-            let visible = out.select_page(page, statements.len);
-            let annotate =
-                |place, statement: &Statement, booking: &mut Booking| marks.add(place, statement, booking);
-            statements
-                .write(&*request.backend, visible, &mut out, annotate)
-                .await?;
-            out.finish().await
-        },
-    ))
+    let rows = statements.at_once;
+    Ok(ApiResponse::streamed(rows, move |mut out| async move {
+        let visible = out.select_page(page, statements.len);
+        let annotate =
+            |place, statement: &Statement, booking: &mut Booking| marks.add(place, statement, booking);
+        statements
+            .write(&*request.backend, visible, &mut out, annotate)
+            .await?;
+        out.finish().await
+    }))
 }
 
 /// How many statements of a journal are sealed.
@@ -251,14 +248,9 @@ async fn assets(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             .journal_len(&asset, epoch)
             .saturating_sub(NEWEST)
             .max(sealed);
-        let open = ledger
-            .journal_page(&asset, epoch, from, NEWEST)
-            .unwrap_or_default();
-        found.extend(
-            open.statements
-                .into_iter()
-                .map(|statement| (statement.id, statement)),
-        );
+        let open = ledger.journal_page(&asset, epoch, from, NEWEST);
+        let open = open.unwrap_or_default().statements.into_iter();
+        found.extend(open.map(|statement| (statement.id, statement)));
         while found.len() > NEWEST {
             found.pop_first();
         }
@@ -272,28 +264,22 @@ fn newest_epochs(ledger: &Ledger, search_pattern: Option<(String, Regex)>) -> Ve
     let exact = search_pattern
         .as_ref()
         .and_then(|(q, _)| AssetId::try_from(q.as_str()).ok())
-        .filter(|id| ledger.asset(id).is_some());
-    let assets: Vec<AssetId> = match (exact, search_pattern) {
-        (Some(id), _) => vec![id],
+        .and_then(|id| ledger.asset(&id));
+    let assets: Vec<&Asset> = match (exact, search_pattern) {
+        (Some(asset), _) => vec![asset],
         (None, Some((_, pattern))) => {
-            let matches = ledger
-                .assets()
-                .filter(|asset| pattern.is_match(asset.id.as_str()));
-            matches.take(NEWEST).map(|asset| asset.id.clone()).collect()
+            let is_match = |asset: &&Asset| pattern.is_match(asset.id.as_str());
+            ledger.assets().filter(is_match).take(NEWEST).collect()
         }
-        (None, None) => ledger
-            .recent_assets(NEWEST)
-            .into_iter()
-            .map(|asset| asset.id.clone())
-            .collect(),
+        (None, None) => ledger.recent_assets(NEWEST),
     };
-    let newest = assets.into_iter().flat_map(|asset| {
+    let newest = assets.into_iter().flat_map(|Asset { id: asset, .. }| {
         // The root's journals are long, and of an archived epoch its side alone is open: the newest is enough.
-        let epochs: Vec<Epoch> = match asset == *ROOT {
-            true => ledger.epochs_of(&asset, None, 1),
+        let epochs: Vec<Epoch> = match *asset == *ROOT {
+            true => ledger.epochs_of(asset, None, 1),
             false => {
                 let newest_first = ledger.resident_epochs().rev();
-                let open = newest_first.filter(|epoch| ledger.is_open(&asset, *epoch));
+                let open = newest_first.filter(|epoch| ledger.is_open(asset, *epoch));
                 open.take(EPOCHS_BACK).collect()
             }
         };

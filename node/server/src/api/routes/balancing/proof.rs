@@ -164,12 +164,8 @@ async fn decode(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             .params
             .invalid("seal", "a compact JWT with a JSON object in it, of at most 8 KiB"));
     };
-    let signer: Option<(NodeId, PublicKey)> = {
-        let ledger = request.ledger();
-        let keys = ledger.node_keys().iter();
-        keys.map(|(node, key)| (*node, *key))
-            .find(|(_, key)| token.kid.as_deref() == Some(&*thumbprint(key)))
-    };
+    let is_signer = |(_, key): &(NodeId, PublicKey)| token.kid.as_deref() == Some(&*thumbprint(key));
+    let signer = request.ledger().node_keys().clone().into_iter().find(is_signer);
     let node = signer.filter(|(_, key)| token.verify(key)).map(|(node, _)| node);
     Ok(ApiResponse::json(DecodedSeal {
         claims: token.payload,
