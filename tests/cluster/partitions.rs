@@ -1,7 +1,5 @@
 //! Network partitions: the majority continues; the minority accepts no writes and serves no stale reads.
 
-use std::time::Duration;
-
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan, Response, eventually};
 use serde_json::{Value, json};

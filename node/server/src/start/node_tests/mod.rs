@@ -148,7 +148,7 @@ async fn a_node_that_no_majority_answers_says_so_and_names_no_leader() {
             // Readiness follows a moment later, once the node has heard from that leader and caught up.
             within("readiness", async {
                 while asked(&edge(&left), "/readyz").await.0 != 200 {
-                    tokio::time::sleep(Duration::from_millis(5)).await;
+                    tokio::time::sleep(std::time::Duration::from_millis(5)).await;
                 }
             })
             .await;
