@@ -163,7 +163,7 @@ fn a_cluster_comes_to_the_same_figures_and_signs_them() {
     std::fs::write(place("results/certificates.ndjson"), forged).expect("written");
     let (code, _, said) = gridseal(&verify);
     assert!(
-        code == 1 && said.contains("line ") && said.contains("does not hold"),
+        code == 1 && said.contains("line ") && said.contains("the proof is invalid"),
         "{said}"
     );
 
@@ -175,7 +175,7 @@ fn a_cluster_comes_to_the_same_figures_and_signs_them() {
     cluster.ok(1, "asset.upsert", &json!({"assetId": taken, "type": "boiler"}));
     let (code, _, said) = certify(&[]);
     assert!(
-        code == 1 && said.contains("something else: its type is \"boiler\""),
+        code == 1 && said.contains("with other values: its type is \"boiler\""),
         "{said}"
     );
     let (code, _, said) = certify(&["--day", "2026-07-01"]);

@@ -84,10 +84,7 @@ fn all_nodes_restart_from_their_snapshots() {
     assert_eq!(digests(&before), digests(&after));
     // The table of keys came with the snapshot: a retry is still the same write.
     let body = json!({"meterId": "meter 4", "epoch": 60, "consumption": 60, "label": "l"});
-    let again = cluster
-        .persist(&[2], "balancing.addSettlement", &body, "settle 60")
-        .ok();
-    assert_eq!(again["statement"]["energy"], 60);
+    cluster.settle_and_seal(&[2], &body);
     let journal = cluster.ok(
         3,
         "balancing.journal",

@@ -7,6 +7,7 @@ use std::ops::Range;
 
 pub use super::digest::Key;
 use super::digest::{Hash, digest};
+use super::model::Terms;
 
 /// What makes an envelope of a signer the same one.
 pub type Nonce = [u8; 16];
@@ -101,37 +102,6 @@ pub struct Settlement {
     pub co2eq: i64,
     /// Seal the meter's epoch so many epochs earlier.
     pub autoseal: Option<u64>,
-}
-
-/// What is agreed in a contract.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Terms {
-    /// Its id.
-    pub id: String,
-    /// Its owner.
-    pub asset: String,
-    /// The other side.
-    pub partner: String,
-    /// `to` or `from`.
-    pub direction: String,
-    /// `as_available`, `matched`, `firm` or `shared`.
-    pub delivery: String,
-    /// In millionths, if it is shared by a key.
-    pub share: Option<u64>,
-    /// Watt-hours an epoch.
-    pub energy: i64,
-    /// The least of one booking.
-    pub load_min: i64,
-    /// The most of one epoch.
-    pub load_max: Option<i64>,
-    /// The most of its life.
-    pub energy_total: Option<i64>,
-    /// The first epoch.
-    pub valid_from: Option<u64>,
-    /// The last epoch.
-    pub valid_until: Option<u64>,
-    /// Millionths of the currency per kWh.
-    pub price: i64,
 }
 
 /// What clients can ask.

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::allocation::{Delivered, round_div};
 use super::by_epoch::ByEpoch;
-use super::entry::Terms;
 
 /// The root of the upstream relation.
 pub const ROOT: &str = "eaf_generic_balancegroup";
@@ -101,6 +100,37 @@ pub struct Seal {
     pub approvals: Vec<String>,
     /// How many statements its closing booked, the last of the watermark.
     pub booked: usize,
+}
+
+/// What is agreed in a contract.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Terms {
+    /// Its id.
+    pub id: String,
+    /// Its owner.
+    pub asset: String,
+    /// The other side.
+    pub partner: String,
+    /// `to` or `from`.
+    pub direction: String,
+    /// `as_available`, `matched`, `firm` or `shared`.
+    pub delivery: String,
+    /// In millionths, if it is shared by a key.
+    pub share: Option<u64>,
+    /// Watt-hours an epoch.
+    pub energy: i64,
+    /// The least of one booking.
+    pub load_min: i64,
+    /// The most of one epoch.
+    pub load_max: Option<i64>,
+    /// The most of its life.
+    pub energy_total: Option<i64>,
+    /// The first epoch.
+    pub valid_from: Option<u64>,
+    /// The last epoch.
+    pub valid_until: Option<u64>,
+    /// Millionths of the currency per kWh.
+    pub price: i64,
 }
 
 /// A trade that no meter sees.

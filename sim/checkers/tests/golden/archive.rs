@@ -47,7 +47,7 @@ fn what_a_ledger_refers_to_is_what_it_has_noted_in_the_end() {
     let needed = BTreeMap::from([(own.clone(), noted(b"other"))]);
     let told = archive::at_rest(7, &disk(&[(&own, b"own")]), &needed);
     assert!(
-        told.len() == 1 && told[0].contains("ledger of n7 has noted"),
+        told.len() == 1 && told[0].contains("ledger of n7 records digest"),
         "{told:?}"
     );
 }

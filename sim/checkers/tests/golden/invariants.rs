@@ -1,8 +1,8 @@
 //! The invariants, on a roof and a home below a street that trades with a neighbour and an outsider.
 
 use checkers::oracle::book::Book;
-use checkers::oracle::entry::Terms;
 use checkers::oracle::invariants::check;
+use checkers::oracle::model::Terms;
 use checkers::oracle::model::{Oracle, Rule, Rules, Statement};
 
 fn rule(upstream: &str) -> Rule {

@@ -1,6 +1,6 @@
 //! The oracle at and just beyond the numeric limits, which generated logs seldom reach.
 
-use checkers::oracle::entry::Terms;
+use checkers::oracle::model::Terms;
 use checkers::oracle::model::{Oracle, Rule};
 
 /// The largest figure of a statement or a seal.

@@ -424,7 +424,7 @@ fn what_the_newest_snapshot_names_stays() {
     let named_again = disk(6, names.as_bytes(), &whole[..1]);
     assert_eq!(look_with(&mut upkeep, named_again), None);
     let told = look_with(&mut upkeep, disk(6, names.as_bytes(), &[])).expect("the other is gone, too");
-    assert!(told.contains(&format!("n7 has no {first}")), "{told}");
+    assert!(told.contains(&format!("n7 is missing {first}")), "{told}");
     // It came back, and is gone once more.
     assert_eq!(look_with(&mut upkeep, disk(6, names.as_bytes(), &whole)), None);
     let told = look_with(&mut upkeep, disk(6, names.as_bytes(), &whole[..1])).expect("gone");
@@ -502,7 +502,7 @@ fn a_node_at_rest_keeps_nothing_that_it_does_not_need() {
     disk.put("snapshot/4.draft", b"half of one");
     one(
         retention::at_rest(7, &disk, 0, &disk.paths(), &BTreeSet::new()),
-        "keeps snapshot/4.draft",
+        "temporary file snapshot/4.draft",
     );
     let nothing = retention::at_rest(7, &Files::default(), 0, &[], &BTreeSet::new());
     one(nothing, "has no snapshot");
