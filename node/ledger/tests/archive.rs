@@ -131,9 +131,9 @@ fn compare(choices: &[(u8, u8, u8)], coins: &[u8]) -> Archiving {
     for epoch in plain.epochs().collect::<Vec<_>>() {
         if archiving.ledger.uncached_files(epoch).is_some() {
             archiving.load(epoch);
-            let (own, thawed) = (plain.export(), archiving.ledger.export_epoch(epoch));
+            let (own, loaded) = (plain.export(), archiving.ledger.export_epoch(epoch));
             let own = own.events().filter_map(|event| of_epoch(event, epoch));
-            assert!(own.eq(thawed.events()));
+            assert!(own.eq(loaded.events()));
         }
     }
     assert_eq!(plain.snapshot(), archiving.ledger.snapshot());
@@ -170,8 +170,8 @@ proptest! {
 /// The property above is about something: in a fixed history epochs are archived, loaded by late values, and archived again.
 #[test]
 fn epochs_are_evicted_loaded_and_evicted_again() {
-    let mut frozen = 0;
-    let mut thawed = 0;
+    let mut evicted = 0;
+    let mut loaded = 0;
     for seed in 0..40u32 {
         let mut random = seed;
         let mut byte = || {
@@ -180,10 +180,13 @@ fn epochs_are_evicted_loaded_and_evicted_again() {
         };
         let choices: Vec<_> = (0..80).map(|_| (byte(), byte(), byte())).collect();
         let done = compare(&choices, &[1]);
-        frozen += done.frozen;
-        thawed += done.thawed;
+        evicted += done.evicted;
+        loaded += done.loaded;
     }
-    assert!(frozen > 100 && thawed > 100, "frozen {frozen}, thawed {thawed}");
+    assert!(
+        evicted > 100 && loaded > 100,
+        "evicted {evicted}, loaded {loaded}"
+    );
 }
 
 fn act(cluster: &mut Cluster, line: &str) {
@@ -484,7 +487,7 @@ fn an_archived_epoch_is_read_by_the_rules_that_it_was_sealed_by() {
         ROOT.to_string(),
         "rules 2 would draw from the street, too"
     );
-    let (frozen, files) = evict(&mut cluster, 1, "one");
-    assert!(cluster.ledger.cache_archived(frozen, &files, 5).is_empty());
+    let (archived, files) = evict(&mut cluster, 1, "one");
+    assert!(cluster.ledger.cache_archived(archived, &files, 5).is_empty());
     assert_eq!(upstreams(&cluster), before);
 }

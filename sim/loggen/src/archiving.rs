@@ -8,7 +8,7 @@ use std::sync::Arc;
 use ledger::state::archive::{ArchiveFile, ArchivedEpoch, EvictionPolicy, Row, SealRow};
 use ledger::{Applied, Digest, Entry, Epoch, Label, Ledger};
 
-/// Freezes whatever can be.
+/// Evicts every epoch that is eligible.
 const EAGER: EvictionPolicy = EvictionPolicy {
     after_epochs: 0,
     keep_seals: 0,
@@ -28,10 +28,10 @@ struct Stored {
 pub struct Archiving {
     /// What it is about.
     pub ledger: Ledger,
-    /// How often an epoch was frozen.
-    pub frozen: usize,
+    /// How often an epoch was evicted.
+    pub evicted: usize,
     /// How often one came back.
-    pub thawed: usize,
+    pub loaded: usize,
     archive: BTreeMap<(Epoch, String), Stored>,
 }
 
@@ -46,26 +46,26 @@ impl Archiving {
     /// Brings an epoch back into memory.
     pub fn load(&mut self, epoch: Epoch) {
         let shown = self.ledger.cached_epoch(epoch);
-        let frozen = match (&shown, self.ledger.uncached_files(epoch)) {
+        let archived = match (&shown, self.ledger.uncached_files(epoch)) {
             (Some(shown), _) => ArchivedEpoch::clone(shown),
             (None, Some(files)) => self.read(epoch, files),
-            (None, None) => panic!("{epoch} is not frozen"),
+            (None, None) => panic!("{epoch} is not archived"),
         };
-        assert!(self.ledger.load(&frozen));
-        assert!(!self.ledger.load(&frozen));
-        self.thawed += 1;
+        assert!(self.ledger.load(&archived));
+        assert!(!self.ledger.load(&archived));
+        self.loaded += 1;
         self.sweep();
     }
 
-    /// Freezes the next epoch that can be; whether there was one.
+    /// Evicts the next eligible epoch; returns whether there was one.
     pub fn evict(&mut self) -> bool {
         let Some(epoch) = self.ledger.evictable(&EAGER) else {
             return false;
         };
-        let mut lent = self.ledger.snapshot_epoch(epoch).expect("it is freezable").scan();
+        let mut lent = self.ledger.snapshot_epoch(epoch).expect("it is evictable").scan();
         self.ledger.add_leaves(&mut lent);
         let files = self.ledger.unchanged_files(epoch).unwrap_or_else(|| {
-            let name = format!("file {}", self.frozen);
+            let name = format!("file {}", self.evicted);
             let stored = Stored {
                 rows: lent.rows().map(|row| (row, lent.label(&row).cloned())).collect(),
                 seals: lent.seals().collect(),
@@ -79,7 +79,7 @@ impl Archiving {
             }]
         });
         assert!(self.ledger.evict(&lent, files));
-        self.frozen += 1;
+        self.evicted += 1;
         self.sweep();
         true
     }
@@ -123,8 +123,8 @@ impl Archiving {
     pub fn cache_archived(&mut self, epoch: Epoch) {
         if let Some(files) = self.ledger.uncached_files(epoch) {
             let files = files.to_vec();
-            let frozen = self.read(epoch, &files);
-            self.ledger.cache_archived(Arc::new(frozen), &files, 10);
+            let archived = self.read(epoch, &files);
+            self.ledger.cache_archived(Arc::new(archived), &files, 10);
         }
     }
 }

@@ -68,7 +68,12 @@ impl FinalPhaseFaults {
     pub(crate) fn look(&mut self, world: &mut World) -> Option<&'static str> {
         let now = world.now_ms();
         if let Some(node) = self.away {
-            if now == world.quiet_from_ms() {
+            // A restart that was under way when the faults ended brings the node up once more.
+            let is_up = world
+                .nodes()
+                .iter()
+                .any(|host| host.id() == node && host.is_running());
+            if now == world.quiet_from_ms() || (now > world.quiet_from_ms() && is_up) {
                 world.schedule(now, power_loss(node));
             }
             if self.roster.lock().away.is_none() {

@@ -29,14 +29,14 @@ impl Subject for Product {
             .map_err(|error| error.to_string())
     }
 
-    /// Thaws whatever lies in files, so that nothing is out of sight.
+    /// Loads every archived epoch, so that the checkers see all of the state.
     fn restore_with(snapshot: &[u8], file: &dyn Fn(&str) -> Option<Bytes>) -> Result<Self, String> {
         let Product(mut ledger) = Product::restore(snapshot)?;
-        let frozen: Vec<_> = ledger
+        let archived: Vec<_> = ledger
             .archived_epochs()
             .map(|(epoch, files)| (epoch, files.to_vec()))
             .collect();
-        for (epoch, files) in frozen {
+        for (epoch, files) in archived {
             let mut contents = Vec::new();
             for of in &files {
                 let content = file(&of.name).ok_or_else(|| format!("archive/{} is not durable", of.name))?;
@@ -48,8 +48,8 @@ impl Subject for Product {
                 }
                 contents.push(content);
             }
-            let frozen = server::archive::decode(epoch, ledger.bounds(), &contents);
-            ledger.load(&frozen.map_err(|error| format!("epoch {epoch}: {error}"))?);
+            let archived = server::archive::decode(epoch, ledger.bounds(), &contents);
+            ledger.load(&archived.map_err(|error| format!("epoch {epoch}: {error}"))?);
         }
         Ok(Product(ledger))
     }

@@ -96,9 +96,9 @@ impl Archive {
             None => self.write(&lent, pace).await?,
         };
         let bytes: u64 = files.iter().map(|file| file.bytes).sum();
-        let frozen = self.evict(Arc::clone(&lent), files).await;
+        let evicted = self.evict(Arc::clone(&lent), files).await;
         drop(held);
-        tracing::debug!(%epoch, statements = lent.len(), bytes, frozen, "archived");
+        tracing::debug!(%epoch, statements = lent.len(), bytes, evicted, "archived");
         // Nobody else may have the book any more: to drop it takes a while.
         raft::spawn_background(pace, || drop(lent)).await
     }

@@ -96,15 +96,15 @@ const SEAL_BYTES: usize = 512;
 /// # Errors
 /// The encoder's.
 pub(super) fn encode(
-    frozen: &ArchivedEpoch,
+    archived: &ArchivedEpoch,
     cluster: ClusterId,
     names: &Names,
 ) -> io::Result<Vec<(Attachment, Bytes)>> {
-    let statements = statements(frozen, cluster, names)?;
-    let seals = seals(frozen, cluster)?;
+    let statements = statements(archived, cluster, names)?;
+    let seals = seals(archived, cluster)?;
     Ok(vec![
-        named(frozen.epoch(), "statements", statements),
-        named(frozen.epoch(), "seals", seals),
+        named(archived.epoch(), "statements", statements),
+        named(archived.epoch(), "seals", seals),
     ])
 }
 
@@ -136,9 +136,9 @@ pub(super) struct Names {
 
 impl Names {
     /// Meets the numbers. Takes as long as there are statements, and asks nobody.
-    pub(super) fn meet(frozen: &ArchivedEpoch) -> Names {
+    pub(super) fn meet(archived: &ArchivedEpoch) -> Names {
         let mut names = Names::default();
-        for row in frozen.rows() {
+        for row in archived.rows() {
             names.assets.meet(row.from);
             names.assets.meet(row.to);
             row.contract()
@@ -214,8 +214,8 @@ impl<T> NumberTable<T> {
     }
 }
 
-fn statements(frozen: &ArchivedEpoch, cluster: ClusterId, names: &Names) -> io::Result<Vec<u8>> {
-    let epoch = epoch_number(frozen.epoch());
+fn statements(archived: &ArchivedEpoch, cluster: ClusterId, names: &Names) -> io::Result<Vec<u8>> {
+    let epoch = epoch_number(archived.epoch());
     // In the order of their variants.
     let kinds: Vec<Text> = KindName::ALL
         .iter()
@@ -223,11 +223,11 @@ fn statements(frozen: &ArchivedEpoch, cluster: ClusterId, names: &Names) -> io::
         .collect();
     let mut writer = Writer::new(
         STATEMENTS,
-        notes("statements", cluster, frozen.epoch()),
+        notes("statements", cluster, archived.epoch()),
         &["position"],
-        Vec::with_capacity(frozen.len() * STATEMENT_BYTES),
+        Vec::with_capacity(archived.len() * STATEMENT_BYTES),
     )?;
-    let all: Vec<Row> = frozen.rows().collect();
+    let all: Vec<Row> = archived.rows().collect();
     for rows in all.chunks(GROUP) {
         let signed = || rows.iter().map(|row| row.signed());
         writer.group(|group| {
@@ -240,7 +240,7 @@ fn statements(frozen: &ArchivedEpoch, cluster: ClusterId, names: &Names) -> io::
             group.longs(signed().map(|row| row.co2eq))?;
             group.texts(rows.iter().map(|row| kinds[row.kind_name() as usize].clone()))?;
             group.optional_texts(rows.iter().map(|row| {
-                let label = frozen.label(row)?;
+                let label = archived.label(row)?;
                 Some(Text::from(label.as_str()))
             }))?;
             group.optional_texts(rows.iter().map(|row| {
@@ -266,9 +266,9 @@ fn statements(frozen: &ArchivedEpoch, cluster: ClusterId, names: &Names) -> io::
     writer.finish()
 }
 
-fn seals(frozen: &ArchivedEpoch, cluster: ClusterId) -> io::Result<Vec<u8>> {
-    let mut notes = notes("seals", cluster, frozen.epoch());
-    notes.push(("rest", BASE64_STANDARD.encode(frozen.rest())));
+fn seals(archived: &ArchivedEpoch, cluster: ClusterId) -> io::Result<Vec<u8>> {
+    let mut notes = notes("seals", cluster, archived.epoch());
+    notes.push(("rest", BASE64_STANDARD.encode(archived.rest())));
     let different = [
         "asset",
         "digest",
@@ -278,7 +278,7 @@ fn seals(frozen: &ArchivedEpoch, cluster: ClusterId) -> io::Result<Vec<u8>> {
         "asset_number",
         "frontier",
     ];
-    let all: Vec<SealRow> = frozen.seals().collect();
+    let all: Vec<SealRow> = archived.seals().collect();
     let mut writer = Writer::new(
         SEALS,
         notes,

@@ -2,7 +2,7 @@
 //!
 //! Each node decides for itself what to archive ([`ledger::state::archive`]); its responses, seals and signatures don't depend on
 //! it. The [`archiver`] writes an epoch as two Parquet tables ([`mod@format`]) and evicts it once they are durable. An epoch is
-//! loaded before an entry that needs it is applied ([`Archive::thaw`]), or cached for readers ([`Archive::show`]).
+//! loaded before an entry that needs it is applied ([`Archive::load`]), or cached for readers ([`Archive::show`]).
 //!
 //! The ledger and snapshots refer only to durable files, and every read is checked against the file's SHA-256. A damaged file is
 //! fetched from another node; meanwhile reads of its epoch are refused and an entry that needs it waits. If no node has it, that
@@ -46,7 +46,7 @@ pub(crate) struct Archive {
     /// The newest epoch that was ever in memory when entries had been applied: a newer one makes others old.
     newest: Mutex<Option<Epoch>>,
     /// Epochs came back for the entries at hand, which may leave them as they were.
-    thawed: AtomicBool,
+    loaded: AtomicBool,
     /// The archivist moves out what can go, so that there will be room.
     at_work: AtomicBool,
     /// There is no room for more entries before something has gone. Only while the archivist is at work; whoever changes
@@ -55,7 +55,7 @@ pub(crate) struct Archive {
     /// An epoch that lies in files now, and leaves memory as soon as no entry is about to be applied.
     leaving: Mutex<Option<PendingEviction>>,
     /// How many epochs lie in files, and the files' bytes.
-    frozen: CachedCount<(u64, u64)>,
+    archived: CachedCount<(u64, u64)>,
     loads: AtomicU64,
     thaws: AtomicU64,
     waits: AtomicU64,
@@ -81,7 +81,7 @@ pub struct ArchiveStatus {
     pub epochs: u64,
     /// The files' bytes.
     pub bytes: u64,
-    /// Epochs that were read from files, by readers or to be thawed, since the start.
+    /// Epochs that were read from files, by readers or for an entry, since the start.
     pub loads: u64,
     /// Epochs that came back into memory for good, since the start.
     pub thaws: u64,
@@ -110,12 +110,12 @@ impl Archive {
             cluster,
             actors,
             backlog,
-            frozen: CachedCount::default(),
+            archived: CachedCount::default(),
             loading: tokio::sync::Mutex::default(),
             applying: AtomicBool::new(false),
             due: Notify::new(),
             newest: Mutex::default(),
-            thawed: AtomicBool::new(false),
+            loaded: AtomicBool::new(false),
             at_work: AtomicBool::new(false),
             full: watch::Sender::new(false),
             leaving: Mutex::default(),
@@ -139,7 +139,7 @@ impl Archive {
             let add = |(epochs, sum), (_, files)| (epochs + 1, sum + bytes(files));
             ledger.archived_epochs().fold((0, 0), add)
         };
-        let (epochs, bytes) = self.frozen.count(&self.ledger, count);
+        let (epochs, bytes) = self.archived.count(&self.ledger, count);
         ArchiveStatus {
             epochs,
             bytes,
@@ -160,14 +160,14 @@ impl Archive {
     pub(crate) fn applied(&self, ledger: &mut Ledger, certified: bool) {
         self.applying.store(false, Ordering::Release);
         self.leave(ledger);
-        let thawed = self.thawed.swap(false, Ordering::AcqRel);
+        let loaded = self.loaded.swap(false, Ordering::AcqRel);
         let aged = {
             let (mut known, newest) = (self.newest.lock(), ledger.newest_epoch());
             let aged = *known < newest;
             *known = newest.max(*known);
             aged
         };
-        if certified || aged || thawed {
+        if certified || aged || loaded {
             self.due.notify_one();
             self.measure(ledger);
         }
@@ -198,16 +198,16 @@ impl Archive {
         let Some(PendingEviction { book, files, told }) = self.leaving.lock().take() else {
             return;
         };
-        let frozen = ledger.evict(&book, files);
-        if frozen {
-            self.feed(ApplyEvent::Frozen {
+        let evicted = ledger.evict(&book, files);
+        if evicted {
+            self.feed(ApplyEvent::Evicted {
                 index: ledger.applied().unwrap_or(0),
                 epoch: book.epoch(),
             });
         }
         // The archivist may have ended; then so has the node. Otherwise it drops the book, which takes a while.
         drop(book);
-        let _ = told.send(frozen);
+        let _ = told.send(evicted);
     }
 
     /// Whether there is room to bring epochs back into memory for late values. Those that came back stay until they are
@@ -240,31 +240,31 @@ impl Archive {
     pub(crate) async fn load(&self, epochs: BTreeSet<Epoch>) -> io::Result<()> {
         for epoch in epochs {
             // Readers may bring a copy between the two looks, and drive it out again.
-            let frozen = loop {
-                let (shown, is_frozen) = {
+            let archived = loop {
+                let (shown, is_archived) = {
                     let ledger = self.ledger.read();
                     (ledger.cached_epoch(epoch), ledger.archived_bytes(epoch).is_some())
                 };
-                if shown.is_some() || !is_frozen {
+                if shown.is_some() || !is_archived {
                     break shown;
                 }
-                if let Some((frozen, _)) = self
+                if let Some((archived, _)) = self
                     .read_epoch(epoch, AttachmentReader::Machine)
                     .await
                     .map_err(stops)?
                 {
-                    break Some(Arc::new(frozen));
+                    break Some(Arc::new(archived));
                 }
             };
-            let Some(frozen) = frozen else { continue };
-            let thawed = self.ledger.write().load(&frozen);
-            drop(frozen);
-            if thawed {
+            let Some(archived) = archived else { continue };
+            let loaded = self.ledger.write().load(&archived);
+            drop(archived);
+            if loaded {
                 self.thaws.fetch_add(1, Ordering::Relaxed);
-                self.thawed.store(true, Ordering::Release);
-                tracing::debug!(%epoch, "thawed");
+                self.loaded.store(true, Ordering::Release);
+                tracing::debug!(%epoch, "loaded from the archive");
                 let ledger = self.ledger.read();
-                self.feed(ApplyEvent::Thawed {
+                self.feed(ApplyEvent::Loaded {
                     index: ledger.applied().unwrap_or(0),
                     epoch,
                     export: ledger.export_epoch(epoch),
@@ -277,9 +277,12 @@ impl Archive {
     /// Makes an epoch readable.
     pub(crate) async fn show(&self, epoch: Epoch) -> Result<(), AttachmentError> {
         let _alone = self.loading.lock().await;
-        if let Some((frozen, files)) = self.read_epoch(epoch, AttachmentReader::Guest).await? {
+        if let Some((archived, files)) = self.read_epoch(epoch, AttachmentReader::Guest).await? {
             let most = self.limits.cache_statements;
-            let gone = self.ledger.write().cache_archived(Arc::new(frozen), &files, most);
+            let gone = self
+                .ledger
+                .write()
+                .cache_archived(Arc::new(archived), &files, most);
             raft::block_in_place(|| drop(gone));
         }
         Ok(())
@@ -344,7 +347,7 @@ impl Archive {
         self.loads.fetch_add(1, Ordering::Relaxed);
         let decoded = raft::block_in_place(|| format::decode(epoch, bounds, &contents));
         match decoded {
-            Ok(frozen) => Ok(Some((frozen, files))),
+            Ok(archived) => Ok(Some((archived, files))),
             // Its checksum fits, so it was written so: no other copy would be better.
             Err(error) => {
                 let names: Vec<&str> = files.iter().map(|file| file.name.as_str()).collect();
@@ -385,7 +388,7 @@ fn file(attachment: &Attachment) -> ArchiveFile {
     }
 }
 
-/// The frozen epoch in the bytes of its files, for whoever looks at a node's disk from outside.
+/// Decodes an archived epoch from its files, for tools that inspect a node's disk.
 ///
 /// # Errors
 /// They are no such files.

@@ -119,8 +119,8 @@ impl Solo {
 }
 
 /// What the numbers in an epoch mean.
-fn named(frozen: &ArchivedEpoch, ledger: &RwLock<Ledger>) -> Names {
-    let mut names = Names::meet(frozen);
+fn named(archived: &ArchivedEpoch, ledger: &RwLock<Ledger>) -> Names {
+    let mut names = Names::meet(archived);
     names.learn(ledger);
     names
 }
@@ -188,7 +188,10 @@ fn story() -> Solo {
 }
 
 fn lent(ledger: &Ledger, at: u64) -> ledger::state::archive::ArchivedEpoch {
-    let mut lent = ledger.snapshot_epoch(epoch(at)).expect("it can be frozen").scan();
+    let mut lent = ledger
+        .snapshot_epoch(epoch(at))
+        .expect("it can be evicted")
+        .scan();
     ledger.add_leaves(&mut lent);
     lent
 }

@@ -47,8 +47,8 @@ impl Gateway {
     /// Whether any of these settlements is of an archived epoch. Such travel alone: what they need is bounded by request.
     pub(super) async fn is_late(&self, settlements: &[Settlement]) -> bool {
         let ledger = self.read_ledger().await;
-        let is_frozen = |settlement: &Settlement| ledger.archived_bytes(settlement.epoch).is_some();
-        settlements.iter().any(is_frozen)
+        let is_archived = |settlement: &Settlement| ledger.archived_bytes(settlement.epoch).is_some();
+        settlements.iter().any(is_archived)
     }
 
     /// Waits until there is room for the archived epochs that an action needs, and takes it.

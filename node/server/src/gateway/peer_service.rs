@@ -271,7 +271,7 @@ mod tests {
         let attestations = vec![attestation];
         apply(2, Body::Attestations { attestations });
         for n in [1, 2] {
-            let mut lent = ledger.snapshot_epoch(epoch(n)).expect("it can be frozen").scan();
+            let mut lent = ledger.snapshot_epoch(epoch(n)).expect("it can be evicted").scan();
             ledger.add_leaves(&mut lent);
             let file = ArchiveFile {
                 name: n.to_string(),

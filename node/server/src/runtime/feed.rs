@@ -28,9 +28,9 @@ pub(crate) enum ApplyEvent {
     /// The ledger was replaced by a snapshot's.
     Restored(RestorePoint),
     /// An epoch left memory for the archive, after the entry at `index`.
-    Frozen { index: u64, epoch: Epoch },
+    Evicted { index: u64, epoch: Epoch },
     /// An epoch came back from the archive, after the entry at `index`: what recreates the memory of it.
-    Thawed {
+    Loaded {
         index: u64,
         epoch: Epoch,
         export: Export,
@@ -55,7 +55,7 @@ impl ApplyEvent {
     pub(crate) fn bytes(&self) -> u64 {
         match self {
             ApplyEvent::Applied { bytes, .. } => *bytes,
-            ApplyEvent::Restored(_) | ApplyEvent::Frozen { .. } | ApplyEvent::Thawed { .. } => 0,
+            ApplyEvent::Restored(_) | ApplyEvent::Evicted { .. } | ApplyEvent::Loaded { .. } => 0,
             #[cfg(test)]
             ApplyEvent::Death => 0,
         }

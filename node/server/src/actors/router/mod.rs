@@ -71,8 +71,8 @@ impl Router {
             let done = match event {
                 ApplyEvent::Applied { entry, applied, .. } => self.entry(entry, applied).await,
                 ApplyEvent::Restored(origin) => self.begin(origin).await,
-                ApplyEvent::Frozen { index, epoch } => self.frozen(index, epoch).await,
-                ApplyEvent::Thawed { index, epoch, export } => self.thawed(index, epoch, &export).await,
+                ApplyEvent::Evicted { index, epoch } => self.evicted(index, epoch).await,
+                ApplyEvent::Loaded { index, epoch, export } => self.loaded(index, epoch, &export).await,
                 #[cfg(test)]
                 ApplyEvent::Death => {
                     self.balancing.do_send(super::balancing::Die);
@@ -121,7 +121,7 @@ impl Router {
     }
 
     /// Lets the memory forget an epoch.
-    async fn frozen(&mut self, index: u64, epoch: Epoch) -> Result<(), Gone> {
+    async fn evicted(&mut self, index: u64, epoch: Epoch) -> Result<(), Gone> {
         match self.is_known(index) {
             true => Ok(()),
             false => self.give(Work::Forget { epoch }).await,
@@ -129,11 +129,11 @@ impl Router {
     }
 
     /// Gives the memory an epoch back. One that began anew after the same entry may know it already, so it forgets it first.
-    async fn thawed(&mut self, index: u64, epoch: Epoch, export: &Export) -> Result<(), Gone> {
+    async fn loaded(&mut self, index: u64, epoch: Epoch, export: &Export) -> Result<(), Gone> {
         if self.is_known(index) {
             return Ok(());
         }
-        self.frozen(index, epoch).await?;
+        self.evicted(index, epoch).await?;
         self.restore(index, export).await
     }
 
