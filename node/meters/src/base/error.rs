@@ -45,7 +45,7 @@ pub enum Error {
         what: &'static str,
     },
     /// Two readings are possible, and only the user can tell.
-    #[error("{question}: say {flag}")]
+    #[error("{question}: use {flag}")]
     Ask {
         /// What isn't clear, with the place.
         question: String,

@@ -70,7 +70,7 @@ impl Title {
             self.sheet_is_other = self.sheet_is_other.or(is_sum);
             (self.is_house, self.meter) = (house.is_some(), house);
         }
-        self.say("sheet", name);
+        self.record("sheet", name);
     }
 
     pub(crate) fn end_table(&mut self) {
@@ -154,23 +154,23 @@ impl Title {
         match cells[..] {
             [] => {}
             [(_, cell)] => match cell.split_once(':') {
-                Some((heading, cell)) if !cell.trim().is_empty() => self.say(heading, cell),
-                _ => self.say("", cell),
+                Some((heading, cell)) if !cell.trim().is_empty() => self.record(heading, cell),
+                _ => self.record("", cell),
             },
-            [(_, heading), (_, cell)] => self.say(heading, cell),
+            [(_, heading), (_, cell)] => self.record(heading, cell),
             [(_, heading), ref others @ ..] => {
                 if !self.say_of_columns(&Heading::read(heading), others)
                     && let Some(before) = before.filter(|before| said(before).count() > 2)
                 {
                     for (heading, cell) in before.cells.iter().zip(&row.cells) {
-                        self.say(heading, cell);
+                        self.record(heading, cell);
                     }
                 }
             }
         }
     }
 
-    fn say(&mut self, heading: &str, cell: &str) {
+    fn record(&mut self, heading: &str, cell: &str) {
         let (is_alone, heading, cell) = (heading.is_empty(), Heading::read(heading), clean(cell));
         let words = words(&cell);
         let has_number = cell.contains(|c: char| c.is_ascii_digit());

@@ -87,7 +87,7 @@ impl Report {
         let assumed = self
             .assumed
             .iter()
-            .map(|Assumption { what, option }| format!("assumed: {what} (otherwise say {option})"));
+            .map(|Assumption { what, option }| format!("assumed: {what} (otherwise use {option})"));
         skipped.chain(assumed).collect()
     }
 }

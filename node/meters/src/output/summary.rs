@@ -114,7 +114,8 @@ impl fmt::Display for Summary {
                 }
             }
         }
-        write!(f, ", {} values", grouped(self.values))?;
+        let plural = if self.values == 1 { "" } else { "s" };
+        write!(f, ", {} value{plural}", grouped(self.values))?;
         if self.estimated > 0 {
             write!(f, " ({} estimated)", grouped(self.estimated))?;
         }

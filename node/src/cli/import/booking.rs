@@ -52,7 +52,10 @@ impl fmt::Display for Booked {
             [new, self.corrected, self.known, self.late, self.sealed].map(|count| thousands(count.into()));
         write!(f, "{new} values are new, {changed} changed, {known} were known")?;
         if self.late > 0 {
-            write!(f, ", {late} came after a seal (balancing.correct takes them in)")?;
+            write!(
+                f,
+                ", {late} arrived after a seal (balancing.correct includes them)"
+            )?;
         }
         if self.sealed > 0 {
             write!(f, ", {sealed} epochs sealed")?;

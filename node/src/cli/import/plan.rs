@@ -147,7 +147,7 @@ impl<'a> Planner<'a> {
                     "{what} replaced by the files' values. If it is other energy, import it again with --keep-label {label:?}"
                 ),
                 Fate::Kept => format!(
-                    "{what} kept, although the files have other values. If it is the same energy, say --replace-label {label:?}"
+                    "{what} kept, although the files have other values. If it is the same energy, use --replace-label {label:?}"
                 ),
                 Fate::Confirmed => {
                     format!("{what} the same energy as in the files, which is not booked again")
@@ -178,7 +178,7 @@ fn other_direction(total: &Total) -> Question {
         ),
         options: format!(
             "To keep both, give the files another label: --layout FILE with columns = {{ \"HEADING\" = {{ label = \"NAME\" }} }}. To \
-             correct the direction, say --replace-label {label:?}"
+             correct the direction, use --replace-label {label:?}"
         ),
     }
 }
@@ -191,7 +191,7 @@ fn other_client(total: &Total) -> Question {
             total.drawn
         ),
         options: format!(
-            "If it is the same energy, say --replace-label {label:?}; if it is other energy, --keep-label {label:?}"
+            "If it is the same energy, use --replace-label {label:?}; if it is other energy, --keep-label {label:?}"
         ),
     }
 }

@@ -19,7 +19,7 @@ pub(crate) fn notes(summary: &Report) -> Vec<String> {
     translated.skipped.clone_from(&summary.skipped);
     translated.assumed.clone_from(&summary.assumed);
     for assumption in &mut translated.assumed {
-        assumption.option = format!("in `layout` {}", options(&assumption.option));
+        assumption.option = format!("`layout` with {}", options(&assumption.option));
     }
     translated.notes()
 }

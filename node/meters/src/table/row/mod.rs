@@ -236,7 +236,7 @@ impl Cells {
         let mark = series.mark.or_else(|| DecimalMark::proved_by(text));
         if mark.is_none() && text.contains([',', '.']) && is_number(text) {
             return Err(format!(
-                "{text:?} in {heading} could be a fraction or thousands: say --decimal comma or --decimal point"
+                "{text:?} in {heading} could be a fraction or thousands: use --decimal comma or --decimal point"
             ));
         }
         let amount = Decimal::parse(text, mark.unwrap_or(DecimalMark::Point)).ok_or_else(|| {
@@ -306,7 +306,7 @@ impl Cells {
             return self
                 .unit
                 .map(Some)
-                .ok_or_else(|| format!("{said:?} is not a known unit: say --unit kWh, Wh, W or kW"));
+                .ok_or_else(|| format!("{said:?} is not a known unit: use --unit kWh, Wh, W or kW"));
         }
         report.skip(format!("values in {said}"), "not a unit of active energy");
         Ok(None)

@@ -50,7 +50,7 @@ impl Kind {
             Ok(RowMeaning::Energy { unit, .. }) => Ok(Some(*unit)),
             Ok(RowMeaning::Nothing { .. }) => Ok(None),
             Err(kind) => Err(format!(
-                "{kind:?} could be drawn, fed in or something else: say which in a layout's `registers`"
+                "{kind:?} could be drawn, fed in or something else: name its direction in a layout's `registers`"
             )),
         }
     }
