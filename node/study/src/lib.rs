@@ -4,7 +4,7 @@
 //! the variants, and `output` writes the tables and the report. `ledger_setup` describes a variant for certification.
 //!
 //! Energy and money are integers, and what one member pays another receives. The deliveries equal the ledger's, because
-//! agreements use the same allocation ([`deal`]). HTTP, Raft and the layouts of meter files are outside this crate.
+//! agreements use the same allocation ([`allocation`]). HTTP, Raft and the layouts of meter files are outside this crate.
 
 mod assessment;
 mod calendar;
