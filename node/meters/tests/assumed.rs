@@ -308,3 +308,17 @@ fn times_may_have_the_abbreviation_of_a_zone() {
     let dublin = read("a.csv", file("IST").as_bytes(), "time_zone = 'Europe/Dublin'");
     assert_eq!(dublin.values[0].epoch, JUNE + 4);
 }
+
+#[test]
+fn feed_in_with_a_trickle_at_night_is_asked_about() {
+    let fed_in = |at| sun(at).max(20);
+    let text = table("Datum;kWh;Status", 96, |at| format!("{};VALID", kwh(fed_in(at))));
+    assert_eq!(question("a.csv", &text, "").1, "--flow fed-in or --flow drawn");
+    let day = (0..96).map(fed_in).sum();
+    assert_eq!(read("a.csv", &text, "flow = 'fed-in'").totals(), (0, day));
+
+    // A shop with the same standby load opens and closes at once.
+    let shop = |at: usize| if (32..72).contains(&at) { 900 } else { 20 };
+    let text = table("Datum;kWh;Status", 96, |at| format!("{};VALID", kwh(shop(at))));
+    assert_eq!(read("a.csv", &text, "").totals(), (37_120, 0));
+}

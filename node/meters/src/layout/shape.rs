@@ -76,20 +76,36 @@ impl Daily {
 
     /// Whether it is zero at night and highest around noon.
     pub(crate) fn is_diurnal(&self) -> bool {
+        self.peaks_at_noon(100.0)
+    }
+
+    /// Whether it is highest around noon, and then at least `factor` times as high as at night.
+    fn peaks_at_noon(&self, factor: f64) -> bool {
         let (Some(night), Some(noon)) = (self.mean(Self::NIGHT), self.mean(10..15)) else {
             return false;
         };
         let lasts = (10..15).filter(|hour| self.at(*hour) > Some(noon / 5.0)).count() >= 3;
         let is_higher = |hours| self.mean(hours).is_none_or(|mean| mean < noon);
-        noon > 0.0 && night.abs() <= noon / 100.0 && lasts && is_higher(4..8) && is_higher(17..22)
+        noon > 0.0 && night.abs() <= noon / factor && lasts && is_higher(4..8) && is_higher(17..22)
     }
 
     /// Whether it also rises and falls gradually like the sun, unlike a shop's opening hours.
     pub(crate) fn is_solar(&self) -> bool {
+        self.is_diurnal() && self.is_gradual(0.0)
+    }
+
+    /// Whether it follows the sun above a trickle at night, as the feed-in of a house with a battery does.
+    pub(crate) fn is_solar_with_trickle(&self) -> bool {
+        let night = self.mean(Self::NIGHT).unwrap_or(0.0);
+        self.peaks_at_noon(25.0) && self.is_gradual(2.0 * night)
+    }
+
+    /// Whether several hours lie between `floor` and the peak, and near neither 0 nor the peak.
+    fn is_gradual(&self, floor: f64) -> bool {
         let hours = || (0..24).filter_map(|hour| self.at(hour));
         let peak = hours().fold(0.0, f64::max);
-        let slopes = hours().filter(|mean| (0.02 * peak..0.7 * peak).contains(mean));
-        self.is_diurnal() && slopes.count() >= 3
+        let slope = floor.max(0.02 * peak)..0.7 * peak;
+        hours().filter(|mean| slope.contains(mean)).count() >= 3
     }
 
     /// Whether a good part of it flows at night.

@@ -293,22 +293,20 @@ impl Place {
 
     /// `is_alone` if the table has no other register.
     fn check_direction(&self, is_alone: bool) -> Result<(), Error> {
+        const SOLAR: &str = "and peaks at noon like a solar roof, so it may be fed in rather than drawn";
         let daily = &self.register.daily;
+        let solar = |at_night| (format!("is {at_night} at night {SOLAR}"), "fed-in", "drawn");
         let (finding, likely, other) = match (self.register.meaning.flow, self.basis) {
-            (Flow::Drawn, Basis::Default | Basis::Ambiguous) if daily.is_diurnal() => {
-                (true, "fed-in", "drawn")
+            (Flow::Drawn, Basis::Default | Basis::Ambiguous) if daily.is_diurnal() => solar("zero"),
+            (Flow::Drawn, Basis::Default | Basis::Ambiguous) if daily.is_solar_with_trickle() => {
+                solar("almost zero")
             }
-            (Flow::Drawn, Basis::Named) if is_alone && daily.is_solar() => (true, "fed-in", "drawn"),
+            (Flow::Drawn, Basis::Named) if is_alone && daily.is_solar() => solar("zero"),
             (Flow::FedIn, Basis::Ambiguous) if is_alone && daily.runs_at_night() => {
-                (false, "drawn", "fed-in")
+                let finding = "flows at night too, so it may be drawn rather than fed in";
+                (finding.to_owned(), "drawn", "fed-in")
             }
             _ => return Ok(()),
-        };
-        let finding = match finding {
-            true => {
-                "is zero at night and peaks at noon like a solar roof, so it may be fed in rather than drawn"
-            }
-            false => "flows at night too, so it may be drawn rather than fed in",
         };
         let has_own_flow =
             self.basis != Basis::Default && self.key.as_ref().is_some_and(|key| self.name.starts_with(key));
