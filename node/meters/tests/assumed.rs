@@ -322,3 +322,19 @@ fn feed_in_with_a_trickle_at_night_is_asked_about() {
     let text = table("Datum;kWh;Status", 96, |at| format!("{};VALID", kwh(shop(at))));
     assert_eq!(read("a.csv", &text, "").totals(), (37_120, 0));
 }
+
+#[test]
+fn a_known_layout_leaves_the_direction_of_lieferung_open() {
+    let heading = "DatumUhrzeit;Anlage;Zählpunkt;OBIS-Code;Verbrauch;Einheit";
+    let profile = |energy: fn(usize) -> i64| {
+        let meter = "AT0099990000000000000000000000001";
+        table(heading, 96, |at| {
+            format!("555;{meter};Lastprofil Wirk Lieferung;{};kWh", kwh(energy(at)))
+        })
+    };
+    assert_eq!(read("a.csv", &profile(load), "").totals(), (36_000, 0));
+    let (roof, day) = (profile(sun), (0..96).map(sun).sum());
+    assert_eq!(read_as_suggested("a.csv", &roof, "").totals(), (0, day));
+    assert_eq!(read("a.csv", &roof, "flow = 'fed-in'").totals(), (0, day));
+    assert_eq!(read("a.csv", &roof, "flow = 'drawn'").totals(), (day, 0));
+}
