@@ -338,3 +338,11 @@ fn a_known_layout_leaves_the_direction_of_lieferung_open() {
     assert_eq!(read("a.csv", &roof, "flow = 'fed-in'").totals(), (0, day));
     assert_eq!(read("a.csv", &roof, "flow = 'drawn'").totals(), (day, 0));
 }
+
+#[test]
+fn a_zone_in_the_heading_of_the_times_is_used() {
+    let text = table("Zeit (America/New_York);Verbrauch (kWh)", 8, |at| kwh(load(at)));
+    let first = |layout| read("a.csv", &text, layout).values[0].epoch;
+    assert_eq!(first(""), JUNE + 24);
+    assert_eq!(first("time_zone = 'Europe/Berlin'"), JUNE);
+}

@@ -8,6 +8,12 @@ pub(crate) fn named(name: &str) -> Option<TimeZone> {
     TimeZone::get(name).ok().or_else(|| fixed().map(TimeZone::fixed))
 }
 
+/// The zone in a heading like `Time Bucket (America/Chicago)`.
+pub(crate) fn in_brackets(heading: &str) -> Option<&str> {
+    let mut parts = heading.split(['(', ')', '[', ']']).skip(1).map(str::trim);
+    parts.find(|part| part.contains('/') && TimeZone::get(part).is_ok())
+}
+
 /// Words of languages whose countries keep one time. All but Portugal's keep the same.
 const ZONES: &[(&str, &str)] = &[
     ("alkuaika", "Europe/Helsinki"),

@@ -152,6 +152,13 @@ pub(super) fn zone(
         (None, Some(zone)) => return assume(zone),
         (None, None) => {}
     }
+    let named = when
+        .columns()
+        .into_iter()
+        .find_map(|column| zone::in_brackets(&table.names[column]));
+    if let Some(zone) = named.filter(|_| is_local) {
+        return Ok(zone.to_owned());
+    }
     let said = when
         .columns()
         .into_iter()
