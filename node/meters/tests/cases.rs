@@ -199,10 +199,10 @@ fn every_known_layout_reads_its_sample() {
         let name = file.file_stem().expect("a name").to_string_lossy();
         let layout = std::fs::read_to_string(&file).expect("text");
         let sample = std::fs::read(file.with_extension("csv")).expect("a sample");
-        // Devices and simulations are sold in many countries.
+        // These layouts name no time zone.
         let is_anywhere = matches!(
             &*name,
-            "sma-webui" | "sbfspot" | "victron-vrm-kwh" | "load-profile-generator"
+            "sce-solar" | "sma-webui" | "sbfspot" | "victron-vrm-kwh" | "load-profile-generator"
         );
         let zone = if is_anywhere {
             "time_zone = 'Europe/Berlin'\n"

@@ -34,6 +34,7 @@ static KNOWN: LazyLock<Vec<KnownLayout>> = LazyLock::new(|| {
         "open-power-system-data",
         "pvgis",
         "sbfspot",
+        "sce-solar",
         "sma-webui",
         "victron-vrm-kwh",
     ];
