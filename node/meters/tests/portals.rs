@@ -321,3 +321,21 @@ fn central_europe_has_letters_of_its_own() {
         "{summary:?}"
     );
 }
+
+#[test]
+fn an_italian_day_without_a_pod_needs_no_options() {
+    let time = |at: usize| format!("{:02}:{:02}", at / 4 % 24, at % 4 * 15);
+    let heading: Vec<String> = (0..96)
+        .map(|at| format!("{}-{}", time(at), time(at + 1)))
+        .collect();
+    let text = format!(
+        "Giorno;{}\n01/06/2026;{}\n",
+        heading.join(";"),
+        "0,125;".repeat(96)
+    );
+    let read = crate::support::read("a.csv", text.as_bytes(), "");
+    assert_eq!(
+        (read.values[0].epoch, read.totals()),
+        (crate::support::JUNE, (12_000, 0))
+    );
+}
