@@ -1,4 +1,5 @@
 //! NEM12, the Australian market's interval data: one line per day and channel, in UTC+10 all year.
+//! Western Australia is outside that market, and keeps UTC+8.
 
 use std::io::Read;
 
@@ -10,7 +11,9 @@ use crate::base::unit::unit;
 use crate::formats::channels::{Channel, Channels, Direction, Raw};
 use crate::input::csv::{Row, Rows};
 
-const OFFSET: i64 = 10 * 3_600;
+/// Hours ahead of UTC.
+const MARKET: i64 = 10;
+const WESTERN: i64 = 8;
 const DAY: i64 = 86_400;
 /// Fields of a 300 record after its values: quality, reason code and text, update time, load time.
 const TRAILING_FIELDS: usize = 5;
@@ -76,7 +79,13 @@ fn cell(row: &Row, place: usize) -> &str {
 
 pub(crate) fn read(input: impl Read, out: &mut Channels<'_>) -> Result<(), Error> {
     "NEM12".clone_into(&mut out.report.layout);
-    "UTC+10".clone_into(&mut out.report.zone);
+    let given = out.options.time_zone.as_deref();
+    let hours = match given.or(out.options.usual_zone.as_deref()) {
+        Some("Australia/Perth") => WESTERN,
+        _ => MARKET,
+    };
+    let is_settled = given.is_some() || hours == WESTERN;
+    out.report.zone = format!("UTC+{hours}");
     let mut rows = Rows::separated_by_commas(input)?;
     // `Some(None)`: the days that follow are skipped.
     let mut stream: Option<Option<Stream>> = None;
@@ -99,6 +108,12 @@ pub(crate) fn read(input: impl Read, out: &mut Channels<'_>) -> Result<(), Error
                 );
                 return Err(Error::broken(row.line, message));
             }
+            ("100", _) if !is_settled && cell(&row, 3).starts_with("WPNT") => {
+                return Err(Error::ask(
+                    "the file is from Western Power, so its times may be UTC+8 rather than NEM12's UTC+10",
+                    "--time-zone Australia/Perth or --time-zone Australia/Brisbane",
+                ));
+            }
             ("100", _) => (needs_end, stream) = (true, None),
             ("200", _) => {
                 if meter != cell(&row, 1) {
@@ -113,7 +128,7 @@ pub(crate) fn read(input: impl Read, out: &mut Channels<'_>) -> Result<(), Error
                     "a 300 record needs a 200 record before it",
                 ));
             }
-            ("300", Some(Some(stream))) => match parse_day(&row, stream.step) {
+            ("300", Some(Some(stream))) => match parse_day(&row, stream.step, hours * 3_600) {
                 Ok(parsed) => day = Some(parsed),
                 Err(reason) => out.problem(row.line, reason),
             },
@@ -226,13 +241,13 @@ fn channel(suffix: &str) -> Option<Channel> {
     })
 }
 
-fn parse_day(row: &Row, step: i64) -> Result<Day, String> {
+fn parse_day(row: &Row, step: i64, offset: i64) -> Result<Day, String> {
     let market_time = |text: &str| match ParsedTime::parse(text, None)?.moment(None)? {
-        Moment::Local(local) => Some(jiff::tz::Offset::UTC.to_timestamp(local).ok()?.as_second() - OFFSET),
+        Moment::Local(local) => Some(jiff::tz::Offset::UTC.to_timestamp(local).ok()?.as_second() - offset),
         Moment::Exact(_) => None,
     };
     let date = cell(row, 1);
-    let midnight = market_time(date).filter(|at| (at + OFFSET) % DAY == 0);
+    let midnight = market_time(date).filter(|at| (at + offset) % DAY == 0);
     let midnight = midnight.ok_or_else(|| format!("{date:?} is not a date"))?;
     let count = usize::try_from(DAY / step).unwrap_or(0);
     let fields: Vec<&str> = row.cells.iter().skip(2).map(|cell| cell.trim()).collect();

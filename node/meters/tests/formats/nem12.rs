@@ -120,3 +120,14 @@ fn a_file_larger_than_a_batch_is_booked_whole() {
     let all = read(nem12(&meters.collect::<String>()), "");
     assert_eq!((all.sum(), all.meters().len()), (120 * 30 * 288, 120));
 }
+
+#[test]
+fn western_australia_keeps_its_own_time() {
+    let day = stream("E1", "0.5", "A,,,,");
+    let western = format!("100,NEM12,202606020400,WPNTKS,RETAILER\n{day}900\n");
+    assert_refused(&western, "--time-zone Australia/Perth");
+    let first = |text: &str, zone: &str| read(text, &format!("time_zone = '{zone}'")).flows()[0];
+    assert_eq!(first(&western, "Australia/Perth"), (MIDNIGHT + 8, 250));
+    assert_eq!(first(&western, "Australia/Brisbane"), (MIDNIGHT, 250));
+    assert_eq!(first(&nem12(&day), "Australia/Adelaide"), (MIDNIGHT, 250));
+}
