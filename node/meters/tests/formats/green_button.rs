@@ -1,6 +1,8 @@
 use super::{TEN, assert_refused, edit, file, read, text};
 
 const TWO: [(u64, i64); 2] = [(TEN, 250), (TEN + 1, 300)];
+/// 1 November 2026, 00:00 UTC.
+const NOVEMBER: u64 = 1_992_768;
 
 /// A reading type with these fields, a meter reading, and a block from 10:00 UTC.
 fn series(id: u8, fields: &str, seconds: u64, values: &[i64]) -> String {
@@ -169,4 +171,41 @@ fn the_encoding_does_not_matter() {
         .map(|c| u8::try_from(c).expect("Latin-1"))
         .collect();
     assert_eq!(read(latin, "").flows(), TWO);
+}
+
+/// A feed with North American summer time and this offset. Its readings are `(hours after 1 November 2026, 00:00 UTC, Wh)`.
+fn american(offset: i64, readings: &[(u64, i64)]) -> String {
+    let readings = readings.iter().map(|(hour, value)| {
+        let start = NOVEMBER * 900 + hour * 3_600;
+        format!(
+            "<IntervalReading><timePeriod><duration>3600</duration><start>{start}</start></timePeriod>\
+             <value>{value}</value></IntervalReading>"
+        )
+    });
+    let block = format!("<IntervalBlock>{}", readings.collect::<String>());
+    let time = format!(
+        "<entry><content><LocalTimeParameters><dstStartRule>360E2000</dstStartRule>\
+         <tzOffset>{offset}</tzOffset></LocalTimeParameters></content></entry>"
+    );
+    let empty = series(1, "uom=72 flowDirection=1", 3_600, &[]);
+    feed(&[&time, &edit(&empty, "<IntervalBlock>", &block)])
+}
+
+#[test]
+fn a_local_clock_written_as_utc_is_asked_about() {
+    let hours = |text: &str, layout: &str| -> Vec<(u64, i64)> {
+        let flows = read(text, layout).flows().into_iter().step_by(4);
+        flows
+            .map(|(epoch, energy)| ((epoch - NOVEMBER) / 4, energy * 4))
+            .collect()
+    };
+    let pacific = "time_zone = 'America/Los_Angeles'";
+    // The clocks go back in this night.
+    let local = american(0, &[(0, 400), (1, 800), (1, 200), (2, 600)]);
+    assert_refused(&local, "its times may be local");
+    assert_eq!(hours(&local, pacific), [(7, 400), (8, 800), (9, 200), (10, 600)]);
+    assert_eq!(hours(&american(0, &[(0, 400)]), "time_zone = 'UTC'"), [(0, 400)]);
+    // A feed with an offset, or one that begins at local midnight, is in UTC.
+    assert_eq!(hours(&american(-28_800, &[(0, 400)]), pacific), [(0, 400)]);
+    assert_eq!(hours(&american(0, &[(7, 400)]), pacific), [(7, 400)]);
 }

@@ -55,6 +55,10 @@ pub(super) struct Entry {
 pub(super) struct Feed {
     pub(super) is_atom: bool,
     pub(super) entries: Vec<Entry>,
+    /// Its `tzOffset` is 0.
+    pub(super) has_zero_offset: bool,
+    /// Its `dstStartRule` is the second Sunday of March.
+    pub(super) has_american_summer: bool,
     entry: Entry,
     items: usize,
     readings: usize,
@@ -184,6 +188,10 @@ impl Visitor for Feed {
             _ if element.is_in("IntervalReading") => self.reading_field(element, text),
             ("ReadingType", _) => self.type_field(element, text)?,
             ("interval", "start") if element.is_in("IntervalBlock") => self.block().start = seconds(text),
+            ("LocalTimeParameters", "tzOffset") => self.has_zero_offset = text == "0",
+            ("LocalTimeParameters", "dstStartRule") => {
+                self.has_american_summer = text.eq_ignore_ascii_case("360E2000")
+            }
             ("ServiceCategory", "kind") => self.entry.service = text.parse().ok(),
             _ => {}
         }

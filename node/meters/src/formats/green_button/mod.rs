@@ -1,6 +1,7 @@
 //! Green Button (ESPI), the XML of North American utilities.
 
 mod feed;
+mod wall_clock;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
@@ -43,6 +44,7 @@ pub(crate) fn read(input: &mut dyn Read, file: &str, out: &mut Channels<'_>) -> 
         };
     }
     "Green Button".clone_into(&mut out.report.layout);
+    wall_clock::correct(&mut feed, out)?;
     let links = Links::of(&feed.entries);
     let mut all = Vec::new();
     for entry in feed.entries.iter().filter(has_readings) {
