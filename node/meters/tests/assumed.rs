@@ -346,3 +346,27 @@ fn a_zone_in_the_heading_of_the_times_is_used() {
     assert_eq!(first(""), JUNE + 24);
     assert_eq!(first("time_zone = 'Europe/Berlin'"), JUNE);
 }
+
+#[test]
+fn a_title_whose_obis_code_contradicts_the_heading_is_asked_about() {
+    let total: i64 = (0..8).map(load).sum();
+    let file = |code: &str, heading: &str| {
+        table(&format!("OBIS-Code;{code}\n\nZeit;{heading} (kWh)"), 8, |at| {
+            kwh(load(at))
+        })
+    };
+    for (code, heading) in [("1-1:2.29.0", "Verbrauch"), ("1-1:1.29.0", "Einspeisung")] {
+        let text = file(code, heading);
+        assert_eq!(question("a.csv", &text, "").1, "--flow drawn or --flow fed-in");
+        assert_eq!(read("a.csv", &text, "flow = 'fed-in'").totals(), (0, total));
+        assert_eq!(read("a.csv", &text, "flow = 'drawn'").totals(), (total, 0));
+    }
+    assert_eq!(
+        read("a.csv", &file("1-1:1.29.0", "Verbrauch"), "").totals(),
+        (total, 0)
+    );
+    assert_eq!(
+        read("a.csv", &file("1-1:2.29.0", "Wert"), "").totals(),
+        (0, total)
+    );
+}

@@ -50,6 +50,21 @@ pub(super) fn choose(
         others.append(&mut choice.others);
     }
     let series = &mut distinct.series;
+    if let ([one], Some((code, flow))) = (&mut series[..], title.register())
+        && !has_row_flows
+        && !one.is_flow_stated
+        && one.flow.is_some_and(|own| own != flow)
+    {
+        let why = format!("has the opposite direction to the title's register {code}");
+        let question = || {
+            ask(
+                table,
+                (one.column, &why),
+                "--flow drawn or --flow fed-in".to_owned(),
+            )
+        };
+        (one.flow, one.is_flow_stated) = (Some(table.user.flow.ok_or_else(question)?), true);
+    }
     if table.options.meter.is_some() && series.iter().all(|one| one.meter == series[0].meter) {
         series
             .iter_mut()

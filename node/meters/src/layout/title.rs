@@ -11,6 +11,7 @@ use crate::base::timestamp::DateOrder;
 use crate::base::unit::unit;
 use crate::base::zone;
 use crate::heading::exclusions::OTHER_MEDIUM;
+use crate::heading::obis::Obis;
 use crate::heading::{Heading, flow_of_title};
 use crate::input::csv::Row;
 
@@ -124,6 +125,12 @@ impl Title {
     /// Whose a column is.
     pub(crate) fn meter_above(&self, column: usize) -> Option<String> {
         self.columns.get(&column)?.meter.clone()
+    }
+
+    /// The OBIS code in this table's own title, and its direction.
+    pub(super) fn register(&self) -> Option<(&str, Flow)> {
+        let (label, flow) = self.label.as_ref().filter(|_| !self.is_stale)?;
+        Obis::of(label).and(flow.map(|flow| (label.as_str(), flow)))
     }
 
     /// Which way its energy flowed.
