@@ -109,16 +109,18 @@ function best() {
 document.title = find("name").textContent = data.name;
 find("summary").textContent = `${data.period[0]} to ${data.period[1]}.${best()}`;
 const has_co2 = data.variants.some((one) => one.co2_kg !== null);
+const has_matching = data.variants.some((one) => "matching_hourly" in one.details);
 find("no-co2").hidden = has_co2;
 table(
   find("variants"),
   [
     "", `all bills, ${data.currency}`, ...savingHeads, "self-sufficiency", "self-consumption", "from members, kWh",
-    "from the grid, kWh", "to the grid, kWh", ...(has_co2 ? ["CO₂, kg"] : []),
+    "from the grid, kWh", "to the grid, kWh", ...(has_co2 ? ["CO₂, kg"] : []), ...(has_matching ? ["24/7 score"] : []),
   ],
   data.variants.map((one) => [
     one.name, number(one.bill, 2), ...savingCells(one), percent(one.self_sufficiency), percent(one.self_consumption),
     number(one.traded), number(one.from_grid), number(one.to_grid), ...(has_co2 ? [number(one.co2_kg)] : []),
+    ...(has_matching ? [percent(one.details.matching_hourly ?? null)] : []),
   ]),
 );
 list(find("explanations"), data.explanations);

@@ -1,13 +1,13 @@
 //! Computes the indicators by which variants are compared, per member and for the whole community.
 
-use crate::indicators::ratio;
-use crate::input::community::{Community, Delivery, SharingPrice};
-use crate::input::price_rule::PriceRule;
-use crate::trade::{self, Coverage};
-use crate::{Error, Outcome, Study};
+use std::sync::Arc;
 
-/// Variants with charts of their own; a sweep may have hundreds, which the table lists.
-const CHARTED: usize = 12;
+use crate::details::Details;
+use crate::indicators::ratio;
+use crate::input::community::{Community, SharingPrice};
+use crate::input::price_rule::PriceRule;
+use crate::trade::{self, Inputs};
+use crate::{Error, Outcome, Study};
 
 /// The indicators of one member, or of the community, under one variant. Energy in watt-hours, money in millionths of the
 /// currency.
@@ -56,35 +56,36 @@ pub struct Assessment<'a> {
     pub(crate) study: &'a Study,
     /// By variant and member.
     members: Vec<Vec<Indicators>>,
-    /// For the variants that the report charts: what members produced for each other, by quarter-hour.
-    pub(crate) covered: Vec<Vec<i64>>,
+    /// By variant.
+    pub(crate) details: Vec<Arc<Details>>,
 }
 
 impl Study {
-    /// Computes the indicators. This runs the simulation again for each variant with firm or as-available agreements, and for
-    /// each further set of tariffs.
+    /// Computes the indicators. This simulates each further set of tariffs and roofs without trading.
     pub fn assess(&self) -> Result<Assessment<'_>, Error> {
         let (baseline, before) = &self.variants[0];
-        let times = crate::times(&baseline.community, &self.values)?;
+        let inputs = Inputs::new(&baseline.community, &self.values)?;
         let bills = |outcome: &Outcome| outcome.accounts.iter().map(|account| account.bill).collect();
         let mut untraded: Vec<(&Community, Vec<i64>)> = vec![(&baseline.community, bills(before))];
         let mut assessment = Assessment {
             study: self,
             members: Vec::new(),
-            covered: Vec::new(),
+            details: Vec::new(),
         };
         for (variant, outcome) in &self.variants {
             let community = &variant.community;
-            let covered = match community.ppa.iter().all(|ppa| ppa.delivery == Delivery::Matched) {
-                true => all_deliveries(outcome),
-                false => trade::run(community, &self.values, &times)?.1,
+            let details = match &community.details {
+                Some(details) => Arc::clone(details),
+                // The caller has assembled the study.
+                None => Arc::new(trade::run(community, &inputs)?.1),
             };
-            let same =
-                |other: &Community| other.tariff == community.tariff && other.member == community.member;
-            let known = untraded.iter().position(|(other, _)| same(other));
+            let covered = &details.coverage;
+            let known = untraded
+                .iter()
+                .position(|(other, _)| other.is_same_without_trading(community));
             let tariffs = known.unwrap_or(untraded.len());
             if known.is_none() {
-                let (untraded_outcome, _) = trade::run(&community.without_trading(), &self.values, &times)?;
+                let (untraded_outcome, _) = trade::run(&community.without_trading(), &inputs)?;
                 untraded.push((community, bills(&untraded_outcome)));
             }
             let members = outcome
@@ -101,20 +102,9 @@ impl Study {
                     saving_by_trading: untraded[tariffs].1[member] - account.bill,
                 });
             assessment.members.push(members.collect());
-            if assessment.covered.len() < CHARTED {
-                assessment.covered.push(covered.quarters);
-            }
+            assessment.details.push(details);
         }
         Ok(assessment)
-    }
-}
-
-/// Matched agreements and sharing deliver only what was produced and is needed.
-fn all_deliveries(outcome: &Outcome) -> Coverage {
-    Coverage {
-        covered: outcome.accounts.iter().map(|account| account.bought).collect(),
-        supplied: outcome.accounts.iter().map(|account| account.sold).collect(),
-        quarters: outcome.quarters.iter().map(|quarter| quarter.traded).collect(),
     }
 }
 
@@ -149,7 +139,7 @@ impl Assessment<'_> {
         };
         let note = |rule: PriceRule| {
             let note = match rule {
-                PriceRule::MidMarket | PriceRule::SupplyDemand => {
+                PriceRule::MidMarket | PriceRule::SupplyDemand | PriceRule::Marginal => {
                     "the price follows from `buy` and `sell` in each buyer's own tariff"
                 }
                 PriceRule::BillSharingPeriod => {
@@ -164,6 +154,11 @@ impl Assessment<'_> {
             let note = "Savings include the effect of changed tariffs; the saving by trading compares with no trading under the \
                         variant's own tariffs";
             notes.push(note.to_owned());
+        }
+        for note in self.details.iter().flat_map(|details| &details.notes) {
+            if !notes.contains(note) {
+                notes.push(note.clone());
+            }
         }
         notes
     }

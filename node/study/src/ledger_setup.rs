@@ -8,8 +8,9 @@ use std::ops::Range;
 use serde::Serialize;
 
 use crate::input::community::{Community, Delivery, NO_CAP, SharingKey, SharingPrice};
+use crate::input::quantity::{Factor, WHOLE};
 use crate::input::tariff::cost;
-use crate::{Error, Study, trade};
+use crate::{CommunityError, Error, Study, trade};
 
 /// A contract between two members, or between the group and one of them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -48,7 +49,7 @@ impl Contract {
 pub struct LedgerSetup {
     /// The variants' indexes in the study.
     pub variants: Vec<usize>,
-    /// Agreements first, in their order, then what the group shares.
+    /// Agreements that deliver energy first, in their order, then what the group shares.
     pub contracts: Vec<Contract>,
     /// Grams of CO2 per kWh from the grid.
     pub co2: i64,
@@ -85,18 +86,21 @@ impl LedgerSetup {
     /// Returns the ledger contracts of a community.
     fn contracts(community: &Community) -> Vec<Contract> {
         let index = |name: &str| community.member_index(name).expect("checked");
-        let agreements = community.ppa.iter().map(|ppa| Contract {
-            seller: Some(index(&ppa.seller)),
-            buyer: index(&ppa.buyer),
-            delivery: match ppa.delivery {
-                Delivery::Matched => "matched",
-                Delivery::AsAvailable => "as_available",
-                Delivery::Firm => "firm",
-            },
-            energy: ppa.cap(),
-            share: None,
-            priority: 1,
-            price: Some(ppa.price.0),
+        let agreements = community.ppa.iter().filter_map(|ppa| {
+            Some(Contract {
+                seller: Some(index(&ppa.seller)),
+                buyer: index(&ppa.buyer),
+                delivery: match ppa.delivery {
+                    Delivery::Matched => "matched",
+                    Delivery::AsAvailable => "as_available",
+                    Delivery::Firm => "firm",
+                    Delivery::Cfd => return None,
+                },
+                energy: ppa.cap(),
+                share: None,
+                priority: 1,
+                price: Some(ppa.price.0),
+            })
         });
         let shared = community.sharing.iter().flat_map(|sharing| {
             let price = match sharing.price {
@@ -141,7 +145,63 @@ impl LedgerSetup {
     }
 }
 
+/// Returns a term that changes quantities and that a setup can't express.
+fn inexpressible(community: &Community) -> Option<String> {
+    let member = community.members().find_map(|(member, terms)| {
+        let is_partial = terms
+            .participation
+            .is_some_and(|share| i64::from(share.0) < WHOLE);
+        let keys = [
+            (!terms.period.is_unlimited(), "`from` or `until`"),
+            (is_partial, "`participation`"),
+            (terms.scale_production != Factor::default(), "`scale_production`"),
+        ];
+        let (_, key) = keys.into_iter().find(|(is_set, _)| *is_set)?;
+        Some(format!("{key} of the member {}", member.name))
+    });
+    let mut physical = community
+        .agreements()
+        .filter(|(ppa, _)| ppa.delivery != Delivery::Cfd);
+    let agreement = physical.find_map(|(ppa, terms)| {
+        let keys = [
+            (!terms.period.is_unlimited(), "`valid_from` or `valid_until`"),
+            (terms.share.is_some(), "`share`"),
+        ];
+        let (_, key) = keys.into_iter().find(|(is_set, _)| *is_set)?;
+        Some(format!(
+            "{key} of the agreement of {} with {}",
+            ppa.seller, ppa.buyer
+        ))
+    });
+    let co2 = community
+        .terms
+        .grid_co2
+        .as_ref()
+        .and_then(|rate| rate.series.as_ref());
+    member
+        .or(agreement)
+        .or(co2.map(|_| "a series as `grid_co2`".to_owned()))
+}
+
 impl Study {
+    /// Returns why the study can't be certified, if a variant in which members trade has terms that change quantities in a way
+    /// that its [`LedgerSetup`] does not express. Call this before writing to a cluster.
+    pub fn check_certifiable(&self) -> Result<(), Error> {
+        for (variant, _) in &self.variants {
+            if let Some(term) = inexpressible(&variant.community)
+                && !LedgerSetup::contracts(&variant.community).is_empty()
+            {
+                let message = format!(
+                    "the variant {:?} can't be certified: the ledger's contracts don't express {term}. Remove that, or run the study \
+                     without --certify",
+                    variant.name
+                );
+                return Err(CommunityError::new(message).into());
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the distinct setups of the variants in which members trade.
     pub fn ledger_setups(&self) -> Vec<LedgerSetup> {
         let mut all: Vec<LedgerSetup> = Vec::new();
@@ -159,17 +219,23 @@ impl Study {
     }
 
     /// Returns the expected quantities of each epoch. `ages` are the agreements' ages in the ledger, which break ties between
-    /// sellers.
+    /// sellers. Fails if [`Self::check_certifiable`] does.
     pub fn allocations(
         &self,
         setup: &LedgerSetup,
         epochs: Range<u64>,
         ages: &[u64],
     ) -> Result<Vec<EpochAllocation>, Error> {
+        self.check_certifiable()?;
         let community = &self.variants[setup.variants[0]].0.community;
         let outcomes = trade::each(community, &self.values, epochs, ages)?;
         let allocation = |outcome: crate::Outcome| {
-            let agreements: Vec<i64> = outcome.agreements.iter().map(|traded| traded.energy).collect();
+            let physical = outcome
+                .agreements
+                .iter()
+                .zip(&community.ppa)
+                .filter(|(_, ppa)| ppa.delivery != Delivery::Cfd);
+            let agreements: Vec<i64> = physical.map(|(traded, _)| traded.energy).collect();
             let (mut bought, mut sold) = (vec![0; outcome.accounts.len()], vec![0; outcome.accounts.len()]);
             for (contract, energy) in setup.contracts.iter().zip(&agreements) {
                 bought[contract.buyer] += energy;

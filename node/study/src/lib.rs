@@ -9,6 +9,7 @@
 mod assessment;
 mod calendar;
 mod compat;
+mod details;
 pub mod indicators;
 mod input;
 mod ledger_setup;
@@ -17,6 +18,7 @@ mod table;
 mod trade;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 pub use assessment::{Assessment, Indicators};
 #[doc(hidden)]
@@ -84,6 +86,7 @@ impl Assessment<'_> {
     pub fn write(&self, folder: &Path) -> Result<(), Error> {
         std::fs::create_dir_all(folder).map_err(|error| Error::File(folder.to_owned(), error.into()))?;
         output::tables::write(self, folder)?;
+        output::member_quarters::write(self.study, folder)?;
         output::report::write(self, folder)
     }
 }
@@ -109,16 +112,28 @@ impl Study {
         let described = &variants[0].community;
         let values = values(described)?;
         input::limits::check_rows(variants.len(), &values.epochs())?;
-        let times = times(described, &values)?;
+        if described.terms.results.member_quarters {
+            input::limits::check_member_rows(variants.len(), described.member.len(), &values.epochs())?;
+        }
+        let inputs = trade::Inputs::new(described, &values)?;
         let sellers = values.sellers();
         for variant in &mut variants {
             variant.community.add_random_agreements(&sellers)?;
         }
-        let run = |variant: Variant| {
-            let (outcome, _) = trade::run(&variant.community, &values, &times)?;
+        let run = |(index, mut variant): (usize, Variant)| {
+            let (outcome, mut details) =
+                trade::run(&variant.community, &inputs).map_err(|error| error.within(&variant.name))?;
+            if index >= details::CHARTED {
+                details.coverage.forget_quarters();
+            }
+            variant.community.details = Some(Arc::new(details));
             Ok((variant, outcome))
         };
-        let variants = variants.into_iter().map(run).collect::<Result<_, Error>>()?;
+        let variants = variants
+            .into_iter()
+            .enumerate()
+            .map(run)
+            .collect::<Result<_, Error>>()?;
         Ok(Self { variants, values })
     }
 
@@ -136,24 +151,4 @@ impl Study {
     pub fn write(&self, folder: &Path) -> Result<(), Error> {
         self.assess()?.write(folder)
     }
-}
-
-/// Returns each epoch's quarter-hour of the day (0 to 95) in the community's time zone.
-fn times(community: &Community, values: &MeterValues) -> Result<Vec<u8>, Error> {
-    let name = community.time_zone.as_deref().unwrap_or("UTC");
-    let zone = jiff::tz::TimeZone::get(name).map_err(|_| {
-        let message = format!("unknown time zone {name:?}; expected an IANA name such as \"Europe/Vienna\"");
-        CommunityError::about(name, message)
-    })?;
-    let seconds = |epoch: u64| {
-        i64::try_from(epoch)
-            .unwrap_or(i64::MAX)
-            .saturating_mul(meters::EPOCH_SECONDS)
-    };
-    let quarter = |epoch: u64| {
-        let now = jiff::Timestamp::from_second(seconds(epoch)).ok()?;
-        let time = zone.to_datetime(now).time();
-        u8::try_from(i32::from(time.hour()) * 4 + i32::from(time.minute()) / 15).ok()
-    };
-    Ok(values.epochs().map(|epoch| quarter(epoch).unwrap_or(0)).collect())
 }

@@ -9,6 +9,7 @@ use gridseal_table::{Group, Text, Writer};
 use crate::Error;
 
 /// A column's values.
+#[derive(Clone, Debug)]
 pub(crate) enum Column {
     Text(Vec<String>),
     /// One text, repeated in this many rows.
@@ -24,6 +25,37 @@ pub(crate) enum Column {
 pub(crate) type Columns = Vec<(&'static str, Column)>;
 
 impl Column {
+    /// Converts millionths of the currency to a column of money.
+    pub(crate) fn money(millionths: impl IntoIterator<Item = i64>) -> Self {
+        Self::Real(
+            millionths
+                .into_iter()
+                .map(|amount| Some(amount as f64 / 1e6))
+                .collect(),
+        )
+    }
+
+    /// Returns a column of the same type with empty cells.
+    pub(crate) fn blank(&self, rows: usize) -> Self {
+        match self {
+            Self::Text(_) | Self::Same(..) => Self::Text(vec![String::new(); rows]),
+            Self::Whole(_) | Self::Known(_) => Self::Known(vec![None; rows]),
+            Self::Real(_) => Self::Real(vec![None; rows]),
+        }
+    }
+
+    /// Appends the rows of a column of the same type to one that [`Self::blank`] returned.
+    pub(crate) fn append(&mut self, other: &Self) {
+        match (self, other) {
+            (Self::Text(own), Self::Text(other)) => own.extend_from_slice(other),
+            (Self::Text(own), Self::Same(text, rows)) => own.extend(std::iter::repeat_n(text.clone(), *rows)),
+            (Self::Known(own), Self::Whole(other)) => own.extend(other.iter().copied().map(Some)),
+            (Self::Known(own), Self::Known(other)) => own.extend_from_slice(other),
+            (Self::Real(own), Self::Real(other)) => own.extend_from_slice(other),
+            _ => unreachable!("a column has the same type in every variant"),
+        }
+    }
+
     fn len(&self) -> usize {
         match self {
             Self::Text(values) => values.len(),
@@ -91,6 +123,17 @@ pub(crate) fn write(
     }
     csv.flush().map_err(|error| csv_failed(error.into()))?;
     parquet.finish().map(drop).map_err(parquet_failed)
+}
+
+/// Removes the files of a table, if they exist.
+pub(crate) fn remove(folder: &Path, name: &str) -> Result<(), Error> {
+    ["csv", "parquet"].into_iter().try_for_each(|extension| {
+        let path = folder.join(name).with_extension(extension);
+        match std::fs::remove_file(&path) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(Error::File(path, error.into())),
+            _ => Ok(()),
+        }
+    })
 }
 
 fn create_parquet(path: &Path, name: &str, columns: &Columns) -> io::Result<Writer<File>> {

@@ -6,7 +6,17 @@ use crate::CommunityError;
 use crate::input::quantity::money_unit;
 
 /// Keys whose values are prices.
-const PRICES: [&str; 6] = ["buy", "sell", "grid", "grid_community", "price", "price_to"];
+const PRICES: [&str; 9] = [
+    "buy",
+    "sell",
+    "grid",
+    "grid_community",
+    "price",
+    "price_to",
+    "plus",
+    "monthly",
+    "monthly_community",
+];
 /// Currencies that are written `$`.
 const DOLLARS: [&str; 8] = ["USD", "AUD", "CAD", "NZD", "SGD", "HKD", "TWD", "MXN"];
 
@@ -30,9 +40,18 @@ fn is_same(price: &str, currency: &str) -> bool {
 
 /// Checks the prices in the file of one variant.
 pub(crate) fn check(file: &Table, currency: &str) -> Result<(), CommunityError> {
-    let priced = ["tariff", "ppa", "random_ppa", "sharing"];
+    let priced = ["series", "tariff", "ppa", "random_ppa", "sharing"];
     let mut priced = priced.iter().filter_map(|key| file.get_key_value(*key));
     priced.try_for_each(|(key, value)| check_value(key, value, currency))
+}
+
+/// The currency that a price, or the unit of a series, names.
+fn currency_of(key: &str, text: &str) -> Option<&'static str> {
+    match key {
+        "unit" => code(text.split('/').next()?),
+        _ if PRICES.contains(&key) => code(&money_unit(text)?),
+        _ => None,
+    }
 }
 
 fn check_value(key: &str, value: &Value, currency: &str) -> Result<(), CommunityError> {
@@ -43,7 +62,7 @@ fn check_value(key: &str, value: &Value, currency: &str) -> Result<(), Community
         Value::Table(table) => table
             .iter()
             .try_for_each(|(key, value)| check_value(key, value, currency)),
-        Value::String(text) if PRICES.contains(&key) => match money_unit(text).and_then(|unit| code(&unit)) {
+        Value::String(text) => match currency_of(key, text) {
             Some(other) if !is_same(other, currency) => {
                 let message = format!(
                     "{text:?} is in {other}, but the community's currency is {currency}: convert the price (`ct` is a hundredth of \

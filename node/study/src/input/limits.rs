@@ -14,8 +14,35 @@ pub(crate) const SWEEP_PATHS: usize = 100;
 const YEARS: u64 = 30;
 /// Members × quarter-hours: 8 bytes each.
 const VALUES: u64 = 500_000_000;
-/// Variants × quarter-hours, the rows of the `quarters` table: 40 bytes each.
+/// Variants × quarter-hours, the rows of the `quarters` table: up to 56 bytes each.
 const ROWS: u64 = 40_000_000;
+/// Variants × members × quarter-hours, the rows of the `member_quarters` table. They take disk space, not memory.
+const MEMBER_ROWS: u64 = 100_000_000;
+/// Price and CO2 series: 8 bytes a quarter-hour each.
+pub(crate) const SERIES: usize = 100;
+/// No sum of watt-hours or of millionths of the currency may exceed this, which leaves room for differences of sums.
+pub(crate) const LARGEST_SUM: i128 = 1 << 61;
+
+pub(crate) fn check_member_rows(
+    variants: usize,
+    members: usize,
+    epochs: &Range<u64>,
+) -> Result<(), CommunityError> {
+    let quarters = epochs.end.saturating_sub(epochs.start);
+    if quarters
+        .saturating_mul(variants as u64)
+        .saturating_mul(members as u64)
+        <= MEMBER_ROWS
+    {
+        return Ok(());
+    }
+    let message = format!(
+        "{variants} variants × {members} members × {quarters} quarter-hours exceed the limit of {} million rows. Remove \
+         `member_quarters`, compare fewer variants, or study a shorter period",
+        MEMBER_ROWS / 1_000_000
+    );
+    Err(CommunityError::about("member_quarters", message))
+}
 
 pub(crate) fn check_variants(count: usize) -> Result<(), CommunityError> {
     if count <= VARIANTS {

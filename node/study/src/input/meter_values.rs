@@ -9,6 +9,7 @@ use meters::{Clock, Coverage};
 
 use crate::input::community::{Community, Member};
 use crate::input::deduplication::{Conflict, Deduplicator, FileValues};
+use crate::input::series::Series;
 use crate::input::{common_period, layout_syntax, limits};
 use crate::{CommunityError, Error};
 
@@ -27,6 +28,8 @@ struct Column {
 #[derive(Clone, Debug, Default)]
 pub struct MeterValues {
     columns: Vec<Column>,
+    /// The price and CO2 series, by name.
+    series: BTreeMap<String, Series>,
     /// The first epoch.
     pub first: u64,
     /// The epoch after the last.
@@ -64,7 +67,7 @@ impl MeterValues {
         }
     }
 
-    /// Reads the community's meter files, whose paths are relative to `folder`.
+    /// Reads the community's meter files and series, whose paths are relative to `folder`.
     pub fn read(community: &Community, folder: &Path) -> Result<Self, Error> {
         let clock = Clock::of(community.time_zone.as_deref());
         let wanted: BTreeSet<&str> = community.member.iter().flat_map(meters_of).collect();
@@ -137,7 +140,44 @@ impl MeterValues {
             values.notes.push(note);
         }
         values.find_gaps(&community.member, &covered, &clock);
+        values.read_series(community, folder)?;
         Ok(values)
+    }
+
+    /// Reads the community's price and CO2 series for the epochs of these values. [`Self::read`] includes this.
+    pub fn read_series(&mut self, community: &Community, folder: &Path) -> Result<(), Error> {
+        for block in &community.terms.series {
+            let (series, note) = Series::read(block, community, folder, &self.epochs())?;
+            self.series.insert(block.name.clone(), series);
+            self.notes.push(note);
+        }
+        Ok(())
+    }
+
+    /// Returns a series by its name.
+    pub(crate) fn series(&self, name: &str) -> Result<Series, CommunityError> {
+        let series = self
+            .series
+            .get(name)
+            .filter(|series| series.covers(&self.epochs()));
+        series.cloned().ok_or_else(|| {
+            let message = format!(
+                "the series {name:?} was not read for these meter values: call `read_series` on them"
+            );
+            CommunityError::about(name, message)
+        })
+    }
+
+    /// Returns the watt-hours that all members used and produced, added up.
+    pub(crate) fn total(&self) -> i128 {
+        let flows = |column: &Column| -> u64 {
+            column
+                .flows
+                .iter()
+                .map(|(used, made)| u64::from(*used) + u64::from(*made))
+                .sum()
+        };
+        self.columns.iter().map(|column| i128::from(flows(column))).sum()
     }
 
     fn find_gaps(&mut self, members: &[Member], covered: &Coverage, clock: &Clock) {

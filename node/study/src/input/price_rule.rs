@@ -15,15 +15,19 @@ pub enum PriceRule {
     BillSharing,
     /// The members share the supplier's bill and its payment over the whole study: one buying price, one selling price.
     BillSharingPeriod,
+    /// What one more kWh would cost or earn the community: `buy` when the members need more than they offer, else `sell`.
+    Marginal,
 }
 
 impl PriceRule {
-    /// The rules that price each quarter-hour by itself.
+    /// The rules of release 0.1.0. [`Self::named`] knows further ones.
     pub const ALL: [Self; 3] = [Self::MidMarket, Self::SupplyDemand, Self::BillSharing];
 
     /// All rules that a file can name.
     pub(crate) fn all() -> impl Iterator<Item = Self> {
-        Self::ALL.into_iter().chain([Self::BillSharingPeriod])
+        Self::ALL
+            .into_iter()
+            .chain([Self::BillSharingPeriod, Self::Marginal])
     }
 
     /// Returns the name used in community files.
@@ -33,6 +37,7 @@ impl PriceRule {
             Self::SupplyDemand => "supply-demand",
             Self::BillSharing => "bill-sharing",
             Self::BillSharingPeriod => "bill-sharing-period",
+            Self::Marginal => "marginal",
         }
     }
 
@@ -46,6 +51,8 @@ impl PriceRule {
         match self {
             Self::MidMarket => Price((buy.0 + sell.0) / 2),
             Self::BillSharing | Self::BillSharingPeriod => Price(0),
+            Self::Marginal if needed > offered => buy,
+            Self::Marginal => sell,
             // The formula has a pole where `sell` is negative.
             Self::SupplyDemand if offered >= needed || buy <= sell || sell.0 <= 0 => sell,
             Self::SupplyDemand => {

@@ -19,6 +19,64 @@ pub struct Share(pub u32);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Intensity(pub i64);
 
+/// 100 %, in millionths.
+pub(crate) const WHOLE: i64 = 1_000_000;
+
+/// Millionths of the currency for a month.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct MonthlyFee(pub(crate) i64);
+
+/// A multiplier in millionths, from 0 to 1 000 times.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Factor(pub(crate) i64);
+
+impl Default for Factor {
+    fn default() -> Self {
+        Self(WHOLE)
+    }
+}
+
+impl Factor {
+    fn parse(text: &str) -> Option<Self> {
+        let millionths = match split_unit(text)? {
+            (number, unit) if unit == "%" => number * 1e4,
+            // A larger number is more likely a percentage without its sign.
+            (number, unit) if unit.is_empty() && number <= 10.0 => number * 1e6,
+            _ => return None,
+        };
+        whole(millionths)
+            .filter(|factor| (0..=1_000 * WHOLE).contains(factor))
+            .map(Self)
+    }
+
+    /// Multiplies an amount, rounding halves away from zero. Saturates.
+    pub(crate) fn of(self, amount: i64) -> i64 {
+        if self.0 == WHOLE {
+            return amount;
+        }
+        let product = i128::from(amount.unsigned_abs()) * i128::from(self.0);
+        let rounded = (product + i128::from(WHOLE / 2)) / i128::from(WHOLE);
+        i64::try_from(rounded).unwrap_or(i64::MAX) * amount.signum()
+    }
+}
+
+impl MonthlyFee {
+    fn parse(text: &str) -> Option<Self> {
+        let (number, unit) = split_unit(text)?;
+        let money = unit.strip_suffix("/month").unwrap_or(&unit);
+        whole(number * millionths_in(money)?).map(Self)
+    }
+}
+
+/// Millionths of the currency in a unit of money, which is given in lower case.
+pub(crate) fn millionths_in(money: &str) -> Option<f64> {
+    match money {
+        "ct" | "c" | "cent" | "cents" | "p" | "rp" => Some(10_000.0),
+        "€" | "eur" | "euro" | "chf" | "£" | "gbp" | "$" | "usd" => Some(1_000_000.0),
+        _ => None,
+    }
+}
+
 /// `24,5 ct/kWh` is 24.5 and `ct/kwh`.
 fn split_unit(text: &str) -> Option<(f64, String)> {
     let text = text.trim();
@@ -43,11 +101,7 @@ impl Price {
     fn parse(text: &str) -> Option<Self> {
         let (number, unit) = split_unit(text)?;
         let (money, energy) = unit.split_once('/').unwrap_or((&unit, "kwh"));
-        let millionths = match money {
-            "ct" | "c" | "cent" | "cents" | "p" | "rp" => 10_000.0,
-            "€" | "eur" | "euro" | "chf" | "£" | "gbp" | "$" | "usd" => 1_000_000.0,
-            _ => return None,
-        };
+        let millionths = millionths_in(money)?;
         let per_kwh = match energy {
             "kwh" => 1.0,
             "mwh" => 0.001,
@@ -140,6 +194,8 @@ macro_rules! impl_deserialize {
 impl_deserialize!(Price, "ct", "\"24.5 ct\" or \"245 EUR/MWh\"");
 impl_deserialize!(WattHours, "kWh", "\"500 Wh\" or \"2 kWh\"");
 impl_deserialize!(Share, "%", "\"30 %\", \"1/3\" or 0.3");
+impl_deserialize!(MonthlyFee, "EUR", "\"3 EUR\" or \"300 ct\"");
+impl_deserialize!(Factor, "%", "\"150 %\" or 1.5, up to \"100000 %\"");
 impl_deserialize!(Intensity, "g/kWh", "\"220 g/kWh\"");
 
 #[cfg(test)]

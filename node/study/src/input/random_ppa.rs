@@ -57,6 +57,9 @@ impl Community {
             });
         }
         self.ppa.extend(drawn);
+        self.terms
+            .agreements
+            .resize_with(self.ppa.len(), Default::default);
         Ok(())
     }
 }

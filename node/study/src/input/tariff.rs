@@ -1,12 +1,22 @@
-//! Resolves a tariff to its prices in each quarter-hour of the day.
+//! Resolves the tariffs to their prices in each quarter-hour.
 
-use jiff::civil::Time;
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::CommunityError;
-use crate::input::community::Tariff;
+use crate::input::community::Community;
+use crate::input::community::rate::Rate;
+use crate::input::community::terms::{Rates, TariffBlock};
+use crate::input::meter_values::MeterValues;
+use crate::input::quantity::{Factor, Price, WHOLE};
+use crate::input::series::Series;
+use crate::input::timeline::Timeline;
 
-/// Prices of a quarter-hour.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The largest rate that a series may lead to; the same as can be written in a file.
+const LARGEST_RATE: i64 = 1_000_000_000_000_000;
+
+/// Prices of a quarter-hour, in millionths of the currency per kWh. VAT is included where it is due.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Prices {
     /// From the supplier, the grid's fees included.
     pub(crate) buy: i64,
@@ -14,63 +24,187 @@ pub(crate) struct Prices {
     pub(crate) sell: i64,
     /// The supplier's part of `buy`.
     pub(crate) energy: i64,
+    /// The same without VAT.
+    pub(crate) net_energy: i64,
     /// The grid's fees on energy of other members.
     pub(crate) within: i64,
 }
 
-/// The prices of a day's 96 quarter-hours.
-pub(crate) struct DailyPrices(Vec<Prices>);
+/// A rate with the values of its series.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Curve {
+    series: Option<(Series, Factor)>,
+    plus: i64,
+}
 
-impl DailyPrices {
-    pub(crate) fn new(tariff: &Tariff) -> Result<Self, CommunityError> {
-        let mut quarters = Vec::with_capacity(96);
-        let mut spans = Vec::new();
-        for hours in &tariff.at {
-            spans.push((minute(&hours.from)?, minute(&hours.until)?, hours));
+impl Curve {
+    /// `number` converts the rate's fixed part.
+    fn new<T>(rate: &Rate<T>, number: fn(&T) -> i64, values: &MeterValues) -> Result<Self, CommunityError> {
+        let plus = number(&rate.plus);
+        let Some(name) = &rate.series else {
+            return Ok(Self { series: None, plus });
+        };
+        let curve = Self {
+            series: Some((values.series(name)?, rate.times)),
+            plus,
+        };
+        if curve.largest() > LARGEST_RATE {
+            return Err(CommunityError::about(
+                name,
+                format!("the series {name:?} gives too large a value; check its unit and `times`"),
+            ));
         }
-        for quarter in 0..96 {
-            let now = quarter * 15;
-            let (mut buy, mut sell, mut grid, mut within) =
-                (tariff.buy, tariff.sell, tariff.grid, tariff.grid_community);
-            for (from, until, hours) in &spans {
-                let is_now = if from < until {
-                    (*from..*until).contains(&now)
-                } else {
-                    now >= *from || now < *until
-                };
-                if is_now {
-                    buy = hours.buy.unwrap_or(buy);
-                    sell = hours.sell.unwrap_or(sell);
-                    grid = hours.grid.unwrap_or(grid);
-                    within = hours.grid_community.or(within);
-                }
-            }
-            quarters.push(Prices {
-                buy: buy.0 + grid.0,
-                sell: sell.0,
-                energy: buy.0,
-                within: within.unwrap_or(grid).0,
-            });
-        }
-        Ok(Self(quarters))
+        Ok(curve)
     }
 
-    pub(crate) fn at(&self, quarter: usize) -> Prices {
-        self.0[quarter]
+    pub(crate) fn at(&self, epoch: u64) -> i64 {
+        self.plus
+            + self
+                .series
+                .as_ref()
+                .map_or(0, |(series, times)| times.of(series.at(epoch)))
+    }
+
+    /// Returns a bound on the absolute values.
+    pub(crate) fn largest(&self) -> i64 {
+        let varying = self
+            .series
+            .as_ref()
+            .map_or(0, |(series, times)| times.of(series.largest));
+        varying.saturating_add(self.plus.abs())
     }
 }
 
-fn minute(text: &str) -> Result<i32, CommunityError> {
-    if text == "24:00" {
-        return Ok(24 * 60);
+/// One tariff over a timeline. Days on which the same entries of `at` apply share their 96 slots.
+pub(crate) struct Schedule {
+    curves: Vec<Curve>,
+    /// For each kind of day and each quarter-hour on the clock: the curves of `buy`, `sell`, `grid` and `grid_community`.
+    slots: Vec<[usize; 4]>,
+    /// By day: its first slot.
+    days: Vec<usize>,
+    /// 1 plus the VAT rate.
+    pub(crate) gross: Factor,
+    /// The monthly fees with VAT: of everybody, and of members of a community that trades.
+    pub(crate) monthly: [i64; 2],
+}
+
+impl Schedule {
+    fn new(tariff: &TariffBlock, values: &MeterValues, timeline: &Timeline) -> Result<Self, CommunityError> {
+        let mut curves = Vec::new();
+        let mut number = |rates: Rates<&Rate<Price>>| {
+            let mut numbers = [None; 4];
+            for (number, rate) in numbers.iter_mut().zip(rates) {
+                if let Some(rate) = rate {
+                    *number = Some(curves.len());
+                    curves.push(Curve::new(rate, |price| price.0, values)?);
+                }
+            }
+            Ok::<Rates<usize>, CommunityError>(numbers)
+        };
+        let usual = number(tariff.usual())?;
+        let timed = tariff
+            .at
+            .iter()
+            .map(|at| number(at.rates.each_ref().map(Option::as_ref)));
+        let timed: Vec<Rates<usize>> = timed.collect::<Result<_, _>>()?;
+        let slot = |entries: &[usize], minute: i32| {
+            let mut rates = usual;
+            for entry in entries
+                .iter()
+                .filter(|entry| tariff.at[**entry].times.includes_minute(minute))
+            {
+                rates = std::array::from_fn(|rate| timed[*entry][rate].or(rates[rate]));
+            }
+            // Only `grid_community` can be absent, and defaults to `grid`.
+            rates.map(|rate| rate.or(rates[2]).unwrap_or_default())
+        };
+        let (mut slots, mut days, mut kinds) = (Vec::new(), Vec::new(), BTreeMap::new());
+        for day in &timeline.days {
+            let entries = (0..timed.len()).filter(|entry| tariff.at[*entry].times.includes_day(day.date));
+            days.push(
+                *kinds
+                    .entry(entries.collect::<Vec<_>>())
+                    .or_insert_with_key(|entries| {
+                        slots.extend((0..96).map(|quarter| slot(entries, quarter * 15)));
+                        slots.len() - 96
+                    }),
+            );
+        }
+        let gross = Factor(WHOLE + tariff.vat.map_or(0, |vat| i64::from(vat.0)));
+        let monthly = [tariff.monthly, tariff.monthly_community].map(|fee| gross.of(fee.0));
+        Ok(Self {
+            curves,
+            slots,
+            days,
+            gross,
+            monthly,
+        })
     }
-    let time = Time::strptime("%H:%M", text).map_err(|_| {
-        CommunityError::about(
-            text,
-            format!("{text:?} is invalid; expected a time such as \"22:00\""),
-        )
-    })?;
-    Ok(i32::from(time.hour()) * 60 + i32::from(time.minute()))
+}
+
+/// Every member's prices and the grid's CO2 intensity in every quarter-hour. A look-up takes constant time, and the table's size
+/// does not depend on the number of members.
+pub(crate) struct PriceTable {
+    pub(crate) timeline: Arc<Timeline>,
+    pub(crate) tariffs: Vec<Schedule>,
+    /// By member: the index of the tariff.
+    pub(crate) tariff_of: Vec<usize>,
+    /// Grams per kWh; 0 if not configured.
+    pub(crate) co2: Curve,
+}
+
+impl PriceTable {
+    pub(crate) fn new(
+        community: &Community,
+        values: &MeterValues,
+        timeline: &Arc<Timeline>,
+    ) -> Result<Self, CommunityError> {
+        let tariffs = &community.terms.tariffs;
+        let index = |name: &String| tariffs.iter().position(|tariff| tariff.name == *name);
+        let members = community.member.iter();
+        let co2 = community.terms.grid_co2.clone().unwrap_or_default();
+        Ok(Self {
+            timeline: Arc::clone(timeline),
+            tariffs: tariffs
+                .iter()
+                .map(|tariff| Schedule::new(tariff, values, timeline))
+                .collect::<Result<_, _>>()?,
+            tariff_of: members
+                .map(|member| member.tariff.as_ref().and_then(index).unwrap_or(0))
+                .collect(),
+            co2: Curve::new(&co2, |intensity| intensity.0, values)?,
+        })
+    }
+
+    /// Returns a tariff's prices in an epoch of the timeline.
+    pub(crate) fn of_tariff(&self, tariff: usize, epoch: u64) -> Prices {
+        let (tariff, (day, quarter)) = (&self.tariffs[tariff], self.timeline.moment(epoch));
+        let [buy, sell, grid, within] =
+            tariff.slots[tariff.days[day] + quarter].map(|curve| tariff.curves[curve].at(epoch));
+        Prices {
+            buy: tariff.gross.of(buy + grid),
+            sell,
+            energy: tariff.gross.of(buy),
+            net_energy: buy,
+            within: tariff.gross.of(within),
+        }
+    }
+
+    /// Returns a member's prices in an epoch of the timeline.
+    pub(crate) fn of_member(&self, member: usize, epoch: u64) -> Prices {
+        self.of_tariff(self.tariff_of[member], epoch)
+    }
+
+    /// Returns 1 plus a member's VAT rate.
+    pub(crate) fn gross(&self, member: usize) -> Factor {
+        self.tariffs[self.tariff_of[member]].gross
+    }
+
+    /// Returns a bound on the absolute value of any rate, without VAT.
+    pub(crate) fn largest(&self) -> i64 {
+        let curves = self.tariffs.iter().flat_map(|tariff| &tariff.curves);
+        curves.chain([&self.co2]).map(Curve::largest).max().unwrap_or(0)
+    }
 }
 
 /// Millionths of the currency for an amount, as the ledger rounds a contract's value: halves away from zero.

@@ -35,14 +35,12 @@ pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
     described.check()?;
     currency::check(&file, &described.currency)?;
     limits::check_variants(changes.len())?;
-    let has_trades =
-        !described.ppa.is_empty() || described.random_ppa.is_some() || described.sharing.is_some();
     let mut variants = vec![Variant {
         name: BASELINE.to_owned(),
         community: described.without_trading(),
     }];
     let mut files = Vec::new();
-    if has_trades {
+    if described.has_trades() {
         files.push((AS_AGREED.to_owned(), file.clone()));
     }
     let blocks = blocks(text);
@@ -86,9 +84,9 @@ pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
     Ok(variants)
 }
 
-/// Refuses changes that would affect the meter values, which are read only once.
+/// Refuses changes that would affect the meter values or the series, which are read only once, or the choice of results.
 fn same_meters(described: &Community, change: &Table) -> Result<(), CommunityError> {
-    if let Some(key) = ["files", "time_zone", "currency"]
+    if let Some(key) = ["files", "series", "results", "time_zone", "currency"]
         .iter()
         .find(|key| change.contains_key(**key))
     {

@@ -1,4 +1,5 @@
 //! A study's output: the result tables and the HTML report.
 
+pub(crate) mod member_quarters;
 pub(crate) mod report;
 pub(crate) mod tables;

@@ -10,6 +10,7 @@ use jiff::tz::TimeZone;
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use crate::details::{CHARTED, Details};
 use crate::indicators::sum;
 use crate::{Assessment, Error, Indicators, Outcome, Variant};
 
@@ -64,22 +65,30 @@ fn data(assessment: &Assessment) -> Value {
         .variants
         .iter()
         .enumerate()
-        .map(|(index, (variant, outcome))| totals(variant, outcome, &assessment.total(index)))
+        .map(|(index, (variant, outcome))| {
+            totals(
+                variant,
+                outcome,
+                &assessment.total(index),
+                &assessment.details[index],
+            )
+        })
         .collect();
-    let chart = |(index, covered): (usize, &Vec<i64>)| {
+    let chart = |index: usize| {
         let (variant, outcome) = &study.variants[index];
         let (mut by_day, mut by_time) = (BTreeMap::new(), BTreeMap::new());
-        // Without trading, the grid covers all need and takes all surplus.
-        let baseline = study.values.epochs().zip(&study.variants[0].1.quarters);
-        for ((epoch, baseline), covered) in baseline.zip(covered) {
+        let coverage = &assessment.details[index].coverage;
+        let quarters = study.values.epochs().zip(&outcome.quarters);
+        for ((epoch, quarter), (own_use, covered)) in
+            quarters.zip(coverage.own_use.iter().zip(&coverage.quarters))
+        {
             let at = day(epoch);
-            let own_use = baseline.used - baseline.from_grid;
             let parts = [
                 1,
-                own_use,
+                *own_use,
                 *covered,
-                baseline.from_grid - covered,
-                baseline.to_grid - covered,
+                quarter.used - own_use - covered,
+                quarter.made - own_use - covered,
             ];
             let (date, time) = (at.date().to_string(), at.strftime("%H:%M").to_string());
             for (series, key) in [(&mut by_day, date), (&mut by_time, time)] {
@@ -103,7 +112,7 @@ fn data(assessment: &Assessment) -> Value {
             "members": members.collect::<Vec<_>>(),
         })
     };
-    let charts: Vec<Value> = assessment.covered.iter().enumerate().map(chart).collect();
+    let charts: Vec<Value> = (0..study.variants.len().min(CHARTED)).map(chart).collect();
     json!({
         "name": community.name, "currency": community.currency, "period": period, "notes": study.values.notes,
         "missing": study.values.missing, "explanations": assessment.notes(), "tariffs_differ": assessment.tariffs_differ(),
@@ -111,11 +120,12 @@ fn data(assessment: &Assessment) -> Value {
     })
 }
 
-fn totals(variant: &Variant, outcome: &Outcome, indicators: &Indicators) -> Value {
+fn totals(variant: &Variant, outcome: &Outcome, indicators: &Indicators, details: &Details) -> Value {
     let all = sum(&outcome.accounts);
     json!({
         "name": variant.name, "used": kwh(all.used), "produced": kwh(all.made), "own_use": kwh(all.own_use), "traded": kwh(all.bought),
-        "from_grid": kwh(all.from_grid), "to_grid": kwh(all.to_grid), "co2_kg": variant.community.grid_co2.map(|_| all.co2 as f64 / 1e3),
+        "from_grid": kwh(all.from_grid), "to_grid": kwh(all.to_grid), "co2_kg": variant.community.terms.grid_co2.as_ref().map(|_| all.co2 as f64 / 1e3),
+        "details": details.report,
         "self_sufficiency": indicators.self_sufficiency(), "self_consumption": indicators.self_consumption(),
         "bill": money(all.bill), "saving": money(indicators.saving), "saving_by_trading": money(indicators.saving_by_trading),
     })

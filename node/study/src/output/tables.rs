@@ -1,9 +1,13 @@
 //! Builds the result tables: `variants`, `members`, `quarters` and `flows`. Each has a `variant` column.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
+use crate::details::Details;
 use crate::indicators::{gini, jain, sum};
+use crate::input::tariff::{PriceTable, Prices};
 use crate::table::{self, Column, Columns};
+use crate::trade::Inputs;
 use crate::{Account, Assessment, Error, Indicators, Outcome, Study, Variant};
 
 /// Writes all tables.
@@ -12,13 +16,78 @@ pub(crate) fn write(assessment: &Assessment, folder: &Path) -> Result<(), Error>
     table::write(folder, "variants", &mut [variants(assessment)].into_iter())?;
     table::write(folder, "members", &mut [members(assessment)].into_iter())?;
     // A variant at a time: this table can have tens of millions of rows.
-    let variants = study.variants.iter();
-    table::write(
-        folder,
-        "quarters",
-        &mut variants.map(|(variant, outcome)| quarters(study, variant, outcome)),
-    )?;
+    let inputs = Inputs::new(&study.variants[0].0.community, &study.values)?;
+    let further = further_columns(assessment, |details| &details.quarters);
+    let mut failure = Ok(());
+    let variants = study.variants.iter().zip(&assessment.details);
+    let mut parts = variants.map_while(|((variant, outcome), details)| {
+        let prices = inputs
+            .prices(&variant.community)
+            .map_err(|error| failure = Err(error))
+            .ok()?;
+        let mut columns = quarters(study, variant, outcome);
+        columns.extend(quarter_prices(variant, &prices));
+        let mut own = further.clone();
+        append(&mut own, &details.quarters, outcome.quarters.len());
+        columns.extend(own);
+        Some(columns)
+    });
+    table::write(folder, "quarters", &mut parts)?;
+    failure?;
     table::write(folder, "flows", &mut [flows(study)].into_iter())
+}
+
+/// Returns, without rows, the further columns that any variant has for a table.
+fn further_columns(assessment: &Assessment, of: fn(&Details) -> &Columns) -> Columns {
+    let mut all = Columns::new();
+    for (name, column) in assessment.details.iter().flat_map(|details| of(details)) {
+        if all.iter().all(|(known, _)| known != name) {
+            all.push((name, column.blank(0)));
+        }
+    }
+    all
+}
+
+/// Appends a variant's rows. They are empty in the columns that it lacks.
+fn append(all: &mut Columns, own: &Columns, rows: usize) {
+    for (name, column) in all {
+        match own.iter().find(|(own, _)| own == name) {
+            Some((_, own)) => column.append(own),
+            None => column.append(&column.blank(rows)),
+        }
+    }
+}
+
+/// Returns the further columns of a table that has `rows` rows for each variant.
+fn further(assessment: &Assessment, of: fn(&Details) -> &Columns, rows: usize) -> Columns {
+    let mut all = further_columns(assessment, of);
+    for details in &assessment.details {
+        append(&mut all, of(details), rows);
+    }
+    all
+}
+
+/// Returns the prices that all members have in common in each quarter-hour, and the grid's CO2 intensity.
+fn quarter_prices(variant: &Variant, table: &PriceTable) -> Columns {
+    let epochs = || table.timeline.epochs.clone();
+    let tariffs: BTreeSet<usize> = table.tariff_of.iter().copied().collect();
+    let common = |of: fn(Prices) -> i64| {
+        let price = |epoch: u64| {
+            let mut prices = tariffs.iter().map(|tariff| of(table.of_tariff(*tariff, epoch)));
+            let first = prices.next()?;
+            money(first).filter(|_| prices.all(|price| price == first))
+        };
+        Column::Real(epochs().map(price).collect())
+    };
+    let co2 = variant.community.terms.grid_co2.as_ref();
+    vec![
+        ("buy_price", common(|prices| prices.buy)),
+        ("sell_price", common(|prices| prices.sell)),
+        (
+            "grid_co2_g_per_kwh",
+            Column::Known(epochs().map(|epoch| co2.map(|_| table.co2.at(epoch))).collect()),
+        ),
+    ]
 }
 
 /// Returns the columns that `variants` and `members` share. `of` has each account's variant.
@@ -30,7 +99,7 @@ fn accounts(accounts: &[Account], indicators: &[Indicators], of: &[&Variant]) ->
     let co2 = accounts
         .iter()
         .zip(of)
-        .map(|(account, variant)| variant.community.grid_co2.map(|_| account.co2));
+        .map(|(account, variant)| variant.community.terms.grid_co2.as_ref().map(|_| account.co2));
     vec![
         ("used_wh", whole(|account| account.used)),
         ("produced_wh", whole(|account| account.made)),
@@ -46,7 +115,7 @@ fn accounts(accounts: &[Account], indicators: &[Indicators], of: &[&Variant]) ->
     ]
 }
 
-/// The last columns of both tables.
+/// The columns about trading in both tables.
 fn trading(indicators: &[Indicators]) -> Columns {
     let whole = |of: fn(&Indicators) -> i64| Column::Whole(indicators.iter().map(of).collect());
     let savings = indicators
@@ -112,6 +181,7 @@ fn variants(assessment: &Assessment) -> Columns {
         Column::Real(savings.iter().map(|savings| jain(savings)).collect()),
     ));
     columns.extend(trading(&indicators));
+    columns.extend(further(assessment, |details| &details.variant, 1));
     columns
 }
 
@@ -139,6 +209,8 @@ fn members(assessment: &Assessment) -> Columns {
     let savings = indicators.iter().map(|indicators| money(indicators.saving));
     columns.push(("saving", Column::Real(savings.collect())));
     columns.extend(trading(&indicators));
+    let count = assessment.study.variants[0].1.accounts.len();
+    columns.extend(further(assessment, |details| &details.members, count));
     columns
 }
 

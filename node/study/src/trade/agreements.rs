@@ -1,103 +1,188 @@
-//! Computes what bilateral agreements deliver in a quarter-hour, using the ledger's allocation.
+//! The stage of bilateral agreements: deliveries by the ledger's allocation, and contracts for difference.
 
 use std::collections::BTreeMap;
 
-use allocation::{Contract, Delivered, Direction, Flow, Network, ROOT, Terms};
+use allocation::{Contract, Direction, Flow, Network, ROOT, Terms};
 
+use super::quarter::{Quarter, up_to};
+use super::totals::Totals;
 use crate::CommunityError;
-use crate::input::community::{Agreement, Community, Delivery};
+use crate::input::community::terms::AgreementTerms;
+use crate::input::community::{Community, Delivery};
+use crate::input::meter_values::MeterValues;
+use crate::input::quantity::WHOLE;
+use crate::input::series::Series;
+use crate::input::tariff::cost;
+
+/// One agreement, with its parties as indexes of members.
+#[derive(Clone)]
+struct Deal {
+    /// Its index among the community's agreements.
+    number: usize,
+    seller: usize,
+    buyer: usize,
+    price: i64,
+    at_most: i64,
+    terms: AgreementTerms,
+}
+
+impl Deal {
+    /// Returns the most watt-hours that the agreement covers in a quarter-hour.
+    fn cap(&self, quarter: &Quarter) -> i64 {
+        if !(self.terms.period.contains(quarter.date)
+            && quarter.is_member(self.seller)
+            && quarter.is_member(self.buyer))
+        {
+            return 0;
+        }
+        let made = quarter.members[self.seller].made;
+        let share = self.terms.share.map(|share| up_to(made, share.0.into(), WHOLE));
+        share.map_or(self.at_most, |share| share.min(self.at_most))
+    }
+
+    /// Books the payment for `energy`, which the buyer may count as contracted production.
+    fn pay(&self, energy: i64, price: i64, totals: &mut Totals) -> i64 {
+        let value = cost(energy, price);
+        totals.outcome.agreements[self.number].value += value;
+        totals.outcome.accounts[self.buyer].pay(value);
+        totals.outcome.accounts[self.seller].receive(value);
+        if let Some(matching) = &mut totals.matching {
+            matching.contract(self.seller, self.buyer, energy);
+        }
+        value
+    }
+
+    fn deliver(&self, energy: i64, quarter: &mut Quarter, totals: &mut Totals) {
+        quarter.members[self.seller].sold += energy;
+        quarter.members[self.buyer].bought += energy;
+        totals.outcome.agreements[self.number].energy += energy;
+        let value = self.pay(energy, self.price, totals);
+        if self.terms.vat {
+            totals.add_vat(self.buyer, value, quarter.table.gross(self.buyer));
+        }
+        if let Some(fee) = self.terms.grid_community {
+            quarter.members[self.buyer].fee_paid += energy;
+            totals.charge(
+                self.buyer,
+                cost(energy, quarter.table.gross(self.buyer).of(fee.0)),
+            );
+        }
+    }
+}
 
 /// A community's agreements, prepared for allocation.
 ///
 /// A member's consumption and feed-in are two assets, as on a smart meter. The community is above them and only receives what the
 /// agreements leave, so it is omitted, as are members without an agreement.
-pub(crate) struct Agreements {
+#[derive(Clone)]
+pub(super) struct Agreements {
     network: Network,
-    caps: Vec<i64>,
-    /// The indexes of the members that have agreements.
+    values: allocation::Values,
+    /// The indexes of the members that are in the network.
     parties: Vec<usize>,
-    /// For each agreement its seller, its buyer, and the price.
-    pub(crate) sides: Vec<(usize, usize, i64)>,
+    /// The network's contracts.
+    physical: Vec<Deal>,
+    /// Contracts for difference, each with its index.
+    financial: Vec<(Deal, Series)>,
 }
 
 impl Agreements {
-    /// Returns `None` if there are no agreements. Their `ages` break ties between sellers.
-    pub(crate) fn new(community: &Community, ages: &[u64]) -> Result<Option<Self>, CommunityError> {
+    /// Returns `None` if there are no agreements. The `ages` of those that deliver energy break ties between sellers.
+    pub(super) fn new(
+        community: &Community,
+        values: &MeterValues,
+        ages: &[u64],
+    ) -> Result<Option<Self>, CommunityError> {
         if community.ppa.is_empty() {
             return Ok(None);
         }
         let index = |name: &str| community.member_index(name).expect("checked");
-        let sides: Vec<(usize, usize, i64)> = community
-            .ppa
+        let (mut physical, mut deliveries, mut financial) = (Vec::new(), Vec::new(), Vec::new());
+        for (number, (ppa, terms)) in community.agreements().enumerate() {
+            let deal = Deal {
+                number,
+                seller: index(&ppa.seller),
+                buyer: index(&ppa.buyer),
+                price: ppa.price.0,
+                at_most: ppa.cap(),
+                terms: terms.clone(),
+            };
+            deliveries.push(match ppa.delivery {
+                Delivery::Matched => allocation::Delivery::Matched,
+                Delivery::AsAvailable => allocation::Delivery::AsAvailable,
+                Delivery::Firm => allocation::Delivery::Firm,
+                Delivery::Cfd => {
+                    financial.push((deal, values.series(terms.index.as_deref().unwrap_or_default())?));
+                    continue;
+                }
+            });
+            physical.push(deal);
+        }
+        let mut numbers: BTreeMap<usize, u32> = physical
             .iter()
-            .map(|ppa| (index(&ppa.seller), index(&ppa.buyer), ppa.price.0))
-            .collect();
-        let mut numbers: BTreeMap<usize, u32> = sides
-            .iter()
-            .flat_map(|(seller, buyer, _)| [(*seller, 0), (*buyer, 0)])
+            .flat_map(|deal| [(deal.seller, 0), (deal.buyer, 0)])
             .collect();
         for (next, number) in (0..).zip(numbers.values_mut()) {
             *number = next;
         }
         let count = u32::try_from(numbers.len()).expect("fewer than 2^32 members");
-        let contracts = ages
+        let contracts = physical
             .iter()
-            .zip(community.ppa.iter().zip(&sides))
-            .map(|(age, (ppa, side))| Contract {
-                owner: count + numbers[&side.0],
-                partner: numbers[&side.1],
+            .zip(deliveries)
+            .zip(ages)
+            .map(|((deal, delivery), age)| Contract {
+                owner: count + numbers[&deal.seller],
+                partner: numbers[&deal.buyer],
                 direction: Direction::To,
-                delivery: match ppa.delivery {
-                    Delivery::Matched => allocation::Delivery::Matched,
-                    Delivery::AsAvailable => allocation::Delivery::AsAvailable,
-                    Delivery::Firm => allocation::Delivery::Firm,
-                },
+                delivery,
                 priority: 1,
                 age: *age,
                 load_min: 0,
-                price: side.2,
+                price: deal.price,
             });
         let terms = Terms {
             upstream_from: vec![ROOT; 2 * numbers.len()],
             upstream_to: vec![ROOT; 2 * numbers.len()],
             contracts: contracts.collect(),
         };
+        let flows = vec![Flow::default(); 2 * numbers.len()];
         Ok(Some(Self {
             network: Network::new(&terms).map_err(|error| CommunityError::new(error.to_string()))?,
-            caps: community.ppa.iter().map(Agreement::cap).collect(),
+            values: allocation::Values {
+                epoch: 0,
+                made: flows.clone(),
+                used: flows,
+                caps: vec![0; physical.len()],
+            },
             parties: numbers.into_keys().collect(),
-            sides,
+            physical,
+            financial,
         }))
     }
 
-    /// Buffers for [`Self::allocate`].
-    pub(crate) fn values(&self) -> allocation::Values {
-        let flows = vec![Flow::default(); 2 * self.parties.len()];
-        allocation::Values {
-            epoch: 0,
-            made: flows.clone(),
-            used: flows,
-            caps: self.caps.clone(),
-        }
-    }
-
-    /// Returns what each agreement delivers, given the members' positions.
-    pub(crate) fn allocate(
-        &self,
-        values: &mut allocation::Values,
-        epoch: u64,
-        members: &[super::Position],
-    ) -> Vec<Delivered> {
-        values.epoch = epoch;
+    /// Delivers and settles all agreements.
+    pub(super) fn serve(&mut self, quarter: &mut Quarter, totals: &mut Totals) {
+        self.values.epoch = quarter.epoch;
         let count = self.parties.len();
         for (index, member) in self.parties.iter().enumerate() {
-            let standing = &members[*member];
-            values.made[count + index].energy = standing.offers;
-            values.used[index] = Flow {
-                energy: standing.needs,
-                co2: standing.co2,
+            let member = &quarter.members[*member];
+            self.values.made[count + index].energy = member.offers;
+            self.values.used[index] = Flow {
+                energy: member.needs,
+                co2: member.co2,
             };
         }
-        allocation::allocate(&self.network, values).expect("the columns have the network's length")
+        for (cap, deal) in self.values.caps.iter_mut().zip(&self.physical) {
+            *cap = deal.cap(quarter);
+        }
+        let delivered =
+            allocation::allocate(&self.network, &self.values).expect("the columns have the network's length");
+        for (deal, delivered) in self.physical.iter().zip(delivered) {
+            deal.deliver(delivered.energy, quarter, totals);
+        }
+        for (deal, index) in &self.financial {
+            let energy = deal.cap(quarter).min(quarter.members[deal.seller].made);
+            deal.pay(energy, deal.price - index.at(quarter.epoch), totals);
+        }
     }
 }

@@ -5,7 +5,7 @@
 
 use allocation::apportion;
 
-use super::Position;
+use super::quarter::Position;
 use crate::input::community::{Community, SharingKey, SharingPrice};
 use crate::input::price_rule::PriceRule;
 use crate::input::tariff::{Prices, cost};
@@ -43,14 +43,16 @@ impl PooledBills {
         })
     }
 
-    /// Adds a member's quarter-hour. What a firm seller buys in order to deliver is not pooled.
-    pub(super) fn record(&mut self, index: usize, member: &Position, prices: Prices) {
+    /// Adds a member's quarter-hour. What a firm seller buys in order to deliver is not pooled, nor is what a member withholds
+    /// from sharing.
+    pub(super) fn record(&mut self, index: usize, member: &Position, prices: &Prices) {
         let (from_grid, to_grid) = member.grid();
         if let Some(side) = &mut self.buying[index] {
-            let energy = from_grid.min(member.unmet() - member.shared);
+            let energy = from_grid.min(member.pool_need() - member.shared);
             side.add(energy + member.shared, cost(energy, prices.energy));
         }
-        self.selling[index].add(to_grid + member.given, cost(to_grid, prices.sell));
+        let energy = to_grid.min(member.pool_offer() - member.given);
+        self.selling[index].add(energy + member.given, cost(energy, prices.sell));
     }
 
     /// Adds a later period.

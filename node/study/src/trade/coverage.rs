@@ -5,10 +5,11 @@
 
 use allocation::apportion;
 
-use super::Position;
+use super::quarter::Position;
+use crate::details::Coverage;
 
 /// Buffers for one quarter-hour, by member.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct CoverageBuffers {
     weights: Vec<i64>,
     parts: Vec<i64>,
@@ -43,23 +44,12 @@ impl CoverageBuffers {
     }
 }
 
-/// Watt-hours that one member produced and another used, over a period.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Coverage {
-    /// By member: use that other members' production covered.
-    pub(crate) covered: Vec<i64>,
-    /// By member: production that other members used.
-    pub(crate) supplied: Vec<i64>,
-    /// The sum of either, by quarter-hour.
-    pub(crate) quarters: Vec<i64>,
-}
-
 impl Coverage {
     pub(super) fn new(members: usize) -> Self {
         Self {
             covered: vec![0; members],
             supplied: vec![0; members],
-            quarters: Vec::new(),
+            ..Self::default()
         }
     }
 
@@ -80,5 +70,6 @@ impl Coverage {
             *own += later;
         }
         self.quarters.extend(&later.quarters);
+        self.own_use.extend(&later.own_use);
     }
 }

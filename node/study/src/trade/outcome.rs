@@ -65,6 +65,18 @@ pub struct Outcome {
 }
 
 impl Account {
+    /// Books a payment to other members.
+    pub(super) fn pay(&mut self, value: i64) {
+        self.bill += value;
+        self.paid += value;
+    }
+
+    /// Books a payment from other members.
+    pub(super) fn receive(&mut self, value: i64) {
+        self.bill -= value;
+        self.received += value;
+    }
+
     /// Adds what came after. Peaks don't add up: the higher one counts.
     pub(crate) fn add(&mut self, later: &Self) {
         self.used += later.used;
@@ -85,10 +97,6 @@ impl Account {
 impl Outcome {
     /// Adds what came after.
     pub(crate) fn add(&mut self, later: Self) {
-        if self.accounts.is_empty() {
-            *self = later;
-            return;
-        }
         self.quarters.extend(later.quarters);
         for (own, later) in self.agreements.iter_mut().zip(later.agreements) {
             own.energy += later.energy;

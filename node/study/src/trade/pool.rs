@@ -5,13 +5,14 @@
 
 use allocation::apportion;
 
-use super::Position;
+use super::quarter::{Position, up_to};
 use crate::input::community::{Community, SharingKey};
 
 /// Shares are given in millionths.
 const FULL_SHARE: i64 = 1_000_000;
 
 /// Members who are served together.
+#[derive(Clone)]
 pub(crate) struct Pool {
     members: Vec<usize>,
     /// Their shares; none if they share by need.
@@ -52,7 +53,7 @@ impl Pool {
 
     /// Gives each member its part of `available`, and returns the total taken.
     pub(crate) fn share(&mut self, available: i64, epoch: u64, members: &mut [Position]) -> i64 {
-        let needs = |member: &usize| members[*member].unmet();
+        let needs = |member: &usize| members[*member].pool_need();
         let total = if self.shares.is_empty() {
             self.weights.clear();
             self.weights.extend(self.members.iter().map(needs));
@@ -73,14 +74,14 @@ impl Pool {
             if is_all {
                 available
             } else {
-                available * sum / FULL_SHARE
+                up_to(available, sum, FULL_SHARE)
             }
         };
         apportion(total, &self.weights, epoch, &mut self.parts);
         let mut taken = 0;
         for (member, part) in self.members.iter().zip(&self.parts) {
             let member = &mut members[*member];
-            member.shared = member.unmet().min(*part);
+            member.shared = member.pool_need().min(*part);
             taken += member.shared;
         }
         taken

@@ -1,28 +1,37 @@
-//! The schema of the community file (members, tariffs, agreements and sharing) and its validation.
+//! A community: its members, tariffs, agreements and sharing.
+//!
+//! `file` is the schema of the community file. The public structs here are projected from it. They can't gain fields, so whatever
+//! they don't hold is in [`Terms`].
 
-use std::collections::{BTreeMap, BTreeSet};
+mod check;
+mod check_terms;
+mod file;
+pub(crate) mod period;
+pub(crate) mod rate;
+pub(crate) mod terms;
+
+use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use serde::Deserialize;
 
-use crate::CommunityError;
+use crate::details::Details;
 use crate::input::price_rule::PriceRule;
 use crate::input::quantity::{Intensity, Price, Share, TextOrNumber, WattHours};
+use terms::{AgreementTerms, MemberTerms, Terms};
 
 /// The contents of a community file.
 #[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "file::CommunityFile")]
 pub struct Community {
     /// The display name.
     pub name: String,
     /// The time zone of time-of-use prices, and of meter files without an offset.
-    #[serde(default)]
     pub time_zone: Option<String>,
     /// The currency of all prices.
-    #[serde(default = "euro")]
     pub currency: String,
-    /// The CO2 intensity of the grid; without it, no CO2 is reported.
-    #[serde(default)]
+    /// The CO2 intensity of the grid, if it is given and constant.
     pub grid_co2: Option<Intensity>,
     /// The meter files.
     pub files: Vec<MeterFiles>,
@@ -31,24 +40,14 @@ pub struct Community {
     /// The members.
     pub member: Vec<Member>,
     /// Power purchase agreements between members, in merit order.
-    #[serde(default)]
     pub ppa: Vec<Agreement>,
     /// Further agreements, generated at random.
-    #[serde(default)]
     pub random_ppa: Option<RandomAgreements>,
     /// How the surplus left by agreements is shared; without it, none is.
-    #[serde(default)]
     pub sharing: Option<Sharing>,
-    /// Variants, as changes to this file.
-    #[serde(default, rename = "variant")]
-    _variants: Vec<toml::Table>,
-    /// The values that each variant is run with.
-    #[serde(default, rename = "sweep")]
-    _sweep: Option<toml::Table>,
-}
-
-fn euro() -> String {
-    "EUR".to_owned()
+    pub(crate) terms: Terms,
+    /// The results that [`crate::Outcome`] has no fields for, once the community has been simulated as a variant.
+    pub(crate) details: Option<Arc<Details>>,
 }
 
 /// Meter files with one layout.
@@ -62,7 +61,7 @@ pub struct MeterFiles {
     pub layout: meters::Options,
 }
 
-/// What energy costs and earns.
+/// What energy costs and earns, without VAT and monthly fees. Of a price that follows a series, it has the fixed part.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tariff {
@@ -79,7 +78,7 @@ pub struct Tariff {
     /// The same on a kWh from another member; defaults to `grid`.
     #[serde(default)]
     pub grid_community: Option<Price>,
-    /// Time-of-use prices; the last match wins.
+    /// The time-of-use prices that apply every day; the last match wins.
     #[serde(default)]
     pub at: Vec<TimeOfUse>,
 }
@@ -141,7 +140,7 @@ pub struct RandomAgreements {
 
 /// A power purchase agreement.
 #[derive(Clone, Debug, Deserialize)]
-#[serde(from = "AgreementBlock")]
+#[serde(from = "file::AgreementBlock")]
 pub struct Agreement {
     /// A member's name.
     pub seller: String,
@@ -153,33 +152,6 @@ pub struct Agreement {
     pub at_most: Option<WattHours>,
     /// How the quantity is determined.
     pub delivery: Delivery,
-}
-
-/// A `[[ppa]]` block. Its name only serves variants and sweeps, which are applied to the TOML.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct AgreementBlock {
-    #[serde(default, rename = "name")]
-    _name: Option<String>,
-    seller: String,
-    buyer: String,
-    price: Price,
-    #[serde(default)]
-    at_most: Option<WattHours>,
-    #[serde(default)]
-    delivery: Delivery,
-}
-
-impl From<AgreementBlock> for Agreement {
-    fn from(block: AgreementBlock) -> Self {
-        Self {
-            seller: block.seller,
-            buyer: block.buyer,
-            price: block.price,
-            at_most: block.at_most,
-            delivery: block.delivery,
-        }
-    }
 }
 
 /// The cap, in watt-hours per quarter-hour, of a contract without `at_most`.
@@ -203,6 +175,8 @@ pub enum Delivery {
     AsAvailable,
     /// `at_most`, whatever there is.
     Firm,
+    /// Nothing: a contract for difference, which only settles money.
+    Cfd,
 }
 
 /// How surplus is shared.
@@ -273,113 +247,32 @@ impl Community {
             ppa: Vec::new(),
             sharing: None,
             random_ppa: None,
+            details: None,
             ..self.clone()
         }
     }
 
-    /// Checks what the types can't, such as unknown and duplicate names.
-    pub(crate) fn check(&self) -> Result<(), CommunityError> {
-        let invalid = |word: &str, message: String| Err(CommunityError::about(word, message));
-        let mut names = BTreeSet::new();
-        let mut meters = BTreeSet::new();
-        for member in &self.member {
-            if !names.insert(&member.name) {
-                return invalid(
-                    &member.name,
-                    format!("duplicate member {:?}: names must be unique", member.name),
-                );
-            }
-            if let Some(meter) = member.meters.iter().find(|meter| !meters.insert(*meter)) {
-                return invalid(meter, format!("the meter {meter} belongs to two members"));
-            }
-            if let Some(tariff) = &member.tariff
-                && !self.tariff.iter().any(|known| known.name == *tariff)
-            {
-                let names: Vec<&str> = self.tariff.iter().map(|tariff| tariff.name.as_str()).collect();
-                return invalid(
-                    tariff,
-                    format!("unknown tariff {tariff:?}; expected one of {}", names.join(", ")),
-                );
-            }
-        }
-        if self.member.is_empty() || self.tariff.is_empty() {
-            return invalid(
-                "",
-                "a community needs at least one [[member]] and one [[tariff]]".to_owned(),
-            );
-        }
-        let sharing = self
-            .sharing
-            .iter()
-            .flat_map(|sharing| sharing.shares.keys().chain(sharing.first.iter().flatten()));
-        let parties = self.ppa.iter().flat_map(|ppa| [&ppa.seller, &ppa.buyer]);
-        if let Some(name) = parties.chain(sharing).find(|name| !names.contains(name)) {
-            return invalid(
-                name,
-                format!("unknown member {name:?}{}", suggestion(name, &names)),
-            );
-        }
-        if let Some(ppa) = self.ppa.iter().find(|ppa| ppa.seller == ppa.buyer) {
-            return invalid(
-                &ppa.seller,
-                format!("{} is both seller and buyer of an agreement", ppa.seller),
-            );
-        }
-        if let Some(ppa) = self
-            .ppa
-            .iter()
-            .find(|ppa| ppa.delivery == Delivery::Firm && ppa.at_most.is_none())
-        {
-            return invalid(
-                &ppa.seller,
-                format!(
-                    "the firm agreement of {} with {} needs `at_most`, the amount to deliver per quarter-hour",
-                    ppa.seller, ppa.buyer
-                ),
-            );
-        }
-        if let Some(sharing) = &self.sharing {
-            let total: u64 = sharing.shares.values().map(|share| u64::from(share.0)).sum();
-            match sharing.key {
-                SharingKey::Fixed if sharing.shares.is_empty() => {
-                    return invalid(
-                        "fixed",
-                        "a fixed key needs shares, as in shares = { Huber = \"30 %\" }".to_owned(),
-                    );
-                }
-                SharingKey::Fixed if total > 1_000_000 => {
-                    return invalid(
-                        "shares",
-                        format!("the shares add up to {} %; the limit is 100 %", total / 10_000),
-                    );
-                }
-                SharingKey::Dynamic if !sharing.shares.is_empty() => {
-                    return invalid(
-                        "shares",
-                        "`shares` requires key = \"fixed\"; a dynamic key shares by need".to_owned(),
-                    );
-                }
-                _ => {}
-            }
-        }
-        Ok(())
+    /// Whether the members have any way to trade.
+    pub(crate) fn has_trades(&self) -> bool {
+        !self.ppa.is_empty() || self.random_ppa.is_some() || self.sharing.is_some()
     }
-}
 
-/// The most members that an error lists.
-const NAMED: usize = 8;
+    /// Whether both communities have the same bills without trading.
+    pub(crate) fn is_same_without_trading(&self, other: &Self) -> bool {
+        let [own, others] = [self, other].map(|one| {
+            one.members()
+                .map(|(member, terms)| (&member.tariff, terms.scale_production))
+        });
+        self.terms.tariffs == other.terms.tariffs && own.eq(others)
+    }
 
-fn suggestion(name: &str, names: &BTreeSet<&String>) -> String {
-    let plain = |text: &str| text.to_lowercase().replace([' ', '-', '_'], "");
-    let found = names
-        .iter()
-        .find(|known| plain(known).contains(&plain(name)) || plain(name).contains(&plain(known)));
-    found.map_or_else(
-        || {
-            let some: Vec<&str> = names.iter().take(NAMED).map(|name| name.as_str()).collect();
-            let others = if names.len() > NAMED { ", …" } else { "" };
-            format!("; expected one of {}{others}", some.join(", "))
-        },
-        |known| format!("; did you mean {known:?}?"),
-    )
+    /// Returns the members with their terms.
+    pub(crate) fn members(&self) -> impl Iterator<Item = (&Member, &MemberTerms)> {
+        self.member.iter().zip(&self.terms.members)
+    }
+
+    /// Returns the agreements with their terms.
+    pub(crate) fn agreements(&self) -> impl Iterator<Item = (&Agreement, &AgreementTerms)> {
+        self.ppa.iter().zip(&self.terms.agreements)
+    }
 }

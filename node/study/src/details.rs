@@ -1,0 +1,45 @@
+//! The results of a variant that [`crate::Outcome`] has no fields for.
+
+use serde_json::{Map, Value};
+
+use crate::table::Columns;
+
+/// Variants with charts of their own; a sweep may have hundreds, which the table lists.
+pub(crate) const CHARTED: usize = 12;
+
+/// Further results of one variant. The tables and the report show whatever is added here; a column that only some variants have
+/// is empty for the others.
+#[derive(Debug, Default)]
+pub(crate) struct Details {
+    pub(crate) coverage: Coverage,
+    /// Further columns of `variants`, with one row.
+    pub(crate) variant: Columns,
+    /// Further columns of `members`, with a row for each member.
+    pub(crate) members: Columns,
+    /// Further columns of `quarters`, with a row for each quarter-hour.
+    pub(crate) quarters: Columns,
+    /// What a reader must know. A note that several variants have is shown once.
+    pub(crate) notes: Vec<String>,
+    /// The report's script finds this as `details` of the variant.
+    pub(crate) report: Map<String, Value>,
+}
+
+/// Watt-hours that one member produced and another used, over a period.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Coverage {
+    /// By member: use that other members' production covered.
+    pub(crate) covered: Vec<i64>,
+    /// By member: production that other members used.
+    pub(crate) supplied: Vec<i64>,
+    /// The sum of either, by quarter-hour.
+    pub(crate) quarters: Vec<i64>,
+    /// What members used of their own production, by quarter-hour.
+    pub(crate) own_use: Vec<i64>,
+}
+
+impl Coverage {
+    /// Frees what only charts need.
+    pub(crate) fn forget_quarters(&mut self) {
+        (self.quarters, self.own_use) = (Vec::new(), Vec::new());
+    }
+}

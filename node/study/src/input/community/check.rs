@@ -1,0 +1,116 @@
+//! Validates a community: names, agreements and sharing.
+
+use std::collections::BTreeSet;
+
+use super::{Community, Delivery, SharingKey};
+use crate::CommunityError;
+
+impl Community {
+    /// Checks what the types can't, such as unknown and duplicate names.
+    pub(crate) fn check(&self) -> Result<(), CommunityError> {
+        let invalid = |word: &str, message: String| Err(CommunityError::about(word, message));
+        let mut names = BTreeSet::new();
+        let mut meters = BTreeSet::new();
+        for member in &self.member {
+            if !names.insert(&member.name) {
+                return invalid(
+                    &member.name,
+                    format!("duplicate member {:?}: names must be unique", member.name),
+                );
+            }
+            if let Some(meter) = member.meters.iter().find(|meter| !meters.insert(*meter)) {
+                return invalid(meter, format!("the meter {meter} belongs to two members"));
+            }
+            if let Some(tariff) = &member.tariff
+                && !self.tariff.iter().any(|known| known.name == *tariff)
+            {
+                let names: Vec<&str> = self.tariff.iter().map(|tariff| tariff.name.as_str()).collect();
+                return invalid(
+                    tariff,
+                    format!("unknown tariff {tariff:?}; expected one of {}", names.join(", ")),
+                );
+            }
+        }
+        if self.member.is_empty() || self.tariff.is_empty() {
+            return invalid(
+                "",
+                "a community needs at least one [[member]] and one [[tariff]]".to_owned(),
+            );
+        }
+        let sharing = self
+            .sharing
+            .iter()
+            .flat_map(|sharing| sharing.shares.keys().chain(sharing.first.iter().flatten()));
+        let parties = self.ppa.iter().flat_map(|ppa| [&ppa.seller, &ppa.buyer]);
+        if let Some(name) = parties.chain(sharing).find(|name| !names.contains(name)) {
+            return invalid(
+                name,
+                format!("unknown member {name:?}{}", suggestion(name, &names)),
+            );
+        }
+        if let Some(ppa) = self.ppa.iter().find(|ppa| ppa.seller == ppa.buyer) {
+            return invalid(
+                &ppa.seller,
+                format!("{} is both seller and buyer of an agreement", ppa.seller),
+            );
+        }
+        if let Some(ppa) = self
+            .agreements()
+            .find(|(ppa, terms)| {
+                ppa.delivery == Delivery::Firm && ppa.at_most.is_none() && terms.share.is_none()
+            })
+            .map(|(ppa, _)| ppa)
+        {
+            return invalid(
+                &ppa.seller,
+                format!(
+                    "the firm agreement of {} with {} needs `at_most`, the amount to deliver per quarter-hour, or a `share`",
+                    ppa.seller, ppa.buyer
+                ),
+            );
+        }
+        if let Some(sharing) = &self.sharing {
+            let total: u64 = sharing.shares.values().map(|share| u64::from(share.0)).sum();
+            match sharing.key {
+                SharingKey::Fixed if sharing.shares.is_empty() => {
+                    return invalid(
+                        "fixed",
+                        "a fixed key needs shares, as in shares = { Huber = \"30 %\" }".to_owned(),
+                    );
+                }
+                SharingKey::Fixed if total > 1_000_000 => {
+                    return invalid(
+                        "shares",
+                        format!("the shares add up to {} %; the limit is 100 %", total / 10_000),
+                    );
+                }
+                SharingKey::Dynamic if !sharing.shares.is_empty() => {
+                    return invalid(
+                        "shares",
+                        "`shares` requires key = \"fixed\"; a dynamic key shares by need".to_owned(),
+                    );
+                }
+                _ => {}
+            }
+        }
+        self.check_terms()
+    }
+}
+
+/// The most members that an error lists.
+const NAMED: usize = 8;
+
+fn suggestion(name: &str, names: &BTreeSet<&String>) -> String {
+    let plain = |text: &str| text.to_lowercase().replace([' ', '-', '_'], "");
+    let found = names
+        .iter()
+        .find(|known| plain(known).contains(&plain(name)) || plain(name).contains(&plain(known)));
+    found.map_or_else(
+        || {
+            let some: Vec<&str> = names.iter().take(NAMED).map(|name| name.as_str()).collect();
+            let others = if names.len() > NAMED { ", …" } else { "" };
+            format!("; expected one of {}{others}", some.join(", "))
+        },
+        |known| format!("; did you mean {known:?}?"),
+    )
+}

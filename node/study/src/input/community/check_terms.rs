@@ -1,0 +1,144 @@
+//! Validates series, dates, shares of production and contracts for difference.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::civil::Date;
+
+use super::period::Period;
+use super::terms::{AgreementTerms, Measure, TariffBlock};
+use super::{Agreement, Community, Delivery};
+use crate::CommunityError;
+use crate::input::limits;
+use crate::input::quantity::WHOLE;
+
+impl Community {
+    pub(super) fn check_terms(&self) -> Result<(), CommunityError> {
+        self.check_series()?;
+        for rate in self.terms.tariffs.iter().flat_map(TariffBlock::rates) {
+            self.check_reference(rate.series.as_deref(), Measure::Price)?;
+        }
+        let co2 = self.terms.grid_co2.as_ref();
+        self.check_reference(co2.and_then(|rate| rate.series.as_deref()), Measure::Co2)?;
+        for (member, terms) in self.members() {
+            check_period(terms.period, &member.name)?;
+        }
+        for (ppa, terms) in self.agreements() {
+            check_agreement(ppa, terms)?;
+            self.check_reference(terms.index.as_deref(), Measure::Price)?;
+        }
+        self.check_shares_of_production()
+    }
+
+    fn check_series(&self) -> Result<(), CommunityError> {
+        if self.terms.series.len() > limits::SERIES {
+            let message = format!("a study has at most {} series", limits::SERIES);
+            return Err(CommunityError::about("series", message));
+        }
+        let mut names = BTreeSet::new();
+        for series in &self.terms.series {
+            if !names.insert(&series.name) {
+                let message = format!("duplicate series {:?}: names must be unique", series.name);
+                return Err(CommunityError::about(&series.name, message));
+            }
+            if series.measure(&self.currency).is_none() {
+                let message = format!(
+                    "{:?} is invalid; expected a unit such as \"{}/MWh\", \"ct/kWh\" or \"g/kWh\"",
+                    series.unit, self.currency
+                );
+                return Err(CommunityError::about(&series.unit, message));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that a series exists and measures the right thing.
+    pub(crate) fn check_reference(&self, name: Option<&str>, wanted: Measure) -> Result<(), CommunityError> {
+        let Some(name) = name else { return Ok(()) };
+        let all = &self.terms.series;
+        let message = match all.iter().find(|series| series.name == name) {
+            Some(series)
+                if series
+                    .measure(&self.currency)
+                    .is_some_and(|(measure, _)| measure == wanted) =>
+            {
+                return Ok(());
+            }
+            Some(series) => {
+                let wanted = match wanted {
+                    Measure::Price => "a price",
+                    Measure::Co2 => "a CO2 intensity",
+                };
+                format!(
+                    "the series {name:?} is in {}, but is used as {wanted}",
+                    series.unit
+                )
+            }
+            None if all.is_empty() => {
+                format!("unknown series {name:?}; add a [[series]] with name, path, column and unit")
+            }
+            None => {
+                let names: Vec<&str> = all.iter().map(|series| series.name.as_str()).collect();
+                format!("unknown series {name:?}; expected one of {}", names.join(", "))
+            }
+        };
+        Err(CommunityError::about(name, message))
+    }
+
+    /// Nobody may sell more than 100 % on any day. Contracts for difference count separately, since they can hedge energy that is
+    /// delivered to somebody else.
+    fn check_shares_of_production(&self) -> Result<(), CommunityError> {
+        // By seller and kind: the day, whether the agreement ends on it, and its share.
+        let mut changes = BTreeMap::<_, Vec<(Date, bool, i64)>>::new();
+        for (ppa, terms) in self.agreements() {
+            let Some(share) = terms.share else { continue };
+            let share = i64::from(share.0);
+            changes
+                .entry((&ppa.seller, ppa.delivery == Delivery::Cfd))
+                .or_default()
+                .extend([
+                    (terms.period.from.unwrap_or(Date::MIN), false, share),
+                    (terms.period.until.unwrap_or(Date::MAX), true, -share),
+                ]);
+        }
+        for ((seller, _), mut changes) in changes {
+            changes.sort_unstable();
+            let mut total = 0;
+            for (.., change) in changes {
+                total += change;
+                if total > WHOLE {
+                    let percent = total as f64 / 1e4;
+                    let message = format!(
+                        "the agreements of {seller} sell {percent} % of its production; the limit is 100 %"
+                    );
+                    return Err(CommunityError::about("share", message));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn check_period(period: Period, whose: &str) -> Result<(), CommunityError> {
+    period.check().map_err(|reason| {
+        let last = period.until.unwrap_or_default().to_string();
+        CommunityError::about(&last, format!("{whose}: {reason}"))
+    })
+}
+
+fn check_agreement(ppa: &Agreement, terms: &AgreementTerms) -> Result<(), CommunityError> {
+    let whose = format!("the agreement of {} with {}", ppa.seller, ppa.buyer);
+    check_period(terms.period, &whose)?;
+    let (word, reason) = match (ppa.delivery == Delivery::Cfd, terms.index.is_some()) {
+        (true, false) => (
+            "cfd",
+            "needs `index`, the name of the price series that it is settled against",
+        ),
+        (false, true) => ("index", "has an `index`, which requires delivery = \"cfd\""),
+        (true, true) if terms.grid_community.is_some() || terms.vat => (
+            "cfd",
+            "delivers no energy, so it has neither `grid_community` nor `vat`",
+        ),
+        _ => return Ok(()),
+    };
+    Err(CommunityError::about(word, format!("{whose} {reason}")))
+}

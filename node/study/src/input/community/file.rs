@@ -1,0 +1,186 @@
+//! The schema of the community file, and its projection onto [`Community`].
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+use super::period::{Day, Period};
+use super::rate::Rate;
+use super::terms::{AgreementTerms, MemberTerms, ResultsBlock, SeriesBlock, TariffBlock, Terms, TimedRates};
+use super::{
+    Agreement, Community, Delivery, Member, MeterFiles, RandomAgreements, Sharing, SharingKey, SharingPrice,
+    Tariff, TimeOfUse,
+};
+use crate::input::quantity::{Factor, Intensity, Price, Share, WattHours};
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct CommunityFile {
+    name: String,
+    time_zone: Option<String>,
+    currency: Option<String>,
+    grid_co2: Option<Rate<Intensity>>,
+    files: Vec<MeterFiles>,
+    #[serde(default)]
+    series: Vec<SeriesBlock>,
+    tariff: Vec<TariffBlock>,
+    member: Vec<MemberBlock>,
+    #[serde(default)]
+    ppa: Vec<AgreementBlock>,
+    random_ppa: Option<RandomAgreements>,
+    sharing: Option<SharingBlock>,
+    #[serde(default)]
+    results: ResultsBlock,
+    /// Variants and sweeps are applied to the TOML.
+    #[serde(default, rename = "variant")]
+    _variants: Vec<toml::Table>,
+    #[serde(rename = "sweep")]
+    _sweep: Option<toml::Table>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct MemberBlock {
+    name: String,
+    #[serde(default)]
+    meters: Vec<String>,
+    tariff: Option<String>,
+    from: Option<Day>,
+    until: Option<Day>,
+    participation: Option<Share>,
+    #[serde(default)]
+    scale_production: Factor,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct AgreementBlock {
+    /// Only for variants and sweeps.
+    #[serde(rename = "name")]
+    _name: Option<String>,
+    seller: String,
+    buyer: String,
+    price: Price,
+    at_most: Option<WattHours>,
+    #[serde(default)]
+    delivery: Delivery,
+    valid_from: Option<Day>,
+    valid_until: Option<Day>,
+    grid_community: Option<Price>,
+    share: Option<Share>,
+    index: Option<String>,
+    #[serde(default)]
+    vat: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct SharingBlock {
+    key: SharingKey,
+    price: SharingPrice,
+    #[serde(default)]
+    shares: BTreeMap<String, Share>,
+    #[serde(default)]
+    first: Vec<Vec<String>>,
+    #[serde(default)]
+    vat: bool,
+}
+
+impl From<CommunityFile> for Community {
+    fn from(file: CommunityFile) -> Self {
+        let constant_co2 = file.grid_co2.as_ref().filter(|rate| rate.series.is_none());
+        Self {
+            name: file.name,
+            time_zone: file.time_zone,
+            currency: file.currency.unwrap_or_else(|| "EUR".to_owned()),
+            grid_co2: constant_co2.map(|rate| rate.plus),
+            files: file.files,
+            tariff: file.tariff.iter().map(tariff).collect(),
+            terms: Terms {
+                series: file.series,
+                grid_co2: file.grid_co2,
+                tariffs: file.tariff,
+                members: file.member.iter().map(member_terms).collect(),
+                agreements: file.ppa.iter().map(agreement_terms).collect(),
+                sharing_vat: file.sharing.as_ref().is_some_and(|sharing| sharing.vat),
+                results: file.results,
+            },
+            member: file.member.into_iter().map(member).collect(),
+            ppa: file.ppa.into_iter().map(Agreement::from).collect(),
+            random_ppa: file.random_ppa,
+            sharing: file.sharing.map(sharing),
+            details: None,
+        }
+    }
+}
+
+fn tariff(block: &TariffBlock) -> Tariff {
+    let fixed = |rate: &Option<Rate<Price>>| rate.as_ref().map(|rate| rate.plus);
+    let daily = |at: &TimedRates| {
+        let [(from, _), (until, _)] = at.times.hours.clone().filter(|_| at.times.is_daily())?;
+        let [buy, sell, grid, grid_community] = at.rates.each_ref().map(fixed);
+        Some(TimeOfUse {
+            from,
+            until,
+            buy,
+            sell,
+            grid,
+            grid_community,
+        })
+    };
+    Tariff {
+        name: block.name.clone(),
+        buy: block.buy.plus,
+        sell: block.sell.plus,
+        grid: block.grid.plus,
+        grid_community: fixed(&block.grid_community),
+        at: block.at.iter().filter_map(daily).collect(),
+    }
+}
+
+fn member(block: MemberBlock) -> Member {
+    Member {
+        name: block.name,
+        meters: block.meters,
+        tariff: block.tariff,
+    }
+}
+
+fn member_terms(block: &MemberBlock) -> MemberTerms {
+    MemberTerms {
+        period: Period::new(block.from, block.until),
+        participation: block.participation,
+        scale_production: block.scale_production,
+    }
+}
+
+impl From<AgreementBlock> for Agreement {
+    fn from(block: AgreementBlock) -> Self {
+        Self {
+            seller: block.seller,
+            buyer: block.buyer,
+            price: block.price,
+            at_most: block.at_most,
+            delivery: block.delivery,
+        }
+    }
+}
+
+fn agreement_terms(block: &AgreementBlock) -> AgreementTerms {
+    AgreementTerms {
+        period: Period::new(block.valid_from, block.valid_until),
+        grid_community: block.grid_community,
+        share: block.share,
+        index: block.index.clone(),
+        vat: block.vat,
+    }
+}
+
+fn sharing(block: SharingBlock) -> Sharing {
+    Sharing {
+        key: block.key,
+        price: block.price,
+        shares: block.shares,
+        first: block.first,
+    }
+}

@@ -1,0 +1,161 @@
+//! The terms of a community that its public structs have no fields for.
+
+use std::path::PathBuf;
+
+use serde::Deserialize;
+
+use super::period::{Period, Times};
+use super::rate::Rate;
+use crate::input::quantity::{Factor, Intensity, MonthlyFee, Price, Share, WHOLE, millionths_in};
+
+/// The terms of one variant. The lists have the order of the community's.
+#[derive(Clone, Debug)]
+pub(crate) struct Terms {
+    pub(crate) series: Vec<SeriesBlock>,
+    pub(crate) grid_co2: Option<Rate<Intensity>>,
+    /// The complete tariffs. The simulation uses these, not [`super::Tariff`].
+    pub(crate) tariffs: Vec<TariffBlock>,
+    pub(crate) members: Vec<MemberTerms>,
+    pub(crate) agreements: Vec<AgreementTerms>,
+    /// Whether buyers pay VAT on the price of shared energy.
+    pub(crate) sharing_vat: bool,
+    pub(crate) results: ResultsBlock,
+}
+
+/// A `[[series]]` block: a column of prices or CO2 intensities in a file.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SeriesBlock {
+    pub(crate) name: String,
+    pub(crate) path: PathBuf,
+    pub(crate) column: String,
+    pub(crate) unit: String,
+    #[serde(default)]
+    pub(crate) layout: meters::Options,
+}
+
+/// What a series measures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Measure {
+    Price,
+    Co2,
+}
+
+impl SeriesBlock {
+    /// Returns what the series measures, and how many millionths of its unit make one unit of a [`Price`] or an [`Intensity`].
+    pub(crate) fn measure(&self, currency: &str) -> Option<(Measure, i64)> {
+        let unit = self.unit.to_lowercase().replace(' ', "");
+        let (amount, energy) = unit.split_once('/')?;
+        let kwh = match energy {
+            "kwh" => 1,
+            "mwh" => 1_000,
+            _ => return None,
+        };
+        let (measure, divisor) = match amount {
+            "g" => (Measure::Co2, WHOLE),
+            "kg" => (Measure::Co2, 1_000),
+            "t" => (Measure::Co2, 1),
+            _ => match millionths_in(amount) {
+                Some(millionths) => (Measure::Price, WHOLE / millionths as i64),
+                None if amount == currency.trim().to_lowercase() => (Measure::Price, 1),
+                None => return None,
+            },
+        };
+        Some((measure, divisor * kwh))
+    }
+}
+
+/// A `[[tariff]]` block.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct TariffBlock {
+    pub(crate) name: String,
+    pub(crate) buy: Rate<Price>,
+    #[serde(default)]
+    pub(crate) sell: Rate<Price>,
+    #[serde(default)]
+    pub(crate) grid: Rate<Price>,
+    pub(crate) grid_community: Option<Rate<Price>>,
+    #[serde(default)]
+    pub(crate) at: Vec<TimedRates>,
+    #[serde(default)]
+    pub(crate) monthly: MonthlyFee,
+    /// Due only while the member is in a community that trades.
+    #[serde(default)]
+    pub(crate) monthly_community: MonthlyFee,
+    pub(crate) vat: Option<Share>,
+}
+
+/// `buy`, `sell`, `grid` and `grid_community`, where given.
+pub(crate) type Rates<T> = [Option<T>; 4];
+
+/// An entry of a tariff's `at`.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "super::period::TimedBlock")]
+pub(crate) struct TimedRates {
+    pub(crate) times: Times,
+    pub(crate) rates: Rates<Rate<Price>>,
+}
+
+impl TryFrom<super::period::TimedBlock> for TimedRates {
+    type Error = String;
+
+    fn try_from(block: super::period::TimedBlock) -> Result<Self, String> {
+        Ok(Self {
+            times: block.times()?,
+            rates: [block.buy, block.sell, block.grid, block.grid_community],
+        })
+    }
+}
+
+impl TariffBlock {
+    /// Returns the rates that apply where no entry of `at` does.
+    pub(crate) fn usual(&self) -> Rates<&Rate<Price>> {
+        [
+            Some(&self.buy),
+            Some(&self.sell),
+            Some(&self.grid),
+            self.grid_community.as_ref(),
+        ]
+    }
+
+    /// Returns every rate that the tariff has.
+    pub(crate) fn rates(&self) -> impl Iterator<Item = &Rate<Price>> {
+        let timed = self.at.iter().flat_map(|at| at.rates.iter().flatten());
+        self.usual().into_iter().flatten().chain(timed)
+    }
+}
+
+/// How a member takes part.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct MemberTerms {
+    /// Outside it, the member deals only with the supplier.
+    pub(crate) period: Period,
+    /// The part of the need and the surplus that enters sharing; all if `None`.
+    pub(crate) participation: Option<Share>,
+    pub(crate) scale_production: Factor,
+}
+
+/// The further terms of an agreement.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct AgreementTerms {
+    pub(crate) period: Period,
+    /// Replaces `grid_community` of the buyer's tariff.
+    pub(crate) grid_community: Option<Price>,
+    /// The part of the seller's production that the agreement is for.
+    pub(crate) share: Option<Share>,
+    /// The series that a contract for difference is settled against.
+    pub(crate) index: Option<String>,
+    /// Whether the buyer pays VAT on the price.
+    pub(crate) vat: bool,
+}
+
+/// `[results]`: results that are computed only on request.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ResultsBlock {
+    /// The table with a row for each member and quarter-hour.
+    pub(crate) member_quarters: bool,
+    /// The 24/7 score, also for variants without agreements.
+    pub(crate) matching: bool,
+}

@@ -1,0 +1,193 @@
+//! Reads a price or CO2 series from a file.
+//!
+//! The meter reader does the parsing, so times and numbers are read exactly as in meter files. It is told that the column is a
+//! power: like a price, a power holds for each quarter-hour of its interval.
+
+use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
+
+use meters::{Clock, Column, Flow, Problem, Unit};
+
+use crate::input::community::Community;
+use crate::input::community::terms::{Measure, SeriesBlock};
+use crate::input::layout_syntax;
+use crate::{CommunityError, Error};
+
+/// A value for each epoch of a study: millionths of the currency per kWh, or grams per kWh. Cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Series {
+    first: u64,
+    values: Arc<[i64]>,
+    /// The largest absolute value.
+    pub(crate) largest: i64,
+}
+
+impl Series {
+    /// Returns the value of an epoch; 0 outside the study.
+    pub(crate) fn at(&self, epoch: u64) -> i64 {
+        let index = usize::try_from(epoch.wrapping_sub(self.first)).unwrap_or(usize::MAX);
+        self.values.get(index).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn covers(&self, epochs: &Range<u64>) -> bool {
+        self.first <= epochs.start && epochs.end <= self.first + self.values.len() as u64
+    }
+
+    /// Reads the values of `epochs`, and describes how the file was read.
+    pub(crate) fn read(
+        block: &SeriesBlock,
+        community: &Community,
+        folder: &Path,
+        epochs: &Range<u64>,
+    ) -> Result<(Self, String), Error> {
+        let (measure, divisor) = block.measure(&community.currency).ok_or_else(|| {
+            CommunityError::about(
+                &block.unit,
+                format!("{:?} is no unit of a price or of CO2", block.unit),
+            )
+        })?;
+        let path = folder.join(&block.path);
+        let invalid = |rows: u64, line: u64, reason: String| Error::Rows {
+            path: path.clone(),
+            rows,
+            first: Problem { line, reason },
+        };
+        let clock = Clock::of(community.time_zone.as_deref());
+        let input = std::fs::File::open(&path).map_err(|error| Error::File(path.clone(), error.into()))?;
+        let mut rows = Rows::new(epochs.clone());
+        let name = block.path.to_string_lossy();
+        let report = meters::read_report(&name, input, &layout(block, community), &mut |value| {
+            rows.add(&value)
+        })
+        .map_err(|error| Error::File(path.clone(), error))?;
+        if let Some(problem) = report.problems.first() {
+            return Err(invalid(report.bad_rows, problem.line, problem.reason.clone()));
+        }
+        if let Some((epoch, line)) = rows.repeated {
+            let reason = format!(
+                "a second value for {}; a series has one value at a time",
+                clock.moment(epoch)
+            );
+            return Err(invalid(1, line, reason));
+        }
+        if let Some((gap, line)) = rows.gap() {
+            let [from, until, first, end] =
+                [gap.start, gap.end, epochs.start, epochs.end].map(|epoch| clock.moment(epoch));
+            let reason = format!(
+                "{:?} has no value from {from} to {until}. Add the missing rows: a series must cover the meter values, {first} to {end}",
+                block.column
+            );
+            return Err(invalid(1, line, reason));
+        }
+        let rows = rows.values.iter().flatten();
+        if let Some((_, line)) = rows
+            .clone()
+            .find(|(value, _)| measure == Measure::Co2 && *value < 0)
+        {
+            return Err(invalid(1, *line, "a CO2 intensity can't be negative".to_owned()));
+        }
+        let values: Arc<[i64]> = rows
+            .map(|(value, _)| (value.abs() + divisor / 2) / divisor * value.signum())
+            .collect();
+        let mut note = vec![format!(
+            "{name}: series {:?} in {}, a value every {} minutes, times in {}",
+            block.name,
+            block.unit,
+            report.step / 60,
+            report.zone
+        )];
+        let mut assumed = report;
+        // The other columns are not meant to be read.
+        assumed.skipped.clear();
+        note.extend(layout_syntax::notes(&assumed));
+        let largest = values.iter().map(|value| value.abs()).max().unwrap_or(0);
+        Ok((
+            Self {
+                first: epochs.start,
+                values,
+                largest,
+            },
+            note.join("; "),
+        ))
+    }
+}
+
+/// Returns the layout under which the reader's watt-hours are millionths of the series' unit.
+fn layout(block: &SeriesBlock, community: &Community) -> meters::Options {
+    let mut layout = block.layout.clone();
+    layout.usual_zone.clone_from(&community.time_zone);
+    // 4 MW for a quarter of an hour are a million watt-hours.
+    layout.peak_kw = Some("4".to_owned());
+    let values = meters::Values {
+        unit: Some(Unit::MW),
+        flow: Some(Flow::Drawn),
+        counter: Some(false),
+        ..meters::Values::default()
+    };
+    layout
+        .columns
+        .retain(|_, column| matches!(column, Column::Role(_)));
+    layout
+        .columns
+        .insert(block.column.clone(), Column::Values(values));
+    layout
+}
+
+/// The values of a file that fall into the study.
+struct Rows {
+    epochs: Range<u64>,
+    /// By epoch: the value and its line.
+    values: Vec<Option<(i64, u64)>>,
+    /// The epoch and line of the last value before the study, and of the first after it.
+    before: Option<(u64, u64)>,
+    after: Option<(u64, u64)>,
+    repeated: Option<(u64, u64)>,
+}
+
+impl Rows {
+    fn new(epochs: Range<u64>) -> Self {
+        Self {
+            values: epochs.clone().map(|_| None).collect(),
+            epochs,
+            before: None,
+            after: None,
+            repeated: None,
+        }
+    }
+
+    fn add(&mut self, value: &meters::Value) {
+        let place = (value.epoch, value.line);
+        if value.epoch < self.epochs.start {
+            self.before = self.before.max(Some(place));
+        } else if value.epoch >= self.epochs.end {
+            self.after = Some(self.after.map_or(place, |after| after.min(place)));
+        } else {
+            let index = usize::try_from(value.epoch - self.epochs.start).unwrap_or(usize::MAX);
+            if self.values[index].replace((value.drawn, value.line)).is_some() {
+                self.repeated.get_or_insert(place);
+            }
+        }
+    }
+
+    /// Returns the first gap, with the line of the value after it, or else of the one before.
+    fn gap(&self) -> Option<(Range<u64>, u64)> {
+        let start = self.values.iter().position(Option::is_none)?;
+        let (earlier, later) = self.values.split_at(start);
+        let length = later.iter().take_while(|value| value.is_none()).count();
+        let next = later
+            .iter()
+            .flatten()
+            .next()
+            .map(|(_, line)| *line)
+            .or(self.after.map(|(_, line)| line));
+        let previous = earlier
+            .iter()
+            .flatten()
+            .next_back()
+            .map(|(_, line)| *line)
+            .or(self.before.map(|(_, line)| line));
+        let from = self.epochs.start + start as u64;
+        Some((from..from + length as u64, next.or(previous).unwrap_or(1)))
+    }
+}

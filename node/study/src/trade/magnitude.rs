@@ -1,0 +1,55 @@
+//! Refuses a variant whose sums could overflow, so that the stages need no checks of their own.
+
+use crate::CommunityError;
+use crate::input::community::{Community, Delivery, SharingPrice};
+use crate::input::limits::LARGEST_SUM;
+use crate::input::meter_values::MeterValues;
+use crate::input::quantity::WHOLE;
+use crate::input::tariff::PriceTable;
+
+/// A watt-hour is charged at most this many rates: for supply, the grid, an agreement and sharing, each with up to 100 % VAT.
+const RATES_PER_WATT_HOUR: i128 = 12;
+
+/// `metered` is the watt-hours that all members used and produced.
+pub(super) fn check(
+    community: &Community,
+    values: &MeterValues,
+    prices: &PriceTable,
+    metered: i128,
+) -> Result<(), CommunityError> {
+    let quarters = i128::from(values.end.saturating_sub(values.first));
+    let scale = community
+        .members()
+        .map(|(_, terms)| terms.scale_production.0)
+        .fold(WHOLE, i64::max);
+    let scaled = metered * i128::from(scale) / i128::from(WHOLE);
+    let (mut energy, mut rate) = (scaled, prices.largest());
+    for (ppa, terms) in community.agreements() {
+        energy += match (ppa.delivery, terms.share) {
+            (Delivery::Firm, None) => i128::from(ppa.cap()) * quarters,
+            (Delivery::Firm | Delivery::Cfd, _) => scaled,
+            _ => 0,
+        };
+        rate = rate
+            .max(ppa.price.0.abs())
+            .max(terms.grid_community.unwrap_or_default().0.abs());
+        if let Some(index) = &terms.index {
+            rate = rate.max(values.series(index)?.largest);
+        }
+    }
+    if let Some(SharingPrice::Agreed(price)) = community.sharing.as_ref().map(|sharing| sharing.price) {
+        rate = rate.max(price.0.abs());
+    }
+    let monthly = prices
+        .tariff_of
+        .iter()
+        .flat_map(|tariff| prices.tariffs[*tariff].monthly);
+    let fees = monthly.map(|fee| i128::from(fee.abs())).sum::<i128>() * (quarters / (28 * 96) + 2);
+    let money = energy.saturating_mul(i128::from(rate) * RATES_PER_WATT_HOUR) / 1_000 + fees;
+    if energy.max(money) <= LARGEST_SUM {
+        return Ok(());
+    }
+    Err(CommunityError::new(
+        "the amounts are too large to add up; check the units of the prices, the monthly fees, `at_most` and `scale_production`",
+    ))
+}

@@ -1,0 +1,89 @@
+//! The market of one variant, which trades a quarter-hour at a time.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use super::agreements::Agreements;
+use super::coverage::CoverageBuffers;
+use super::quarter::Quarter;
+use super::sharing::Sharing;
+use super::totals::Totals;
+use super::{metering, supplier};
+use crate::CommunityError;
+use crate::input::community::Community;
+use crate::input::meter_values::MeterValues;
+use crate::input::tariff::PriceTable;
+
+/// Quarter-hours fetched at once; one member's values then fill two cache lines.
+const BLOCK: usize = 16;
+
+/// The stages of trading with their buffers. Each thread has a clone.
+#[derive(Clone)]
+pub(crate) struct Market {
+    quarter: Quarter,
+    agreements: Option<Agreements>,
+    sharing: Option<Sharing>,
+    coverage: CoverageBuffers,
+    has_trades: bool,
+    /// Since the last [`Self::take`].
+    totals: Totals,
+    empty: Totals,
+}
+
+impl Market {
+    /// `ages` are those of the agreements that deliver energy.
+    pub(super) fn new(
+        community: &Community,
+        values: &MeterValues,
+        prices: PriceTable,
+        ages: &[u64],
+    ) -> Result<Self, CommunityError> {
+        Ok(Self {
+            quarter: Quarter::new(Arc::new(prices), community.terms.members.clone()),
+            agreements: Agreements::new(community, values, ages)?,
+            sharing: Sharing::new(community),
+            coverage: CoverageBuffers::default(),
+            has_trades: community.has_trades(),
+            totals: Totals::new(community),
+            empty: Totals::new(community),
+        })
+    }
+
+    pub(crate) fn prices(&self) -> &PriceTable {
+        &self.quarter.table
+    }
+
+    /// Trades one epoch of the timeline. `row` has the watt-hours that each member used and produced.
+    pub(crate) fn step(&mut self, epoch: u64, row: &[(u32, u32)]) {
+        let (quarter, totals) = (&mut self.quarter, &mut self.totals);
+        quarter.begin(epoch);
+        metering::read(row, quarter, totals);
+        if let Some(agreements) = &mut self.agreements {
+            agreements.serve(quarter, totals);
+        }
+        if let Some(sharing) = &mut self.sharing {
+            sharing.share(quarter, totals);
+        }
+        self.coverage.apply(epoch, &mut quarter.members);
+        supplier::settle(quarter, totals);
+        supplier::charge_monthly_fees(quarter, self.has_trades, totals);
+        totals.record(quarter);
+    }
+
+    /// Returns the totals of the steps since the last call.
+    pub(crate) fn take(&mut self) -> Totals {
+        std::mem::replace(&mut self.totals, self.empty.clone())
+    }
+
+    /// Trades consecutive epochs, and takes the totals.
+    pub(crate) fn run(&mut self, values: &MeterValues, epochs: Range<u64>) -> Totals {
+        let mut block = Vec::new();
+        for first in epochs.clone().step_by(BLOCK) {
+            values.block(first, (first..epochs.end).take(BLOCK).count(), &mut block);
+            for (epoch, row) in (first..).zip(block.chunks(self.quarter.members.len())) {
+                self.step(epoch, row);
+            }
+        }
+        self.take()
+    }
+}

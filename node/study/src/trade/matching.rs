@@ -1,0 +1,99 @@
+//! The 24/7 score: how much of a member's use is matched, hour by hour, by its own and its contracted production.
+//!
+//! Each watt-hour that is produced counts for one member only. A seller loses what it has contracted away, and if that is more
+//! than it produced, its buyers get the production in proportion.
+
+use super::outcome::Account;
+use super::quarter::{Position, up_to};
+use crate::details::Details;
+use crate::indicators::ratio;
+use crate::input::community::Community;
+use crate::table::Column;
+
+/// One member's watt-hours.
+#[derive(Clone, Copy, Default)]
+struct Tally {
+    /// Contracted away in this quarter-hour.
+    sold: i64,
+    /// In this hour so far.
+    hour_used: i64,
+    hour_supply: i64,
+    /// In the hours that have ended: own and contracted production, and the part of it that matched the use.
+    supply: i64,
+    matched: i64,
+}
+
+/// The members' tallies.
+#[derive(Clone)]
+pub(super) struct Matching {
+    members: Vec<Tally>,
+    /// The seller, the buyer and the energy of this quarter-hour's agreements.
+    contracted: Vec<(usize, usize, i64)>,
+}
+
+impl Matching {
+    /// Returns `None` unless the community has agreements or asks for the score.
+    pub(super) fn of(community: &Community) -> Option<Self> {
+        (community.terms.results.matching || !community.ppa.is_empty()).then(|| Self {
+            members: vec![Tally::default(); community.member.len()],
+            contracted: Vec::new(),
+        })
+    }
+
+    /// Notes what an agreement covers in this quarter-hour.
+    pub(super) fn contract(&mut self, seller: usize, buyer: usize, energy: i64) {
+        if energy > 0 {
+            self.members[seller].sold += energy;
+            self.contracted.push((seller, buyer, energy));
+        }
+    }
+
+    /// Ends a quarter-hour.
+    pub(super) fn record(&mut self, members: &[Position], ends_hour: bool) {
+        for (seller, buyer, energy) in self.contracted.drain(..) {
+            let (made, sold) = (members[seller].made, self.members[seller].sold);
+            self.members[buyer].hour_supply += if sold > made {
+                up_to(energy, made, sold)
+            } else {
+                energy
+            };
+        }
+        for (tally, member) in self.members.iter_mut().zip(members) {
+            tally.hour_used += member.used;
+            tally.hour_supply += (member.made - std::mem::take(&mut tally.sold)).max(0);
+            if ends_hour {
+                tally.supply += tally.hour_supply;
+                tally.matched += tally.hour_supply.min(tally.hour_used);
+                (tally.hour_used, tally.hour_supply) = (0, 0);
+            }
+        }
+    }
+
+    /// Adds a later period. Both must consist of whole hours.
+    pub(super) fn add(&mut self, later: &Self) {
+        for (own, later) in self.members.iter_mut().zip(&later.members) {
+            own.supply += later.supply;
+            own.matched += later.matched;
+        }
+    }
+
+    /// Adds the scores to the results.
+    pub(super) fn report(&self, accounts: &[Account], details: &mut Details) {
+        let members = || self.members.iter().zip(accounts);
+        let hourly: Vec<i64> = members().map(|(tally, _)| tally.matched).collect();
+        let period: Vec<i64> = members()
+            .map(|(tally, account)| tally.supply.min(account.used))
+            .collect();
+        let used = accounts.iter().map(|account| account.used).sum();
+        for (name, matched) in [("matching_hourly", hourly), ("matching_period", period)] {
+            let total = ratio(matched.iter().sum(), used);
+            let scores = matched
+                .iter()
+                .zip(accounts)
+                .map(|(matched, account)| ratio(*matched, account.used));
+            details.members.push((name, Column::Real(scores.collect())));
+            details.variant.push((name, Column::Real(vec![total])));
+            details.report.insert(name.to_owned(), total.into());
+        }
+    }
+}

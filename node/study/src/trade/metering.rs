@@ -1,0 +1,50 @@
+//! The first stage: each member uses its own production, and is left with a need or a surplus.
+
+use super::outcome::QuarterHour;
+use super::quarter::{Position, Quarter};
+use super::totals::Totals;
+use crate::input::community::Community;
+use crate::input::quantity::{Factor, WHOLE};
+use crate::input::tariff::cost;
+
+/// Starts a quarter-hour from the meter values.
+pub(super) fn read(row: &[(u32, u32)], quarter: &mut Quarter, totals: &mut Totals) {
+    let grid_co2 = quarter.table.co2.at(quarter.epoch);
+    let (mut sums, mut all_own_use) = (QuarterHour::default(), 0);
+    let members = quarter.members.iter_mut().zip(&quarter.terms);
+    for (((used, made), (member, terms)), account) in
+        row.iter().zip(members).zip(&mut totals.outcome.accounts)
+    {
+        let (used, made) = (i64::from(*used), terms.scale_production.of(i64::from(*made)));
+        let own_use = used.min(made);
+        account.used += used;
+        account.made += made;
+        account.own_use += own_use;
+        sums.used += used;
+        sums.made += made;
+        all_own_use += own_use;
+        *member = Position {
+            used,
+            made,
+            offers: made - own_use,
+            needs: used - own_use,
+            co2: cost(used - own_use, grid_co2),
+            withheld: match terms.period.contains(quarter.date) {
+                true => terms.participation.map_or(0, |share| WHOLE - i64::from(share.0)),
+                false => WHOLE,
+            },
+            ..Position::default()
+        };
+    }
+    totals.outcome.quarters.push(sums);
+    totals.coverage.own_use.push(all_own_use);
+}
+
+/// Returns what a reader must know if production is scaled.
+pub(super) fn note(community: &Community) -> Option<String> {
+    let is_scaled = community
+        .members()
+        .any(|(_, terms)| terms.scale_production != Factor::default());
+    let note = "`scale_production` multiplies what the meters show as produced or fed in; savings don't include the cost of the plant";
+    is_scaled.then(|| note.to_owned())
+}

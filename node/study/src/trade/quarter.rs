@@ -1,0 +1,144 @@
+//! The state of one quarter-hour, which the stages of trading pass on to each other.
+
+use std::sync::Arc;
+
+use allocation::flows::EnergyCo2;
+use jiff::civil::Date;
+
+use crate::input::community::terms::MemberTerms;
+use crate::input::quantity::WHOLE;
+use crate::input::tariff::{PriceTable, Prices};
+
+/// The quarter-hour that is being traded.
+#[derive(Clone)]
+pub(crate) struct Quarter {
+    pub(super) epoch: u64,
+    /// In the community's time zone.
+    pub(super) date: Date,
+    pub(super) members: Vec<Position>,
+    pub(super) terms: Vec<MemberTerms>,
+    pub(super) table: Arc<PriceTable>,
+    /// By tariff.
+    prices: Vec<Prices>,
+}
+
+impl Quarter {
+    pub(super) fn new(table: Arc<PriceTable>, terms: Vec<MemberTerms>) -> Self {
+        Self {
+            epoch: 0,
+            date: Date::default(),
+            members: vec![Position::default(); terms.len()],
+            prices: vec![Prices::default(); table.tariffs.len()],
+            terms,
+            table,
+        }
+    }
+
+    /// Moves to an epoch of the timeline.
+    pub(super) fn begin(&mut self, epoch: u64) {
+        self.epoch = epoch;
+        self.date = self.table.timeline.day(epoch).date;
+        for (tariff, prices) in self.prices.iter_mut().enumerate() {
+            *prices = self.table.of_tariff(tariff, epoch);
+        }
+    }
+
+    /// Returns a member's prices.
+    pub(super) fn prices(&self, member: usize) -> &Prices {
+        &self.prices[self.table.tariff_of[member]]
+    }
+
+    /// Whether a member has joined and not yet left.
+    pub(super) fn is_member(&self, member: usize) -> bool {
+        self.terms[member].period.contains(self.date)
+    }
+}
+
+/// A member's position in a quarter-hour, in watt-hours.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Position {
+    /// As metered, after any scaling.
+    pub(super) used: i64,
+    pub(super) made: i64,
+    /// Produced and not used in the house.
+    pub(super) offers: i64,
+    /// Used and not produced in the house.
+    pub(super) needs: i64,
+    /// Grams of CO2 if the grid supplies all of `needs`.
+    pub(super) co2: i64,
+    /// By agreements.
+    pub(super) bought: i64,
+    pub(super) sold: i64,
+    /// The part of `bought` whose grid fee an agreement has already charged.
+    pub(super) fee_paid: i64,
+    /// The millionths of the need and the surplus that stay out of sharing.
+    pub(super) withheld: i64,
+    /// From the pool.
+    pub(super) shared: i64,
+    /// To the pool.
+    pub(super) given: i64,
+    /// The part of `needs` that other members produced.
+    pub(super) covered: i64,
+    /// The part of `offers` that other members used.
+    pub(super) supplied: i64,
+}
+
+impl Position {
+    /// Returns the need that agreements leave unmet.
+    pub(super) fn unmet(&self) -> i64 {
+        (self.needs - self.bought).max(0)
+    }
+
+    /// Returns the surplus after agreements. A firm seller's shortfall comes from the grid.
+    pub(super) fn left(&self) -> i64 {
+        (self.offers - self.sold).max(0) + (self.bought - self.needs).max(0)
+    }
+
+    /// Returns the part of an amount that takes part in sharing.
+    pub(super) fn pooled(&self, amount: i64) -> i64 {
+        match self.withheld {
+            0 => amount,
+            withheld => up_to(amount, WHOLE - withheld, WHOLE),
+        }
+    }
+
+    /// Returns what the member asks of the pool.
+    pub(super) fn pool_need(&self) -> i64 {
+        self.pooled(self.unmet())
+    }
+
+    /// Returns what the member offers to the pool.
+    pub(super) fn pool_offer(&self) -> i64 {
+        self.pooled(self.left())
+    }
+
+    /// What the supplier delivers in the end, and what it takes.
+    pub(super) fn grid(&self) -> (i64, i64) {
+        let left = self.offers - self.needs + self.bought + self.shared - self.sold - self.given;
+        ((-left).max(0), left.max(0))
+    }
+
+    /// Grams of CO2 of the need that no member's production covered.
+    pub(super) fn footprint(&self) -> i64 {
+        self.co2 - part_of(self.co2, self.covered, self.needs)
+    }
+}
+
+/// `amount × of / total`, rounded down.
+pub(super) fn up_to(amount: i64, of: i64, total: i64) -> i64 {
+    match amount.checked_mul(of) {
+        Some(product) => product / total,
+        None => i64::try_from(i128::from(amount) * i128::from(of) / i128::from(total)).unwrap_or(i64::MAX),
+    }
+}
+
+/// The CO2 that goes with a part of some energy, as the ledger rounds it.
+fn part_of(co2: i64, part: i64, energy: i64) -> i64 {
+    if co2 == 0 || part == 0 {
+        return 0;
+    }
+    if part == energy {
+        return co2;
+    }
+    i64::try_from(EnergyCo2::new(energy, co2).of(part.into())).unwrap_or(i64::MAX)
+}

@@ -1,0 +1,104 @@
+//! The stage that shares the surplus that agreements left. Sellers contribute and are paid in proportion to their surplus.
+
+use super::pool::Pool;
+use super::quarter::{Position, Quarter, up_to};
+use super::totals::Totals;
+use crate::input::community::{Community, SharingPrice};
+use crate::input::quantity::Price;
+use crate::input::tariff::cost;
+
+/// A community's sharing.
+#[derive(Clone)]
+pub(super) struct Sharing {
+    pools: Vec<Pool>,
+    price: SharingPrice,
+    has_vat: bool,
+}
+
+impl Sharing {
+    /// Returns `None` if the community does not share.
+    pub(super) fn new(community: &Community) -> Option<Self> {
+        Some(Self {
+            price: community.sharing.as_ref()?.price,
+            pools: Pool::all(community),
+            has_vat: community.terms.sharing_vat,
+        })
+    }
+
+    pub(super) fn share(&mut self, quarter: &mut Quarter, totals: &mut Totals) {
+        let (mut offered, mut shortfall) = (0, 0);
+        for member in &quarter.members {
+            offered += member.pool_offer();
+            // As in the ledger, what a firm seller lacks reduces the surplus of the group.
+            shortfall += member.pooled((member.sold - member.offers).max(0));
+        }
+        let mut shared = 0;
+        if offered > shortfall {
+            for pool in &mut self.pools {
+                shared += pool.share(offered - shortfall - shared, quarter.epoch, &mut quarter.members);
+            }
+        }
+        if shared == 0 {
+            totals.sharing_prices.push(None);
+            return;
+        }
+        let paid = self.charge_buyers(quarter, totals);
+        totals
+            .sharing_prices
+            .push(Some(paid as f64 / shared as f64 / 1e3));
+        let (mut sum, mut given, mut received) = (0, 0, 0);
+        let members = quarter.members.iter_mut().zip(&mut totals.outcome.accounts);
+        for (member, account) in members.filter(|(member, _)| member.pool_offer() > 0) {
+            sum += member.pool_offer();
+            let until = up_to(shared, sum, offered);
+            member.given = until - given;
+            given = until;
+            let until = up_to(paid, sum, offered);
+            account.receive(until - received);
+            received = until;
+        }
+    }
+
+    /// Returns what the buyers pay to the sellers.
+    fn charge_buyers(&self, quarter: &Quarter, totals: &mut Totals) -> i64 {
+        let sum = |of: fn(&Position) -> i64| {
+            quarter
+                .members
+                .iter()
+                .map(|member| member.pooled(of(member)))
+                .sum()
+        };
+        let (offered, needed) = match self.price {
+            SharingPrice::Agreed(_) => (0, 0),
+            SharingPrice::Rule(_) => (sum(|member| member.offers), sum(|member| member.needs)),
+        };
+        let price = |member: usize| match self.price {
+            SharingPrice::Agreed(price) => price,
+            SharingPrice::Rule(rule) => {
+                let prices = quarter.prices(member);
+                // Where VAT is added to the result, it must not be in `buy` as well.
+                let buy = if self.has_vat {
+                    prices.net_energy
+                } else {
+                    prices.energy
+                };
+                rule.price(offered, needed, Price(buy), Price(prices.sell))
+            }
+        };
+        let mut paid = 0;
+        for (index, member) in quarter
+            .members
+            .iter()
+            .enumerate()
+            .filter(|(_, member)| member.shared > 0)
+        {
+            let value = cost(member.shared, price(index).0);
+            totals.outcome.accounts[index].pay(value);
+            paid += value;
+            if self.has_vat {
+                totals.add_vat(index, value, quarter.table.gross(index));
+            }
+        }
+        paid
+    }
+}

@@ -1,0 +1,120 @@
+//! What consecutive quarter-hours add up to, and the results that follow from it.
+
+use super::bill_sharing::PooledBills;
+use super::matching::Matching;
+use super::outcome::{Account, Outcome, Traded};
+use super::quarter::Quarter;
+use crate::details::{Coverage, Details};
+use crate::input::community::Community;
+use crate::input::quantity::{Factor, WHOLE};
+use crate::input::tariff::PriceTable;
+use crate::table::Column;
+
+/// The sums that the stages book into. Money is in millionths of the currency.
+#[derive(Clone)]
+pub(crate) struct Totals {
+    pub(crate) outcome: Outcome,
+    pub(super) coverage: Coverage,
+    /// By member: the part of the bill that is subject to VAT, including it.
+    pub(super) taxed: Vec<i64>,
+    /// By member, including VAT.
+    pub(super) monthly_fees: Vec<i64>,
+    /// By quarter-hour, if the community shares: the mean price of a shared kWh, in the currency.
+    pub(super) sharing_prices: Vec<Option<f64>>,
+    pub(super) matching: Option<Matching>,
+    pooled_bills: Option<PooledBills>,
+}
+
+impl Totals {
+    pub(super) fn new(community: &Community) -> Self {
+        let count = community.member.len();
+        Self {
+            outcome: Outcome {
+                accounts: vec![Account::default(); count],
+                quarters: Vec::new(),
+                agreements: vec![Traded::default(); community.ppa.len()],
+            },
+            coverage: Coverage::new(count),
+            taxed: vec![0; count],
+            monthly_fees: vec![0; count],
+            sharing_prices: Vec::new(),
+            matching: Matching::of(community),
+            pooled_bills: PooledBills::of(community),
+        }
+    }
+
+    /// Charges a member an amount that includes VAT and goes to no other member.
+    pub(super) fn charge(&mut self, member: usize, amount: i64) {
+        self.outcome.accounts[member].bill += amount;
+        self.taxed[member] += amount;
+    }
+
+    /// Charges the VAT on what a member has paid to other members.
+    pub(super) fn add_vat(&mut self, member: usize, paid: i64, gross: Factor) {
+        self.charge(member, gross.of(paid) - paid);
+        self.taxed[member] += paid;
+    }
+
+    /// Records a quarter-hour that has been through all stages.
+    pub(super) fn record(&mut self, quarter: &Quarter) {
+        self.coverage.record(&quarter.members);
+        if let Some(bills) = &mut self.pooled_bills {
+            for (index, member) in quarter.members.iter().enumerate() {
+                bills.record(index, member, quarter.prices(index));
+            }
+        }
+        if let Some(matching) = &mut self.matching {
+            matching.record(&quarter.members, quarter.table.timeline.ends_hour(quarter.epoch));
+        }
+    }
+
+    /// Adds the period that follows.
+    pub(super) fn add(&mut self, later: Self) {
+        self.outcome.add(later.outcome);
+        self.coverage.add(&later.coverage);
+        let own = self.taxed.iter_mut().chain(&mut self.monthly_fees);
+        for (own, later) in own.zip(later.taxed.iter().chain(&later.monthly_fees)) {
+            *own += later;
+        }
+        self.sharing_prices.extend(later.sharing_prices);
+        if let (Some(own), Some(later)) = (&mut self.matching, &later.matching) {
+            own.add(later);
+        }
+        if let (Some(own), Some(later)) = (&mut self.pooled_bills, &later.pooled_bills) {
+            own.add(later);
+        }
+    }
+
+    /// Settles what depends on the whole period, and returns the results.
+    pub(super) fn finish(mut self, prices: &PriceTable) -> (Outcome, Details) {
+        if let Some(bills) = &self.pooled_bills {
+            bills.settle(&mut self.outcome.accounts);
+        }
+        let vat = |(member, taxed): (usize, &i64)| {
+            let gross = prices.gross(member).0;
+            let vat = (i128::from(taxed.abs()) * i128::from(gross - WHOLE) + i128::from(gross / 2))
+                / i128::from(gross);
+            i64::try_from(vat).unwrap_or(i64::MAX) * taxed.signum()
+        };
+        let vat: Vec<i64> = self.taxed.iter().enumerate().map(vat).collect();
+        let mut details = Details {
+            coverage: self.coverage,
+            ..Details::default()
+        };
+        for (name, amounts) in [("monthly_fees", self.monthly_fees), ("vat", vat)] {
+            details
+                .variant
+                .push((name, Column::money([amounts.iter().sum()])));
+            details.members.push((name, Column::money(amounts)));
+        }
+        if !self.sharing_prices.is_empty() {
+            details
+                .quarters
+                .push(("sharing_price", Column::Real(self.sharing_prices)));
+        }
+        if let Some(matching) = &self.matching {
+            matching.report(&self.outcome.accounts, &mut details);
+        }
+        (self.outcome, details)
+    }
+}
