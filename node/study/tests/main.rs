@@ -2,6 +2,8 @@
 
 #![allow(unreachable_pub, reason = "a test is no API")]
 
+mod conservation;
+mod corporate;
 mod files;
 mod folder;
 mod keys;
@@ -12,5 +14,7 @@ mod prices;
 mod random;
 mod ratios;
 mod seals;
+mod series;
 mod street;
 mod sweeps;
+mod terms;

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
-use meters::{Clock, Column, Flow, Problem, Unit};
+use meters::{Clock, Column, Flow, IntervalLabel, Problem, Report, Unit};
 
 use crate::input::community::Community;
 use crate::input::community::terms::{Measure, SeriesBlock};
@@ -54,13 +54,25 @@ impl Series {
             first: Problem { line, reason },
         };
         let clock = Clock::of(community.time_zone.as_deref());
-        let input = std::fs::File::open(&path).map_err(|error| Error::File(path.clone(), error.into()))?;
-        let mut rows = Rows::new(epochs.clone());
-        let name = block.path.to_string_lossy();
-        let report = meters::read_report(&name, input, &layout(block, community), &mut |value| {
-            rows.add(&value)
-        })
-        .map_err(|error| Error::File(path.clone(), error))?;
+        let mut layout = layout(block, community);
+        let mut read = Rows::read(&path, &layout, epochs);
+        // Unlike meter values, prices are published by the start of their interval.
+        let is_unclear = matches!(&read, Err(meters::Error::Ask { flag, .. }) if flag.starts_with("--stamp"));
+        if is_unclear && layout.stamp.is_none() {
+            layout.stamp = Some(IntervalLabel::Start);
+            read = Rows::read(&path, &layout, epochs);
+        }
+        let (rows, mut report) = read.map_err(|error| match error {
+            meters::Error::NoTable | meters::Error::NoColumn(_) => {
+                let message = format!(
+                    "{} has no table with times and a column {:?}: copy the heading's full text from the file",
+                    path.display(),
+                    block.column
+                );
+                CommunityError::about(&block.column, message).into()
+            }
+            error => Error::File(path.clone(), error),
+        })?;
         if let Some(problem) = report.problems.first() {
             return Err(invalid(report.bad_rows, problem.line, problem.reason.clone()));
         }
@@ -91,16 +103,22 @@ impl Series {
             .map(|(value, _)| (value.abs() + divisor / 2) / divisor * value.signum())
             .collect();
         let mut note = vec![format!(
-            "{name}: series {:?} in {}, a value every {} minutes, times in {}",
+            "{}: series {:?} in {}, a value every {} minutes, times in {}",
+            block.path.display(),
             block.name,
             block.unit,
             report.step / 60,
             report.zone
         )];
-        let mut assumed = report;
+        if is_unclear {
+            note.push(
+                "times are taken as the start of each interval; `layout` with stamp = \"end\" changes that"
+                    .to_owned(),
+            );
+        }
         // The other columns are not meant to be read.
-        assumed.skipped.clear();
-        note.extend(layout_syntax::notes(&assumed));
+        report.skipped.clear();
+        note.extend(layout_syntax::notes(&report));
         let largest = values.iter().map(|value| value.abs()).max().unwrap_or(0);
         Ok((
             Self {
@@ -146,14 +164,24 @@ struct Rows {
 }
 
 impl Rows {
-    fn new(epochs: Range<u64>) -> Self {
-        Self {
+    fn read(
+        path: &Path,
+        layout: &meters::Options,
+        epochs: &Range<u64>,
+    ) -> Result<(Self, Report), meters::Error> {
+        let mut rows = Self {
+            epochs: epochs.clone(),
             values: epochs.clone().map(|_| None).collect(),
-            epochs,
             before: None,
             after: None,
             repeated: None,
-        }
+        };
+        let (name, input) = (
+            path.file_name().unwrap_or_default().to_string_lossy(),
+            std::fs::File::open(path)?,
+        );
+        let report = meters::read_report(&name, input, layout, &mut |value| rows.add(&value))?;
+        Ok((rows, report))
     }
 
     fn add(&mut self, value: &meters::Value) {

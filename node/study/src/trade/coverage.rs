@@ -55,12 +55,13 @@ impl Coverage {
 
     /// Adds a quarter-hour.
     pub(super) fn record(&mut self, members: &[Position]) {
+        let mut sum = 0;
         for ((member, covered), supplied) in members.iter().zip(&mut self.covered).zip(&mut self.supplied) {
             *covered += member.covered;
             *supplied += member.supplied;
+            sum += member.covered;
         }
-        self.quarters
-            .push(members.iter().map(|member| member.covered).sum());
+        self.quarters.push(sum);
     }
 
     /// Adds a later period.

@@ -64,7 +64,9 @@ impl Market {
         if let Some(sharing) = &mut self.sharing {
             sharing.share(quarter, totals);
         }
-        self.coverage.apply(epoch, &mut quarter.members);
+        if self.has_trades {
+            self.coverage.apply(epoch, &mut quarter.members);
+        }
         supplier::settle(quarter, totals);
         supplier::charge_monthly_fees(quarter, self.has_trades, totals);
         totals.record(quarter);

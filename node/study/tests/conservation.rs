@@ -1,0 +1,171 @@
+//! With all terms mixed at random, money among members sums to zero and energy is conserved.
+
+use study::indicators::sum;
+
+use crate::folder::{self, column, community, meters};
+
+const NAMES: [&str; 4] = ["a", "b", "c", "d"];
+/// From 1 June 2026 10:00 until the next morning.
+const QUARTERS: usize = 72;
+
+struct Random(u64);
+
+impl Random {
+    fn below(&mut self, end: u16) -> u16 {
+        self.0 = allocation::splitmix64(self.0);
+        u16::try_from(self.0 % u64::from(end)).expect("small")
+    }
+
+    fn pick<'a>(&mut self, choices: &[&'a str]) -> &'a str {
+        choices[usize::from(self.below(60)) % choices.len()]
+    }
+
+    /// Returns some of the lines.
+    fn some(&mut self, lines: &[&str]) -> String {
+        let lines: Vec<&str> = lines.iter().copied().filter(|_| self.below(3) == 0).collect();
+        lines.join("\n") + "\n"
+    }
+
+    fn agreement(&mut self) -> String {
+        let seller = usize::from(self.below(4));
+        let buyer = (seller + 1 + usize::from(self.below(3))) % 4;
+        let kind = self.pick(&[
+            "'matched'",
+            "'as_available'",
+            "'firm'\nat_most = '300 Wh'",
+            "'cfd'\nindex = 'spot'",
+        ]);
+        let mut terms = self.some(&["share = '1/3'", "valid_until = '2026-06-01'"]);
+        if !kind.contains("cfd") {
+            terms += &self.some(&["grid_community = '1.3 ct'", "vat = true"]);
+        }
+        format!(
+            "[[ppa]]\nseller = '{}'\nbuyer = '{}'\nprice = '9.7 ct'\ndelivery = {kind}\n{terms}",
+            NAMES[seller], NAMES[buyer]
+        )
+    }
+
+    /// Returns a community with two tariffs, or with one whose prices are all 0.
+    fn community(&mut self, is_free: bool) -> String {
+        let fees = [
+            "monthly = '7 EUR'",
+            "monthly_community = '1 EUR'",
+            "vat = '19 %'",
+            "at = [{ days = 'tue', grid = '3 ct' }]",
+        ];
+        let mut parts = vec![match is_free {
+            true => community(&[], "buy = '0 ct'"),
+            false => community(
+                &[],
+                &format!(
+                    "buy = {{ series = 'spot', plus = '5 ct' }}\nsell = {{ series = 'spot' }}\n{}",
+                    self.some(&fees)
+                ),
+            ),
+        }];
+        parts.push(format!(
+            "[[tariff]]\nname = 'flat'\nbuy = '31 ct'\nsell = '7 ct'\n{}",
+            self.some(&fees)
+        ));
+        for name in NAMES {
+            let dates = self.pick(&["", "", "from = '2026-06-02'", "until = '2026-06-01'"]);
+            let terms = self.some(&[
+                "participation = '37 %'",
+                "scale_production = '170 %'",
+                if is_free { "" } else { "tariff = 'flat'" },
+            ]);
+            parts.push(format!("[[member]]\nname = '{name}'\n{dates}\n{terms}"));
+        }
+        for _ in 0..self.below(4) {
+            parts.push(
+                self.agreement()
+                    .replace("1.3 ct", if is_free { "0 ct" } else { "1.3 ct" }),
+            );
+        }
+        let key = self.pick(&[
+            "'dynamic'",
+            "'fixed'\nshares = { a = '30 %', b = '1/3', c = '20 %' }",
+        ]);
+        parts.push(format!(
+            "[sharing]\nkey = {key}\nprice = '11 ct'\n{}",
+            self.some(&["vat = true", "first = [['b']]"])
+        ));
+        parts.concat()
+            + "[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'price'\nunit = 'EUR/MWh'\n[results]\nmember_quarters = true\n\
+               [sweep]\n'sharing.price' = ['11 ct', 'marginal', 'mid-market', 'supply-demand', 'bill-sharing-period']"
+    }
+
+    fn study(&mut self, is_free: bool) -> study::Study {
+        let mut flows = || (self.below(500).into(), (self.below(2) * self.below(1_500)).into());
+        let columns = NAMES.map(|_| (0..QUARTERS).map(|_| flows()).collect::<Vec<(i64, i64)>>());
+        let members: Vec<(&str, &[_])> = NAMES.into_iter().zip(columns.iter().map(Vec::as_slice)).collect();
+        let row = |hour: i32| {
+            format!(
+                "2026-06-0{}T{:02}:00Z,{}\n",
+                1 + hour / 24,
+                hour % 24,
+                i32::from(self.below(300)) - 80
+            )
+        };
+        let prices = "time,price\n".to_owned() + &(0..48).map(row).collect::<String>();
+        let text = self.community(is_free);
+        let study = folder::study(&text, &[("m.csv", &meters(&members)), ("p.csv", &prices)]);
+        study.unwrap_or_else(|error| panic!("{error}\n{text}")).0
+    }
+}
+
+#[test]
+fn money_among_members_sums_to_zero_and_energy_is_conserved() {
+    let mut traded = 0;
+    for seed in 0..60 {
+        let is_free = seed % 4 == 0;
+        let study = Random(seed).study(is_free);
+        let assessment = study.assess().expect("assessed");
+        for (index, (_, outcome)) in study.variants.iter().enumerate() {
+            let all = sum(&outcome.accounts);
+            assert_eq!((all.paid, all.bought), (all.received, all.sold), "seed {seed}");
+            assert!(!is_free || all.bill == 0, "seed {seed}: nobody outside is paid");
+            for (one, figures) in outcome.accounts.iter().zip(assessment.members(index)) {
+                assert_eq!(
+                    one.made + one.bought + one.from_grid,
+                    one.used + one.sold + one.to_grid,
+                    "seed {seed}"
+                );
+                assert!(
+                    one.own_use + figures.covered <= one.used && one.own_use + figures.supplied <= one.made,
+                    "seed {seed}"
+                );
+            }
+            for quarter in &outcome.quarters {
+                assert_eq!(
+                    quarter.made + quarter.from_grid,
+                    quarter.used + quarter.to_grid,
+                    "seed {seed}"
+                );
+            }
+            traded += all.bought;
+        }
+    }
+    assert!(traded > 1_000_000, "{traded}");
+}
+
+#[test]
+fn single_quarter_hours_add_up_to_the_bills_of_the_parallel_run() {
+    for seed in 100..104 {
+        let study = Random(seed).study(false);
+        let bills = column(&study, "member_quarters", "bill");
+        // The last variant pools its bills after the last quarter-hour.
+        for ((_, outcome), rows) in study.variants[..5]
+            .iter()
+            .zip(bills.chunks(QUARTERS * NAMES.len()))
+        {
+            for (member, account) in outcome.accounts.iter().enumerate() {
+                let own = rows.iter().skip(member).step_by(NAMES.len());
+                let bill: i64 = own
+                    .map(|bill| bill.replace('.', "").parse::<i64>().expect("a number"))
+                    .sum();
+                assert_eq!(bill, account.bill, "seed {seed}");
+            }
+        }
+    }
+}

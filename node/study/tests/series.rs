@@ -1,0 +1,159 @@
+//! Prices and CO2 intensities from files.
+
+use study::Study;
+
+use crate::folder::{self, column, community, meters};
+
+/// Ann uses 1 kWh in each of the eight quarter-hours from 1 June 2026 10:00 UTC.
+fn run(tariff: &str, unit: &str, rest: &str, file: &str) -> Result<Study, String> {
+    let series = format!("[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'price'\nunit = '{unit}'\n");
+    let text = community(&["Ann"], tariff) + &series + rest;
+    let values = meters(&[("Ann", &[(1_000, 0); 8])]);
+    folder::study(&text, &[("m.csv", &values), ("p.csv", file)]).map(|(study, _)| study)
+}
+
+const SPOT: &str = "buy = { series = 'spot' }";
+const HOURLY: &str =
+    "time,price,co2\n2026-06-01T10:00Z,100.01,200\n2026-06-01T11:00Z,-20.5,100\n2026-06-01T12:00Z,7,0\n";
+
+#[test]
+fn an_hourly_price_holds_for_four_quarter_hours() {
+    let study = run(
+        "buy = { series = 'spot', times = '119 %', plus = '3 ct' }",
+        "EUR/MWh",
+        "",
+        HOURLY,
+    )
+    .expect("it runs");
+    assert_eq!(
+        column(&study, "quarters", "buy_price"),
+        [["0.149012"; 4], ["0.005605"; 4]].concat()
+    );
+    assert_eq!(study.variants[0].1.accounts[0].bill, 4 * (149_012 + 5_605));
+}
+
+#[test]
+fn six_decimals_and_zeros_are_read_exactly() {
+    let file = "start,end,price\n2026-06-01 10:00,2026-06-01 11:00,0\n2026-06-01 11:00,2026-06-01 11:15,-0.000001\n\
+                2026-06-01 11:15,2026-06-01 12:00,0.123457\n";
+    let prices = column(
+        &run(SPOT, "EUR/kWh", "", file).expect("it runs"),
+        "quarters",
+        "buy_price",
+    );
+    assert_eq!(
+        prices,
+        [&["0.000000"; 4][..], &["-0.000001"], &["0.123457"; 3]].concat()
+    );
+}
+
+#[test]
+fn local_times_with_a_clock_change_and_decimal_commas_are_read() {
+    let text = community(&["Ann"], SPOT).replace("UTC", "Europe/Berlin")
+        + "[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'Preis [ct/kWh]'\nunit = 'ct/kWh'\nlayout = { stamp = 'start' }";
+    // The first hour of each file, in Unix time, and its hours on the clock.
+    for (first, day, hours) in [
+        (1_792_882_800, "25.10.2026", [1, 2, 2, 3]),
+        (1_774_738_800, "29.03.2026", [0, 1, 3, 4]),
+    ] {
+        let rows = hours.iter().zip(["1,5", "-2,25", "3", "4,75"]);
+        let rows: Vec<String> = rows
+            .map(|(hour, price)| format!("{day};{hour:02}:00;{price}\n"))
+            .collect();
+        let prices = format!("Datum;Uhrzeit;Preis [ct/kWh]\n{}", rows.concat());
+        let row = |hour: i64| {
+            format!(
+                "Ann,{},{}\n",
+                jiff::Timestamp::from_second(first + hour * 3_600).expect("a time"),
+                hour + 1
+            )
+        };
+        let values = format!(
+            "meter,start,consumption (kWh)\n{}",
+            [0, 1, 2, 3].map(row).concat()
+        );
+        let (study, _) = folder::study(&text, &[("m.csv", &values), ("p.csv", &prices)]).expect("it runs");
+        assert_eq!(
+            study.variants[0].1.accounts[0].bill,
+            15_000 - 45_000 + 90_000 + 190_000,
+            "{day}"
+        );
+    }
+}
+
+#[test]
+fn a_gap_or_a_bad_row_is_an_error_with_file_and_line() {
+    for (rows, words) in [
+        (
+            "08:00Z,1 09:00Z,1 11:00Z,1 12:00Z,1",
+            "p.csv: line 4: \"price\" has no value from 1 June 2026 10:00 to 1 June 2026 11:00",
+        ),
+        (
+            "08:00Z,1 09:00Z,1 10:00Z,1",
+            "p.csv: line 4: \"price\" has no value from 1 June 2026 11:00",
+        ),
+        (
+            "09:00Z,1 10:00Z,1 11:00Z, 12:00Z,1",
+            "p.csv: line 5: \"price\" has no value from 1 June 2026 11:00",
+        ),
+        ("09:00Z,1 10:00Z,1 11:00Z,1 11:00Z,2 12:00Z,1", "p.csv: line 5"),
+        ("08:00Z,1 09:00Z,1 10:00Z,1x2 11:00Z,1", "p.csv: line 4"),
+    ] {
+        let rows: Vec<String> = rows.split(' ').map(|row| format!("2026-06-01T{row}\n")).collect();
+        let error = run(SPOT, "ct/kWh", "", &format!("time,price\n{}", rows.concat()))
+            .err()
+            .expect("refused");
+        assert!(error.contains(words), "{words}: {error}");
+    }
+}
+
+#[test]
+fn names_units_and_currencies_are_checked() {
+    for (tariff, unit, rest, words) in [
+        (
+            "buy = { series = 'spit' }",
+            "EUR/MWh",
+            "",
+            "line 6: unknown series \"spit\"; expected one of spot",
+        ),
+        (SPOT, "USD/MWh", "", "line 13: \"USD/MWh\" is in USD"),
+        (SPOT, "SEK/MWh", "", "line 13: \"SEK/MWh\" is invalid"),
+        (SPOT, "g/kWh", "", "is used as a price"),
+        (
+            "buy = { series = 'spot', plus = '1 p' }",
+            "EUR/MWh",
+            "",
+            "is in GBP",
+        ),
+        (
+            SPOT,
+            "EUR/MWh",
+            "[[variant]]\nname = 'v'\nseries = []",
+            "the same in every variant",
+        ),
+    ] {
+        let error = run(tariff, unit, rest, HOURLY).err().expect("refused");
+        assert!(error.contains(words), "{words}: {error}");
+    }
+    let error = run(SPOT, "EUR/MWh", "", &HOURLY.replace("price", "cost"))
+        .err()
+        .expect("refused");
+    assert!(error.contains("p.csv") && error.contains("\"price\""), "{error}");
+}
+
+#[test]
+fn variants_and_sweeps_use_series() {
+    let rest = "[[series]]\nname = 'mix'\npath = 'p.csv'\ncolumn = 'co2'\nunit = 'g/kWh'\n\
+                [[variant]]\nname = 'v'\ngrid_co2 = { series = 'mix' }\n[sweep]\n'tariff.standard.buy.plus' = ['0 ct', '1 ct']";
+    let study = run(SPOT, "EUR/MWh", rest, HOURLY).expect("it runs");
+    assert_eq!(column(&study, "variants", "co2_g"), ["", "1200", "1200"]);
+    assert_eq!(
+        column(&study, "variants", "saving"),
+        ["0.000000", "0.000000", "-0.080000"]
+    );
+    assert_eq!(column(&study, "variants", "saving_by_trading"), ["0.000000"; 3]);
+    assert_eq!(
+        column(&study, "quarters", "grid_co2_g_per_kwh")[11..13],
+        ["200", "100"]
+    );
+}
