@@ -1,0 +1,205 @@
+//! Schedules that lower the bill of a whole community.
+//!
+//! Identical batteries are planned as one. Different ones take turns, each planning against the others' latest plans. On the real bill
+//! such turns stall, because the price jumps from sell to buy at a net load of 0 and no battery gains by moving alone. The first turns
+//! therefore spread the jump over a band of net loads, which is then narrowed to nothing.
+
+use std::collections::BTreeMap;
+
+use super::bound::lower_bound;
+use super::error::{Error, check_length, check_range};
+use super::model::Battery;
+use super::plan::{Fleet, Level, Plan, bill_levels};
+use super::prices::{MAX_NET_WH, Prices};
+
+/// The limit on batteries × steps. Each takes 4 bytes, and each different battery another 32 per step.
+pub const MAX_BATTERY_STEPS: i64 = 100_000_000;
+/// The price levels within the band.
+const LEVELS: usize = 16;
+/// How often the band is halved.
+const BANDS: u32 = 10;
+/// The rounds of turns for each band, and for the real bill.
+const ROUNDS: usize = 3;
+
+/// The result of [`community`]. Costs are in billionths of the currency.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CommunityPlan {
+    /// A valid schedule for each battery, in the order given.
+    pub schedules: Vec<Vec<i32>>,
+    /// The cost with these schedules; never above `start_cost`.
+    pub cost: i128,
+    /// The cost with the starting schedules.
+    pub start_cost: i128,
+    /// No valid schedules cost less than this.
+    pub lower_bound: i128,
+}
+
+impl CommunityPlan {
+    /// The most that better schedules could save. It includes what rounding to whole Wh costs.
+    pub fn gap(&self) -> i128 {
+        self.cost - self.lower_bound
+    }
+}
+
+/// Lowers the cost of the community's total net load at `prices`, knowing the future.
+///
+/// `net` is the sum over all members, without these batteries. `start` has a valid schedule for each battery; it is returned unchanged
+/// unless cheaper ones are found. For identical batteries and 0 ≤ sell ≤ buy the result is optimal up to rounding.
+///
+/// The objective treats the community as one customer, so it leaves out fees on shared energy. For members with different tariffs, use
+/// [`PooledPrices`](super::PooledPrices); the costs and the bound then refer to the pooled prices, not to the sum of the members' bills.
+///
+/// The time grows with steps × different batteries; with more than one kind, each is planned about 35 times.
+pub fn community(
+    batteries: &[Battery],
+    start: Vec<Vec<i32>>,
+    net: &[i64],
+    prices: Prices<'_>,
+) -> Result<CommunityPlan, Error> {
+    prices.check(net)?;
+    check_length("the list of starting schedules", start.len(), batteries.len())?;
+    check_range(
+        "batteries × steps",
+        None,
+        batteries.len() as i128 * net.len() as i128,
+        0,
+        MAX_BATTERY_STEPS,
+    )?;
+    let power = batteries.iter().map(|battery| i128::from(battery.power)).sum();
+    check_range(
+        "the batteries' total power in Wh per step",
+        None,
+        power,
+        0,
+        MAX_NET_WH,
+    )?;
+    let mut kinds: BTreeMap<&Battery, Vec<usize>> = BTreeMap::new();
+    for (index, (battery, schedule)) in batteries.iter().zip(&start).enumerate() {
+        check_length("a starting schedule", schedule.len(), net.len())?;
+        battery.states(schedule)?;
+        kinds.entry(battery).or_default().push(index);
+    }
+    let fleets: Vec<_> = kinds
+        .iter()
+        .map(|(battery, indices)| Fleet {
+            battery,
+            count: indices.iter().map(|_| 1).sum(),
+        })
+        .collect();
+
+    let mut turns = Turns {
+        fleets: &fleets,
+        net,
+        prices,
+        load: net.to_vec(),
+        plans: Vec::new(),
+        values: Vec::new(),
+    };
+    let lower_bound = turns.run();
+    let mut schedules = vec![Vec::new(); batteries.len()];
+    for ((fleet, plan), indices) in fleets.iter().zip(&turns.plans).zip(kinds.values()) {
+        for (share, &index) in (0..).zip(indices) {
+            schedules[index] = fleet.schedule(plan, share);
+        }
+    }
+    let (cost, start_cost) = (cost_with(&schedules, net, prices), cost_with(&start, net, prices));
+    let (schedules, cost) = if cost < start_cost {
+        (schedules, cost)
+    } else {
+        (start, start_cost)
+    };
+    Ok(CommunityPlan {
+        schedules,
+        cost,
+        start_cost,
+        lower_bound,
+    })
+}
+
+fn cost_with(schedules: &[Vec<i32>], net: &[i64], prices: Prices<'_>) -> i128 {
+    let mut load = net.to_vec();
+    for schedule in schedules {
+        load.iter_mut()
+            .zip(schedule)
+            .for_each(|(load, &energy)| *load += i64::from(energy));
+    }
+    prices.total_cost(&load)
+}
+
+/// The fleets' latest plans.
+struct Turns<'a> {
+    fleets: &'a [Fleet<'a>],
+    net: &'a [i64],
+    prices: Prices<'a>,
+    /// The net load with all plans.
+    load: Vec<i64>,
+    plans: Vec<Plan>,
+    values: Vec<Vec<i128>>,
+}
+
+impl Turns<'_> {
+    /// Plans all fleets, and returns the best lower bound found on the way.
+    fn run(&mut self) -> i128 {
+        let Prices { buy, sell } = self.prices;
+        self.plans = self
+            .fleets
+            .iter()
+            .map(|_| Plan {
+                moves: Vec::new(),
+                values: Vec::new(),
+            })
+            .collect();
+        self.values = vec![Vec::new(); self.fleets.len()];
+        let mut bound = i128::MIN;
+        if self.fleets.len() > 1 {
+            // The first band is as wide as the batteries' joint reach in a step.
+            let reach: i64 = self
+                .fleets
+                .iter()
+                .map(|fleet| fleet.battery.power.min(fleet.battery.capacity) * fleet.count)
+                .sum();
+            for half_width in (1..=BANDS).map(|band| reach >> band) {
+                for _ in 0..ROUNDS {
+                    self.round(|step| band_levels(buy[step], sell[step], half_width));
+                }
+                bound = bound.max(self.bound());
+            }
+        }
+        for _ in 0..ROUNDS.min(self.fleets.len()) {
+            self.round(|step| bill_levels(buy[step], sell[step]));
+        }
+        bound.max(self.bound())
+    }
+
+    fn bound(&self) -> i128 {
+        lower_bound(self.fleets, &self.values, self.net, self.prices)
+    }
+
+    /// Lets each fleet plan once.
+    fn round<const N: usize>(&mut self, levels: impl Fn(usize) -> [Level; N]) {
+        for ((fleet, plan), values) in self.fleets.iter().zip(&mut self.plans).zip(&mut self.values) {
+            let book = |load: &mut [i64], plan: &Plan, sign: i64| {
+                for (load, [fall, rise]) in load.iter_mut().zip(&plan.moves) {
+                    *load += sign * fleet.battery.terminals(rise - fall);
+                }
+            };
+            book(&mut self.load, plan, -1);
+            *plan = fleet.plan(&self.load, true, &levels);
+            *values = std::mem::take(&mut plan.values);
+            book(&mut self.load, plan, 1);
+        }
+    }
+}
+
+/// Prices that rise evenly from `sell` to `buy` as the net load goes from `-half_width` to `half_width`.
+fn band_levels(buy: i64, sell: i64, half_width: i64) -> [Level; LEVELS] {
+    let last = const { (LEVELS as u64).cast_signed() - 1 };
+    let mut levels = [Level { from: 0, price: 0 }; LEVELS];
+    for (k, level) in (0..).zip(&mut levels) {
+        *level = Level {
+            from: half_width * (2 * k - 1 - last) / last,
+            price: sell + (buy - sell) * k / last,
+        };
+    }
+    levels
+}
