@@ -1,6 +1,6 @@
 //! The linear pieces of a convex cost, in a double-ended priority queue.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
 /// Beyond this many pieces, a tree is faster than a sorted list. Only storage for many days of different prices gets there.
 const MAX_LISTED: usize = 512;
@@ -37,54 +37,84 @@ impl Piece {
     }
 }
 
-/// Pieces in order of slope. At most one of the two collections is in use at a time.
-#[derive(Default)]
+/// Pieces in order of slope. At most one of the list and the tree is in use at a time.
 pub(super) struct Pieces {
-    list: VecDeque<Piece>,
+    /// A ring buffer with `listed` pieces from position `first`. With a fixed size, indexing is a single mask.
+    list: [Piece; MAX_LISTED],
+    first: usize,
+    listed: usize,
     tree: BTreeSet<Piece>,
 }
 
 impl Pieces {
-    #[inline]
-    pub(super) fn insert(&mut self, piece: Piece) {
-        if !self.tree.is_empty() || self.list.len() == MAX_LISTED {
-            self.insert_in_tree(piece);
-        } else if self.list.front().is_none_or(|first| piece.key < first.key) {
-            self.list.push_front(piece);
-        } else {
-            let mut at = self.list.len();
-            self.list.push_back(piece);
-            while self.list[at - 1].key > piece.key {
-                self.list[at] = self.list[at - 1];
-                at -= 1;
-            }
-            self.list[at] = piece;
+    pub(super) fn new() -> Self {
+        Self {
+            list: [Piece { key: 0, length: 0 }; MAX_LISTED],
+            first: 0,
+            listed: 0,
+            tree: BTreeSet::new(),
         }
+    }
+
+    #[inline(always)]
+    fn at(&mut self, index: usize) -> &mut Piece {
+        &mut self.list[(self.first + index) % MAX_LISTED]
+    }
+
+    #[inline(always)]
+    pub(super) fn insert(&mut self, piece: Piece) {
+        if !self.tree.is_empty() || self.listed == MAX_LISTED {
+            return self.insert_in_tree(piece);
+        }
+        let mut index = self.listed;
+        if index == 0 || piece.key < self.at(0).key {
+            self.first = (self.first + MAX_LISTED - 1) % MAX_LISTED;
+            index = 0;
+        } else {
+            while self.at(index - 1).key > piece.key {
+                *self.at(index) = *self.at(index - 1);
+                index -= 1;
+            }
+        }
+        *self.at(index) = piece;
+        self.listed += 1;
     }
 
     #[cold]
     fn insert_in_tree(&mut self, piece: Piece) {
-        self.tree.extend(self.list.drain(..).chain([piece]));
+        if self.listed == MAX_LISTED {
+            self.tree.extend(self.list);
+            self.listed = 0;
+        }
+        self.tree.insert(piece);
     }
 
     /// Removes up to `most` Wh of the cheapest piece, and returns the part removed.
-    #[inline]
+    #[inline(always)]
     pub(super) fn take_cheapest(&mut self, most: i64) -> Option<Piece> {
-        match self.list.front_mut() {
-            Some(piece) if piece.length > most => Some(split(piece, most)),
-            Some(_) => self.list.pop_front(),
-            None => self.tree.pop_first().map(|piece| self.return_excess(piece, most)),
+        if self.listed == 0 {
+            return self.tree.pop_first().map(|piece| self.return_excess(piece, most));
         }
+        let piece = *self.at(0);
+        if piece.length > most {
+            return Some(split(self.at(0), most));
+        }
+        self.first = (self.first + 1) % MAX_LISTED;
+        self.listed -= 1;
+        Some(piece)
     }
 
     /// Removes up to `most` Wh of the dearest piece, and returns the part removed.
-    #[inline]
+    #[inline(always)]
     pub(super) fn take_dearest(&mut self, most: i64) -> Option<Piece> {
-        match self.list.back_mut() {
-            Some(piece) if piece.length > most => Some(split(piece, most)),
-            Some(_) => self.list.pop_back(),
-            None => self.tree.pop_last().map(|piece| self.return_excess(piece, most)),
+        let Some(last) = self.listed.checked_sub(1) else {
+            return self.tree.pop_last().map(|piece| self.return_excess(piece, most));
+        };
+        if self.at(last).length > most {
+            return Some(split(self.at(last), most));
         }
+        self.listed = last;
+        Some(*self.at(last))
     }
 
     #[cold]

@@ -94,7 +94,7 @@ impl Fleet<'_> {
             battery.max_rise * count,
             battery.capacity * count,
         );
-        let mut pieces = Pieces::default();
+        let mut pieces = Pieces::new();
         let mut moves = vec![[0; 2]; steps];
         let mut cuts = Vec::with_capacity(if with_values { steps } else { 0 });
         // The state with only the committed pieces, and with all that remain too.
