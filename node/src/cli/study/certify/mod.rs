@@ -48,6 +48,7 @@ impl Certify {
         let Some(cluster) = &self.certify else {
             return Ok(());
         };
+        study.check_certifiable()?;
         let all = study.ledger_setups();
         let Some(first) = all.first() else {
             return Err(Failure::Usage(
