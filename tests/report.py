@@ -28,6 +28,9 @@ def charts(page: Page) -> None:
         chart = page.locator(f"#{name} svg.main-svg").first
         expect(chart).to_be_visible()
         assert page.locator(f"#{name} .bars path, #{name} .sankey-link").count() > 0, f"nothing is drawn in {name}"
+    for name in ("sweep", "prices", "stored"):
+        if page.locator(f"#{name}-section").is_visible():
+            expect(page.locator(f"#{name} .js-line, #{name} .point, #{name} .hm image").first).to_be_attached()
 
 
 def contrast(page: Page) -> None:

@@ -70,6 +70,136 @@ function course(id, values, unit, xaxis = {}) {
   draw(id, [...bars, fed], { barmode: "stack", bargap: 0.05, xaxis, yaxis: { title: { text: unit } } });
 }
 
+const priceColors = { buy_price: "#7d8ca3", sell_price: colors.to_grid, sharing_price: colors.traded, auction_price: "#9b6bcc" };
+const priceWords = { buy_price: words.from_grid, sell_price: words.to_grid, sharing_price: "sharing", auction_price: "auction" };
+
+// Columns of the quarter-hours as lines. Where a point stands for several quarter-hours, a bar shows their range.
+function overTime(id, lines, unit, factor, remark = "") {
+  find(`${id}-section`).hidden = lines.length === 0;
+  if (lines.length === 0) return;
+  const { at, length, series } = data.periods;
+  const scaled = (values) => values.map((value) => (value === null ? null : value * factor));
+  const traces = lines.flatMap(({ name, color, place, shape }) => {
+    const { mean, low, high } = series[place];
+    // A value between two gaps has no line.
+    const size = mean.map((_, now) => ((mean[now - 1] ?? null) === null && (mean[now + 1] ?? null) === null ? 4 : 0));
+    const line = {
+      type: "scatter", mode: size.includes(4) ? "lines+markers" : "lines", name, legendgroup: name, x: at, y: scaled(mean),
+      line: { color, width: 1.5, shape }, marker: { size, opacity: 1, line: { width: 0 } },
+    };
+    return !low ? [line] : [line, {
+      type: "bar", legendgroup: name, showlegend: false, hoverinfo: "skip", x: at, base: scaled(low),
+      y: scaled(high.map((value, now) => (value === null ? null : value - low[now]))), marker: { color, opacity: 0.25, line: { width: 0 } },
+    }];
+  });
+  const range = traces.length > lines.length ? " Shading spans the lowest and the highest quarter-hour." : "";
+  find(`${id}-note`).textContent = (length === "quarter-hour" ? "Each quarter-hour." : `The mean per ${length}.`) + range + remark;
+  draw(id, traces, {
+    barmode: "overlay", bargap: 0, showlegend: id === "prices", xaxis: { type: "date" }, yaxis: { title: { text: unit }, rangemode: "tozero" },
+  });
+}
+
+function pricesAndCharge({ stored_wh, ...prices }) {
+  const lines = Object.entries(prices).map(([key, place]) => ({
+    name: priceWords[key] ?? key.replaceAll("_", " "), color: priceColors[key] ?? colors.own_use, place, shape: "hv",
+  }));
+  const remark = " The price from the grid includes fees and VAT. Grid prices count only where all members have the same.";
+  overTime("prices", lines, `${plain(data.currency)} per kWh`, 1, remark);
+  const stored = stored_wh === undefined ? [] : [{ name: "stored", color: colors.traded, place: stored_wh, shape: "linear" }];
+  overTime("stored", stored, "kWh in all batteries", 1e-3);
+}
+
+// Figures that only some studies have: the column, its heading, and its decimals.
+const extras = [
+  ["shapley_distance", `distance from fair bills, ${data.currency}`, 2], ["coalitions_better_alone", "coalitions better alone", 0],
+  ["battery_gap", `battery gap, ${data.currency}`, 2],
+].filter(([key]) => data.variants.some((one) => key in one.details));
+
+const swept = data.variants.filter((one) => one.sweep?.values.length);
+const hundredfold = (value) => (value === null ? null : 100 * value);
+const figures = [
+  [`saving, ${data.currency}`, (one) => one.saving],
+  ...(data.tariffs_differ ? [[`saving by trading, ${data.currency}`, (one) => one.saving_by_trading]] : []),
+  [`all bills, ${data.currency}`, (one) => one.bill],
+  ["self-sufficiency, %", (one) => hundredfold(one.self_sufficiency)], ["self-consumption, %", (one) => hundredfold(one.self_consumption)],
+  ["from members, kWh", (one) => one.traded], ["from the grid, kWh", (one) => one.from_grid], ["to the grid, kWh", (one) => one.to_grid],
+  ["CO₂, kg", (one) => one.co2_kg], ["24/7 score, %", (one) => hundredfold(one.details.matching_hourly ?? null)],
+  ...extras.map(([key, name]) => [name, (one) => one.details[key] ?? null]),
+].filter(([, of]) => swept.some((one) => of(one) !== null));
+// Of a path that is swept twice, the later value applies.
+const sweptValue = (one, path) => one.sweep.values.findLast(([other]) => other === path)[1];
+
+// The keys with several values, those with most first. Values are numbers if all have the same unit, and then in ascending order.
+function sweptKeys(variants) {
+  const keys = [...new Map(variants[0].sweep.values).keys()].map((path) => {
+    const values = [...new Set(variants.map((one) => sweptValue(one, path)))];
+    const units = values.map((value) => value.match(/^\s*[-+]?\d+(?:\.\d+)?\s*([\p{L}%][\p{L}/]*)?\s*$/u)).map((parts) => parts && (parts[1] ?? ""));
+    const numeric = units.every((unit) => unit !== null && unit === units[0]);
+    if (numeric) values.sort((one, other) => parseFloat(one) - parseFloat(other));
+    return { path, values, numeric, title: plain(numeric && units[0] ? `${path}, ${units[0]}` : path) };
+  });
+  return keys.filter((key) => key.values.length > 1).sort((one, other) => other.values.length - one.values.length);
+}
+
+// The variants as they were before the sweep, each with its results.
+const sweeps = [...new Set(swept.map((one) => one.sweep.base))].map((name) => {
+  const variants = swept.filter((one) => one.sweep.base === name);
+  return { name, variants, keys: sweptKeys(variants) };
+}).filter(({ keys }) => keys.length > 0);
+const curveColors = [colors.traded, colors.to_grid, colors.own_use, "#9b6bcc", colors.from_grid, "#3d8bd9"];
+const sweepChoices = new Map();
+
+// Offers a choice above the sweep, unless there is only one option, and returns the place of the chosen one.
+function chosen(name, options) {
+  const key = JSON.stringify([name, options]);
+  if (!sweepChoices.has(key)) {
+    const select = document.createElement("select");
+    options.forEach((option) => select.add(new Option(option)));
+    select.addEventListener("change", () => {
+      sweep();
+      select.focus();
+    });
+    document.createElement("label").append(`${name} `, select);
+    sweepChoices.set(key, select);
+  }
+  const select = sweepChoices.get(key);
+  if (options.length > 1) find("sweep-choices").append(select.parentElement);
+  return select.selectedIndex;
+}
+
+function sweep() {
+  find("sweep-section").hidden = sweeps.length === 0;
+  if (sweeps.length === 0) return;
+  find("sweep-choices").replaceChildren();
+  const [figure, of] = figures[chosen("Figure", figures.map(([name]) => name))];
+  // A few curves along the same key share a chart.
+  const together = sweeps.length <= curveColors.length && sweeps.every(({ keys }) => keys.length === 1 && keys[0].path === sweeps[0].keys[0].path);
+  const shown = together ? sweeps : [sweeps[chosen("Variant", sweeps.map(({ name }) => name))]];
+  const [x, y, ...others] = shown[0].keys;
+  const fixed = others.map(({ path, values }) => [path, values[chosen(path, values)]]);
+  const result = (variants, ...position) => of(variants.find((one) => [...position, ...fixed].every(([path, value]) => sweptValue(one, path) === value)));
+  find("sweep-note").textContent = others.length ? "The map shows the two keys with the most values, at the chosen values of the others." : "";
+  const labels = (key) => key.values.map((value) => (key.numeric ? parseFloat(value) : category(value)));
+  if (!y) {
+    draw("sweep", shown.map(({ name, variants }, place) => ({
+      type: "scatter", mode: x.numeric ? "lines+markers" : "markers", name: plain(name), x: labels(x),
+      y: x.values.map((value) => result(variants, [x.path, value])),
+      marker: { color: curveColors[place], size: x.values.length > 40 ? 3 : 9, symbol: place }, line: { color: curveColors[place] },
+    })), { showlegend: true, xaxis: { type: x.numeric ? "linear" : "category", title: { text: x.title } }, yaxis: { title: { text: plain(figure) } } });
+    return;
+  }
+  const z = y.values.map((row) => x.values.map((column) => result(shown[0].variants, [x.path, column], [y.path, row])));
+  const digits = z.flat().some((value) => Math.abs(value) >= 1000) || z.flat().every(Number.isInteger) ? 0 : 2;
+  const fits = x.values.length <= (innerWidth < 600 ? 5 : 12) && y.values.length <= 12;
+  const axis = (key) => ({ type: "category", showgrid: false, title: { text: key.title } });
+  // Light colors throughout, so that dark figures can be read on a dark screen and on paper.
+  draw("sweep", [{
+    type: "heatmap", x: labels(x), y: labels(y), z, colorscale: [[0, "#fdf6d8"], [0.5, "#9bd4b0"], [1, colors.traded]], hoverongaps: false,
+    text: z.map((row) => row.map((value) => number(value, digits))), texttemplate: fits ? "%{text}" : "", textfont: { color: "#1c2733", size: 12 },
+    hovertemplate: "%{x}, %{y}: %{text}<extra></extra>", colorbar: { thickness: 10, outlinewidth: 0, title: { text: plain(figure), side: "right" } },
+  }], { xaxis: axis(x), yaxis: axis(y) });
+}
+
 function show(place) {
   const chart = data.charts[place];
   const { names, source, target, kwh } = chart.flows;
@@ -83,17 +213,26 @@ function show(place) {
   course("day", chart.day, "kWh per quarter-hour", { type: "category", tickvals: hours, tickangle: 0 });
   // Of a few days each has a label; a scale of time would part them into hours.
   course("days", chart.days, "kWh per day", chart.days.at.length < 8 ? { type: "category" } : {});
+  pricesAndCharge(chart.over_time);
   const members = chart.members;
   savings(members);
   const before = data.charts[0].members;
   const bar = (name, list, color) => ({
     type: "bar", name: plain(name), x: list.map((member) => category(member.name)), y: list.map((member) => member.bill), marker: { color },
   });
-  draw("bills", [bar(data.variants[0].name, before, "#7d8ca3"), bar(data.variants[place].name, members, "#2a9d8f")], {
+  const { shapley, shapley_error } = chart.fairness;
+  const error_y = { array: shapley_error, visible: Boolean(shapley_error), color: colors.to_grid, thickness: 1.5, width: 2 };
+  const fair = shapley ? [{ ...bar("fair bill", members, colors.own_use), y: shapley, error_y }] : [];
+  find("bills-note").hidden = !shapley;
+  draw("bills", [bar(data.variants[0].name, before, "#7d8ca3"), bar(data.variants[place].name, members, "#2a9d8f"), ...fair], {
     barmode: "group", xaxis: { type: "category" }, yaxis: { title: { text: plain(data.currency) } },
   });
-  const head = ["member", `bill, ${data.currency}`, ...savingHeads];
-  table(find("members"), head, members.map((member) => [member.name, number(member.bill, 2), ...savingCells(member)]));
+  const fairness = [["fair bill", shapley], ["its standard error", shapley_error]].filter(([, values]) => values);
+  const head = ["member", `bill, ${data.currency}`, ...fairness.map(([name]) => `${name}, ${data.currency}`), ...savingHeads];
+  find("members").classList.toggle("stacked", Boolean(shapley));
+  table(find("members"), head, members.map((member, at) => [
+    member.name, number(member.bill, 2), ...fairness.map(([, values]) => number(values[at], 2)), ...savingCells(member),
+  ]));
 }
 
 // The ways of trading that save most; those that differ by less than a cent are equal.
@@ -116,13 +255,16 @@ table(
   [
     "", `all bills, ${data.currency}`, ...savingHeads, "self-sufficiency", "self-consumption", "from members, kWh",
     "from the grid, kWh", "to the grid, kWh", ...(has_co2 ? ["CO₂, kg"] : []), ...(has_matching ? ["24/7 score"] : []),
+    ...extras.map(([, name]) => name),
   ],
   data.variants.map((one) => [
     one.name, number(one.bill, 2), ...savingCells(one), percent(one.self_sufficiency), percent(one.self_consumption),
     number(one.traded), number(one.from_grid), number(one.to_grid), ...(has_co2 ? [number(one.co2_kg)] : []),
     ...(has_matching ? [percent(one.details.matching_hourly ?? null)] : []),
+    ...extras.map(([key, , digits]) => number(one.details[key] ?? null, digits)),
   ]),
 );
+find("variants").classList.toggle("crowded", find("variants").rows[0].cells.length > 10);
 list(find("explanations"), data.explanations);
 list(find("missing"), data.missing);
 list(find("notes"), data.notes);
@@ -135,9 +277,11 @@ choice.value = Math.min(1, data.charts.length - 1);
 const again = () => show(Number(choice.value));
 choice.addEventListener("change", again);
 dark.addEventListener("change", again);
+dark.addEventListener("change", sweep);
 // Charts are as wide as the window, and paper isn't.
 const PAPER = 680;
 addEventListener("beforeprint", () => {
   document.body.style.setProperty("--shrink", Math.min(1, PAPER / find("day").clientWidth));
 });
+sweep();
 again();

@@ -13,6 +13,7 @@ mod overlaps;
 mod prices;
 mod random;
 mod ratios;
+mod report;
 mod seals;
 mod series;
 mod street;

@@ -76,8 +76,9 @@ pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
     };
     for base in sweep.plan(files).map_err(in_sweep)? {
         for number in 0..base.count() {
-            let (name, file) = base.combination(number).map_err(in_sweep)?;
-            let community = community(&file, &name, &described).map_err(in_sweep)?;
+            let (name, file, point) = base.combination(number).map_err(in_sweep)?;
+            let mut community = community(&file, &name, &described).map_err(in_sweep)?;
+            community.sweep_point = Some(point);
             variants.push(Variant { name, community });
         }
     }

@@ -2,4 +2,5 @@
 
 pub(crate) mod member_quarters;
 pub(crate) mod report;
+mod report_periods;
 pub(crate) mod tables;

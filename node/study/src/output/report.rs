@@ -8,10 +8,14 @@ use std::path::Path;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
+use super::report_periods::Periods;
+use super::tables::quarter_prices;
 use crate::details::{CHARTED, Details};
 use crate::indicators::sum;
+use crate::table::{Column, Columns};
+use crate::trade::Inputs;
 use crate::{Assessment, Error, Indicators, Outcome, Variant};
 
 const PAGE: &str = include_str!("../../report/page.html");
@@ -33,7 +37,7 @@ struct TimeSeries {
 
 /// Writes `report.html`.
 pub(crate) fn write(assessment: &Assessment, folder: &Path) -> Result<(), Error> {
-    let data = data(assessment).to_string().replace('<', "\\u003c");
+    let data = data(assessment)?.to_string().replace('<', "\\u003c");
     let page = PAGE
         .replace("/* style */", STYLE)
         .replace("/* script */", SCRIPT)
@@ -46,7 +50,7 @@ pub(crate) fn write(assessment: &Assessment, folder: &Path) -> Result<(), Error>
     std::fs::write(&path, page).map_err(|error| Error::File(path, error.into()))
 }
 
-fn data(assessment: &Assessment) -> Value {
+fn data(assessment: &Assessment) -> Result<Value, Error> {
     let study = assessment.study;
     let community = &study.variants[0].0.community;
     let zone = community
@@ -74,10 +78,21 @@ fn data(assessment: &Assessment) -> Value {
             )
         })
         .collect();
+    let inputs = Inputs::new(community, &study.values)?;
+    let times: Vec<_> = study.values.epochs().map(day).collect();
+    let mut periods = Periods::new(&times);
     let chart = |index: usize| {
         let (variant, outcome) = &study.variants[index];
+        let details = &assessment.details[index];
+        let prices = quarter_prices(variant, &inputs.prices(&variant.community)?);
+        let over_time: Map<String, Value> = prices
+            .iter()
+            .chain(&details.quarters)
+            .filter(|(name, _)| name.ends_with("_price") || *name == "stored_wh")
+            .filter_map(|(name, column)| Some(((*name).to_owned(), periods.add(&numbers(column))?.into())))
+            .collect();
         let (mut by_day, mut by_time) = (BTreeMap::new(), BTreeMap::new());
-        let coverage = &assessment.details[index].coverage;
+        let coverage = &details.coverage;
         let quarters = study.values.epochs().zip(&outcome.quarters);
         for ((epoch, quarter), (own_use, covered)) in
             quarters.zip(coverage.own_use.iter().zip(&coverage.quarters))
@@ -107,25 +122,57 @@ fn data(assessment: &Assessment) -> Value {
                     "saving_by_trading": money(indicators.saving_by_trading),
                 })
             });
-        json!({
+        Ok(json!({
+            "over_time": over_time, "fairness": fairness(&details.members),
             "flows": flows(variant, outcome), "days": time_series(by_day, false), "day": time_series(by_time, true),
             "members": members.collect::<Vec<_>>(),
-        })
+        }))
     };
-    let charts: Vec<Value> = (0..study.variants.len().min(CHARTED)).map(chart).collect();
-    json!({
+    let charts = (0..study.variants.len().min(CHARTED)).map(chart);
+    let charts = charts.collect::<Result<Vec<Value>, Error>>()?;
+    Ok(json!({
         "name": community.name, "currency": community.currency, "period": period, "notes": study.values.notes,
         "missing": study.values.missing, "explanations": assessment.notes(), "tariffs_differ": assessment.tariffs_differ(),
-        "variants": variants, "charts": charts,
-    })
+        "variants": variants, "charts": charts, "periods": periods.into_json(),
+    }))
+}
+
+/// Returns a column's numbers; a column of text has none.
+fn numbers(column: &Column) -> Vec<Option<f64>> {
+    match column {
+        Column::Text(_) | Column::Same(..) => Vec::new(),
+        Column::Whole(values) => values.iter().map(|value| Some(*value as f64)).collect(),
+        Column::Known(values) => values
+            .iter()
+            .map(|value| value.map(|value| value as f64))
+            .collect(),
+        Column::Real(values) => values.clone(),
+    }
+}
+
+/// Returns the members' Shapley values and their errors, where a variant has them.
+fn fairness(members: &Columns) -> Map<String, Value> {
+    members
+        .iter()
+        .filter(|(name, _)| ["shapley", "shapley_error"].contains(name))
+        .map(|(name, column)| (name, numbers(column)))
+        .filter(|(_, values)| values.iter().any(Option::is_some))
+        .map(|(name, values)| ((*name).to_owned(), values.into()))
+        .collect()
 }
 
 fn totals(variant: &Variant, outcome: &Outcome, indicators: &Indicators, details: &Details) -> Value {
     let all = sum(&outcome.accounts);
+    let mut further = details.report.clone();
+    for (name, column) in &details.variant {
+        if let Some(Some(value)) = numbers(column).first() {
+            further.insert((*name).to_owned(), (*value).into());
+        }
+    }
     json!({
         "name": variant.name, "used": kwh(all.used), "produced": kwh(all.made), "own_use": kwh(all.own_use), "traded": kwh(all.bought),
         "from_grid": kwh(all.from_grid), "to_grid": kwh(all.to_grid), "co2_kg": variant.community.terms.grid_co2.as_ref().map(|_| all.co2 as f64 / 1e3),
-        "details": details.report,
+        "details": further, "sweep": variant.community.sweep_point,
         "self_sufficiency": indicators.self_sufficiency(), "self_consumption": indicators.self_consumption(),
         "bill": money(all.bill), "saving": money(indicators.saving), "saving_by_trading": money(indicators.saving_by_trading),
     })

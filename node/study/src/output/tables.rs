@@ -68,7 +68,7 @@ fn further(assessment: &Assessment, of: fn(&Details) -> &Columns, rows: usize) -
 }
 
 /// Returns the prices that all members have in common in each quarter-hour, and the grid's CO2 intensity.
-fn quarter_prices(variant: &Variant, table: &PriceTable) -> Columns {
+pub(super) fn quarter_prices(variant: &Variant, table: &PriceTable) -> Columns {
     let epochs = || table.timeline.epochs.clone();
     let tariffs: BTreeSet<usize> = table.tariff_of.iter().copied().collect();
     let common = |of: fn(Prices) -> i64| {

@@ -110,6 +110,7 @@ impl From<CommunityFile> for Community {
             random_ppa: file.random_ppa,
             sharing: file.sharing.map(sharing),
             details: None,
+            sweep_point: None,
         }
     }
 }

@@ -19,6 +19,7 @@ use serde::Deserialize;
 use crate::details::Details;
 use crate::input::price_rule::PriceRule;
 use crate::input::quantity::{Intensity, Price, Share, TextOrNumber, WattHours};
+use crate::input::sweep::SweepPoint;
 use terms::{AgreementTerms, MemberTerms, Terms};
 
 /// The contents of a community file.
@@ -48,6 +49,8 @@ pub struct Community {
     pub(crate) terms: Terms,
     /// The results that [`crate::Outcome`] has no fields for, once the community has been simulated as a variant.
     pub(crate) details: Option<Arc<Details>>,
+    /// Where the sweep put the community, if it is a variant.
+    pub(crate) sweep_point: Option<SweepPoint>,
 }
 
 /// Meter files with one layout.
@@ -248,6 +251,7 @@ impl Community {
             sharing: None,
             random_ppa: None,
             details: None,
+            sweep_point: None,
             ..self.clone()
         }
     }

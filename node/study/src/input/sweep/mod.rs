@@ -29,6 +29,15 @@ pub(crate) struct Base<'a> {
     axes: Vec<&'a Axis>,
 }
 
+/// A variant's position in the sweep.
+#[derive(Clone, Debug, serde::Serialize)]
+pub(crate) struct SweepPoint {
+    /// The variant's name before the sweep.
+    base: String,
+    /// Each path that applies to the variant, with its value.
+    values: Vec<(String, String)>,
+}
+
 impl Sweep {
     pub(crate) fn parse(sweep: Value) -> Result<Self, CommunityError> {
         let Value::Table(table) = sweep else {
@@ -116,8 +125,9 @@ impl Base<'_> {
         lengths.fold(1, usize::saturating_mul)
     }
 
-    /// The name and the file of one combination. The last axis changes fastest.
-    pub(crate) fn combination(&self, number: usize) -> Result<(String, Table), CommunityError> {
+    /// The name, the file and the position of one combination. The last axis changes fastest.
+    pub(crate) fn combination(&self, number: usize) -> Result<(String, Table, SweepPoint), CommunityError> {
+        let mut values = Vec::new();
         let (mut name, mut file) = (self.name.clone(), self.file.clone());
         let mut stride = self.count();
         for axis in &self.axes {
@@ -126,8 +136,10 @@ impl Base<'_> {
             path::set(&mut file, &axis.path, value).map_err(|miss| invalid(&axis.path, miss.reason()))?;
             let shown = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
             name = format!("{name}, {} {shown}", self.label(axis));
+            values.push((axis.path.clone(), shown));
         }
-        Ok((name, file))
+        let base = self.name.clone();
+        Ok((name, file, SweepPoint { base, values }))
     }
 
     /// The last key of the path; or all of a path into a block, if another axis ends in the same key.
