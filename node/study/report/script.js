@@ -266,6 +266,7 @@ table(
 );
 find("variants").classList.toggle("crowded", find("variants").rows[0].cells.length > 10);
 list(find("explanations"), data.explanations);
+if (has_matching) list(find("explanations"), ["The 24/7 score is the part of the use that own or contracted production covers in the same hour; shared energy doesn’t count"]);
 list(find("missing"), data.missing);
 list(find("notes"), data.notes);
 find("gaps").hidden = data.missing.length === 0;
