@@ -14,35 +14,39 @@ use crate::{Error, Outcome, Study};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Indicators {
+    /// Including what cars took.
     used: i64,
     made: i64,
-    own_use: i64,
+    /// Need that no member covered, and surplus that no member used. With batteries they can exceed `used` and `made`.
+    uncovered: i64,
+    unused: i64,
     /// Use that other members' production covered.
     pub covered: i64,
     /// Production that other members used.
     pub supplied: i64,
-    /// Against the baseline, so it includes the effect of other tariffs.
+    /// Against the baseline, so it includes the effect of other tariffs and of batteries.
     pub saving: i64,
-    /// Against no trading under the variant's own tariffs.
+    /// Against no trading with the variant's own tariffs and batteries.
     pub saving_by_trading: i64,
 }
 
 impl Indicators {
     /// The part of the use that the member or other members produced.
     pub fn self_sufficiency(&self) -> Option<f64> {
-        ratio(self.own_use + self.covered, self.used)
+        ratio((self.used - self.uncovered).max(0), self.used)
     }
 
     /// The part of the production that the member or other members used.
     pub fn self_consumption(&self) -> Option<f64> {
-        ratio(self.own_use + self.supplied, self.made)
+        ratio((self.made - self.unused).max(0), self.made)
     }
 
     fn plus(self, other: &Self) -> Self {
         Self {
             used: self.used + other.used,
             made: self.made + other.made,
-            own_use: self.own_use + other.own_use,
+            uncovered: self.uncovered + other.uncovered,
+            unused: self.unused + other.unused,
             covered: self.covered + other.covered,
             supplied: self.supplied + other.supplied,
             saving: self.saving + other.saving,
@@ -61,6 +65,13 @@ pub struct Assessment<'a> {
 }
 
 impl Study {
+    /// Whether any variant has batteries or cars.
+    pub(crate) fn has_batteries(&self) -> bool {
+        self.variants
+            .iter()
+            .any(|(variant, _)| !variant.community.terms.batteries.is_empty())
+    }
+
     /// Computes the indicators. This simulates each further set of tariffs and roofs without trading.
     pub fn assess(&self) -> Result<Assessment<'_>, Error> {
         let (baseline, before) = &self.variants[0];
@@ -80,6 +91,7 @@ impl Study {
                 None => Arc::new(trade::run(community, &inputs)?.1),
             };
             let covered = &details.coverage;
+            let car_use = |member: usize| details.car_use.get(member).copied().unwrap_or(0);
             let known = untraded
                 .iter()
                 .position(|(other, _)| other.is_same_without_trading(community));
@@ -93,9 +105,11 @@ impl Study {
                 .iter()
                 .enumerate()
                 .map(|(member, account)| Indicators {
-                    used: account.used,
+                    used: account.used + car_use(member).max(0),
                     made: account.made,
-                    own_use: account.own_use,
+                    // What a car feeds back of its initial charge is nobody's production.
+                    uncovered: covered.remainders[member][0] - car_use(member).min(0),
+                    unused: covered.remainders[member][1],
                     covered: covered.covered[member],
                     supplied: covered.supplied[member],
                     saving: before.accounts[member].bill - account.bill,
@@ -121,7 +135,7 @@ impl Assessment<'_> {
             .fold(Indicators::default(), Indicators::plus)
     }
 
-    /// Whether any saving is partly due to other tariffs than the baseline's.
+    /// Whether any saving is partly due to other tariffs or batteries than the baseline's.
     pub fn tariffs_differ(&self) -> bool {
         let mut all = self.members.iter().flatten();
         all.any(|indicators| indicators.saving != indicators.saving_by_trading)
@@ -150,7 +164,11 @@ impl Assessment<'_> {
             Some(format!("{}: {note}, without grid fees", rule.name()))
         };
         let mut notes: Vec<String> = PriceRule::all().filter(is_used).filter_map(note).collect();
-        if self.tariffs_differ() {
+        if self.study.has_batteries() {
+            let note = "Savings include the effect of batteries and changed tariffs; the saving by trading compares with no trading with \
+                        the variant's own batteries and tariffs";
+            notes.push(note.to_owned());
+        } else if self.tariffs_differ() {
             let note = "Savings include the effect of changed tariffs; the saving by trading compares with no trading under the \
                         variant's own tariffs";
             notes.push(note.to_owned());

@@ -12,6 +12,8 @@ pub(crate) const CHARTED: usize = 12;
 #[derive(Debug, Default)]
 pub(crate) struct Details {
     pub(crate) coverage: Coverage,
+    /// By member, if there are batteries: the watt-hours that its cars charged, less what they fed back.
+    pub(crate) car_use: Vec<i64>,
     /// Further columns of `variants`, with one row.
     pub(crate) variant: Columns,
     /// Further columns of `members`, with a row for each member.
@@ -33,13 +35,18 @@ pub(crate) struct Coverage {
     pub(crate) supplied: Vec<i64>,
     /// The sum of either, by quarter-hour.
     pub(crate) quarters: Vec<i64>,
-    /// What members used of their own production, by quarter-hour.
+    /// What members used of their own production and batteries, by quarter-hour.
     pub(crate) own_use: Vec<i64>,
+    /// By member: the need that no member covered, and the surplus that no member used.
+    pub(crate) remainders: Vec<[i64; 2]>,
+    /// Their sums, by quarter-hour.
+    pub(crate) quarter_remainders: Vec<[i64; 2]>,
 }
 
 impl Coverage {
     /// Frees what only charts need.
     pub(crate) fn forget_quarters(&mut self) {
         (self.quarters, self.own_use) = (Vec::new(), Vec::new());
+        self.quarter_remainders = Vec::new();
     }
 }

@@ -5,14 +5,15 @@ use crate::Account;
 /// Returns the share of consumption that came from the member's own generation or from other members.
 ///
 /// With firm or as-available agreements this is only an upper bound, because an account does not record which deliveries were
-/// produced and used. [`crate::Indicators::self_sufficiency`] is exact.
+/// produced and used. It also ignores batteries. [`crate::Indicators::self_sufficiency`] is exact.
 pub fn self_sufficiency(account: &Account) -> Option<f64> {
     ratio((account.own_use + account.bought).min(account.used), account.used)
 }
 
 /// Returns the share of generation that the member or other members consumed.
 ///
-/// With firm or as-available agreements this is only an upper bound; [`crate::Indicators::self_consumption`] is exact.
+/// With firm or as-available agreements this is only an upper bound, and it ignores batteries;
+/// [`crate::Indicators::self_consumption`] is exact.
 pub fn self_consumption(account: &Account) -> Option<f64> {
     ratio((account.own_use + account.sold).min(account.made), account.made)
 }

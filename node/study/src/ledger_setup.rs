@@ -180,6 +180,11 @@ fn inexpressible(community: &Community) -> Option<String> {
         .and_then(|rate| rate.series.as_ref());
     member
         .or(agreement)
+        .or(community
+            .terms
+            .batteries
+            .first()
+            .map(|block| format!("the battery {:?}", block.name)))
         .or(co2.map(|_| "a series as `grid_co2`".to_owned()))
 }
 

@@ -110,10 +110,14 @@ impl Study {
     ) -> Result<Self, Error> {
         let mut variants = input::variant::read(text)?;
         let described = &variants[0].community;
-        let values = values(described)?;
+        let mut values = values(described)?;
         input::limits::check_rows(variants.len(), &values.epochs())?;
         if described.terms.results.member_quarters {
             input::limits::check_member_rows(variants.len(), described.member.len(), &values.epochs())?;
+        }
+        let epochs = values.epochs();
+        for variant in &variants {
+            values.schedules.read(&variant.community, &epochs)?;
         }
         let inputs = trade::Inputs::new(described, &values)?;
         let sellers = values.sellers();

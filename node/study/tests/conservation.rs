@@ -95,7 +95,30 @@ impl Random {
                [sweep]\n'sharing.price' = ['11 ct', 'marginal', 'mid-market', 'supply-demand', 'bill-sharing-period']"
     }
 
+    /// Returns three blocks of batteries and cars.
+    fn batteries(&mut self) -> String {
+        let block = |number: u16| {
+            let members = self.pick(&["'*'", "'a'", "'b', 'c'"]);
+            let control = self.pick(&["own-use", "own-bill", "community"]);
+            let car = self.pick(&["", "", "feeds_back = true", "feeds_back = false"]);
+            let trips = "trips = [{ from = '15:00', until = '19:30', energy = '700 Wh', needs = '900 Wh' }]";
+            format!(
+                "[[battery]]\nname = 'b{number}'\nmembers = [{members}]\ncapacity = '{} Wh'\npower = '{} W'\nefficiency = '{} %'\n\
+                 control = '{control}'\n{car}\n{}\n",
+                1_000 + self.below(3_000),
+                500 + self.below(3_000),
+                70 + self.below(31),
+                if car.is_empty() { "" } else { trips }
+            )
+        };
+        (0..3).map(block).collect()
+    }
+
     fn study(&mut self, is_free: bool) -> study::Study {
+        self.study_with(is_free, "")
+    }
+
+    fn study_with(&mut self, is_free: bool, blocks: &str) -> study::Study {
         let mut flows = || (self.below(500).into(), (self.below(2) * self.below(1_500)).into());
         let columns = NAMES.map(|_| (0..QUARTERS).map(|_| flows()).collect::<Vec<(i64, i64)>>());
         let members: Vec<(&str, &[_])> = NAMES.into_iter().zip(columns.iter().map(Vec::as_slice)).collect();
@@ -108,7 +131,7 @@ impl Random {
             )
         };
         let prices = "time,price\n".to_owned() + &(0..48).map(row).collect::<String>();
-        let text = self.community(is_free);
+        let text = self.community(is_free) + "\n" + blocks;
         let study = folder::study(&text, &[("m.csv", &meters(&members)), ("p.csv", &prices)]);
         study.unwrap_or_else(|error| panic!("{error}\n{text}")).0
     }
@@ -147,6 +170,60 @@ fn money_among_members_sums_to_zero_and_energy_is_conserved() {
         }
     }
     assert!(traded > 1_000_000, "{traded}");
+}
+
+#[test]
+fn batteries_conserve_energy_and_money() {
+    let mut moved = 0;
+    for seed in 200..216 {
+        let mut random = Random(seed);
+        let blocks = random.batteries();
+        let study = random.study_with(false, &blocks);
+        let folder = tempfile::tempdir().expect("a folder");
+        let assessment = study.assess().expect("assessed");
+        assessment.write(folder.path()).expect("written");
+        for table in [
+            "variants.csv",
+            "members.csv",
+            "quarters.csv",
+            "member_quarters.csv",
+        ] {
+            let mut reader = csv::Reader::from_path(folder.path().join(table)).expect("the table");
+            let headings = reader.headers().expect("headings").clone();
+            for row in reader.records().map(|row| row.expect("a row")) {
+                let total = |names: [&str; 4]| -> i64 {
+                    let cells = headings
+                        .iter()
+                        .zip(&row)
+                        .filter(|(name, cell)| names.contains(name) && !cell.is_empty());
+                    cells
+                        .map(|(_, cell)| cell.parse::<i64>().expect("a number"))
+                        .sum()
+                };
+                assert_eq!(
+                    total([
+                        "produced_wh",
+                        "discharged_wh",
+                        "from_community_wh",
+                        "from_grid_wh"
+                    ]),
+                    total(["used_wh", "charged_wh", "to_community_wh", "to_grid_wh"]),
+                    "seed {seed}, {table}"
+                );
+                moved += total(["discharged_wh"; 4]);
+            }
+        }
+        for (index, (_, outcome)) in study.variants.iter().enumerate() {
+            let all = sum(&outcome.accounts);
+            assert_eq!((all.paid, all.bought), (all.received, all.sold), "seed {seed}");
+            for one in assessment.members(index).iter().chain([&assessment.total(index)]) {
+                for ratio in [one.self_sufficiency(), one.self_consumption()] {
+                    assert!((0.0..=1.0).contains(&ratio.expect("known")), "seed {seed}");
+                }
+            }
+        }
+    }
+    assert!(moved > 1_000_000, "{moved}");
 }
 
 #[test]

@@ -20,6 +20,14 @@ const ROWS: u64 = 40_000_000;
 const MEMBER_ROWS: u64 = 100_000_000;
 /// Price and CO2 series: 8 bytes a quarter-hour each.
 pub(crate) const SERIES: usize = 100;
+/// Batteries × quarter-hours of one variant: 8 bytes each.
+const BATTERY_STEPS: u64 = 100_000_000;
+/// Different batteries that the community controls × quarter-hours: 32 bytes and about 8 µs each.
+const JOINT_BATTERY_STEPS: u64 = 4_000_000;
+/// Entries of a car's `trips`.
+pub(crate) const TRIPS: usize = 100;
+/// Members × quarter-hours of all schedule files, and the rows of one Parquet file.
+pub(crate) const SCHEDULE_ROWS: usize = 40_000_000;
 /// No sum of watt-hours or of millionths of the currency may exceed this, which leaves room for differences of sums.
 pub(crate) const LARGEST_SUM: i128 = 1 << 61;
 
@@ -42,6 +50,31 @@ pub(crate) fn check_member_rows(
         MEMBER_ROWS / 1_000_000
     );
     Err(CommunityError::about("member_quarters", message))
+}
+
+pub(crate) fn check_batteries(count: usize, epochs: &Range<u64>) -> Result<(), CommunityError> {
+    check_steps(count, "batteries", epochs, BATTERY_STEPS)
+}
+
+pub(crate) fn check_battery_kinds(count: usize, epochs: &Range<u64>) -> Result<(), CommunityError> {
+    check_steps(
+        count,
+        "different batteries with control = \"community\"",
+        epochs,
+        JOINT_BATTERY_STEPS,
+    )
+}
+
+fn check_steps(count: usize, what: &str, epochs: &Range<u64>, limit: u64) -> Result<(), CommunityError> {
+    let quarters = epochs.end.saturating_sub(epochs.start);
+    if quarters.saturating_mul(count as u64) <= limit {
+        return Ok(());
+    }
+    let message = format!(
+        "{count} {what} × {quarters} quarter-hours exceed the limit of {} million. Use fewer, or study a shorter period",
+        limit / 1_000_000
+    );
+    Err(CommunityError::about("battery", message))
 }
 
 pub(crate) fn check_variants(count: usize) -> Result<(), CommunityError> {

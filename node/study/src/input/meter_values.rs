@@ -9,6 +9,7 @@ use meters::{Clock, Coverage};
 
 use crate::input::community::{Community, Member};
 use crate::input::deduplication::{Conflict, Deduplicator, FileValues};
+use crate::input::schedule::Schedules;
 use crate::input::series::Series;
 use crate::input::{common_period, layout_syntax, limits};
 use crate::{CommunityError, Error};
@@ -30,6 +31,8 @@ pub struct MeterValues {
     columns: Vec<Column>,
     /// The price and CO2 series, by name.
     series: BTreeMap<String, Series>,
+    /// The batteries' schedule files.
+    pub(crate) schedules: Schedules,
     /// The first epoch.
     pub first: u64,
     /// The epoch after the last.
@@ -146,6 +149,7 @@ impl MeterValues {
 
     /// Reads the community's price and CO2 series for the epochs of these values. [`Self::read`] includes this.
     pub fn read_series(&mut self, community: &Community, folder: &Path) -> Result<(), Error> {
+        folder.clone_into(&mut self.schedules.folder);
         for block in &community.terms.series {
             let (series, note) = Series::read(block, community, folder, &self.epochs())?;
             self.series.insert(block.name.clone(), series);
@@ -262,6 +266,19 @@ impl MeterValues {
     /// Returns the epochs that the values cover.
     pub fn epochs(&self) -> std::ops::Range<u64> {
         self.first..self.end
+    }
+
+    /// Returns what a member used and produced in each epoch.
+    pub(crate) fn of_member(&self, member: usize) -> impl Iterator<Item = (u32, u32)> {
+        let column = self.columns.get(member);
+        self.epochs().map(move |epoch| {
+            let flow = column.and_then(|column| {
+                column
+                    .flows
+                    .get(usize::try_from(epoch.checked_sub(column.first)?).ok()?)
+            });
+            flow.copied().unwrap_or_default()
+        })
     }
 
     /// What all members used and produced in `count` epochs, in watt-hours: a row an epoch, a pair a member.

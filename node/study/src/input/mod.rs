@@ -11,6 +11,7 @@ pub(crate) mod meter_values;
 pub(crate) mod price_rule;
 pub(crate) mod quantity;
 mod random_ppa;
+pub(crate) mod schedule;
 pub(crate) mod series;
 mod sweep;
 pub(crate) mod tariff;

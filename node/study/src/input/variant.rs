@@ -37,10 +37,10 @@ pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
     limits::check_variants(changes.len())?;
     let mut variants = vec![Variant {
         name: BASELINE.to_owned(),
-        community: described.without_trading(),
+        community: described.baseline(),
     }];
     let mut files = Vec::new();
-    if described.has_trades() {
+    if described.has_trades() || !described.terms.batteries.is_empty() {
         files.push((AS_AGREED.to_owned(), file.clone()));
     }
     let blocks = blocks(text);

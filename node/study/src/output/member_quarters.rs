@@ -47,7 +47,7 @@ pub(crate) fn write(study: &Study, folder: &Path) -> Result<(), Error> {
 fn part(study: &Study, variant: &Variant, market: &mut Market, epochs: Range<u64>) -> Columns {
     let community = &variant.community;
     let (mut times, mut names, mut accounts, mut prices) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    for epoch in epochs {
+    for epoch in epochs.clone() {
         accounts.extend(market.run(&study.values, epoch..epoch + 1).outcome.accounts);
         for (index, member) in community.member.iter().enumerate() {
             times.push(epoch.cast_signed());
@@ -61,7 +61,7 @@ fn part(study: &Study, variant: &Variant, market: &mut Market, epochs: Range<u64
     let co2 = accounts
         .iter()
         .map(|account| community.terms.grid_co2.as_ref().map(|_| account.co2));
-    vec![
+    let mut columns = vec![
         ("variant", Column::Same(variant.name.clone(), accounts.len())),
         ("epoch", Column::Whole(times)),
         ("member", Column::Text(names)),
@@ -78,5 +78,9 @@ fn part(study: &Study, variant: &Variant, market: &mut Market, epochs: Range<u64
         ("received_from_members", money(|account| account.received)),
         ("buy_price", price(|prices| prices.buy)),
         ("sell_price", price(|prices| prices.sell)),
-    ]
+    ];
+    if study.has_batteries() {
+        columns.extend(market.batteries.member_quarters(epochs, community.member.len()));
+    }
+    columns
 }

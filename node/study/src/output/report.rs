@@ -93,18 +93,12 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
             .collect();
         let (mut by_day, mut by_time) = (BTreeMap::new(), BTreeMap::new());
         let coverage = &details.coverage;
-        let quarters = study.values.epochs().zip(&outcome.quarters);
-        for ((epoch, quarter), (own_use, covered)) in
+        let quarters = study.values.epochs().zip(&coverage.quarter_remainders);
+        for ((epoch, [uncovered, unused]), (own_use, covered)) in
             quarters.zip(coverage.own_use.iter().zip(&coverage.quarters))
         {
             let at = day(epoch);
-            let parts = [
-                1,
-                *own_use,
-                *covered,
-                quarter.used - own_use - covered,
-                quarter.made - own_use - covered,
-            ];
+            let parts = [1, *own_use, *covered, *uncovered, *unused];
             let (date, time) = (at.date().to_string(), at.strftime("%H:%M").to_string());
             for (series, key) in [(&mut by_day, date), (&mut by_time, time)] {
                 let sums: &mut [i64; 5] = series.entry(key).or_default();

@@ -49,6 +49,7 @@ impl Coverage {
         Self {
             covered: vec![0; members],
             supplied: vec![0; members],
+            remainders: vec![[0; 2]; members],
             ..Self::default()
         }
     }
@@ -62,6 +63,13 @@ impl Coverage {
             sum += member.covered;
         }
         self.quarters.push(sum);
+        let mut all = [0; 2];
+        for (member, own) in members.iter().zip(&mut self.remainders) {
+            let remainder = [member.needs - member.covered, member.offers - member.supplied];
+            add_pair(own, remainder);
+            add_pair(&mut all, remainder);
+        }
+        self.quarter_remainders.push(all);
     }
 
     /// Adds a later period.
@@ -72,5 +80,13 @@ impl Coverage {
         }
         self.quarters.extend(&later.quarters);
         self.own_use.extend(&later.own_use);
+        for (own, later) in self.remainders.iter_mut().zip(&later.remainders) {
+            add_pair(own, *later);
+        }
+        self.quarter_remainders.extend(&later.quarter_remainders);
     }
+}
+
+fn add_pair(sums: &mut [i64; 2], more: [i64; 2]) {
+    *sums = [sums[0] + more[0], sums[1] + more[1]];
 }

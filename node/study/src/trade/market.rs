@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::agreements::Agreements;
+use super::batteries::Plan;
 use super::coverage::CoverageBuffers;
 use super::quarter::Quarter;
 use super::sharing::Sharing;
@@ -21,6 +22,7 @@ const BLOCK: usize = 16;
 #[derive(Clone)]
 pub(crate) struct Market {
     quarter: Quarter,
+    pub(crate) batteries: Arc<Plan>,
     agreements: Option<Agreements>,
     sharing: Option<Sharing>,
     coverage: CoverageBuffers,
@@ -40,6 +42,7 @@ impl Market {
     ) -> Result<Self, CommunityError> {
         Ok(Self {
             quarter: Quarter::new(Arc::new(prices), community.terms.members.clone()),
+            batteries: Arc::default(),
             agreements: Agreements::new(community, values, ages)?,
             sharing: Sharing::new(community),
             coverage: CoverageBuffers::default(),
@@ -58,6 +61,7 @@ impl Market {
         let (quarter, totals) = (&mut self.quarter, &mut self.totals);
         quarter.begin(epoch);
         metering::read(row, quarter, totals);
+        self.batteries.apply(quarter, totals);
         if let Some(agreements) = &mut self.agreements {
             agreements.serve(quarter, totals);
         }

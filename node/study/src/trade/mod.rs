@@ -1,9 +1,10 @@
 //! Simulates one variant over all quarter-hours: the deliveries and what they cost.
 //!
-//! [`Market::step`] trades one quarter-hour by passing a `Quarter` through the stages `metering`, `agreements`, `sharing` and
-//! `supplier`, which book into `Totals`. The quantities equal those the ledger would seal.
+//! [`Market::step`] trades one quarter-hour by passing a `Quarter` through the stages `metering`, `batteries`, `agreements`,
+//! `sharing` and `supplier`, which book into `Totals`. The quantities equal those the ledger would seal.
 
 mod agreements;
+mod batteries;
 mod bill_sharing;
 mod coverage;
 mod magnitude;
@@ -35,6 +36,7 @@ pub(crate) struct Inputs<'a> {
     pub(crate) timeline: Arc<Timeline>,
     /// Watt-hours used and produced, in all.
     energy: i128,
+    last_plan: batteries::LastPlan,
 }
 
 impl<'a> Inputs<'a> {
@@ -44,6 +46,7 @@ impl<'a> Inputs<'a> {
             values,
             timeline,
             energy: values.total(),
+            last_plan: batteries::LastPlan::default(),
         })
     }
 
@@ -56,8 +59,17 @@ impl<'a> Inputs<'a> {
     pub(crate) fn market(&self, community: &Community) -> Result<Market, CommunityError> {
         let prices = self.prices(community)?;
         magnitude::check(community, self.values, &prices, self.energy)?;
+        let batteries = self.last_plan.of(community, self.values, &prices)?;
+        magnitude::check(
+            community,
+            self.values,
+            &prices,
+            self.energy + batteries.throughput(),
+        )?;
         let ages: Vec<u64> = (0..).take(community.ppa.len()).collect();
-        Market::new(community, self.values, prices, &ages)
+        let mut market = Market::new(community, self.values, prices, &ages)?;
+        market.batteries = batteries;
+        Ok(market)
     }
 }
 
@@ -96,6 +108,7 @@ pub(crate) fn run(community: &Community, inputs: &Inputs) -> Result<(Outcome, De
         }
     });
     let (outcome, mut details) = totals.finish(market.prices());
+    market.batteries.report(community, &mut details);
     details.notes.extend(metering::note(community));
     Ok((outcome, details))
 }

@@ -60,9 +60,9 @@ pub(crate) struct Position {
     /// As metered, after any scaling.
     pub(super) used: i64,
     pub(super) made: i64,
-    /// Produced and not used in the house.
+    /// Produced or discharged, and not used in the house.
     pub(super) offers: i64,
-    /// Used and not produced in the house.
+    /// Used or charged, and not produced in the house.
     pub(super) needs: i64,
     /// Grams of CO2 if the grid supplies all of `needs`.
     pub(super) co2: i64,

@@ -14,6 +14,7 @@ use crate::input::quantity::WHOLE;
 impl Community {
     pub(super) fn check_terms(&self) -> Result<(), CommunityError> {
         self.check_series()?;
+        self.check_batteries()?;
         for rate in self.terms.tariffs.iter().flat_map(TariffBlock::rates) {
             self.check_reference(rate.series.as_deref(), Measure::Price)?;
         }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
+use super::battery::BatteryBlock;
 use super::period::{Day, Period};
 use super::rate::Rate;
 use super::terms::{AgreementTerms, MemberTerms, ResultsBlock, SeriesBlock, TariffBlock, Terms, TimedRates};
@@ -25,6 +26,8 @@ pub(super) struct CommunityFile {
     series: Vec<SeriesBlock>,
     tariff: Vec<TariffBlock>,
     member: Vec<MemberBlock>,
+    #[serde(default)]
+    battery: Vec<BatteryBlock>,
     #[serde(default)]
     ppa: Vec<AgreementBlock>,
     random_ppa: Option<RandomAgreements>,
@@ -100,6 +103,7 @@ impl From<CommunityFile> for Community {
                 series: file.series,
                 grid_co2: file.grid_co2,
                 tariffs: file.tariff,
+                batteries: file.battery,
                 members: file.member.iter().map(member_terms).collect(),
                 agreements: file.ppa.iter().map(agreement_terms).collect(),
                 sharing_vat: file.sharing.as_ref().is_some_and(|sharing| sharing.vat),

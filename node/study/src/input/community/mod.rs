@@ -3,6 +3,7 @@
 //! `file` is the schema of the community file. The public structs here are projected from it. They can't gain fields, so whatever
 //! they don't hold is in [`Terms`].
 
+pub(crate) mod battery;
 mod check;
 mod check_terms;
 mod file;
@@ -267,7 +268,9 @@ impl Community {
             one.members()
                 .map(|(member, terms)| (&member.tariff, terms.scale_production))
         });
-        self.terms.tariffs == other.terms.tariffs && own.eq(others)
+        self.terms.tariffs == other.terms.tariffs
+            && self.terms.batteries == other.terms.batteries
+            && own.eq(others)
     }
 
     /// Returns the members with their terms.

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 
+use super::battery::BatteryBlock;
 use super::period::{Period, Times};
 use super::rate::Rate;
 use crate::input::quantity::{Factor, Intensity, MonthlyFee, Price, Share, WHOLE, millionths_in};
@@ -15,6 +16,7 @@ pub(crate) struct Terms {
     pub(crate) grid_co2: Option<Rate<Intensity>>,
     /// The complete tariffs. The simulation uses these, not [`super::Tariff`].
     pub(crate) tariffs: Vec<TariffBlock>,
+    pub(crate) batteries: Vec<BatteryBlock>,
     pub(crate) members: Vec<MemberTerms>,
     pub(crate) agreements: Vec<AgreementTerms>,
     /// Whether buyers pay VAT on the price of shared energy.

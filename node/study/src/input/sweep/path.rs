@@ -3,9 +3,17 @@
 use toml::{Table, Value};
 
 /// Top-level keys that a sweep may change.
-const SWEPT: [&str; 6] = ["sharing", "tariff", "ppa", "random_ppa", "member", "grid_co2"];
+const SWEPT: [&str; 7] = [
+    "sharing",
+    "tariff",
+    "ppa",
+    "random_ppa",
+    "member",
+    "grid_co2",
+    "battery",
+];
 /// Lists of blocks.
-const BLOCKS: [&str; 3] = ["tariff", "ppa", "member"];
+const BLOCKS: [&str; 4] = ["tariff", "ppa", "member", "battery"];
 
 /// Why a path set nothing.
 pub(super) enum Miss {

@@ -1,0 +1,208 @@
+//! The stage after metering: batteries and cars change their owners' need and surplus (docs/batteries.md).
+//!
+//! All schedules are planned before trading begins, so quarter-hours stay independent and can be traded in parallel.
+
+mod planning;
+mod trips;
+
+use std::ops::Range;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use super::quarter::{Quarter, up_to};
+use super::totals::Totals;
+use crate::CommunityError;
+use crate::details::Details;
+use crate::input::community::Community;
+use crate::input::community::battery::Control;
+use crate::input::meter_values::MeterValues;
+use crate::input::tariff::{PriceTable, cost};
+use crate::table::{Column, Columns};
+
+/// One member's battery.
+struct Unit {
+    /// The index of its `[[battery]]` block.
+    block: usize,
+    member: usize,
+    /// By step: watt-hours at the terminals, positive for charging.
+    schedule: Vec<i32>,
+    /// By step: the watt-hours stored at its end.
+    states: Vec<i32>,
+}
+
+/// The schedules of all batteries of a variant.
+#[derive(Default)]
+pub(crate) struct Plan {
+    /// The epoch of step 0.
+    first: u64,
+    /// In the order of the members.
+    units: Vec<Unit>,
+    /// The most that better schedules for the community could save, in millionths of the currency.
+    gap: Option<i64>,
+}
+
+/// The latest plan, which the next variant uses if it differs only in how members trade.
+#[derive(Default)]
+pub(super) struct LastPlan(Mutex<Option<(Community, Arc<Plan>)>>);
+
+impl LastPlan {
+    pub(super) fn of(
+        &self,
+        community: &Community,
+        values: &MeterValues,
+        prices: &PriceTable,
+    ) -> Result<Arc<Plan>, CommunityError> {
+        if community.terms.batteries.is_empty() {
+            return Ok(Arc::default());
+        }
+        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let fits = |(other, _): &(Community, _)| {
+            other.is_same_without_trading(community)
+                && other.terms.members == community.terms.members
+                && planning::is_joint(other) == planning::is_joint(community)
+        };
+        // A plan that doesn't fit is freed before the next is made.
+        let plan = match last.take().filter(fits) {
+            Some((_, plan)) => plan,
+            None => Arc::new(planning::plan(community, values, prices)?),
+        };
+        *last = Some((community.clone(), Arc::clone(&plan)));
+        Ok(plan)
+    }
+}
+
+/// Watt-hours in the rows of a table.
+struct Sums {
+    charged: Vec<i64>,
+    discharged: Vec<i64>,
+    stored: Vec<i64>,
+}
+
+impl Sums {
+    fn new(rows: usize) -> Self {
+        Self {
+            charged: vec![0; rows],
+            discharged: vec![0; rows],
+            stored: vec![0; rows],
+        }
+    }
+
+    fn add(&mut self, row: usize, [charged, discharged, stored]: [i64; 3]) {
+        self.charged[row] += charged;
+        self.discharged[row] += discharged;
+        self.stored[row] += stored;
+    }
+
+    fn columns(self) -> Columns {
+        vec![
+            ("charged_wh", Column::Whole(self.charged)),
+            ("discharged_wh", Column::Whole(self.discharged)),
+            ("stored_wh", Column::Whole(self.stored)),
+        ]
+    }
+}
+
+impl Unit {
+    /// Returns the watt-hours charged and discharged in a step, and stored after it.
+    fn at(&self, step: usize) -> [i64; 3] {
+        let energy = i64::from(self.schedule[step]);
+        [energy.max(0), (-energy).max(0), self.states[step].into()]
+    }
+}
+
+impl Plan {
+    fn step(&self, epoch: u64) -> usize {
+        usize::try_from(epoch - self.first).unwrap_or(usize::MAX)
+    }
+
+    /// Returns the watt-hours that all batteries charge and discharge, added up.
+    pub(super) fn throughput(&self) -> i128 {
+        let of = |unit: &Unit| {
+            unit.schedule
+                .iter()
+                .map(|energy| i64::from(*energy).abs())
+                .sum::<i64>()
+        };
+        self.units.iter().map(|unit| i128::from(of(unit))).sum()
+    }
+
+    /// Adds charging to the owners' need, and discharging to their surplus.
+    pub(super) fn apply(&self, quarter: &mut Quarter, totals: &mut Totals) {
+        if self.units.is_empty() {
+            return;
+        }
+        let (step, grid_co2) = (self.step(quarter.epoch), quarter.table.co2.at(quarter.epoch));
+        for unit in &self.units {
+            let member = &mut quarter.members[unit.member];
+            let net = member.needs - member.offers + i64::from(unit.schedule[step]);
+            (member.needs, member.offers) = (net.max(0), (-net).max(0));
+            member.co2 = cost(member.needs, grid_co2);
+        }
+        if let Some(own_use) = totals.coverage.own_use.last_mut() {
+            *own_use = quarter
+                .members
+                .iter()
+                .map(|member| (member.used - member.needs).max(0))
+                .sum();
+        }
+    }
+
+    /// Returns the columns about batteries, with a row for each epoch and each of the `members`.
+    pub(crate) fn member_quarters(&self, epochs: Range<u64>, members: usize) -> Columns {
+        let mut sums = Sums::new(epochs.clone().count() * members);
+        for unit in &self.units {
+            for (row, epoch) in epochs.clone().enumerate() {
+                sums.add(row * members + unit.member, unit.at(self.step(epoch)));
+            }
+        }
+        sums.columns()
+    }
+
+    /// Adds the batteries' columns and notes to the results.
+    pub(super) fn report(&self, community: &Community, details: &mut Details) {
+        let Some(steps) = self.units.first().map(|unit| unit.schedule.len()) else {
+            return;
+        };
+        let (blocks, count) = (&community.terms.batteries, community.member.len());
+        let (mut variant, mut members, mut quarters) = (Sums::new(1), Sums::new(count), Sums::new(steps));
+        details.car_use = vec![0; count];
+        for unit in &self.units {
+            let mut total = [0; 3];
+            for step in 0..steps {
+                let now = unit.at(step);
+                quarters.add(step, now);
+                total = [total[0] + now[0], total[1] + now[1], now[2]];
+            }
+            variant.add(0, total);
+            members.add(unit.member, total);
+            if blocks[unit.block].trips.is_some() {
+                details.car_use[unit.member] += total[0] - total[1];
+            }
+        }
+        details.variant.extend(variant.columns());
+        details.members.extend(members.columns());
+        details.quarters.extend(quarters.columns());
+        let mut note = |text: &str| details.notes.push(text.to_owned());
+        note(
+            "The baseline has no stationary batteries, and its cars charge on arrival; savings don't include the cost of batteries",
+        );
+        if self
+            .units
+            .iter()
+            .any(|unit| matches!(blocks[unit.block].control, Control::OwnBill | Control::Community))
+        {
+            note(
+                "The battery controls `own-bill` and `community` know all future loads and prices, so a real controller saves less",
+            );
+        }
+        if let Some(gap) = self.gap {
+            note(
+                "The battery control `community` treats the members as one customer, without fees on shared energy; `battery_gap` is the \
+                  most that better schedules could save that customer",
+            );
+            details.variant.push(("battery_gap", Column::money([gap])));
+            details
+                .report
+                .insert("battery_gap".to_owned(), (gap as f64 / 1e6).into());
+        }
+    }
+}
