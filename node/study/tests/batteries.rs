@@ -177,7 +177,10 @@ fn impossible_batteries_are_refused() {
             &["1 June 2026 10:30", "needs 1000 Wh", "at most 450 Wh"],
         ),
         (
-            car.replace("}]", "}, { from = '10:00', until = '11:00', energy = '0 Wh' }]"),
+            car.replace(
+                "kWh' }]",
+                "kWh' }, { from = '10:00', until = '11:00', energy = '0 Wh' }]",
+            ),
             &["after the previous one"],
         ),
     ] {

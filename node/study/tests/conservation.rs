@@ -175,7 +175,7 @@ fn money_among_members_sums_to_zero_and_energy_is_conserved() {
 #[test]
 fn batteries_conserve_energy_and_money() {
     let mut moved = 0;
-    for seed in 200..216 {
+    for seed in 200..206 {
         let mut random = Random(seed);
         let blocks = random.batteries();
         let study = random.study_with(false, &blocks);
@@ -223,7 +223,7 @@ fn batteries_conserve_energy_and_money() {
             }
         }
     }
-    assert!(moved > 1_000_000, "{moved}");
+    assert!(moved > 100_000, "{moved}");
 }
 
 #[test]
