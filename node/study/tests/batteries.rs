@@ -105,6 +105,7 @@ fn a_community_battery_keeps_nothing_for_a_member_who_has_left() {
         &values(),
     );
     assert_eq!(numbers(&study, "variants", "saving"), [0.0, 0.4, 0.2]);
+    assert_eq!(numbers(&study, "variants", "charged_wh"), [2_000.0, 1_000.0]);
 }
 
 #[test]
