@@ -124,11 +124,17 @@ impl Study {
         for variant in &mut variants {
             variant.community.add_random_agreements(&sellers)?;
         }
+        let mut fairness = trade::fairness::Fairness::default();
         let run = |(index, mut variant): (usize, Variant)| {
             let (outcome, mut details) =
                 trade::run(&variant.community, &inputs).map_err(|error| error.within(&variant.name))?;
+            let note = fairness
+                .assess(&variant.community, &inputs, &outcome, &mut details)
+                .map_err(|error| error.within(&variant.name))?;
             if index >= details::CHARTED {
                 details.coverage.forget_quarters();
+            } else if let Some(note) = note {
+                details.notes.push(format!("{}: {note}", variant.name));
             }
             variant.community.details = Some(Arc::new(details));
             Ok((variant, outcome))

@@ -5,6 +5,7 @@
 mod batteries;
 mod conservation;
 mod corporate;
+mod fairness;
 mod files;
 mod folder;
 mod keys;

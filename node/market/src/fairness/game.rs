@@ -29,7 +29,7 @@ pub struct Prices {
 /// - Tariffs may differ only where it doesn't matter who gets or gives the shared energy: in a step with both need and surplus, all with
 ///   a need must have the same `buy − shared`, and all with a surplus the same `sell`.
 /// - A cost is summed exactly and rounded once to a millionth, halves away from zero.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Game {
     /// By member: the cost alone, in billionths.
     alone: Vec<i128>,

@@ -83,11 +83,22 @@ impl Market {
 
     /// Trades consecutive epochs, and takes the totals.
     pub(crate) fn run(&mut self, values: &MeterValues, epochs: Range<u64>) -> Totals {
+        self.run_with(values, epochs, |_| ())
+    }
+
+    /// Like [`Self::run`], and shows each traded quarter-hour to `observe`.
+    pub(super) fn run_with(
+        &mut self,
+        values: &MeterValues,
+        epochs: Range<u64>,
+        mut observe: impl FnMut(&Quarter),
+    ) -> Totals {
         let mut block = Vec::new();
         for first in epochs.clone().step_by(BLOCK) {
             values.block(first, (first..epochs.end).take(BLOCK).count(), &mut block);
             for (epoch, row) in (first..).zip(block.chunks(self.quarter.members.len())) {
                 self.step(epoch, row);
+                observe(&self.quarter);
             }
         }
         self.take()

@@ -7,6 +7,7 @@ mod agreements;
 mod batteries;
 mod bill_sharing;
 mod coverage;
+pub(crate) mod fairness;
 mod magnitude;
 mod market;
 mod matching;

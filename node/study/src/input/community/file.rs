@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use super::battery::BatteryBlock;
+use super::fairness::FairnessBlock;
 use super::period::{Day, Period};
 use super::rate::Rate;
 use super::terms::{AgreementTerms, MemberTerms, ResultsBlock, SeriesBlock, TariffBlock, Terms, TimedRates};
@@ -34,6 +35,7 @@ pub(super) struct CommunityFile {
     sharing: Option<SharingBlock>,
     #[serde(default)]
     results: ResultsBlock,
+    fairness: Option<FairnessBlock>,
     /// Variants and sweeps are applied to the TOML.
     #[serde(default, rename = "variant")]
     _variants: Vec<toml::Table>,
@@ -108,6 +110,7 @@ impl From<CommunityFile> for Community {
                 agreements: file.ppa.iter().map(agreement_terms).collect(),
                 sharing_vat: file.sharing.as_ref().is_some_and(|sharing| sharing.vat),
                 results: file.results,
+                fairness: file.fairness,
             },
             member: file.member.into_iter().map(member).collect(),
             ppa: file.ppa.into_iter().map(Agreement::from).collect(),

@@ -6,6 +6,7 @@
 pub(crate) mod battery;
 mod check;
 mod check_terms;
+pub(crate) mod fairness;
 mod file;
 pub(crate) mod period;
 pub(crate) mod rate;

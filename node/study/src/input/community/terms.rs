@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use serde::Deserialize;
 
 use super::battery::BatteryBlock;
+use super::fairness::FairnessBlock;
 use super::period::{Period, Times};
 use super::rate::Rate;
 use crate::input::quantity::{Factor, Intensity, MonthlyFee, Price, Share, WHOLE, millionths_in};
@@ -22,6 +23,7 @@ pub(crate) struct Terms {
     /// Whether buyers pay VAT on the price of shared energy.
     pub(crate) sharing_vat: bool,
     pub(crate) results: ResultsBlock,
+    pub(crate) fairness: Option<FairnessBlock>,
 }
 
 /// A `[[series]]` block: a column of prices or CO2 intensities in a file.

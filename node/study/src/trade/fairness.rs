@@ -1,0 +1,164 @@
+//! Compares a variant's bills with the Shapley values, and with what coalitions would pay alone (docs/markets.md).
+
+use market::fairness::{Analysis, Assessment, Error, Game, Prices};
+
+use super::Inputs;
+use super::outcome::Outcome;
+use super::quarter::Quarter;
+use crate::CommunityError;
+use crate::details::Details;
+use crate::input::community::Community;
+use crate::input::community::fairness::Method;
+use crate::input::tariff::cost;
+use crate::table::Column;
+
+/// The most members of a coalition that a note lists.
+const NAMED: usize = 20;
+const ASSUMED: &str = "Fairness: a coalition alone shares all it can, without agreements, fixed keys or an auction. Its members keep \
+                       their net loads, tariffs, monthly fees, dates and participation";
+
+/// Assesses one variant after another. Consecutive variants with the same game share its analysis.
+#[derive(Default)]
+pub(crate) struct Fairness {
+    last: Option<(Game, Method, Analysis)>,
+}
+
+impl Fairness {
+    /// Adds the figures of a variant that asks for them and trades. Returns a note that sums them up.
+    pub(crate) fn assess(
+        &mut self,
+        community: &Community,
+        inputs: &Inputs,
+        outcome: &Outcome,
+        details: &mut Details,
+    ) -> Result<Option<String>, CommunityError> {
+        let Some(block) = community.terms.fairness.filter(|_| community.has_trades()) else {
+            return Ok(None);
+        };
+        let refused = |error| refusal(error, community);
+        let (game, method) = (game(community, inputs)?, block.shapley);
+        let known = self.last.take().filter(|last| last.0 == game && last.1 == method);
+        let threads = std::thread::available_parallelism().map_or(1, usize::from);
+        let analysis = match (known, method) {
+            (Some((.., analysis)), _) => Ok(analysis),
+            (None, Method::Exact) => game.exact(threads),
+            (None, Method::Sampled(sampling)) => game.sample(sampling.samples, sampling.seed, threads),
+        };
+        let (.., analysis) = self.last.insert((game, method, analysis.map_err(refused)?));
+        let bills: Vec<i64> = outcome.accounts.iter().map(|account| account.bill).collect();
+        // Bills are rounded in every quarter-hour, and a coalition's cost only once.
+        let tolerance = 2 * (bills.len() + community.ppa.len()) as u64 * outcome.quarters.len() as u64;
+        let assessment = analysis.assess(&bills, tolerance).map_err(refused)?;
+        add_columns(community, analysis, &assessment, details);
+        details.notes.push(ASSUMED.to_owned());
+        let excess = bills.iter().sum::<i64>() - analysis.total;
+        let excess = (excess.unsigned_abs() > tolerance).then_some(excess);
+        Ok(Some(note(community, method, &assessment, excess)))
+    }
+}
+
+/// Trades the variant again, and builds the game from the net loads that its metering gives.
+fn game(community: &Community, inputs: &Inputs) -> Result<Game, CommunityError> {
+    let refused = |error| refusal(error, community);
+    let count = community.member.len();
+    let mut game = Game::new(count).map_err(refused)?;
+    let (mut net, mut fixed, mut added) = (vec![0; count], vec![0; count], Ok(()));
+    let add = |quarter: &Quarter| {
+        for (index, member) in quarter.members.iter().enumerate() {
+            let (needs, offers) = (member.pooled(member.needs), member.pooled(member.offers));
+            net[index] = needs - offers;
+            // What stays out of sharing costs the same in every coalition.
+            let prices = quarter.prices(index);
+            fixed[index] +=
+                cost(member.needs - needs, prices.buy) - cost(member.offers - offers, prices.sell);
+        }
+        let prices = |member| {
+            let prices = quarter.prices(member);
+            Prices {
+                buy: prices.buy,
+                sell: prices.sell,
+                shared: prices.within,
+            }
+        };
+        added = added.and_then(|()| game.add_step(&net, prices));
+    };
+    let totals = inputs
+        .market(community)?
+        .run_with(inputs.values, inputs.values.epochs(), add);
+    added.map_err(refused)?;
+    game.add_fixed_costs(&fixed).map_err(refused)?;
+    game.add_fixed_costs(&totals.monthly_fees).map_err(refused)?;
+    Ok(game)
+}
+
+fn refusal(error: Error, community: &Community) -> CommunityError {
+    let name = |member: usize| &community.member[member].name;
+    let message = match error {
+        Error::DifferentTariffs(one, other) => {
+            format!("{} and {} have different prices. {error}", name(one), name(other))
+        }
+        Error::OutOfRange(member) => format!("{}: {error}", name(member)),
+        _ => error.to_string(),
+    };
+    CommunityError::about("shapley", message)
+}
+
+fn names(community: &Community, members: &[usize]) -> String {
+    let names = members
+        .iter()
+        .map(|member| community.member[*member].name.as_str());
+    names.collect::<Vec<_>>().join(", ")
+}
+
+fn add_columns(community: &Community, analysis: &Analysis, assessment: &Assessment, details: &mut Details) {
+    let money = |amounts: &[i64]| Column::money(amounts.iter().copied());
+    details.members.push(("shapley", money(&analysis.shapley)));
+    if let Some(errors) = &analysis.standard_errors {
+        details.members.push(("shapley_error", money(errors)));
+    }
+    let count = |count: u64| Column::Whole(vec![count.cast_signed()]);
+    let worst = assessment.worst.as_ref();
+    let members = worst.map(|worst| names(community, &worst.members));
+    details.variant.extend([
+        ("shapley_distance", money(&[assessment.distance])),
+        ("coalitions_better_alone", count(assessment.better_alone)),
+        ("coalitions_examined", count(assessment.examined)),
+        ("worst_coalition", Column::Text(vec![members.unwrap_or_default()])),
+        (
+            "worst_coalition_gain",
+            money(&[worst.map_or(0, |worst| worst.gain)]),
+        ),
+    ]);
+}
+
+/// `excess` is the sum of the bills less that of the Shapley values, unless rounding explains it.
+fn note(community: &Community, method: Method, assessment: &Assessment, excess: Option<i64>) -> String {
+    let money = |amount: i64| format!("{:.2} {}", amount as f64 / 1e6, community.currency);
+    let sampled = if method == Method::Exact { "" } else { "sampled " };
+    let mut parts = vec![format!(
+        "the bills are {} from the {sampled}Shapley values; {} of {} {sampled}coalitions would do better alone",
+        money(assessment.distance),
+        assessment.better_alone,
+        assessment.examined
+    )];
+    if let Some(worst) = &assessment.worst {
+        let who = match worst.members.len() {
+            count if count == community.member.len() => "all members together".to_owned(),
+            count if count > NAMED => format!(
+                "{} and {} more",
+                names(community, &worst.members[..NAMED]),
+                count - NAMED
+            ),
+            _ => names(community, &worst.members),
+        };
+        parts.push(format!("{who} would gain most, {}", money(worst.gain)));
+    }
+    if let Some(excess) = excess {
+        let more = if excess > 0 { "more" } else { "less" };
+        parts.push(format!(
+            "the bills add up to {} {more} than sharing all that can be shared would cost, which is part of these figures",
+            money(excess.abs())
+        ));
+    }
+    parts.join("; ")
+}
