@@ -193,9 +193,14 @@ impl Study {
     /// that its [`LedgerSetup`] does not express. Call this before writing to a cluster.
     pub fn check_certifiable(&self) -> Result<(), Error> {
         for (variant, _) in &self.variants {
-            if let Some(term) = inexpressible(&variant.community)
-                && !LedgerSetup::contracts(&variant.community).is_empty()
-            {
+            let community = &variant.community;
+            let auction = community
+                .terms
+                .market
+                .as_ref()
+                .map(|_| "an auction ([market])".to_owned());
+            let term = inexpressible(community).filter(|_| !LedgerSetup::contracts(community).is_empty());
+            if let Some(term) = auction.or(term) {
                 let message = format!(
                     "the variant {:?} can't be certified: the ledger's contracts don't express {term}. Remove that, or run the study \
                      without --certify",

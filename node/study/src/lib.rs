@@ -116,7 +116,9 @@ impl Study {
             input::limits::check_member_rows(variants.len(), described.member.len(), &values.epochs())?;
         }
         let epochs = values.epochs();
+        let timeline = input::timeline::Timeline::new(described.time_zone.as_deref(), values.epochs())?;
         for variant in &variants {
+            values.market_files.read(&variant.community, &timeline)?;
             values.schedules.read(&variant.community, &epochs)?;
         }
         let inputs = trade::Inputs::new(described, &values)?;

@@ -1,12 +1,12 @@
-//! With all terms mixed at random, money among members sums to zero and energy is conserved.
+//! With all terms mixed at random, money among members sums to zero, or to the market's surplus, and energy is conserved.
 
 use study::indicators::sum;
 
 use crate::folder::{self, column, community, meters};
 
 const NAMES: [&str; 4] = ["a", "b", "c", "d"];
-/// From 1 June 2026 10:00 until the next morning.
-const QUARTERS: usize = 72;
+/// From 1 June 2026 10:00 until the next afternoon.
+const QUARTERS: usize = 112;
 
 struct Random(u64);
 
@@ -51,6 +51,7 @@ impl Random {
             "monthly = '7 EUR'",
             "monthly_community = '1 EUR'",
             "vat = '19 %'",
+            "imbalance_buy = '47 ct'\nimbalance_sell = { series = 'spot', plus = '-3 ct' }",
             "at = [{ days = 'tue', grid = '3 ct' }]",
         ];
         let mut parts = vec![match is_free {
@@ -90,8 +91,16 @@ impl Random {
             "[sharing]\nkey = {key}\nprice = '11 ct'\n{}",
             self.some(&["vat = true", "first = [['b']]"])
         ));
+        if self.below(3) > 0 {
+            parts.push(format!(
+                "[market]\nkind = {}\nbids = {}\nforecast = {}\n",
+                self.pick(&["'uniform'\nk = '1/3'", "'pay-as-bid'"]),
+                self.pick(&["'tariff'", "{ random = 3 }"]),
+                self.pick(&["'exact'", "'yesterday'", "'yesterday'"]),
+            ));
+        }
         parts.concat()
-            + "[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'price'\nunit = 'EUR/MWh'\n[results]\nmember_quarters = true\n\
+            + "[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'price'\nunit = 'EUR/MWh'\n\
                [sweep]\n'sharing.price' = ['11 ct', 'marginal', 'mid-market', 'supply-demand', 'bill-sharing-period']"
     }
 
@@ -114,11 +123,7 @@ impl Random {
         (0..3).map(block).collect()
     }
 
-    fn study(&mut self, is_free: bool) -> study::Study {
-        self.study_with(is_free, "")
-    }
-
-    fn study_with(&mut self, is_free: bool, blocks: &str) -> study::Study {
+    fn study(&mut self, is_free: bool, rest: &str) -> study::Study {
         let mut flows = || (self.below(500).into(), (self.below(2) * self.below(1_500)).into());
         let columns = NAMES.map(|_| (0..QUARTERS).map(|_| flows()).collect::<Vec<(i64, i64)>>());
         let members: Vec<(&str, &[_])> = NAMES.into_iter().zip(columns.iter().map(Vec::as_slice)).collect();
@@ -131,22 +136,41 @@ impl Random {
             )
         };
         let prices = "time,price\n".to_owned() + &(0..48).map(row).collect::<String>();
-        let text = self.community(is_free) + "\n" + blocks;
+        let text = self.community(is_free) + rest;
         let study = folder::study(&text, &[("m.csv", &meters(&members)), ("p.csv", &prices)]);
         study.unwrap_or_else(|error| panic!("{error}\n{text}")).0
     }
 }
 
+/// Returns the reported surplus of each variant's pay-as-bid auction, in millionths.
+fn market_surplus(study: &study::Study) -> Vec<i64> {
+    let mut totals = study.variants.iter().map(|(_, outcome)| sum(&outcome.accounts));
+    if totals.all(|all| all.paid == all.received) {
+        return vec![0; study.variants.len()];
+    }
+    let cells = column(study, "variants", "market_surplus");
+    cells
+        .iter()
+        .map(|cell| cell.replace('.', "").parse().unwrap_or(0))
+        .collect()
+}
+
 #[test]
 fn money_among_members_sums_to_zero_and_energy_is_conserved() {
-    let mut traded = 0;
+    let (mut traded, mut with_surplus) = (0, 0);
     for seed in 0..60 {
         let is_free = seed % 4 == 0;
-        let study = Random(seed).study(is_free);
+        let study = Random(seed).study(is_free, "");
         let assessment = study.assess().expect("assessed");
+        let surplus = market_surplus(&study);
+        with_surplus += usize::from(surplus.iter().any(|amount| *amount != 0));
         for (index, (_, outcome)) in study.variants.iter().enumerate() {
             let all = sum(&outcome.accounts);
-            assert_eq!((all.paid, all.bought), (all.received, all.sold), "seed {seed}");
+            assert_eq!(
+                (all.paid, all.bought),
+                (all.received + surplus[index], all.sold),
+                "seed {seed}"
+            );
             assert!(!is_free || all.bill == 0, "seed {seed}: nobody outside is paid");
             for (one, figures) in outcome.accounts.iter().zip(assessment.members(index)) {
                 assert_eq!(
@@ -169,18 +193,18 @@ fn money_among_members_sums_to_zero_and_energy_is_conserved() {
             traded += all.bought;
         }
     }
-    assert!(traded > 1_000_000, "{traded}");
+    assert!(traded > 1_000_000 && with_surplus > 5, "{traded} {with_surplus}");
 }
 
 #[test]
 fn batteries_conserve_energy_and_money() {
     let mut moved = 0;
-    for seed in 200..206 {
+    for seed in 200..216 {
         let mut random = Random(seed);
         let blocks = random.batteries();
-        let study = random.study_with(false, &blocks);
+        let study = random.study(false, &format!("\n[results]\nmember_quarters = true\n{blocks}"));
         let folder = tempfile::tempdir().expect("a folder");
-        let assessment = study.assess().expect("assessed");
+        let (assessment, surplus) = (study.assess().expect("assessed"), market_surplus(&study));
         assessment.write(folder.path()).expect("written");
         for table in [
             "variants.csv",
@@ -215,7 +239,11 @@ fn batteries_conserve_energy_and_money() {
         }
         for (index, (_, outcome)) in study.variants.iter().enumerate() {
             let all = sum(&outcome.accounts);
-            assert_eq!((all.paid, all.bought), (all.received, all.sold), "seed {seed}");
+            assert_eq!(
+                (all.paid, all.bought),
+                (all.received + surplus[index], all.sold),
+                "seed {seed}"
+            );
             for one in assessment.members(index).iter().chain([&assessment.total(index)]) {
                 for ratio in [one.self_sufficiency(), one.self_consumption()] {
                     assert!((0.0..=1.0).contains(&ratio.expect("known")), "seed {seed}");
@@ -228,8 +256,8 @@ fn batteries_conserve_energy_and_money() {
 
 #[test]
 fn single_quarter_hours_add_up_to_the_bills_of_the_parallel_run() {
-    for seed in 100..104 {
-        let study = Random(seed).study(false);
+    for seed in 100..106 {
+        let study = Random(seed).study(false, "\n[results]\nmember_quarters = true");
         let bills = column(&study, "member_quarters", "bill");
         // The last variant pools its bills after the last quarter-hour.
         for ((_, outcome), rows) in study.variants[..5]

@@ -6,7 +6,7 @@ use crate::CommunityError;
 use crate::input::quantity::money_unit;
 
 /// Keys whose values are prices.
-const PRICES: [&str; 9] = [
+const PRICES: [&str; 11] = [
     "buy",
     "sell",
     "grid",
@@ -16,6 +16,8 @@ const PRICES: [&str; 9] = [
     "plus",
     "monthly",
     "monthly_community",
+    "imbalance_buy",
+    "imbalance_sell",
 ];
 /// Currencies that are written `$`.
 const DOLLARS: [&str; 8] = ["USD", "AUD", "CAD", "NZD", "SGD", "HKD", "TWD", "MXN"];

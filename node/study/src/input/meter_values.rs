@@ -9,6 +9,7 @@ use meters::{Clock, Coverage};
 
 use crate::input::community::{Community, Member};
 use crate::input::deduplication::{Conflict, Deduplicator, FileValues};
+use crate::input::market_files::MarketFiles;
 use crate::input::schedule::Schedules;
 use crate::input::series::Series;
 use crate::input::{common_period, layout_syntax, limits};
@@ -33,6 +34,7 @@ pub struct MeterValues {
     series: BTreeMap<String, Series>,
     /// The batteries' schedule files.
     pub(crate) schedules: Schedules,
+    pub(crate) market_files: MarketFiles,
     /// The first epoch.
     pub first: u64,
     /// The epoch after the last.
@@ -150,6 +152,7 @@ impl MeterValues {
     /// Reads the community's price and CO2 series for the epochs of these values. [`Self::read`] includes this.
     pub fn read_series(&mut self, community: &Community, folder: &Path) -> Result<(), Error> {
         folder.clone_into(&mut self.schedules.folder);
+        folder.clone_into(&mut self.market_files.folder);
         for block in &community.terms.series {
             let (series, note) = Series::read(block, community, folder, &self.epochs())?;
             self.series.insert(block.name.clone(), series);

@@ -7,6 +7,7 @@ mod deduplication;
 pub(crate) mod error;
 pub(crate) mod layout_syntax;
 pub(crate) mod limits;
+pub(crate) mod market_files;
 pub(crate) mod meter_values;
 pub(crate) mod price_rule;
 pub(crate) mod quantity;

@@ -39,7 +39,11 @@ pub(crate) struct Curve {
 
 impl Curve {
     /// `number` converts the rate's fixed part.
-    fn new<T>(rate: &Rate<T>, number: fn(&T) -> i64, values: &MeterValues) -> Result<Self, CommunityError> {
+    pub(crate) fn new<T>(
+        rate: &Rate<T>,
+        number: fn(&T) -> i64,
+        values: &MeterValues,
+    ) -> Result<Self, CommunityError> {
         let plus = number(&rate.plus);
         let Some(name) = &rate.series else {
             return Ok(Self { series: None, plus });

@@ -156,7 +156,8 @@ fn take_list(file: &mut Table, key: &str) -> Result<Vec<Table>, Error> {
 fn merge(file: &mut Table, change: Table) {
     for (key, new) in change {
         match (file.get_mut(&key), new) {
-            (Some(Value::Table(old)), Value::Table(new)) => merge(old, new),
+            // The keys of `bids` are alternatives.
+            (Some(Value::Table(old)), Value::Table(new)) if key != "bids" => merge(old, new),
             (Some(Value::Array(old)), Value::Array(new))
                 if !new.is_empty() && new.iter().all(|one| one.get("name").is_some()) =>
             {

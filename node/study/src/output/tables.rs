@@ -275,6 +275,9 @@ fn flows(study: &Study) -> Columns {
             rows.push((&variant.name, GRID, &member.name, account.from_grid, 0));
             rows.push((&variant.name, &member.name, GRID, account.to_grid, 0));
         }
+        // Under pay-as-bid, buyers pay more than sellers get.
+        let all = sum(&outcome.accounts);
+        rows.push((&variant.name, "market", POOL, 0, all.paid - all.received));
     }
     rows.retain(|(.., energy, value)| *energy != 0 || *value != 0);
     let text = |of: fn(&(&str, &str, &str, i64, i64)) -> String| Column::Text(rows.iter().map(of).collect());

@@ -1,5 +1,6 @@
 //! Refuses a variant whose sums could overflow, so that the stages need no checks of their own.
 
+use super::auction::Auction;
 use crate::CommunityError;
 use crate::input::community::{Community, Delivery, SharingPrice};
 use crate::input::limits::LARGEST_SUM;
@@ -39,6 +40,12 @@ pub(super) fn check(
     }
     if let Some(SharingPrice::Agreed(price)) = community.sharing.as_ref().map(|sharing| sharing.price) {
         rate = rate.max(price.0.abs());
+    }
+    if let Some(auction) = Auction::new(community, values, prices)? {
+        let (imported, price) = auction.magnitude();
+        // A watt-hour may also be ordered in error, and then be settled as imbalance.
+        energy = 4 * (energy + imported);
+        rate = rate.max(price);
     }
     let monthly = prices
         .tariff_of

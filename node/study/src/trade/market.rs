@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::agreements::Agreements;
+use super::auction::Auction;
 use super::batteries::Plan;
 use super::coverage::CoverageBuffers;
 use super::quarter::Quarter;
@@ -24,6 +25,7 @@ pub(crate) struct Market {
     quarter: Quarter,
     pub(crate) batteries: Arc<Plan>,
     agreements: Option<Agreements>,
+    auction: Option<Auction>,
     sharing: Option<Sharing>,
     coverage: CoverageBuffers,
     has_trades: bool,
@@ -41,6 +43,7 @@ impl Market {
         ages: &[u64],
     ) -> Result<Self, CommunityError> {
         Ok(Self {
+            auction: Auction::new(community, values, &prices)?,
             quarter: Quarter::new(Arc::new(prices), community.terms.members.clone()),
             batteries: Arc::default(),
             agreements: Agreements::new(community, values, ages)?,
@@ -65,8 +68,14 @@ impl Market {
         if let Some(agreements) = &mut self.agreements {
             agreements.serve(quarter, totals);
         }
+        if let Some(auction) = &mut self.auction {
+            auction.clear(quarter, totals);
+        }
         if let Some(sharing) = &mut self.sharing {
             sharing.share(quarter, totals);
+        }
+        if let Some(auction) = &self.auction {
+            auction.deliver(quarter, totals);
         }
         if self.has_trades {
             self.coverage.apply(epoch, &mut quarter.members);
@@ -83,10 +92,14 @@ impl Market {
 
     /// Trades consecutive epochs, and takes the totals.
     pub(crate) fn run(&mut self, values: &MeterValues, epochs: Range<u64>) -> Totals {
+        let history = self.auction.as_ref().map(|auction| auction.history(epochs.start));
+        if let Some(history) = history.filter(|history| !history.is_empty()) {
+            self.run_with(values, history, |_| ());
+        }
         self.run_with(values, epochs, |_| ())
     }
 
-    /// Like [`Self::run`], and shows each traded quarter-hour to `observe`.
+    /// Like [`Self::run`] for the epochs that come next, and shows each traded quarter-hour to `observe`.
     pub(super) fn run_with(
         &mut self,
         values: &MeterValues,

@@ -1,9 +1,10 @@
 //! Simulates one variant over all quarter-hours: the deliveries and what they cost.
 //!
 //! [`Market::step`] trades one quarter-hour by passing a `Quarter` through the stages `metering`, `batteries`, `agreements`,
-//! `sharing` and `supplier`, which book into `Totals`. The quantities equal those the ledger would seal.
+//! `auction`, `sharing` and `supplier`, which book into `Totals`. The quantities equal those the ledger would seal.
 
 mod agreements;
+mod auction;
 mod batteries;
 mod bill_sharing;
 mod coverage;

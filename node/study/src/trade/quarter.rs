@@ -66,13 +66,15 @@ pub(crate) struct Position {
     pub(super) needs: i64,
     /// Grams of CO2 if the grid supplies all of `needs`.
     pub(super) co2: i64,
-    /// By agreements.
+    /// By agreements and, once sharing is done, at auction.
     pub(super) bought: i64,
     pub(super) sold: i64,
     /// The part of `bought` whose grid fee an agreement has already charged.
     pub(super) fee_paid: i64,
     /// The millionths of the need and the surplus that stay out of sharing.
     pub(super) withheld: i64,
+    /// If there is an auction: the need (positive) or surplus that it leaves to sharing.
+    pub(super) after_auction: Option<i64>,
     /// From the pool.
     pub(super) shared: i64,
     /// To the pool.
@@ -104,12 +106,14 @@ impl Position {
 
     /// Returns what the member asks of the pool.
     pub(super) fn pool_need(&self) -> i64 {
-        self.pooled(self.unmet())
+        self.after_auction
+            .map_or_else(|| self.pooled(self.unmet()), |rest| rest.max(0))
     }
 
     /// Returns what the member offers to the pool.
     pub(super) fn pool_offer(&self) -> i64 {
-        self.pooled(self.left())
+        self.after_auction
+            .map_or_else(|| self.pooled(self.left()), |rest| (-rest).max(0))
     }
 
     /// What the supplier delivers in the end, and what it takes.

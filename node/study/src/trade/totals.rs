@@ -1,5 +1,6 @@
 //! What consecutive quarter-hours add up to, and the results that follow from it.
 
+use super::auction::results::AuctionResults;
 use super::bill_sharing::PooledBills;
 use super::matching::Matching;
 use super::outcome::{Account, Outcome, Traded};
@@ -21,6 +22,7 @@ pub(crate) struct Totals {
     pub(super) monthly_fees: Vec<i64>,
     /// By quarter-hour, if the community shares: the mean price of a shared kWh, in the currency.
     pub(super) sharing_prices: Vec<Option<f64>>,
+    pub(super) auction: AuctionResults,
     pub(super) matching: Option<Matching>,
     pooled_bills: Option<PooledBills>,
 }
@@ -38,6 +40,7 @@ impl Totals {
             taxed: vec![0; count],
             monthly_fees: vec![0; count],
             sharing_prices: Vec::new(),
+            auction: AuctionResults::default(),
             matching: Matching::of(community),
             pooled_bills: PooledBills::of(community),
         }
@@ -77,6 +80,7 @@ impl Totals {
             *own += later;
         }
         self.sharing_prices.extend(later.sharing_prices);
+        self.auction.add(later.auction);
         if let (Some(own), Some(later)) = (&mut self.matching, &later.matching) {
             own.add(later);
         }
@@ -115,6 +119,7 @@ impl Totals {
         if let Some(matching) = &self.matching {
             matching.report(&self.outcome.accounts, &mut details);
         }
+        self.auction.report(&mut details);
         (self.outcome, details)
     }
 }

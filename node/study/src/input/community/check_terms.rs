@@ -27,6 +27,7 @@ impl Community {
             check_agreement(ppa, terms)?;
             self.check_reference(terms.index.as_deref(), Measure::Price)?;
         }
+        self.check_market()?;
         self.check_fairness()?;
         self.check_shares_of_production()
     }

@@ -6,6 +6,7 @@ use serde::Deserialize;
 
 use super::battery::BatteryBlock;
 use super::fairness::FairnessBlock;
+use super::market::MarketBlock;
 use super::period::{Day, Period};
 use super::rate::Rate;
 use super::terms::{AgreementTerms, MemberTerms, ResultsBlock, SeriesBlock, TariffBlock, Terms, TimedRates};
@@ -35,6 +36,7 @@ pub(super) struct CommunityFile {
     sharing: Option<SharingBlock>,
     #[serde(default)]
     results: ResultsBlock,
+    market: Option<MarketBlock>,
     fairness: Option<FairnessBlock>,
     /// Variants and sweeps are applied to the TOML.
     #[serde(default, rename = "variant")]
@@ -110,6 +112,7 @@ impl From<CommunityFile> for Community {
                 agreements: file.ppa.iter().map(agreement_terms).collect(),
                 sharing_vat: file.sharing.as_ref().is_some_and(|sharing| sharing.vat),
                 results: file.results,
+                market: file.market,
                 fairness: file.fairness,
             },
             member: file.member.into_iter().map(member).collect(),

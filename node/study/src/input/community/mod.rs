@@ -8,6 +8,7 @@ mod check;
 mod check_terms;
 pub(crate) mod fairness;
 mod file;
+pub(crate) mod market;
 pub(crate) mod period;
 pub(crate) mod rate;
 pub(crate) mod terms;
@@ -254,13 +255,20 @@ impl Community {
             random_ppa: None,
             details: None,
             sweep_point: None,
+            terms: Terms {
+                market: None,
+                ..self.terms.clone()
+            },
             ..self.clone()
         }
     }
 
     /// Whether the members have any way to trade.
     pub(crate) fn has_trades(&self) -> bool {
-        !self.ppa.is_empty() || self.random_ppa.is_some() || self.sharing.is_some()
+        !self.ppa.is_empty()
+            || self.random_ppa.is_some()
+            || self.sharing.is_some()
+            || self.terms.market.is_some()
     }
 
     /// Whether both communities have the same bills without trading.

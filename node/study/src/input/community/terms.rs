@@ -6,6 +6,7 @@ use serde::Deserialize;
 
 use super::battery::BatteryBlock;
 use super::fairness::FairnessBlock;
+use super::market::MarketBlock;
 use super::period::{Period, Times};
 use super::rate::Rate;
 use crate::input::quantity::{Factor, Intensity, MonthlyFee, Price, Share, WHOLE, millionths_in};
@@ -23,6 +24,7 @@ pub(crate) struct Terms {
     /// Whether buyers pay VAT on the price of shared energy.
     pub(crate) sharing_vat: bool,
     pub(crate) results: ResultsBlock,
+    pub(crate) market: Option<MarketBlock>,
     pub(crate) fairness: Option<FairnessBlock>,
 }
 
@@ -88,6 +90,9 @@ pub(crate) struct TariffBlock {
     #[serde(default)]
     pub(crate) monthly_community: MonthlyFee,
     pub(crate) vat: Option<Share>,
+    /// Replace `buy` and `sell` for deviations from what a member brought to an auction.
+    pub(crate) imbalance_buy: Option<Rate<Price>>,
+    pub(crate) imbalance_sell: Option<Rate<Price>>,
 }
 
 /// `buy`, `sell`, `grid` and `grid_community`, where given.
@@ -126,7 +131,8 @@ impl TariffBlock {
     /// Returns every rate that the tariff has.
     pub(crate) fn rates(&self) -> impl Iterator<Item = &Rate<Price>> {
         let timed = self.at.iter().flat_map(|at| at.rates.iter().flatten());
-        self.usual().into_iter().flatten().chain(timed)
+        let imbalance = self.imbalance_buy.iter().chain(&self.imbalance_sell);
+        self.usual().into_iter().flatten().chain(timed).chain(imbalance)
     }
 }
 

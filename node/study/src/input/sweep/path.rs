@@ -3,7 +3,7 @@
 use toml::{Table, Value};
 
 /// Top-level keys that a sweep may change.
-const SWEPT: [&str; 7] = [
+const SWEPT: [&str; 8] = [
     "sharing",
     "tariff",
     "ppa",
@@ -11,6 +11,7 @@ const SWEPT: [&str; 7] = [
     "member",
     "grid_co2",
     "battery",
+    "market",
 ];
 /// Lists of blocks.
 const BLOCKS: [&str; 4] = ["tariff", "ppa", "member", "battery"];

@@ -1,0 +1,144 @@
+//! Makes the members' orders from their forecasts and tariffs, or takes them from a file.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use allocation::splitmix64;
+use market::auction::{MAX_ENERGY, Order, Side};
+
+use super::open;
+use crate::CommunityError;
+use crate::input::community::market::{Bids, Forecast, MarketBlock};
+use crate::input::market_files::{Forecasts, Orders};
+use crate::input::meter_values::MeterValues;
+use crate::input::quantity::WHOLE;
+use crate::input::tariff::Prices;
+use crate::trade::quarter::Quarter;
+
+/// Quarter-hours in 24 hours.
+const DAY: u64 = 96;
+
+#[derive(Clone)]
+pub(super) enum Bidding {
+    Imported(Arc<Orders>),
+    /// With a seed, prices are random.
+    Generated(Forecaster, Option<u64>),
+}
+
+#[derive(Clone)]
+pub(super) enum Forecaster {
+    Exact,
+    Yesterday {
+        /// The study's first epoch.
+        first: u64,
+        /// The epoch after the last one traded.
+        next: u64,
+        /// A ring buffer by epoch and member: what agreements left.
+        past: Vec<i64>,
+    },
+    Imported(Arc<Forecasts>),
+}
+
+impl Forecaster {
+    /// Returns what a member expected agreements to leave; `None` on the first day of `Yesterday`.
+    fn expected(&mut self, quarter: &Quarter, index: usize) -> Option<i64> {
+        let (epoch, member) = (quarter.epoch, &quarter.members[index]);
+        match self {
+            Self::Exact => Some(open(member)),
+            Self::Yesterday { first, next, past } => {
+                *next = epoch + 1;
+                let slot = &mut past[(epoch % DAY) as usize * quarter.members.len() + index];
+                Some(std::mem::replace(slot, open(member))).filter(|_| epoch >= *first + DAY)
+            }
+            Self::Imported(net) => Some(open(member) + net.at(epoch, index) - (member.needs - member.offers)),
+        }
+    }
+}
+
+impl Bidding {
+    pub(super) fn new(
+        block: &MarketBlock,
+        values: &MeterValues,
+        members: usize,
+    ) -> Result<Self, CommunityError> {
+        let seed = match &block.bids {
+            Bids::File(name) => return values.market_files.bids(name).map(Self::Imported),
+            Bids::Tariff => None,
+            Bids::Random(seed) => Some(*seed),
+        };
+        let forecaster = match &block.forecast {
+            Forecast::Exact => Forecaster::Exact,
+            Forecast::Yesterday => Forecaster::Yesterday {
+                first: values.first,
+                next: values.first,
+                past: vec![0; DAY as usize * members],
+            },
+            Forecast::File(name) => Forecaster::Imported(values.market_files.forecasts(name)?),
+        };
+        Ok(Self::Generated(forecaster, seed))
+    }
+
+    pub(super) fn is_imported(&self) -> bool {
+        matches!(self, Self::Imported(_))
+    }
+
+    /// Returns the watt-hours and the largest price in the file, if there is one.
+    pub(super) fn magnitude(&self) -> (i128, i64) {
+        match self {
+            Self::Imported(orders) => (orders.energy, orders.largest),
+            Self::Generated(Forecaster::Imported(forecasts), _) => (forecasts.energy, 0),
+            Self::Generated(..) => (0, 0),
+        }
+    }
+
+    /// Returns the epochs before `epoch` that the forecast needs and has not seen.
+    pub(super) fn history(&self, epoch: u64) -> Range<u64> {
+        match self {
+            Self::Generated(Forecaster::Yesterday { first, next, .. }, _) if *next != epoch => {
+                epoch.saturating_sub(DAY).max(*first)..epoch
+            }
+            _ => epoch..epoch,
+        }
+    }
+
+    /// Writes the quarter-hour's book. Unless the orders are imported, it also sets each member's error of forecast.
+    pub(super) fn place(&mut self, quarter: &Quarter, book: &mut Vec<Order>, deviations: &mut [i64]) {
+        book.clear();
+        let (forecaster, seed) = match self {
+            Self::Imported(orders) => return book.extend(orders.at(quarter.epoch)),
+            Self::Generated(forecaster, seed) => (
+                forecaster,
+                seed.map(|seed| splitmix64(splitmix64(seed) ^ quarter.epoch)),
+            ),
+        };
+        for ((number, member), deviation) in (0_u32..).zip(&quarter.members).zip(deviations) {
+            let index = number as usize;
+            let expected = forecaster
+                .expected(quarter, index)
+                .filter(|_| member.withheld < WHOLE);
+            *deviation = expected.map_or(0, |expected| open(member) - expected);
+            let energy = member.pooled(expected.unwrap_or(0));
+            if energy != 0 {
+                let side = if energy > 0 { Side::Bid } else { Side::Offer };
+                let random = seed.map(|seed| splitmix64(seed ^ u64::from(number)));
+                book.push(Order {
+                    member: number,
+                    side,
+                    energy: energy.abs().min(MAX_ENERGY),
+                    price: limit(quarter.prices(index), side, random),
+                });
+            }
+        }
+    }
+}
+
+/// Returns a limit price at which the member does no worse than with the supplier.
+fn limit(prices: &Prices, side: Side, random: Option<u64>) -> i64 {
+    let (highest, lowest) = (prices.buy - prices.within, prices.sell);
+    let choices = u128::from((highest - lowest).max(0).unsigned_abs()) + 1;
+    let margin = random.map_or(0, |random| ((u128::from(random) * choices) >> 64) as i64);
+    match side {
+        Side::Bid => highest - margin,
+        Side::Offer => lowest + margin,
+    }
+}

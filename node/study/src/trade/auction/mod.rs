@@ -1,0 +1,164 @@
+//! The stage of the double auction (docs/markets.md).
+//!
+//! [`Auction::clear`] runs before sharing and [`Auction::deliver`] after it, so that sharing sees only what the auction leaves to it
+//! and never a fill that the meter doesn't back. Energy is signed: a need or a purchase is positive.
+
+mod bidding;
+pub(super) mod results;
+
+use std::ops::Range;
+
+use market::auction::{self, MAX_PRICE, Order, Pricing, Side};
+
+use super::quarter::{Position, Quarter};
+use super::totals::Totals;
+use crate::CommunityError;
+use crate::input::community::Community;
+use crate::input::community::rate::Rate;
+use crate::input::meter_values::MeterValues;
+use crate::input::quantity::Price;
+use crate::input::tariff::{Curve, PriceTable, cost};
+use bidding::Bidding;
+
+/// A community's auction.
+#[derive(Clone)]
+pub(super) struct Auction {
+    pricing: Pricing,
+    bidding: Bidding,
+    engine: auction::Auction,
+    book: Vec<Order>,
+    /// By tariff: `imbalance_buy` and `imbalance_sell`.
+    imbalance: Vec<[Option<Curve>; 2]>,
+    /// By member. Its orders can't cross, so only one side is filled.
+    fills: Vec<i64>,
+    /// By member: the need beyond what was expected.
+    deviations: Vec<i64>,
+}
+
+/// Returns a member's need, or its surplus, after agreements. What a firm seller lacks comes from its surplus or the supplier.
+fn open(member: &Position) -> i64 {
+    member.unmet() - (member.left() - (member.sold - member.offers).max(0)).max(0)
+}
+
+/// Returns the part of `amount` that lies between 0 and `limit`.
+fn within(amount: i64, limit: i64) -> i64 {
+    amount.clamp(limit.min(0), limit.max(0))
+}
+
+impl Auction {
+    /// Returns `None` if the community has no auction.
+    pub(super) fn new(
+        community: &Community,
+        values: &MeterValues,
+        prices: &PriceTable,
+    ) -> Result<Option<Self>, CommunityError> {
+        let Some(block) = &community.terms.market else {
+            return Ok(None);
+        };
+        // A bid is made of three rates, each with up to 100 % VAT.
+        if prices.largest() > MAX_PRICE / 6 {
+            return Err(CommunityError::about(
+                "market",
+                "the prices are too large for an auction; check their units",
+            ));
+        }
+        let curve = |rate: &Option<Rate<Price>>| {
+            rate.as_ref()
+                .map(|rate| Curve::new(rate, |price| price.0, values))
+                .transpose()
+        };
+        let tariffs = community.terms.tariffs.iter();
+        let imbalance =
+            tariffs.map(|tariff| Ok([curve(&tariff.imbalance_buy)?, curve(&tariff.imbalance_sell)?]));
+        let count = community.member.len();
+        Ok(Some(Self {
+            pricing: block.pricing(),
+            bidding: Bidding::new(block, values, count)?,
+            engine: auction::Auction::default(),
+            book: Vec::new(),
+            imbalance: imbalance.collect::<Result<_, CommunityError>>()?,
+            fills: vec![0; count],
+            deviations: vec![0; count],
+        }))
+    }
+
+    /// Returns the watt-hours of the auction's files, and a bound on its own prices.
+    pub(super) fn magnitude(&self) -> (i128, i64) {
+        let (energy, price) = self.bidding.magnitude();
+        let curves = self.imbalance.iter().flatten().flatten();
+        (energy, curves.map(Curve::largest).fold(price, i64::max))
+    }
+
+    /// Returns the epochs that must be traded before `epoch`, for the forecast to know them.
+    pub(super) fn history(&self, epoch: u64) -> Range<u64> {
+        self.bidding.history(epoch)
+    }
+
+    /// Clears the quarter-hour's book, books the payments, and limits what each member brings to sharing.
+    pub(super) fn clear(&mut self, quarter: &mut Quarter, totals: &mut Totals) {
+        self.bidding.place(quarter, &mut self.book, &mut self.deviations);
+        let clearing = self
+            .engine
+            .clear(&self.book, self.pricing, quarter.epoch)
+            .expect("files and magnitudes are checked");
+        self.fills.fill(0);
+        for ((order, fill), payment) in self.book.iter().zip(clearing.fills).zip(clearing.payments) {
+            let member = order.member as usize;
+            let account = &mut totals.outcome.accounts[member];
+            if order.side == Side::Bid {
+                self.fills[member] += fill;
+                account.pay(*payment);
+            } else {
+                self.fills[member] -= fill;
+                account.receive(-payment);
+            }
+        }
+        totals.auction.record(&clearing);
+        let has_own_orders = self.bidding.is_imported();
+        for ((member, fill), deviation) in quarter
+            .members
+            .iter_mut()
+            .zip(&self.fills)
+            .zip(&mut self.deviations)
+        {
+            let actual = open(member);
+            if has_own_orders {
+                *deviation = within(*fill, actual) - fill;
+            }
+            // Sharing gets what is both there and expected.
+            let pooled = member.pool_need() - member.pool_offer();
+            let mut rest = within(pooled - fill, pooled);
+            if *deviation != 0 {
+                rest = within(member.pooled(actual - *deviation) - fill, rest);
+            }
+            member.after_auction = Some(rest);
+        }
+    }
+
+    /// Delivers the fills. Deviations that reach the grid are charged the imbalance price in place of the supplier's.
+    pub(super) fn deliver(&self, quarter: &mut Quarter, totals: &mut Totals) {
+        for (index, (fill, deviation)) in self.fills.iter().zip(&self.deviations).enumerate() {
+            let member = &mut quarter.members[index];
+            member.bought += fill.max(&0);
+            member.sold -= fill.min(&0);
+            if *deviation == 0 {
+                continue;
+            }
+            let (from_grid, to_grid) = member.grid();
+            let imbalance = within(*deviation, from_grid - to_grid);
+            totals.auction.imbalance += imbalance.abs();
+            let prices = quarter.prices(index);
+            match &self.imbalance[quarter.table.tariff_of[index]] {
+                [Some(buy), _] if imbalance > 0 => {
+                    let price = quarter.table.gross(index).of(buy.at(quarter.epoch));
+                    totals.charge(index, cost(imbalance, price - prices.energy));
+                }
+                [_, Some(sell)] if imbalance < 0 => {
+                    totals.outcome.accounts[index].bill +=
+                        cost(imbalance, sell.at(quarter.epoch) - prices.sell);
+                }
+                _ => {}
+            }
+        }
+    }
+}
