@@ -115,11 +115,9 @@ fn read_csv(path: &Path, file: File, record: &mut Record) -> Result<(), Error> {
 
 fn read_parquet(path: &Path, file: File, record: &mut Record) -> Result<(), Error> {
     use ConvertedType as C;
-    let failed = |error| {
-        Error::File(
-            path.to_owned(),
-            io::Error::other::<parquet::errors::ParquetError>(error).into(),
-        )
+    let failed = |error: parquet::errors::ParquetError| {
+        let message = format!("{error}; expected a Parquet file, uncompressed or with Snappy");
+        Error::File(path.to_owned(), io::Error::other(message).into())
     };
     let reader = SerializedFileReader::new(file).map_err(failed)?;
     let fields = reader.metadata().file_metadata().schema().get_fields();
