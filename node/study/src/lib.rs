@@ -94,12 +94,17 @@ impl Assessment<'_> {
 impl Study {
     /// Reads a community file and the meter files it names, and simulates every variant.
     pub fn run(file: &Path) -> Result<Self, Error> {
+        Self::run_with_progress(file, |_, _| ())
+    }
+
+    /// Like [`Self::run`], and calls `progress` after each variant with the number done and the total.
+    pub fn run_with_progress(file: &Path, progress: impl FnMut(usize, usize)) -> Result<Self, Error> {
         let text =
             std::fs::read_to_string(file).map_err(|error| Error::File(file.to_owned(), error.into()))?;
         // Editors on Windows write a byte order mark.
         let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
         let folder = file.parent().unwrap_or(Path::new(""));
-        Self::compare(text, |community| MeterValues::read(community, folder))
+        Self::simulate(text, |community| MeterValues::read(community, folder), progress)
             .map_err(|error| error.in_file(file, text))
     }
 
@@ -107,6 +112,14 @@ impl Study {
     pub fn compare(
         text: &str,
         values: impl FnOnce(&Community) -> Result<MeterValues, Error>,
+    ) -> Result<Self, Error> {
+        Self::simulate(text, values, |_, _| ())
+    }
+
+    fn simulate(
+        text: &str,
+        values: impl FnOnce(&Community) -> Result<MeterValues, Error>,
+        mut progress: impl FnMut(usize, usize),
     ) -> Result<Self, Error> {
         let mut variants = input::variant::read(text)?;
         let described = &variants[0].community;
@@ -116,7 +129,7 @@ impl Study {
             input::limits::check_member_rows(variants.len(), described.member.len(), &values.epochs())?;
         }
         let epochs = values.epochs();
-        let timeline = input::timeline::Timeline::new(described.time_zone.as_deref(), values.epochs())?;
+        let timeline = input::timeline::Timeline::new(described.time_zone.as_deref(), epochs.clone())?;
         for variant in &variants {
             values.market_files.read(&variant.community, &timeline)?;
             values.schedules.read(&variant.community, &epochs)?;
@@ -127,6 +140,7 @@ impl Study {
             variant.community.add_random_agreements(&sellers)?;
         }
         let mut fairness = trade::fairness::Fairness::default();
+        let count = variants.len();
         let run = |(index, mut variant): (usize, Variant)| {
             let (outcome, mut details) =
                 trade::run(&variant.community, &inputs).map_err(|error| error.within(&variant.name))?;
@@ -139,6 +153,7 @@ impl Study {
                 details.notes.push(format!("{}: {note}", variant.name));
             }
             variant.community.details = Some(Arc::new(details));
+            progress(index + 1, count);
             Ok((variant, outcome))
         };
         let variants = variants

@@ -129,6 +129,7 @@ fn a_path_that_changes_nothing_is_an_error() {
         ),
         ("'tariff.standard.bye' = ['1 ct']", "unknown field `bye`"),
         ("'tariff.standard.at.buy' = ['1 ct']", "matches nothing"),
+        ("'tariff.sell' = ['1 ct']\ntariff.sell = ['2 ct']", "swept twice"),
         ("'ppa.wind.price' = ['1 ct']", "matches nothing"),
         ("'random_ppa.seed' = [1]", "matches nothing"),
         ("'sharing.price.x' = ['1 ct']", "`price` is a single value"),
@@ -222,4 +223,13 @@ fn any_path_changes_the_community_or_is_refused() {
         }
     }
     assert!(accepted > 0);
+}
+
+#[test]
+fn progress_counts_every_variant() {
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/example/community.toml");
+    let mut calls = Vec::new();
+    study::Study::run_with_progress(file.as_ref(), |done, total| calls.push((done, total)))
+        .expect("the example");
+    assert_eq!(calls, [(1, 4), (2, 4), (3, 4), (4, 4)]);
 }

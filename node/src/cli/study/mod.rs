@@ -3,11 +3,13 @@
 mod certify;
 
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use study::indicators::sum;
 use study::{Assessment, Study};
 
+use super::progress::Progress;
 use super::support::program_name::{as_called, quoted};
 use super::{Failure, table, text};
 use server::outln;
@@ -54,8 +56,26 @@ impl Command {
     }
 }
 
+/// A study that takes longer than this shows its progress.
+const QUIET: Duration = Duration::from_secs(2);
+
+fn simulate(file: &Path) -> Result<Study, study::Error> {
+    let (start, mut progress) = (Instant::now(), None::<Progress>);
+    let study = Study::run_with_progress(file, |done, total| match &progress {
+        Some(progress) => progress.add(1),
+        None if done < total && start.elapsed() > QUIET => {
+            progress
+                .insert(Progress::new("variants", total as u64))
+                .add(done as u64);
+        }
+        None => {}
+    });
+    progress.inspect(Progress::finish);
+    study
+}
+
 fn compare(file: &Path, out: &Path) -> Result<Study, Failure> {
-    let study = Study::run(file)?;
+    let study = simulate(file)?;
     let assessment = study.assess()?;
     for line in study
         .values

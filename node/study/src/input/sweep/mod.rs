@@ -68,6 +68,12 @@ impl Sweep {
                 _ => return Err(invalid(&path, LIST_OR_RANGE)),
             };
             path::check(&path).map_err(|reason| invalid(&path, &reason))?;
+            if self.axes.iter().any(|axis| axis.path == path) {
+                return Err(invalid(
+                    &path,
+                    "the path is swept twice; list all its values on one line",
+                ));
+            }
             if self.axes.len() == limits::SWEEP_PATHS {
                 let message = format!("a sweep has at most {} paths", limits::SWEEP_PATHS);
                 return Err(CommunityError::about("sweep", message));
