@@ -3,11 +3,12 @@
 mod certify;
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clap::Args;
 use study::indicators::sum;
 use study::{Assessment, Study};
+use tokio::time::Instant;
 
 use super::progress::Progress;
 use super::support::program_name::{as_called, quoted};

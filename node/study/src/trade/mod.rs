@@ -5,6 +5,7 @@
 
 mod agreements;
 mod auction;
+mod auction_results;
 mod batteries;
 mod bill_sharing;
 mod coverage;

@@ -1,6 +1,6 @@
 //! What consecutive quarter-hours add up to, and the results that follow from it.
 
-use super::auction::results::AuctionResults;
+use super::auction_results::AuctionResults;
 use super::bill_sharing::PooledBills;
 use super::matching::Matching;
 use super::outcome::{Account, Outcome, Traded};

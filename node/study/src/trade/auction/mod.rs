@@ -4,7 +4,6 @@
 //! and never a fill that the meter doesn't back. Energy is signed: a need or a purchase is positive.
 
 mod bidding;
-pub(super) mod results;
 
 use std::ops::Range;
 
