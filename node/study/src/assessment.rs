@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::details::Details;
-use crate::indicators::ratio;
+use crate::details::ratio;
 use crate::input::community::{Community, SharingPrice};
 use crate::input::price_rule::PriceRule;
 use crate::trade::{self, Inputs};

@@ -1,6 +1,7 @@
 //! Formulas for self-sufficiency, self-consumption and the fairness of savings (docs/studies.md, "Results").
 
 use crate::Account;
+use crate::details::ratio;
 
 /// Returns the share of consumption that came from the member's own generation or from other members.
 ///
@@ -16,10 +17,6 @@ pub fn self_sufficiency(account: &Account) -> Option<f64> {
 /// [`crate::Indicators::self_consumption`] is exact.
 pub fn self_consumption(account: &Account) -> Option<f64> {
     ratio((account.own_use + account.sold).min(account.made), account.made)
-}
-
-pub(crate) fn ratio(part: i64, whole: i64) -> Option<f64> {
-    (whole > 0).then(|| part as f64 / whole as f64)
 }
 
 /// Returns the Gini index of the savings: 0 if all are equal, towards 1 if one member has all. `None` if any is negative or all

@@ -6,7 +6,7 @@
 use super::outcome::Account;
 use super::quarter::{Position, up_to};
 use crate::details::Details;
-use crate::indicators::ratio;
+use crate::details::ratio;
 use crate::input::community::Community;
 use crate::table::Column;
 
