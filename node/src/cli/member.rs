@@ -209,7 +209,7 @@ async fn registered_key(client: &Client, id: u64) -> Result<ledger::PublicKey, F
     parse_key_x(x).map_err(Failure::Broken)
 }
 
-/// Has `id` lead: an order to whoever leads now.
+/// Asks the current leader to transfer leadership to `id`.
 async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), Failure> {
     let leader = newest(client).await?["leader"].as_u64();
     let leader = leader.ok_or_else(|| Failure::Unavailable("the cluster has no leader".to_owned()))?;

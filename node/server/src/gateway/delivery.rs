@@ -171,7 +171,7 @@ impl Gateway {
         delivered.await.1
     }
 
-    /// Offers envelopes or attestations, in canonical bytes, once, to whoever leads.
+    /// Offers encoded envelopes or attestations to the current leader, without retrying.
     pub(crate) async fn offer(
         &self,
         envelopes: Vec<Bytes>,

@@ -5,7 +5,7 @@ use tokio::sync::oneshot;
 
 use crate::backend::ChangeRefusal;
 
-/// Something to be proposed: canonical bytes, decodable (checked by whoever offers), signed.
+/// Signed, canonically encoded items to propose. The caller has checked that they decode.
 #[derive(Debug)]
 pub(crate) struct Offer {
     /// Of `ledger::Envelope`s.
@@ -31,13 +31,13 @@ impl Offer {
 /// Why an offer was not proposed, or may not have been.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum NotProposed {
-    /// Certainly not: this node does not lead, and knows no one who does, or was not to ask them.
+    /// Not proposed: this node does not lead, and knows no one who does, or was not to ask them.
     NoLeader,
-    /// Certainly not: it has more bytes than a log entry may have.
+    /// Not proposed: it has more bytes than a log entry may have.
     TooLarge,
-    /// Certainly not: the leader has too much under way, or would not let any of it in as things stand there.
+    /// Not proposed: the leader has too much in flight, or can admit none of it at present.
     Busy,
-    /// Certainly not: it is a membership change that would do harm.
+    /// Not proposed: it is an unsafe membership change.
     Refused(ChangeRefusal),
     /// It may commit, now or later.
     Unknown,

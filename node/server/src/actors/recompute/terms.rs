@@ -164,8 +164,8 @@ impl Terms {
         }
     }
 
-    /// Takes down a contract as it now is for ever. What was agreed stands in the log ([`super::event_check`]), which changes one thing at a
-    /// time; what it booked is known better here.
+    /// Records a contract's current terms for all epochs. [`super::event_check`] checks them against the log, one change at a time.
+    /// The booked energy is tracked here, not taken from the ledger.
     pub(crate) fn set(&mut self, now: &Contract, names: &mut AssetNumbers) -> Result<(), String> {
         let Some(owned) = self.known(&now.terms.id) else {
             self.add(now.clone(), names);
