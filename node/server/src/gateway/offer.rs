@@ -31,7 +31,7 @@ impl Offer {
 /// Why an offer was not proposed, or may not have been.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum NotProposed {
-    /// Not proposed: this node does not lead, and knows no one who does, or was not to ask them.
+    /// Not proposed: this node is not the leader, and knows none or may not forward to it.
     NoLeader,
     /// Not proposed: it has more bytes than a log entry may have.
     TooLarge,

@@ -179,7 +179,7 @@ impl Terms {
         Ok(())
     }
 
-    /// Takes down a contract as it is from an epoch on.
+    /// Records a contract's terms from an epoch on.
     pub(crate) fn set_from(
         &mut self,
         now: &Contract,
