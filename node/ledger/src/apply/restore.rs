@@ -239,7 +239,7 @@ fn decode_book(
         let handle = Handle::decode(from)?;
         let frontier = Frontier::decode(from)?;
         let seals = Vec::<SealRecord>::decode(from)?;
-        let own = |record: &SealRecord| ledger.assets.handle(record.seal.asset.as_str()) == Some(handle);
+        let own = |record: &SealRecord| ledger.asset_numbered(handle) == Some(&record.seal.asset);
         if !seals.iter().all(own) {
             return Err(inconsistent("seals"));
         }

@@ -1,11 +1,11 @@
-//! A list of numbers in sixteen bytes, which spills to the heap and caches a tally once it is long.
+//! A list of numbers in 32 bytes, which spills to the heap and caches a tally once it is long.
 //!
 //! Most journals hold a few statements. A few hold thousands, and their sums must not be recomputed on every read.
 
-/// How many numbers a list holds in place.
-const FEW: usize = 3;
+/// How many numbers a list holds in place: enough for a meter with a contract or two.
+const FEW: usize = 7;
 /// From so many numbers on a list is long: a tally takes as much memory as a few statements.
-const LONG: usize = 16;
+pub(crate) const LONG: usize = 16;
 
 /// A list of numbers; a long one keeps a tally of some kind beside it.
 #[derive(Clone, Debug)]
@@ -122,6 +122,6 @@ mod tests {
         list.set_tally(|_| 0);
         list.push(7, |tally| *tally += 7, sum);
         assert_eq!(list.tally(), Some(&7));
-        assert_eq!(size_of::<SmallList<[i128; 8]>>(), 16);
+        assert_eq!(size_of::<SmallList<[i128; 8]>>(), 32);
     }
 }

@@ -15,6 +15,13 @@ impl LeafHashCache {
         LeafHashCache(Some(RadixMap::default()))
     }
 
+    /// Stores a hash that the caller has already computed.
+    pub fn insert(&mut self, number: u32, hash: Digest) {
+        if let Some(kept) = &mut self.0 {
+            *kept.entry(number) = hash;
+        }
+    }
+
     /// The hash of a statement, whose digest is only made if it is needed.
     pub fn of(&mut self, number: u32, digest: impl FnOnce() -> Digest) -> Digest {
         let known = self.0.as_ref().and_then(|kept| kept.get(number));
@@ -22,9 +29,7 @@ impl LeafHashCache {
             return *hash;
         }
         let hash = merkle::leaf(&digest());
-        if let Some(kept) = &mut self.0 {
-            *kept.entry(number) = hash;
-        }
+        self.insert(number, hash);
         hash
     }
 }

@@ -7,6 +7,7 @@ use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::crypto::digest::{Digest, hash_padded};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
+use smallvec::SmallVec;
 
 /// The hash of a leaf.
 pub fn leaf(data: &Digest) -> Digest {
@@ -36,7 +37,8 @@ pub fn root(leaves: &[Digest]) -> Digest {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Frontier {
     len: u64,
-    peaks: Vec<Digest>,
+    /// Most journals have fewer than seven statements, and so at most two peaks.
+    peaks: SmallVec<[Digest; 2]>,
 }
 
 impl Frontier {
@@ -84,14 +86,18 @@ impl Frontier {
 impl Canonical for Frontier {
     fn encode(&self, out: &mut Encoder) {
         self.len.encode(out);
-        self.peaks.encode(out);
+        out.count(self.peaks.len());
+        self.peaks.iter().for_each(|peak| peak.encode(out));
     }
 
     fn decode(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        let frontier = Frontier {
+        let mut frontier = Frontier {
             len: Canonical::decode(from)?,
-            peaks: Canonical::decode(from)?,
+            peaks: SmallVec::new(),
         };
+        for _ in 0..from.count()? {
+            frontier.peaks.push(Digest::decode(from)?);
+        }
         if u32::try_from(frontier.peaks.len()) == Ok(frontier.len.count_ones()) {
             Ok(frontier)
         } else {

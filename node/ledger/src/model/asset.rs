@@ -8,6 +8,7 @@ use crate::base::units::Epoch;
 use crate::model::audit::AuditRule;
 use crate::model::balancing_rule::Rule;
 use crate::model::by_epoch::ByEpoch;
+use smallvec::SmallVec;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use crate::base::id::{AssetId, ROOT};
@@ -53,7 +54,7 @@ pub struct Record {
     /// Whose rules name it.
     pub(crate) downstream: BTreeSet<Handle>,
     /// The contracts that it owns, by number.
-    pub(crate) contracts: Vec<u32>,
+    pub(crate) contracts: SmallVec<[u32; 4]>,
 }
 
 impl AsRef<Asset> for Record {
@@ -75,7 +76,7 @@ impl Record {
         Record {
             asset,
             downstream: BTreeSet::new(),
-            contracts: Vec::new(),
+            contracts: SmallVec::new(),
         }
     }
 }

@@ -7,7 +7,7 @@ use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical
 use crate::base::units::{Epoch, GramsCo2, MicroCurrency, OutOfRange, Wh};
 use crate::crypto::digest::{ClusterId, Digest, digest_of, digest_of_version};
 use crate::crypto::key::PublicKey;
-use crate::crypto::merkle::Frontier;
+use crate::crypto::merkle::{self, Frontier};
 use crate::model::asset::AssetId;
 use crate::model::balance::{Balance, Flow};
 use crate::model::contract::{Contract, ContractId, Direction};
@@ -272,6 +272,9 @@ pub trait Partners {
     /// A statement of this sealing was made; it may touch anyone.
     fn booked(&mut self, statement: &Statement);
 
+    /// The Merkle leaf hash of the statement just booked, for callers that need it for its other journal.
+    fn hashed(&mut self, _leaf: Digest) {}
+
     /// What is seen of the partner of `contract` at this moment, [`Partners::booked`] statements included.
     fn view(&mut self, contract: &Contract) -> PartnerView;
 }
@@ -437,8 +440,10 @@ impl Draft<'_> {
         // An entry with 2^32 statements would not fit into any log.
         self.next.position = self.next.position.saturating_add(1);
         self.total.add(self.asset, &statement);
-        self.frontier.push(statement.digest());
+        let leaf = merkle::leaf(&statement.digest());
+        self.frontier.push_leaf(leaf);
         self.partners.booked(&statement);
+        self.partners.hashed(leaf);
         Ok(statement)
     }
 }

@@ -175,7 +175,7 @@ impl Export {
                 asset: symbols.asset(asset).clone(),
                 epoch,
                 newest: (Arc::clone(&newest.seal), newest.digest),
-                sealed: journal.sealed(),
+                sealed: book.sealed_balance(asset, journal),
                 frontier: journal.frontier(),
             })))
         });

@@ -288,7 +288,10 @@ impl Ledger {
     pub fn balance(&self, asset: &AssetId, epoch: Epoch) -> Option<BalanceView> {
         let handle = self.assets.handle(asset.as_str())?;
         let (book, journal) = self.journal_of(handle, epoch)?;
-        let (sealed, open) = (journal.sealed(), book.open_balance(handle, journal));
+        let (sealed, open) = (
+            book.sealed_balance(handle, journal),
+            book.open_balance(handle, journal),
+        );
         let mut all = sealed;
         all.merge(&open);
         Some(BalanceView {

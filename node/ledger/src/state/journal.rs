@@ -6,7 +6,7 @@
 use crate::base::chunks::Chunks;
 use crate::base::multimap::{List, MultiMap};
 use crate::base::radix_map::RadixMap;
-use crate::base::small_list::SmallList;
+use crate::base::small_list::{LONG, SmallList};
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
@@ -19,6 +19,7 @@ use crate::model::{asset, contract};
 use crate::state::rules_version::Rules;
 use crate::state::stored::{Statements, Stored};
 use crate::state::symbols::{Labels, SymbolTable};
+use smallvec::SmallVec;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -74,11 +75,12 @@ const HASHED_AT_ONCE: usize = 3;
 pub(crate) struct Prefix {
     /// How many statements it covers; at least 1.
     pub(crate) watermark: usize,
-    pub(crate) balance: Balance,
+    /// Their balance, if they are many. That of a few is summed when needed, which saves 128 bytes per seal.
+    balance: Option<Box<Balance>>,
     /// The Merkle frontier over them.
     pub(crate) frontier: Frontier,
     /// All versions, from 0; at least one.
-    pub(crate) seals: Vec<SealRecord>,
+    pub(crate) seals: SmallVec<[SealRecord; 1]>,
 }
 
 impl<'a> JournalRef<'a> {
@@ -118,11 +120,6 @@ impl<'a> JournalRef<'a> {
 
     pub(crate) fn is_sealed(self) -> bool {
         self.prefix().is_some()
-    }
-
-    /// The balance of the sealed part.
-    pub(crate) fn sealed(self) -> Balance {
-        self.prefix().map(|prefix| prefix.balance).unwrap_or_default()
     }
 
     /// The Merkle frontier over the sealed part.
@@ -187,12 +184,10 @@ impl Journal {
     /// Seals all of it.
     pub(crate) fn seal(&mut self, record: SealRecord, balance: Balance, frontier: Frontier) {
         let mut seals = self.prefix.take().map(|prefix| prefix.seals).unwrap_or_default();
-        // Most have one version for ever.
-        seals.reserve_exact(1);
         seals.push(record);
         self.prefix = Some(Box::new(Prefix {
             watermark: self.entries.as_slice().len(),
-            balance,
+            balance: (self.entries.as_slice().len() >= LONG).then(|| Box::new(balance)),
             frontier,
             seals,
         }));
@@ -313,6 +308,16 @@ impl Book {
             .unwrap_or_default()
     }
 
+    /// The balance of the sealed part of a journal of this book.
+    pub(crate) fn sealed_balance(&self, asset: Handle, journal: JournalRef<'_>) -> Balance {
+        match journal.prefix().and_then(|prefix| prefix.balance.as_deref()) {
+            Some(balance) => *balance,
+            None => self
+                .statements
+                .sum(&journal.entries()[..journal.watermark()], asset),
+        }
+    }
+
     /// The balance past the watermark of a journal of this book.
     pub(crate) fn open_balance(&self, asset: Handle, journal: JournalRef<'_>) -> Balance {
         match journal.tally() {
@@ -336,7 +341,7 @@ impl Book {
         else {
             return false;
         };
-        let balance = self.statements.sum(sealed, asset);
+        let balance = (watermark >= LONG).then(|| Box::new(self.statements.sum(sealed, asset)));
         self.sealed += seals.len();
         self.corrections += seals.len().saturating_sub(1);
         let newest = seals.last().map_or(0, |record| record.index);
@@ -355,7 +360,7 @@ impl Book {
             watermark,
             balance,
             frontier,
-            seals,
+            seals: seals.into_iter().collect(),
         }));
         if journal.entries.as_slice().len() == watermark {
             self.open.remove(asset);

@@ -193,7 +193,8 @@ fn encode_book(book: &Book, out: &mut ChunkedEncoder<'_>) {
         let out = out.next();
         handle.encode(out);
         prefix.frontier.encode(out);
-        prefix.seals.encode(out);
+        out.count(prefix.seals.len());
+        prefix.seals.iter().for_each(|record| record.encode(out));
     }
     book.approvals.encode(out.next());
 }

@@ -5,6 +5,7 @@
 
 use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
+use crate::crypto::leaf_cache::LeafHashCache;
 use crate::log::outcome::Held;
 use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::model::seal::SealRef;
@@ -21,10 +22,12 @@ impl Ledger {
         epoch: Epoch,
         scope: Option<&BTreeSet<Handle>>,
     ) -> (Vec<SealRef>, Vec<Held>) {
+        self.leaves = LeafHashCache::enabled();
         let mut seals = Vec::new();
         loop {
             let pass = self.pass(work, epoch, scope);
             if pass.seals.is_empty() {
+                self.leaves = LeafHashCache::default();
                 return (seals, pass.held);
             }
             seals.extend(pass.seals);
@@ -79,6 +82,7 @@ impl Ledger {
     fn pass(&mut self, work: &mut ApplyContext, epoch: Epoch, scope: Option<&BTreeSet<Handle>>) -> Pass {
         let members = self.concerned(epoch, scope);
         let mut queue = Queue::new(self, epoch, &members, |owner| self.partners(owner, epoch));
+        work.make_room(members.len());
         let mut pass = Pass::default();
         while let Some((rank, handle)) = queue.next() {
             if self.has_open(handle, epoch) {

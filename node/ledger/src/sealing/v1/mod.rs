@@ -4,21 +4,20 @@
 
 pub mod correction;
 pub mod epoch;
+mod partners;
 
+use self::partners::LedgerPartners;
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
+use crate::crypto::merkle::Frontier;
 use crate::log::event::{Event, Sealed};
 use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, Handle};
-use crate::model::balance::Flow;
-use crate::model::contract::Contract;
-use crate::model::merit_order::PartnerView;
-use crate::model::seal::{Closed, Opening, Partners, SealRef, close};
-use crate::model::statement::{Kind, Statement, StatementId};
+use crate::model::seal::{Closed, Opening, SealRef, close};
+use crate::model::statement::{Kind, StatementId};
 use crate::state::journal::{Journal, SealRecord};
 use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::rules_version::Rules;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// How many open assets a refusal names.
@@ -60,21 +59,19 @@ impl Ledger {
             index: work.index,
             position: work.next_position(),
         };
-        let Some(opening) = self.opening(asset, epoch, first, approvals) else {
+        let frontier = self.frontier_of(asset, epoch);
+        let Some(opening) = self.opening(asset, epoch, first, frontier, approvals) else {
             return Err(Refusal::NothingToSeal {
                 asset: self.assets.id(asset).clone(),
                 epoch,
             });
         };
-        let mut partners = LedgerPartners {
-            ledger: self,
-            epoch,
-            moved: (!opening.contracts.is_empty()).then(BTreeMap::new),
-        };
+        let mut partners = LedgerPartners::new(self, asset, epoch, opening.contracts.len());
         let closed = close(opening, &mut partners).map_err(|_| Refusal::OutOfRange {
             figure: "a figure of the seal".to_owned(),
         })?;
-        Ok(self.commit(work, asset, epoch, first, closed))
+        let leaves = partners.into_leaves();
+        Ok(self.commit(work, asset, epoch, first, closed, &leaves))
     }
 
     /// Refuses while a direct downstream asset has statements past its own watermark.
@@ -149,6 +146,7 @@ impl Ledger {
         asset: Handle,
         epoch: Epoch,
         first: StatementId,
+        frontier: Frontier,
         approvals: Vec<crate::PublicKey>,
     ) -> Option<Opening<'_>> {
         let (book, journal) = self.journal_of(asset, epoch)?;
@@ -168,9 +166,9 @@ impl Ledger {
                 .map_or(Digest::ZERO, |newest| newest.digest),
             upstream_from,
             upstream_to,
-            sealed: journal.sealed(),
+            sealed: book.sealed_balance(asset, journal),
             open: book.open_balance(asset, journal),
-            frontier: self.whole_frontier(epoch, book, journal),
+            frontier,
             contracts: self.served(asset, epoch),
             approvals,
             first,
@@ -185,9 +183,10 @@ impl Ledger {
         epoch: Epoch,
         first: StatementId,
         closed: Closed,
+        leaves: &[Digest],
     ) -> SealRef {
         let mut booked = 0;
-        for statement in closed.statements() {
+        for (statement, leaf) in closed.statements().zip(leaves) {
             debug_assert_eq!(
                 statement.id,
                 StatementId {
@@ -201,7 +200,7 @@ impl Ledger {
             let Some(stored) = self.stored(asset, statement) else {
                 continue;
             };
-            self.append(epoch, stored);
+            self.append_hashed(epoch, stored, *leaf);
             if let Kind::Contract { contract, .. } = &statement.kind
                 && let Some(number) = self.own_contract(asset, contract)
             {
@@ -249,47 +248,5 @@ impl Ledger {
             lines: Vec::new(),
         })));
         id
-    }
-}
-
-/// The other parties as the ledger knows them, and what this sealing has moved on them so far.
-struct LedgerPartners<'a> {
-    ledger: &'a Ledger,
-    epoch: Epoch,
-    /// Nobody looks where there is no contract.
-    moved: Option<BTreeMap<AssetId, Flow>>,
-}
-
-impl LedgerPartners<'_> {
-    fn shift(&mut self, asset: &AssetId, energy: i128, co2: i128) {
-        if let Some(moved) = &mut self.moved {
-            let flow = moved.entry(asset.clone()).or_default();
-            flow.energy += energy;
-            flow.co2 += co2;
-        }
-    }
-}
-
-impl Partners for LedgerPartners<'_> {
-    fn booked(&mut self, statement: &Statement) {
-        let (energy, co2) = (statement.energy.wide(), statement.co2eq.wide());
-        self.shift(&statement.from, -energy, -co2);
-        self.shift(&statement.to, energy, co2);
-    }
-
-    fn view(&mut self, contract: &Contract) -> PartnerView {
-        let partner = &contract.terms.partner;
-        let handle = self.ledger.assets.handle(partner.as_str());
-        let found = handle.and_then(|handle| Some((handle, self.ledger.journal_of(handle, self.epoch)?)));
-        let mut position = match found {
-            None => Flow::default(),
-            Some((_, (_, journal))) if journal.is_sealed() => return PartnerView::Sealed {},
-            Some((handle, (book, journal))) => book.open_balance(handle, journal).position(),
-        };
-        if let Some(moved) = self.moved.as_ref().and_then(|moved| moved.get(partner)) {
-            position.energy += moved.energy;
-            position.co2 += moved.co2;
-        }
-        PartnerView::Open { position }
     }
 }

@@ -16,7 +16,7 @@ use crate::model::seal::{Seal, SealRef, Served};
 use crate::model::statement::{MeterSide, Statement, StatementId};
 use crate::sealing::v2::postings::{Account, Draft, Posting, Postings, Subject};
 use crate::state::allocation_cache::{EpochAllocation, reason};
-use crate::state::journal::{Book, Journal, SealRecord};
+use crate::state::journal::{Journal, SealRecord};
 use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::rules_version::Rules;
 use crate::state::stored::{Stored, Tag};
@@ -240,7 +240,7 @@ impl Ledger {
         let (account, found) = (&plan.account, self.journal_of(asset, epoch));
         let newest = found.and_then(|(_, journal)| journal.seals().last());
         let mut balance = found.map_or_else(Balance::default, |(book, journal)| {
-            let mut balance = journal.sealed();
+            let mut balance = book.sealed_balance(asset, journal);
             balance.merge(&book.open_balance(asset, journal));
             balance
         });
@@ -353,9 +353,7 @@ impl Ledger {
         let postings = self.book_drafts(work, epoch, drafts);
         self.allocations = allocations;
         self.spend(epoch, drafts);
-        let (assets, contracts) = (self.assets.records(), self.contracts.records());
-        let hashed = |book: &Arc<Book>| book.frontier(epoch, asset, assets, contracts, &mut self.leaves);
-        let mut frontier = self.epochs.get(&epoch).map(hashed).unwrap_or_default();
+        let mut frontier = self.frontier_of(asset, epoch);
         frontier.shrink();
         (seal.watermark, seal.root) = (frontier.len(), frontier.root());
         let (digest, id, seal) = (seal.digest(), seal.id(), Arc::new(seal));

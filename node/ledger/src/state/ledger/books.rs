@@ -2,7 +2,7 @@
 
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
-use crate::crypto::merkle::{self, Frontier};
+use crate::crypto::merkle::Frontier;
 use crate::log::event::Event;
 use crate::model::asset::{AssetId, Handle, ROOT_HANDLE, Record};
 use crate::model::contract::ContractId;
@@ -48,10 +48,20 @@ impl Ledger {
         }
     }
 
-    /// The Merkle frontier over a whole journal.
-    pub(crate) fn whole_frontier(&self, epoch: Epoch, book: &Book, journal: JournalRef<'_>) -> Frontier {
-        let symbols = self.symbols(book);
-        journal.whole_frontier(|number| merkle::leaf(&symbols.digest(epoch, &book.statements.get(number))))
+    /// The Merkle frontier over an asset's whole journal in an epoch that is in memory.
+    pub(crate) fn frontier_of(&mut self, asset: Handle, epoch: Epoch) -> Frontier {
+        let (assets, contracts) = (self.assets.records(), self.contracts.records());
+        let hashed = |book: &Arc<Book>| book.frontier(epoch, asset, assets, contracts, &mut self.leaves);
+        self.epochs.get(&epoch).map(hashed).unwrap_or_default()
+    }
+
+    /// Like [`Ledger::append`], for a statement whose leaf hash is known.
+    pub(crate) fn append_hashed(&mut self, epoch: Epoch, stored: Stored, leaf: Digest) {
+        let count = self.epochs.get(&epoch).map_or(0, |book| book.statements.len());
+        if let Ok(number) = u32::try_from(count) {
+            self.leaves.insert(number, leaf);
+        }
+        self.append(epoch, stored);
     }
 
     /// Books a statement: into its epoch's book and both journals. It is late for a side that is sealed. Returns what its
@@ -79,10 +89,12 @@ impl Ledger {
     /// A statement of [`crate::model::seal::close`], which has `asset` on one side, as it is stored; all its names are known.
     pub(crate) fn stored(&self, asset: Handle, statement: &Statement) -> Option<Stored> {
         let contract = |id: &ContractId| self.own_contract(asset, id);
-        // Mostly it is the asset or one of its upstreams, whose names are compared sooner than looked up.
+        // Mostly it is the asset, an upstream or the contract's partner, whose names are compared sooner than looked up.
         let [from, to] = self.assets.links(asset).upstreams();
+        let traded = statement.contract().and_then(contract);
+        let partner = traded.map_or(asset, |number| self.contracts.get(number).partner);
         let number = |id: &AssetId| {
-            let near = [asset, from, to];
+            let near = [asset, partner, from, to];
             let found = near.into_iter().find(|handle| self.assets.id(*handle) == id);
             found.or_else(|| self.assets.handle(id.as_str()))
         };
@@ -99,13 +111,11 @@ impl Ledger {
                 },
                 Kind::Residual => Tag::Residual,
                 Kind::Closing { by, net } => Tag::Closing { by: *by, net: *net },
-                Kind::Contract { contract: id, .. } => Tag::Contract {
-                    contract: contract(id)?,
+                Kind::Contract { .. } => Tag::Contract {
+                    contract: traded?,
                     odd: 0,
                 },
-                Kind::Counter { contract: id } => Tag::Counter {
-                    contract: contract(id)?,
-                },
+                Kind::Counter { .. } => Tag::Counter { contract: traded? },
             },
             back: statement.back,
         })
