@@ -49,7 +49,7 @@ struct Applied {
     machine: Box<dyn StateMachine>,
     last: Option<LogId>,
     membership: StoredMembership,
-    /// Payload bytes since the last snapshot.
+    /// Payload bytes since the last snapshot, plus the machine's extra work.
     bytes: u64,
     /// A snapshot was asked for, and waits until the machine is settled.
     awaited: bool,
@@ -222,7 +222,7 @@ impl Applier {
         let mut applied = self.applied.lock();
         block_in_place_if(large, || applied.machine.apply(committed));
         applied.last = Some(last);
-        applied.bytes += bytes as u64;
+        applied.bytes += bytes as u64 + applied.machine.take_extra_work();
         if let Some(membership) = newest_membership {
             applied.membership = membership;
         }

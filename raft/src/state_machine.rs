@@ -87,6 +87,12 @@ pub trait StateMachine: Send + 'static {
     /// before the restart: effects outside the state must bear that.
     fn apply(&mut self, batch: Vec<Committed>);
 
+    /// Work since the last call that the entries' sizes don't reflect, as bytes of log that take equally long to apply. It counts
+    /// towards the next snapshot, so that short but expensive entries don't make a restart slow.
+    fn take_extra_work(&mut self) -> u64 {
+        0
+    }
+
     /// Whether the last applied entry is a good one to end a snapshot at. Whoever is sent a snapshot never applies what it covers, so a
     /// machine says no while every member should still do that by itself. The snapshot waits, but not for ever: log must go some day.
     fn is_settled(&self) -> bool {

@@ -26,6 +26,9 @@ use crate::runtime::status::StatusCell;
 /// Blocks of which contradicting signatures are counted.
 const CONTRADICTED: usize = 1024;
 
+/// Replaying a seal takes about as long as replaying this many bytes of settlements.
+const SEAL_BYTES: u64 = 200;
+
 /// The machine of one node.
 pub(crate) struct Machine {
     pub(crate) ledger: Arc<RwLock<Ledger>>,
@@ -40,6 +43,8 @@ pub(crate) struct Machine {
     pub(crate) archive: Arc<Archive>,
     /// Entries that were decoded to see what they need, with their indices.
     pub(crate) decoded: VecDeque<(u64, Entry)>,
+    /// Seals made since [`StateMachine::take_extra_work`] was last called.
+    pub(crate) seals_made: u64,
     /// The genesis this node was started with.
     pub(crate) cluster: Digest,
     /// Set once the log turns out to be another cluster's.
@@ -110,6 +115,7 @@ impl Machine {
             });
         }
         let certified = !applied.certified.is_empty();
+        self.seals_made += applied.block.as_ref().map_or(0, |header| u64::from(header.count));
         let applied = Arc::new(applied);
         self.events.put_entry(Arc::clone(&applied), ledger.state());
         self.feed(ApplyEvent::Applied {
@@ -230,6 +236,10 @@ impl StateMachine for Machine {
         self.archive.applied(&mut ledger, certified);
     }
 
+    fn take_extra_work(&mut self) -> u64 {
+        std::mem::take(&mut self.seals_made) * SEAL_BYTES
+    }
+
     /// Once all blocks are certified: a node signs only what it computed, and a snapshot takes that from it.
     fn is_settled(&self) -> bool {
         let ledger = self.ledger.read();
@@ -347,6 +357,7 @@ mod tests {
             alarms: Alarms::default(),
             archive: Arc::new(archive),
             decoded: VecDeque::new(),
+            seals_made: 0,
             cluster,
             foreign: watch::Sender::new(None),
             contradicted: BTreeMap::new(),

@@ -158,6 +158,7 @@ pub fn start_at(
             events: events.clone(),
             archive: Arc::clone(&archive),
             decoded: VecDeque::new(),
+            seals_made: 0,
             waiters: Arc::clone(&waiters),
             actors: fed,
             backlog: Arc::clone(&backlog),
