@@ -18,6 +18,7 @@ mod plan;
 mod population;
 mod procfs;
 mod report;
+mod sealer;
 mod throttle;
 mod workload;
 

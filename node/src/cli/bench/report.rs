@@ -25,6 +25,8 @@ pub(super) struct Seals {
     pub(super) seals: u64,
     /// Whole epochs, and how long each took.
     pub(super) epochs: Latencies,
+    /// For each, the time from the request until its block was certified on every node.
+    pub(super) certified: Latencies,
 }
 
 /// The result of one workload.
@@ -108,10 +110,11 @@ impl Row {
         let mut seals = self.seals.clone();
         if seals.epochs.len() > 0 {
             note.push_str(&format!(
-                "; {} epochs sealed ({} seals), {:.0} ms each (p50)",
+                "; {} epochs sealed ({} seals), {:.0} ms each and certified on all nodes after {:.0} ms (p50)",
                 seals.epochs.len(),
                 thousands(seals.seals.into()),
-                seals.epochs.at(0.5) as f64 / 1_000.0
+                seals.epochs.at(0.5) as f64 / 1_000.0,
+                seals.certified.at(0.5) as f64 / 1_000.0
             ));
         }
         if self.pushed_back > 0 {

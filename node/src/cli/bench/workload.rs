@@ -6,9 +6,6 @@ use std::time::Duration;
 
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use raft::DiskWork;
-use serde_json::json;
-use tokio::sync::mpsc;
-use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::super::Failure;
@@ -19,10 +16,11 @@ use super::payload::{self, Encoding};
 use super::plan::{PopulationKind, Workload};
 use super::population::Population;
 use super::report::{CpuShares, Row, Seals};
+use super::sealer::Sealer;
 use super::throttle::Throttle;
 use super::{check, procfs};
 use server::client::stream::StreamClient;
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 
 /// Streams that the clients of a load share.
 const STREAMS: usize = 8;
@@ -202,62 +200,4 @@ pub(super) async fn prepare(client: &Client, population: &Population) -> Result<
 async fn term(cluster: &Cluster) -> Result<u64, Failure> {
     let leader = cluster.leader().await?;
     Ok(cluster.status(leader).await?["term"].as_u64().unwrap_or(0))
-}
-
-/// Seals epochs as they become complete, one after another.
-pub(super) struct Sealer {
-    /// Where complete epochs are reported to.
-    pub(super) epochs: mpsc::UnboundedSender<u64>,
-    pub(super) sealed: tokio::sync::watch::Receiver<u64>,
-    work: JoinHandle<Result<Seals, Failure>>,
-    stop: tokio::sync::watch::Sender<bool>,
-}
-
-impl Sealer {
-    pub(super) fn start(client: Arc<Client>) -> Self {
-        let (epochs, mut complete) = mpsc::unbounded_channel();
-        let (stop, mut stopped) = tokio::sync::watch::channel(false);
-        let (tell, sealed) = tokio::sync::watch::channel(0);
-        let work = tokio::spawn(async move {
-            let mut seals = Seals::default();
-            loop {
-                let epoch: Option<u64> = tokio::select! {
-                    biased;
-                    _ = stopped.wait_for(|stop| *stop) => None,
-                    epoch = complete.recv() => epoch,
-                };
-                let Some(epoch) = epoch else { return Ok(seals) };
-                let ask = ApiRequest::once(
-                    "balancing.sealEpoch",
-                    &json!({"epoch": epoch, "brief": true}),
-                    format!("seal-{epoch}"),
-                );
-                let begun = Instant::now();
-                let answer = client.call(0, &ask).await?.ok(&ask.action)?;
-                seals.epochs.add(begun.elapsed());
-                if answer["held"].as_array().is_none_or(|held| !held.is_empty()) {
-                    return Err(Failure::Broken(format!(
-                        "epoch {epoch} could not be sealed completely"
-                    )));
-                }
-                seals.seals += answer["seals"].as_array().map_or(0, |seals| seals.len() as u64);
-                tell.send_modify(|sealed| *sealed += 1);
-            }
-        });
-        Self {
-            epochs,
-            sealed,
-            work,
-            stop,
-        }
-    }
-
-    /// Lets it end with the epoch it is at.
-    pub(super) async fn stop(self) -> Result<Seals, Failure> {
-        // An error means that it has ended already, and why comes with it.
-        let _ = self.stop.send(true);
-        self.work
-            .await
-            .map_err(|error| Failure::Broken(format!("the sealing client failed: {error}")))?
-    }
 }

@@ -18,8 +18,9 @@ use super::super::cluster::Cluster;
 use super::super::latency::Latencies;
 use super::super::load::{Load, LoadResult, LoadSpec};
 use super::super::population::{FIRST_EPOCH, Population};
+use super::super::sealer::Sealer;
 use super::super::throttle::{RateLimit, Throttle};
-use super::super::workload::{Sealer, prepare};
+use super::super::workload::prepare;
 use super::{EUROPE, Finding, memory};
 use server::client::ApiRequest;
 

@@ -1,7 +1,8 @@
 //! Measures the time to seal a whole epoch, from a thousand assets to a million.
 //!
 //! The meters have no rules or contracts and one settlement each, so only the number of statements grows. The time runs from
-//! the request until a node reports the epoch as sealed, to exclude building a response with a million seals.
+//! the request until a node reports the epoch as sealed, to exclude building a response with a million seals. It is the
+//! median of several epochs, each sealed after the previous one is certified.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -13,13 +14,16 @@ use tokio::time::{Instant, sleep};
 use super::super::super::Failure;
 use super::super::super::table::thousands;
 use super::super::cluster::Cluster;
-use super::super::payload::{self, Encoding};
+use super::super::payload::{self, Encoder, Encoding};
 use super::super::population::{FIRST_EPOCH, Population, Slice};
+use super::super::sealer::certified_everywhere;
 use super::Finding;
 use server::client::{ApiRequest, Client};
 
 /// Assets of the epochs that are sealed.
 const SIZES: [usize; 4] = [1_000, 10_000, 100_000, 1_000_000];
+/// Epochs sealed per size.
+const EPOCHS: u64 = 5;
 /// Settlements a request.
 const BATCH: usize = 8_000;
 /// Between two looks.
@@ -32,7 +36,14 @@ pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
     let mut words = Vec::new();
     for size in SIZES {
         let cluster = Cluster::start(dir).await?;
-        let took = seal(&cluster, size).await?;
+        let population = Population::flat(size);
+        let encoder = payload::encoder(Encoding::Packed, &cluster.client, &population, BATCH).await?;
+        let mut times = Vec::new();
+        for epoch in FIRST_EPOCH..FIRST_EPOCH + EPOCHS {
+            times.push(seal(&cluster, &population, &*encoder, epoch).await?);
+        }
+        times.sort();
+        let took = times[times.len() / 2];
         cluster.agreed().await?;
         drop(cluster);
         let each = took.as_secs_f64() * 1e6 / size as f64;
@@ -51,25 +62,29 @@ pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
     })
 }
 
-/// Settles one epoch of so many meters and seals it; how long the latter took.
-async fn seal(cluster: &Cluster, size: usize) -> Result<Duration, Failure> {
+/// Settles one epoch and seals it; how long the latter took.
+async fn seal(
+    cluster: &Cluster,
+    population: &Population,
+    encoder: &dyn Encoder,
+    epoch: u64,
+) -> Result<Duration, Failure> {
     let (client, leader) = (&cluster.client, cluster.leader().await?);
-    let population = Population::flat(size);
-    let encoder = payload::encoder(Encoding::Packed, client, &population, BATCH).await?;
+    let size = population.len();
     for first in (0..size).step_by(BATCH) {
         let slice = Slice {
-            epoch: FIRST_EPOCH,
+            epoch,
             first,
             len: BATCH.min(size - first),
         };
-        let ask = encoder.encode(&population, &slice);
+        let ask = encoder.encode(population, &slice);
         client.call(leader, &ask).await?.ok(&ask.action)?;
     }
     let begun = Instant::now();
-    let call = tokio::spawn(ask_to_seal(Arc::clone(client), leader));
+    let call = tokio::spawn(ask_to_seal(Arc::clone(client), leader, epoch));
     let last = ApiRequest::new(
         "balancing.isSealed",
-        &json!({"assetId": population.meter(size - 1), "epoch": FIRST_EPOCH}),
+        &json!({"assetId": population.meter(size - 1), "epoch": epoch}),
     )
     .local();
     while client.call(leader, &last).await?.ok(&last.action)? != Value::Bool(true) {
@@ -83,15 +98,19 @@ async fn seal(cluster: &Cluster, size: usize) -> Result<Duration, Failure> {
     }
     let took = begun.elapsed();
     call.abort();
+    let status = cluster.status(leader).await?;
+    let block = status["newestBlock"]["index"].as_u64();
+    let block = block.ok_or_else(|| Failure::Broken(format!("the leader reports no block: {status}")))?;
+    certified_everywhere(client, block).await?;
     Ok(took)
 }
 
 /// The answer may be late or too long; what counts is what the ledger says.
-async fn ask_to_seal(client: Arc<Client>, node: usize) {
+async fn ask_to_seal(client: Arc<Client>, node: usize, epoch: u64) {
     let ask = ApiRequest::once(
         "balancing.sealEpoch",
-        &json!({"epoch": FIRST_EPOCH, "brief": true}),
-        "seal",
+        &json!({"epoch": epoch, "brief": true}),
+        format!("seal-{epoch}"),
     );
     let _ = client.send(node, &ask).await;
 }

@@ -1,0 +1,141 @@
+//! The client that seals complete epochs during a workload, and times their seals and certificates.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_json::json;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep};
+
+use super::super::Failure;
+use super::latency::Latencies;
+use super::procfs;
+use super::report::Seals;
+use server::client::{ApiRequest, Client};
+
+/// The pause between two polls for a certificate.
+const POLL: Duration = Duration::from_millis(20);
+/// How long a certificate may take.
+const TIMEOUT: Duration = Duration::from_secs(300);
+
+/// Seals epochs as they become complete, one after another, without waiting for their certificates.
+pub(super) struct Sealer {
+    /// Where complete epochs are reported to.
+    pub(super) epochs: mpsc::UnboundedSender<u64>,
+    /// How many epochs are sealed.
+    pub(super) sealed: watch::Receiver<u64>,
+    work: JoinHandle<Result<Seals, Failure>>,
+    stop: watch::Sender<bool>,
+}
+
+/// The part of a `sealEpoch` response that is checked.
+#[derive(Deserialize)]
+struct EpochSealed {
+    block: Option<u64>,
+    held: Vec<IgnoredAny>,
+    seals: Vec<IgnoredAny>,
+}
+
+impl Sealer {
+    pub(super) fn start(client: Arc<Client>) -> Self {
+        let (epochs, mut complete) = mpsc::unbounded_channel();
+        let (stop, mut stopped) = watch::channel(false);
+        let (count, sealed) = watch::channel(0);
+        let work = tokio::spawn(async move {
+            let (blocks, awaited) = mpsc::unbounded_channel();
+            let sealing = async {
+                let (blocks, mut seals) = (blocks, Seals::default());
+                loop {
+                    let epoch: Option<u64> = tokio::select! {
+                        biased;
+                        _ = stopped.wait_for(|stop| *stop) => None,
+                        epoch = complete.recv() => epoch,
+                    };
+                    let Some(epoch) = epoch else { return Ok(seals) };
+                    let begun = Instant::now();
+                    let response = seal(&client, epoch).await?;
+                    seals.epochs.add(begun.elapsed());
+                    seals.seals += response.seals.len() as u64;
+                    if let Some(block) = response.block {
+                        // The receiver ends early only with an error, which ends this loop too.
+                        let _ = blocks.send((block, begun));
+                    }
+                    count.send_modify(|sealed| *sealed += 1);
+                }
+            };
+            let (seals, certified) = tokio::try_join!(sealing, time_certificates(&client, awaited))?;
+            Ok(Seals { certified, ..seals })
+        });
+        Self {
+            epochs,
+            sealed,
+            work,
+            stop,
+        }
+    }
+
+    /// Finishes the current epoch and waits for the outstanding certificates.
+    pub(super) async fn stop(self) -> Result<Seals, Failure> {
+        // If it has already ended, its result says why.
+        let _ = self.stop.send(true);
+        self.work
+            .await
+            .map_err(|error| Failure::Broken(format!("the sealing client failed: {error}")))?
+    }
+}
+
+async fn seal(client: &Client, epoch: u64) -> Result<EpochSealed, Failure> {
+    let body = json!({"epoch": epoch, "brief": true});
+    let request = ApiRequest::once("balancing.sealEpoch", &body, format!("seal-{epoch}"));
+    // Building a JSON tree of 100 000 seals would take the driver a noticeable share of the CPU.
+    let parsed = match client.send(0, &request).await? {
+        Ok(raw) if raw.is_ok() => serde_json::from_slice::<EpochSealed>(&raw.body),
+        _ => serde_json::from_value(client.call(0, &request).await?.ok(&request.action)?),
+    };
+    match parsed {
+        Ok(response) if response.held.is_empty() => Ok(response),
+        Ok(_) => Err(Failure::Broken(format!(
+            "epoch {epoch} could not be sealed completely"
+        ))),
+        Err(error) => Err(Failure::Broken(format!("sealing epoch {epoch}: {error}"))),
+    }
+}
+
+/// For each block, the time from its request until every node reports it as certified.
+async fn time_certificates(
+    client: &Client,
+    mut blocks: mpsc::UnboundedReceiver<(u64, Instant)>,
+) -> Result<Latencies, Failure> {
+    let mut times = Latencies::default();
+    while let Some((block, requested)) = blocks.recv().await {
+        certified_everywhere(client, block).await?;
+        times.add(requested.elapsed());
+    }
+    Ok(times)
+}
+
+/// Waits until every node reports a block as certified.
+pub(super) async fn certified_everywhere(client: &Client, block: u64) -> Result<(), Failure> {
+    let (deadline, request) = (Instant::now() + TIMEOUT, ApiRequest::get("/metrics"));
+    for node in 0..client.len() {
+        loop {
+            let metrics = client.send(node, &request).await?.map_err(Failure::Unavailable)?;
+            let text = String::from_utf8_lossy(&metrics.body);
+            if procfs::number_after(&text, "gridseal_certified_index ") >= Some(block) {
+                break;
+            }
+            if Instant::now() > deadline {
+                return Err(Failure::Broken(format!(
+                    "block {block} isn't certified on {} after {} s",
+                    client.address(node),
+                    TIMEOUT.as_secs()
+                )));
+            }
+            sleep(POLL).await;
+        }
+    }
+    Ok(())
+}
