@@ -34,6 +34,7 @@ pub use base::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};
 pub use crypto::digest::{ClusterId, Digest};
 pub use crypto::key::{PublicKey, Signature};
 pub use log::action::Action;
+pub use log::batch::{AssetUpsert, NewContract};
 pub use log::entry::{Body, Entry};
 pub use log::envelope::{Envelope, EnvelopeRef, Nonce};
 pub use log::event::Event;

@@ -4,6 +4,7 @@
 
 mod adoption;
 mod archive;
+mod batches;
 mod books;
 mod certificates;
 mod common;

@@ -6,7 +6,7 @@ use checkers::oracle::model;
 use ledger::base::units::{Epoch, GramsCo2, MicroCurrency, Wh, round_decimal};
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
-use ledger::{Action, AssetId, ContractId, Outcome, Settlement, Statement};
+use ledger::{Action, AssetId, AssetUpsert, ContractId, NewContract, Outcome, Settlement, Statement};
 use serde_json::{Map, Value, json};
 
 #[test]
@@ -35,7 +35,10 @@ fn run(name: &str, vector: &Value) {
     let mut refused = Vec::new();
     for (number, step) in vector["steps"].as_array().expect("steps").iter().enumerate() {
         let call = step["call"].as_str().expect("a call");
-        let action = action(call, step["params"].as_object().expect("parameters"));
+        let action = match &step["params"] {
+            Value::Array(items) => batch(call, items),
+            params => action(call, params.as_object().expect("parameters")),
+        };
         let outcome = cluster.act(action);
         let answer = answer(&cluster, &outcome);
         let expected = &step["expect"];
@@ -161,6 +164,41 @@ fn oracle_seal(s: &model::Seal) -> Value {
         value["standing"] = json!(narrow(standing));
     }
     value
+}
+
+fn batch(call: &str, items: &[Value]) -> Action {
+    let (mut assets, mut contracts) = (Vec::new(), Vec::new());
+    for item in items {
+        let single = call.strip_suffix("Many").expect("a batch");
+        match action(single, item.as_object().expect("parameters")) {
+            Action::UpsertAsset {
+                asset,
+                kind,
+                rule,
+                metadata,
+            } => assets.push(AssetUpsert {
+                asset,
+                kind,
+                rule,
+                metadata,
+                valid_from: None,
+            }),
+            Action::AddContract {
+                terms,
+                status,
+                priority,
+            } => contracts.push(NewContract {
+                terms,
+                status,
+                priority,
+            }),
+            other => panic!("an item that this test doesn't know: {other:?}"),
+        }
+    }
+    match call {
+        "asset.upsertMany" => Action::UpsertAssets { assets },
+        _ => Action::AddContracts { contracts },
+    }
 }
 
 fn action(call: &str, p: &Map<String, Value>) -> Action {
@@ -294,8 +332,12 @@ fn answer(cluster: &Cluster, outcome: &Outcome) -> Value {
             if let ledger::Refusal::DownstreamOpen { assets, .. } = refusal {
                 error["assets"] = json!(assets);
             }
+            if let ledger::Refusal::InBatch { item, .. } = refusal {
+                error["item"] = json!(item);
+            }
             error
         }
+        Outcome::Batch { count, .. } => json!({ "accepted": count }),
         Outcome::Asset { .. } | Outcome::Contract { .. } => json!({}),
         Outcome::AssetFrom { valid_from, .. }
         | Outcome::ContractFrom { valid_from, .. }

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// States that some run within a few hundred seeds must reach.
 pub const STATES: &[&str] = &[
+    "a batch of assets or contracts accepted",
+    "a batch of assets or contracts refused",
     "a batch ordered in a joint configuration",
     "a block certified by a later one",
     "a block made in a joint configuration",

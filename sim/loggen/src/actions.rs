@@ -3,7 +3,7 @@
 use ledger::base::units::{Epoch, GramsCo2, MAX_FIGURE, MAX_SETTLEMENT, MicroCurrency, Wh};
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
-use ledger::{Action, AssetId, ContractId, PublicKey, ROOT, Settlement};
+use ledger::{Action, AssetId, ContractId, NewContract, PublicKey, ROOT, Settlement};
 
 use crate::rng::Rng;
 
@@ -180,8 +180,8 @@ impl ActionGenerator {
         }
     }
 
-    fn new_contract(&self, rng: &mut Rng) -> Action {
-        Action::AddContract {
+    pub(crate) fn new_contract(&self, rng: &mut Rng) -> NewContract {
+        NewContract {
             terms: self.terms(rng),
             status: if rng.chance(90) {
                 Status::Active
@@ -198,7 +198,7 @@ impl ActionGenerator {
             return self.audit(rng);
         }
         if self.dealer && rng.chance(20) {
-            return (self.new_contract(rng), None);
+            return (self.new_contract(rng).into(), None);
         }
         let action = match rng.below(100) {
             0..36 => {
@@ -230,7 +230,7 @@ impl ActionGenerator {
                     metadata: Default::default(),
                 }
             }
-            82..91 => self.new_contract(rng),
+            82..91 => self.new_contract(rng).into(),
             91..94 => Action::ChangeContract {
                 contract: self.contract(rng),
                 change: rng.pick(Change::ALL),
@@ -253,7 +253,7 @@ impl ActionGenerator {
     }
 
     /// Whether something that rules 2 brought may come.
-    fn is_newer(&self, rng: &mut Rng) -> bool {
+    pub(crate) fn is_newer(&self, rng: &mut Rng) -> bool {
         self.rules > 1 || rng.chance(1)
     }
 

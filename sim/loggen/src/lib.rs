@@ -8,6 +8,7 @@
 
 pub mod actions;
 pub mod archiving;
+mod batches;
 pub mod cluster;
 pub mod log;
 mod market;

@@ -120,6 +120,10 @@ impl Log {
         if self.rng.chance(15) {
             envelopes.extend(self.in_bulk());
         }
+        if self.rng.chance(15) {
+            let batch = self.generator.batch(&mut self.rng);
+            envelopes.push(self.cluster.envelope(batch));
+        }
         self.sent.extend(envelopes.iter().cloned());
         self.cluster.apply(Body::Envelopes { envelopes });
     }

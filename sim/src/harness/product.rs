@@ -232,6 +232,7 @@ fn code(refusal: &Refusal) -> String {
             let names: Vec<&str> = assets.iter().map(ledger::AssetId::as_str).collect();
             format!("downstream_open {}", names.join(" "))
         }
+        Refusal::InBatch { item, refusal } => format!("{} in item {item}", code(refusal)),
         other => other.code().to_owned(),
     }
 }

@@ -199,6 +199,7 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(5, "roster-co2-unbounded", &["oracle"], "a packed batch may exceed a settlement's CO2 limit"),
     mutant(5, "thawed-contract-starts-anew", &["replay", "oracle"], "what a contract booked in an epoch is lost when the epoch is loaded from the archive"),
     mutant(5, "contract-ends-early", &["oracle"], "a contract is not served in its last epoch"),
+    mutant(5, "batch-items-checked-alone", &["oracle"], "an id that a contract batch repeats is noticed only after the earlier items were added"),
     mutant(5, "fields-replaced", &["oracle", "answers"], "an update drops the asset's fields that it does not name"),
     mutant(5, "cycle-through-others", &["oracle"], "rules may form an indirect cycle"),
     mutant(6, "events-out-of-order", &["alarm"], "an actor reports an entry's seals in reverse order"),

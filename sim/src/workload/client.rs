@@ -400,7 +400,9 @@ pub(super) fn rejection(answer: &Response) -> Option<Outcome> {
     let code = answer.body["error"]["code"].as_str()?;
     matches!(
         (answer.status, code),
-        (429, "busy" | "archive_busy") | (503, "no_leader" | "stopping") | (409, "rules_too_old")
+        (429, "busy" | "archive_busy")
+            | (503, "no_leader" | "stopping" | "member_version_unknown")
+            | (409, "rules_too_old")
     )
     .then(|| Outcome::Refused(answer.status, code.to_owned()))
 }

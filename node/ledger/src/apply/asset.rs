@@ -4,7 +4,7 @@ use crate::base::units::{EPOCHS, Epoch};
 use crate::log::event::Event;
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
-use crate::model::asset::{AssetId, Handle, MAX_METADATA, ROOT};
+use crate::model::asset::{AssetId, Assets, Handle, Links, MAX_METADATA, ROOT};
 use crate::model::balancing_rule::Rule;
 use crate::state::ledger::{ApplyContext, Ledger};
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,19 +23,13 @@ impl Ledger {
         let known = self.assets.handle(id.as_str());
         let valid_from = self.valid_from(given, |ledger| ledger.rule_begins(known));
         if let Some(rule) = rule {
-            self.check_rule(id, rule, valid_from)?;
+            self.assets.check_rule(id, rule, valid_from)?;
         }
         let mut merged = known
             .map(|handle| self.assets.get(handle).asset.metadata.clone())
             .unwrap_or_default();
         merged.extend(metadata.iter().map(|(name, value)| (name.clone(), value.clone())));
-        let fields: usize = merged.iter().map(|(name, value)| name.len() + value.len()).sum();
-        let bytes = fields + kind.map_or(0, String::len);
-        if bytes > MAX_METADATA {
-            return Err(Refusal::MetadataTooLarge {
-                bytes: u64::try_from(bytes).unwrap_or(u64::MAX),
-            });
-        }
+        check_metadata(&merged, kind)?;
 
         let handle = self.named(work, id);
         let asset = &mut self.assets.get_mut(handle).asset;
@@ -55,52 +49,6 @@ impl Ledger {
                 valid_from,
             },
         })
-    }
-
-    /// Whether `asset` may have this rule, from an epoch on or for ever.
-    pub(crate) fn check_rule(
-        &self,
-        asset: &AssetId,
-        rule: &Rule,
-        valid_from: Option<Epoch>,
-    ) -> Result<(), Refusal> {
-        if *asset == *ROOT {
-            return Err(Refusal::RootHasNoRule {});
-        }
-        let upstreams = [&rule.from, &rule.to];
-        for through in upstreams.into_iter().flatten() {
-            if through == asset {
-                return Err(Refusal::RuleCycle {
-                    asset: asset.clone(),
-                    through: through.clone(),
-                });
-            }
-        }
-        // An unknown asset is nobody's upstream, and an unknown upstream has none of its own.
-        let Some(target) = self.assets.handle(asset.as_str()) else {
-            return Ok(());
-        };
-        let epochs = (valid_from.unwrap_or_default().get(), EPOCHS);
-        let mut seen = BTreeSet::new();
-        for through in upstreams.into_iter().flatten() {
-            let known = self.assets.handle(through.as_str());
-            let mut stack: Vec<(Handle, _)> = known.map(|handle| (handle, epochs)).into_iter().collect();
-            while let Some((handle, epochs)) = stack.pop() {
-                if handle == target {
-                    return Err(Refusal::RuleCycle {
-                        asset: asset.clone(),
-                        through: through.clone(),
-                    });
-                }
-                if seen.insert((handle, epochs)) {
-                    for (links, epochs) in self.assets.links_within(handle, epochs) {
-                        let upstreams = [links.from(), links.to()].into_iter().flatten();
-                        stack.extend(upstreams.map(|upstream| (upstream, epochs)));
-                    }
-                }
-            }
-        }
-        Ok(())
     }
 
     /// Gives an asset a rule that was checked, from an epoch on or for ever; its upstreams become assets.
@@ -130,4 +78,81 @@ impl Ledger {
             },
         });
     }
+}
+
+/// The upstream relation: the ledger's, or the one that the earlier items of a batch would leave.
+pub(super) trait UpstreamGraph {
+    /// The handle of an asset, if it exists.
+    fn handle(&self, id: &str) -> Option<Handle>;
+
+    /// An asset's upstreams within a half-open range of epochs, each with the part of the range that it applies to.
+    fn links_within(&self, handle: Handle, epochs: (u64, u64)) -> Vec<(Links, (u64, u64))>;
+
+    /// Whether `asset` may have this rule, from an epoch on or for ever.
+    fn check_rule(&self, asset: &AssetId, rule: &Rule, valid_from: Option<Epoch>) -> Result<(), Refusal> {
+        if *asset == *ROOT {
+            return Err(Refusal::RootHasNoRule {});
+        }
+        let upstreams = [&rule.from, &rule.to];
+        for through in upstreams.into_iter().flatten() {
+            if through == asset {
+                return Err(Refusal::RuleCycle {
+                    asset: asset.clone(),
+                    through: through.clone(),
+                });
+            }
+        }
+        // An unknown asset is nobody's upstream, and an unknown upstream has none of its own.
+        let Some(target) = self.handle(asset.as_str()) else {
+            return Ok(());
+        };
+        let epochs = (valid_from.unwrap_or_default().get(), EPOCHS);
+        let mut seen = BTreeSet::new();
+        for through in upstreams.into_iter().flatten() {
+            let known = self.handle(through.as_str());
+            let mut stack: Vec<(Handle, _)> = known.map(|handle| (handle, epochs)).into_iter().collect();
+            while let Some((handle, epochs)) = stack.pop() {
+                if handle == target {
+                    return Err(Refusal::RuleCycle {
+                        asset: asset.clone(),
+                        through: through.clone(),
+                    });
+                }
+                if seen.insert((handle, epochs)) {
+                    for (links, epochs) in self.links_within(handle, epochs) {
+                        let upstreams = [links.from(), links.to()].into_iter().flatten();
+                        stack.extend(upstreams.map(|upstream| (upstream, epochs)));
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl UpstreamGraph for Assets {
+    fn handle(&self, id: &str) -> Option<Handle> {
+        Assets::handle(self, id)
+    }
+
+    fn links_within(&self, handle: Handle, epochs: (u64, u64)) -> Vec<(Links, (u64, u64))> {
+        Assets::links_within(self, handle, epochs)
+    }
+}
+
+/// Checks the size of an asset's merged fields, together with the type that an update gives it.
+pub(super) fn check_metadata(
+    merged: &BTreeMap<impl AsRef<str>, impl AsRef<str>>,
+    kind: Option<&String>,
+) -> Result<(), Refusal> {
+    let fields = merged
+        .iter()
+        .map(|(name, value)| name.as_ref().len() + value.as_ref().len());
+    let bytes = fields.sum::<usize>() + kind.map_or(0, String::len);
+    if bytes > MAX_METADATA {
+        return Err(Refusal::MetadataTooLarge {
+            bytes: u64::try_from(bytes).unwrap_or(u64::MAX),
+        });
+    }
+    Ok(())
 }

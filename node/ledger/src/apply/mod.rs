@@ -6,6 +6,7 @@
 mod asset;
 mod audit;
 pub(crate) mod authorization;
+mod batch;
 mod block;
 mod contract;
 mod envelope;
@@ -197,6 +198,8 @@ impl Ledger {
                 status,
                 priority,
             } => self.add_contract(work, terms, *status, *priority),
+            Action::UpsertAssets { assets } => self.upsert_assets(work, assets),
+            Action::AddContracts { contracts } => self.add_contracts(work, contracts),
             Action::ChangeContract { contract, change } => {
                 self.change_contract(work, contract, *change, None)
             }

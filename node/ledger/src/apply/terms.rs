@@ -45,11 +45,12 @@ impl Ledger {
     /// From when on a change of an asset holds: after the newest epoch in which it has any statement, and not before now if it has some of
     /// late, since readings come late.
     pub(crate) fn after_booked(&self, asset: Handle) -> Epoch {
+        // Looking for the statements of an asset that has none would go through all epochs.
+        if self.assets.links(asset).booked().is_none() {
+            return Epoch::default();
+        }
         let newest = self.epochs_of(self.assets.id(asset), None, 1);
-        let Some(newest) = newest
-            .first()
-            .filter(|_| self.assets.links(asset).booked().is_some())
-        else {
+        let Some(newest) = newest.first() else {
             return Epoch::default();
         };
         let epoch_ms = self.epoch_ms().unwrap_or(1).max(1);

@@ -3,6 +3,7 @@
 use crate::base::canonical::canonical_enum;
 use crate::base::units::{Epoch, Timestamp, Wh};
 use crate::crypto::key::PublicKey;
+use crate::log::batch::{AssetUpsert, NewContract};
 use crate::log::voters::NodeId;
 use crate::model::asset::AssetId;
 use crate::model::balancing_rule::Rule;
@@ -148,12 +149,73 @@ pub enum Action {
     },
     /// From here on epochs are allocated and sealed by these rules, except those that have a seal.
     AdoptRules { rules: u32 },
+    /// Creates or updates assets in this order, all or none.
+    UpsertAssets { assets: Vec<AssetUpsert> },
+    /// Creates contracts in this order, all or none.
+    AddContracts { contracts: Vec<NewContract> },
+}
+
+/// The entry version of asset and contract batches. A node must not propose one until all members read that version.
+pub const BATCH_VERSION: u8 = 3;
+
+impl From<AssetUpsert> for Action {
+    fn from(item: AssetUpsert) -> Action {
+        let (asset, kind, rule, metadata) = (item.asset, item.kind, item.rule, item.metadata);
+        match item.valid_from {
+            None => Action::UpsertAsset {
+                asset,
+                kind,
+                rule,
+                metadata,
+            },
+            Some(valid_from) => Action::UpsertAssetFrom {
+                asset,
+                kind,
+                rule,
+                metadata,
+                valid_from,
+            },
+        }
+    }
+}
+
+impl From<NewContract> for Action {
+    fn from(item: NewContract) -> Action {
+        Action::AddContract {
+            terms: item.terms,
+            status: item.status,
+            priority: item.priority,
+        }
+    }
 }
 
 impl Action {
-    /// The version of the entries in which it may stand.
-    pub(crate) fn version(&self) -> u8 {
+    /// The items of an asset or contract batch, each as the single action with the same effect. Other actions have none.
+    pub fn items(&self) -> impl Iterator<Item = Action> {
+        let (assets, contracts): (&[AssetUpsert], &[NewContract]) = match self {
+            Action::UpsertAssets { assets } => (assets, &[]),
+            Action::AddContracts { contracts } => (&[], contracts),
+            _ => (&[], &[]),
+        };
+        let assets = assets.iter().cloned().map(Action::from);
+        assets.chain(contracts.iter().cloned().map(Action::from))
+    }
+
+    /// Whether it is refused under rules 1.
+    pub(crate) fn needs_rules_2(&self) -> bool {
         match self {
+            Action::KnowRules { .. } | Action::AdoptRules { .. } => false,
+            Action::UpsertAssets { .. } | Action::AddContracts { .. } => {
+                self.items().any(|item| item.needs_rules_2())
+            }
+            _ => self.version() > 1,
+        }
+    }
+
+    /// The lowest version of a log entry that can hold it.
+    pub fn version(&self) -> u8 {
+        match self {
+            Action::UpsertAssets { .. } | Action::AddContracts { .. } => BATCH_VERSION,
             Action::UpsertAssetFrom { .. }
             | Action::ChangeContractFrom { .. }
             | Action::SetMeritOrderFrom { .. }
@@ -192,4 +254,6 @@ canonical_enum!(Action {
     20 => AdoptRules { rules },
     21 => SetRosterTotals { batch },
     22 => UpdateReading { meter, time, reading, stage },
+    23 => UpsertAssets { assets },
+    24 => AddContracts { contracts },
 });

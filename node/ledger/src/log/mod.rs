@@ -1,6 +1,7 @@
 //! The input and output of the ledger: log entries and their actions, outcomes, refusals, events and blocks.
 
 pub mod action;
+pub mod batch;
 pub mod block;
 pub mod entry;
 pub mod envelope;

@@ -130,6 +130,12 @@ pub enum Outcome {
     },
     /// A node's key was registered or revoked.
     Node { index: u64 },
+    /// A batch of assets or contracts was applied.
+    Batch {
+        index: u64,
+        /// How many items it had.
+        count: u32,
+    },
 }
 
 canonical_enum!(Outcome {
@@ -151,6 +157,7 @@ canonical_enum!(Outcome {
     15 => Totals { index, first, count, booked, late },
     16 => Rules { index, rules },
     17 => Reading { index, meter, reading, processed },
+    18 => Batch { index, count },
 });
 
 impl Outcome {
@@ -176,6 +183,7 @@ impl Outcome {
             | Outcome::AuditRule { index }
             | Outcome::Approved { index, .. }
             | Outcome::Node { index }
+            | Outcome::Batch { index, .. }
             | Outcome::Roster { index, .. }
             | Outcome::AssetFrom { index, .. }
             | Outcome::ContractFrom { index, .. }

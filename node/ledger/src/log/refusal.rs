@@ -8,6 +8,7 @@ use crate::model::asset::{AssetId, Assets, Handle};
 use crate::model::contract::{ContractId, Contracts, Status};
 use crate::model::roster::RosterId;
 use crate::model::seal::SealRef;
+use std::sync::Arc;
 
 /// Why an action was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -220,6 +221,13 @@ pub enum Refusal {
     /// Nobody would be left to vote.
     #[error("node {node} is the last voter")]
     LastVoter { node: NodeId },
+    /// An item of an asset or contract batch was refused, and with it the batch. It has the code of the item's refusal.
+    #[error("item {item} of the batch: {refusal}")]
+    InBatch {
+        /// The position of the first refused item, from 0.
+        item: u32,
+        refusal: Arc<Refusal>,
+    },
 }
 
 canonical_enum!(Refusal {
@@ -269,6 +277,7 @@ canonical_enum!(Refusal {
     43 => RulesUnknownTo { rules, nodes },
     44 => RulesTooOld { needed },
     45 => DealFailed { epoch, fault },
+    46 => InBatch { item, refusal },
 });
 
 impl Refusal {
@@ -321,7 +330,14 @@ impl Refusal {
             Refusal::RulesUnknownTo { .. } => "rules_unknown_to",
             Refusal::RulesTooOld { .. } => "rules_too_old",
             Refusal::DealFailed { .. } => "deal_failed",
+            Refusal::InBatch { refusal, .. } => refusal.code(),
         }
+    }
+
+    /// The refusal of a batch whose item at this position was refused for this reason.
+    pub(crate) fn of_item(self, item: u32) -> Refusal {
+        let refusal = Arc::new(self);
+        Refusal::InBatch { item, refusal }
     }
 }
 

@@ -107,6 +107,15 @@ impl Links {
         booked: 0,
     };
 
+    /// The links of a rule with these upstreams.
+    pub(crate) fn new(from: Option<Handle>, to: Option<Handle>) -> Links {
+        Links {
+            from: from.unwrap_or(NOBODY),
+            to: to.unwrap_or(NOBODY),
+            booked: 0,
+        }
+    }
+
     /// Whom a deficit is drawn from, if the rule names someone.
     pub(crate) fn from(self) -> Option<Handle> {
         (self.from != NOBODY).then_some(self.from)

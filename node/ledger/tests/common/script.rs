@@ -414,6 +414,8 @@ pub fn line(action: &Action) -> String {
         Action::RegisterNode { node, .. } => write!(out, "register {node}"),
         Action::PromoteNode { node } => write!(out, "promote {node}"),
         Action::RevokeNode { node } => write!(out, "revoke {node}"),
+        // Scripts have no word for batches.
+        Action::UpsertAssets { .. } | Action::AddContracts { .. } => write!(out, "# {action:?}"),
     };
     written.expect("writing to a string");
     out

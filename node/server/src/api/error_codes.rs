@@ -55,6 +55,11 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
         "the envelope's not_after passed before it reached the log",
     ),
     (
+        409,
+        "member_too_old",
+        "the members in `nodes` run a build that can't read asset and contract batches; upgrade them, or send single items",
+    ),
+    (
         413,
         "body_too_large",
         "the body is larger than the node accepts; `limit` is in bytes",
@@ -62,7 +67,7 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         413,
         "batch_too_large",
-        "the batch has more settlements than the node accepts",
+        "the batch has more items than the node accepts",
     ),
     (
         413,
@@ -130,6 +135,11 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
         503,
         "archive_damaged",
         "a file of this node's archive is corrupt or missing and not yet repaired from another node; use another node or retry; see Retry-After",
+    ),
+    (
+        503,
+        "member_version_unknown",
+        "the members in `nodes` don't respond and may be unable to read asset and contract batches; the request had no effect; see Retry-After",
     ),
     (503, "stopping", "the node is stopping; the request had no effect"),
     (

@@ -199,7 +199,7 @@ fn body(route: &Route) -> Value {
         "type": "object",
         "properties": properties,
         "required": required,
-        "additionalProperties": route.body == Body::OpenFields,
+        "additionalProperties": route.body.is_open(),
     });
     let content = match route.body {
         Body::Fields | Body::OpenFields => json!({ "application/json": { "schema": fields } }),
@@ -207,6 +207,10 @@ fn body(route: &Route) -> Value {
             "application/json": { "schema": { "type": "array", "minItems": 1, "items": fields } },
             "application/x-ndjson": { "schema": fields },
             body::PACKED: { "schema": { "type": "string", "format": "binary" } },
+        }),
+        Body::Items | Body::OpenItems => json!({
+            "application/json": { "schema": { "type": "array", "minItems": 1, "items": fields } },
+            "application/x-ndjson": { "schema": fields },
         }),
         Body::Bytes => json!({
             "application/json": { "schema": fields },
@@ -267,7 +271,10 @@ fn may_return(route: &Route, code: &str) -> bool {
         | "outcome_unknown" => writes,
         "prefetch" => writes && route.methods.list().contains(&Method::GET),
         "unknown_asset" => names("assetId") || names("under"),
-        "batch_too_large" => route.body == Body::Batch,
+        "batch_too_large" => route.body.is_list(),
+        "member_too_old" | "member_version_unknown" => {
+            matches!(route.body, Body::Items | Body::OpenItems | Body::Bytes)
+        }
         "too_many_archived" => matches!(route.body, Body::Batch | Body::Bytes),
         "archive_busy" => writes && (names("epoch") || route.body == Body::Bytes),
         "alarm" => writes || route.access == Access::ReadSealed,

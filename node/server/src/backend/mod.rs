@@ -206,6 +206,24 @@ pub enum RequestError {
     /// Certainly without effect: the leader doesn't propose this membership change.
     #[error(transparent)]
     ChangeRefused(ChangeRefusal),
+    /// Certainly without effect: members run a build that can't read the action's log entry.
+    #[error(
+        "nodes {nodes:?} run an older build that can't read asset and contract batches; upgrade them, or send the items one by one \
+         with asset.upsert and contract.add"
+    )]
+    MemberTooOld {
+        /// Those members.
+        nodes: Vec<NodeId>,
+    },
+    /// Certainly without effect: members that may run an older build don't respond. Another node may know their build.
+    #[error(
+        "nodes {nodes:?} don't respond and may run an older build that can't read asset and contract batches; start or remove them, \
+         or send the items one by one with asset.upsert and contract.add"
+    )]
+    MemberVersionUnknown {
+        /// Those members.
+        nodes: Vec<NodeId>,
+    },
 }
 
 /// Why a membership change is not proposed. Nodes send this to each other: add variants at the end only.

@@ -111,6 +111,9 @@ impl Gateway {
             true => Deadlines::one(until.last.max(Instant::now() + membership_check::PATIENCE)),
             false => until,
         };
+        self.prober()
+            .await_readable(&envelope.action, until.first)
+            .await?;
         let _room = self.room_for_archived(&envelope.action, until).await?;
         let bytes = Bytes::from(envelope.to_bytes());
         let mut waiter = inner.waiters.register(envelope, bytes.clone());

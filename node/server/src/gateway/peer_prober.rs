@@ -9,15 +9,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt as _};
+use ledger::log::action::BATCH_VERSION;
 use ledger::log::entry::{JUMP_VERSION, NEWEST};
-use ledger::{Ledger, NodeId, Timestamp};
+use ledger::{Action, Ledger, NodeId, Timestamp};
 use parking_lot::{Mutex, RwLock};
 use raft::{CallError, Disk, Replica, Status};
+use tokio::sync::Notify;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::peer_protocol::{self, Report, Request, Response};
 use super::timestamp::{Clocks, TimePolicy, majority_time, millis};
-use crate::backend::{Health, Registry};
+use crate::backend::{Health, Registry, RequestError};
 use crate::base::config::Sealing;
 use crate::base::seams::Clock;
 use crate::runtime::status::{CachedCount, StatusCell};
@@ -29,7 +31,11 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// How long an answer counts.
 const VALID: Duration = Duration::from_secs(5);
 
-/// An empty file that records that all members were seen to read jumps, so that one that is down after an outage doesn't hold time back.
+// Jumps and batches share one record of the members' builds.
+const _: () = assert!(BATCH_VERSION == JUMP_VERSION);
+
+/// An empty file that records that all members were seen to read entries of version 3, so that one that is down holds back neither
+/// time nor batches.
 const UPGRADED: &str = "upgraded/entries-3";
 const UPGRADED_DIR: &str = "upgraded";
 
@@ -42,6 +48,8 @@ pub(crate) struct PeerProber {
     sealing: Sealing,
     registry: CachedCount<Arc<Registry>>,
     state: Mutex<State>,
+    /// Notified when `state` may have changed.
+    probed: Notify,
 }
 
 #[derive(Default)]
@@ -71,12 +79,15 @@ impl State {
         (answer.received.elapsed() <= VALID).then_some(answer)
     }
 
-    /// The members other than `own` that may not read a jump.
+    /// The members other than `own` that may not read entries of version 3: jumps and batches.
     fn jump_blockers(&self, own: NodeId) -> impl Iterator<Item = NodeId> {
         let reads = |report: Report| report.entry_version >= JUMP_VERSION;
+        // A member that is down may have been seen by others only.
+        let mut reports = self.answers.values().filter_map(|answer| answer.report);
+        let upgraded = self.upgraded || reports.any(|report| report.all_upgraded);
         let blocks = move |node: &NodeId| match self.answers.get(node) {
             Some(answer) => !answer.report.is_some_and(reads),
-            None => *node != own && !self.upgraded,
+            None => *node != own && !upgraded,
         };
         self.members.iter().copied().filter(blocks)
     }
@@ -98,6 +109,7 @@ impl PeerProber {
             sealing,
             registry: CachedCount::default(),
             state: Mutex::default(),
+            probed: Notify::new(),
         })
     }
 
@@ -144,6 +156,7 @@ impl PeerProber {
                     }
                 }
             }
+            self.probed.notify_waiters();
             self.notice_removal();
             if self.notice_upgrade() {
                 disk.create_dir(UPGRADED_DIR).await?;
@@ -200,10 +213,56 @@ impl PeerProber {
     /// This node's answer to a probe.
     pub(super) fn report(&self, asker: NodeId) -> Report {
         let in_ledger = self.registry().removed.contains(&asker);
+        let state = self.state.lock();
         Report {
             clock_ms: self.clock.now().get(),
             entry_version: NEWEST,
-            asker_removed: in_ledger && !self.state.lock().members.contains(&asker),
+            asker_removed: in_ledger && !state.members.contains(&asker),
+            all_upgraded: state.upgraded,
+        }
+    }
+
+    /// Checks that every member can decode a log entry with this action.
+    pub(super) fn check_readable(&self, action: &Action) -> Result<(), RequestError> {
+        if action.version() < BATCH_VERSION {
+            return Ok(());
+        }
+        let state = self.state.lock();
+        let blockers = state.jump_blockers(self.node);
+        let (old, unknown): (Vec<_>, Vec<_>) = blockers.partition(|node| state.answers.contains_key(node));
+        if state.members.is_empty() {
+            Err(RequestError::NoLeader)
+        } else if !old.is_empty() {
+            Err(RequestError::MemberTooOld { nodes: old })
+        } else if !unknown.is_empty() {
+            Err(RequestError::MemberVersionUnknown { nodes: unknown })
+        } else {
+            Ok(())
+        }
+    }
+
+    /// The same, but first waits for the members' first answers, as is necessary just after a start.
+    pub(super) async fn await_readable(
+        &self,
+        action: &Action,
+        deadline: Instant,
+    ) -> Result<(), RequestError> {
+        // Keeps all other writes off the lock of `probed`.
+        if action.version() < BATCH_VERSION {
+            return Ok(());
+        }
+        let probes_done = deadline.min(Instant::now() + PATIENCE);
+        loop {
+            let probed = self.probed.notified();
+            let checked = self.check_readable(action);
+            let until = match checked {
+                Err(RequestError::NoLeader) => deadline,
+                Err(RequestError::MemberVersionUnknown { .. }) => probes_done,
+                _ => return checked,
+            };
+            if tokio::time::timeout_at(until, probed).await.is_err() {
+                return checked;
+            }
         }
     }
 
@@ -315,7 +374,43 @@ mod tests {
             clock_ms,
             entry_version: NEWEST,
             asker_removed,
+            all_upgraded: false,
         })
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn batches_need_every_member_to_be_known_as_new_enough() {
+        let (prober, batch) = (
+            prober(),
+            Action::AddContracts {
+                contracts: Vec::new(),
+            },
+        );
+        let checked = || prober.await_readable(&batch, Instant::now() + VALID);
+        let unknown = |nodes: &[NodeId]| Err(RequestError::MemberVersionUnknown { nodes: nodes.into() });
+        assert_eq!(checked().await, unknown(&[2, 3]));
+        prober.note(2, Ok(None));
+        assert_eq!(
+            checked().await,
+            Err(RequestError::MemberTooOld { nodes: vec![2] })
+        );
+        assert_eq!(prober.check_readable(&Action::AdoptRules { rules: 2 }), Ok(()));
+        prober.note(2, Ok(report(DAY, false)));
+        assert_eq!(checked().await, unknown(&[3]));
+        // Node 2 has seen node 3, which is down now.
+        let vouching = report(DAY, false).map(|report| Report {
+            all_upgraded: true,
+            ..report
+        });
+        prober.note(2, Ok(vouching));
+        assert_eq!(checked().await, Ok(()));
+        assert!(prober.notice_upgrade() && prober.report(2).all_upgraded);
+        // A member's own answer counts for more.
+        prober.note(3, Ok(None));
+        assert_eq!(
+            checked().await,
+            Err(RequestError::MemberTooOld { nodes: vec![3] })
+        );
     }
 
     #[tokio::test(start_paused = true)]

@@ -42,6 +42,8 @@ pub(crate) struct Report {
     pub(crate) entry_version: u8,
     /// Whether the node that asks was removed from the cluster.
     pub(crate) asker_removed: bool,
+    /// Whether it has seen that all members read entries of version 3.
+    pub(crate) all_upgraded: bool,
 }
 
 /// The answer.

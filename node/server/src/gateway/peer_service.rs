@@ -36,6 +36,8 @@ enum Intake {
     /// A membership change, from a build that forwards those like anything else.
     Check(Box<Envelope>),
     LeaveOut,
+    /// A member may be unable to decode it. The asking node knows otherwise, and one of the two will soon know better.
+    Defer,
 }
 
 impl PeerService {
@@ -75,6 +77,9 @@ impl PeerService {
             tracing::warn!(signer = ?envelope.signer, "envelope dropped: {why}");
             return Some(Intake::LeaveOut);
         }
+        if self.prober.check_readable(&envelope.action).is_err() {
+            return Some(Intake::Defer);
+        }
         Some(match membership_check::is_change(&envelope.action) {
             true => Intake::Check(Box::new(envelope)),
             false => Intake::Propose,
@@ -90,19 +95,20 @@ impl PeerService {
         }
         let mut taken = Vec::with_capacity(envelopes.len());
         let mut changes = Vec::new();
+        let mut responses = Vec::new();
         for bytes in envelopes {
             match self.intake(&bytes) {
                 Some(Intake::Propose) => taken.push(bytes),
                 Some(Intake::Check(envelope)) => changes.push(envelope),
                 // Other clients' parts don't wait for it.
                 Some(Intake::LeaveOut) => {}
+                Some(Intake::Defer) => responses.push(Response::Busy),
                 // It would spoil the whole entry.
                 None => return Response::Malformed,
             }
             // Many signatures take a while, for which nobody else must wait.
             tokio::task::coop::consume_budget().await;
         }
-        let mut responses = Vec::new();
         if !taken.is_empty() || !attestations.is_empty() {
             responses.push(respond(self.offer(taken, attestations).await));
         }
@@ -315,6 +321,16 @@ mod tests {
         let (answer, passed_on) = tokio::join!(peers.propose(2, Vec::new(), vec![signed(2)]), accepting);
         assert!(matches!(answer, Response::Proposed), "{answer:?}");
         assert_eq!(passed_on, [signed(2)]);
+    }
+
+    #[tokio::test]
+    async fn a_forwarded_batch_is_not_proposed_while_the_members_builds_are_unknown() {
+        let (offers, mut offered) = mpsc::channel(1);
+        let peers = peers(offers, with_archive());
+        let batch = envelope(&key().0, 7, 2_000, Action::UpsertAssets { assets: Vec::new() });
+        let answer = peers.propose(2, vec![batch.to_bytes().into()], Vec::new());
+        assert_eq!(answer.now_or_never(), Some(Response::Busy));
+        assert!(offered.try_recv().is_err(), "nothing was passed on");
     }
 
     #[tokio::test]

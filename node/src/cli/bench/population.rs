@@ -10,8 +10,6 @@ use rand_xoshiro::SplitMix64;
 use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
 
-use server::client::ApiRequest;
-
 use super::super::demo::Week;
 
 /// The first epoch that is settled.
@@ -177,15 +175,12 @@ impl Population {
         (0..len.div_ceil(STREET)).map(move |street| (street, street * STREET..len.min((street + 1) * STREET)))
     }
 
-    /// The calls that set up rules, then those that set up contracts.
-    pub(super) fn prepare(&self) -> [Vec<ApiRequest>; 2] {
+    /// The parameters of the assets with their rules, and those of the contracts.
+    pub(super) fn prepare(&self) -> [Vec<Value>; 2] {
         if !self.grid {
             return [Vec::new(), Vec::new()];
         }
-        let rule = |asset: &str, rule: Value| {
-            let body = json!({"assetId": asset, "balancerule": rule});
-            ApiRequest::once("asset.upsert", &body, format!("asset-{asset}"))
-        };
+        let rule = |asset: &str, rule: Value| json!({"assetId": asset, "balancerule": rule});
         let mut rules = Vec::new();
         for (street, meters) in self.streets() {
             let (id, town) = (street_id(street), format!("town-{}", street / TOWN));
@@ -202,7 +197,7 @@ impl Population {
     }
 
     /// The contract of a meter with its neighbour of the same street. In the year only plants have one.
-    fn contract(&self, meter: usize) -> Option<ApiRequest> {
+    fn contract(&self, meter: usize) -> Option<Value> {
         let street = meter / STREET * STREET;
         let many = STREET.min(self.len() - street);
         let partner = street + (meter - street + 1) % many;
@@ -213,9 +208,8 @@ impl Population {
         };
         (partner != meter).then(|| {
             let id = format!("contract-{meter:07}");
-            let body = json!({"contractId": id, "assetId": self.meter(meter), "partnerId": self.meter(partner),
-                "direction": direction, "energy": 1_000, "price": 95_000});
-            ApiRequest::once("contract.add", &body, id)
+            json!({"contractId": id, "assetId": self.meter(meter), "partnerId": self.meter(partner),
+                "direction": direction, "energy": 1_000, "price": 95_000})
         })
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use raft::DiskWork;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -26,7 +26,9 @@ use server::client::{ApiRequest, Client};
 
 /// Streams that the clients of a load share.
 const STREAMS: usize = 8;
-/// Calls under way at once while rules and contracts are set up.
+/// Assets or contracts in one batch.
+const SETUP_BATCH: usize = 5_000;
+/// Single calls under way at once while rules and contracts are set up.
 const AT_ONCE: usize = 64;
 /// How long the nodes run on under load after the measurement, before they are killed.
 const BEFORE_THE_CRASH: Duration = Duration::from_millis(100);
@@ -183,19 +185,36 @@ fn measured(workload: &Workload, (from, to): (Usage, Usage), sent: &LoadResult, 
     }
 }
 
-/// Sets up rules, then contracts.
+/// Sets up rules, then contracts: in batches, or with single calls on nodes that have no batches.
 pub(super) async fn prepare(client: &Client, population: &Population) -> Result<(), Failure> {
-    for calls in population.prepare() {
-        stream::iter(calls.iter().enumerate())
-            .map(|(turn, ask)| async move {
-                client.call(turn, ask).await?.ok(&ask.action)?;
-                Ok::<_, Failure>(())
-            })
-            .buffer_unordered(AT_ONCE)
-            .try_collect::<()>()
-            .await?;
+    let actions = [
+        ("asset.upsertMany", "asset.upsert"),
+        ("contract.addMany", "contract.add"),
+    ];
+    for ((many, single), items) in actions.into_iter().zip(population.prepare()) {
+        for (number, batch) in items.chunks(SETUP_BATCH).enumerate() {
+            let ask = ApiRequest::once(many, &json!(batch), format!("{many}-{number}"));
+            let answer = client.call(number, &ask).await?;
+            if matches!(answer.code(), "unknown_action" | "member_too_old") {
+                send_singly(client, single, &items[number * SETUP_BATCH..]).await?;
+                break;
+            }
+            answer.ok(many)?;
+        }
     }
     Ok(())
+}
+
+async fn send_singly(client: &Client, action: &str, items: &[Value]) -> Result<(), Failure> {
+    stream::iter(items.iter().enumerate())
+        .map(|(turn, item)| async move {
+            let ask = ApiRequest::once(action, item, format!("{action}-{turn}"));
+            client.call(turn, &ask).await?.ok(action)?;
+            Ok(())
+        })
+        .buffer_unordered(AT_ONCE)
+        .try_collect()
+        .await
 }
 
 /// The term that the nodes are in: one more, and there was an election.

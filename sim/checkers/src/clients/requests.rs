@@ -86,6 +86,12 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
             )
             .or_else(|| (!same).then(|| format!("auditors: the request has {listed:?}, the log {logged:?}")))
         }
+        Action::Batch { items } => {
+            let requests = request.as_array().map_or(&[][..], Vec::as_slice);
+            let mut both = requests.iter().zip(items);
+            unlike("items", &requests.len(), &items.len())
+                .or_else(|| both.find_map(|(request, item)| batch_item(request, item)))
+        }
         Action::AddRoster { meters, .. } => fields(request, [("meters", json!(meters))]),
         Action::UpdateReading { meter, .. } => fields(request, [("meterId", json!(meter))]),
         Action::AddContract { .. }
@@ -95,6 +101,29 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
         | Action::KnowRules { .. }
         | Action::AdoptRules { .. } => None,
     }
+}
+
+/// The response to a batch doesn't show its contracts, so every field that the request gives is compared here.
+fn batch_item(request: &Value, item: &Action) -> Option<String> {
+    let Action::AddContract {
+        terms,
+        status,
+        priority,
+    } = item
+    else {
+        return differs(request, item);
+    };
+    let logged = json!({
+        "contractId": terms.id, "assetId": terms.asset, "partnerId": terms.partner, "direction": terms.direction,
+        "delivery": terms.delivery, "energy": terms.energy, "load_min": terms.load_min, "load_max": terms.load_max,
+        "energy_total": terms.energy_total, "valid_from": terms.valid_from, "valid_until": terms.valid_until,
+        "price": terms.price, "status": status, "priority": priority,
+    });
+    let mut logged = logged.as_object()?.iter();
+    logged.find_map(|(name, logged)| match &request[name] {
+        Value::Null => None,
+        asked => unlike(name, asked, logged),
+    })
 }
 
 fn settled(request: &Value, settlement: &Settlement) -> Option<String> {

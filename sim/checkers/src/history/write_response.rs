@@ -33,6 +33,14 @@ pub fn parse(action: &str, request: &Value, body: &Value) -> WriteResponse {
         "audit.approve" => format!("approved: {}", body["approvals"]),
         _ => "done".to_owned(),
     };
+    if matches!(action, "asset.upsertMany" | "contract.addMany") {
+        return WriteResponse {
+            index: body["index"].as_u64(),
+            words,
+            accepted: None,
+            differs: batch(action, request, body),
+        };
+    }
     WriteResponse {
         index: body["index"].as_u64(),
         words,
@@ -82,6 +90,25 @@ fn places(request: &Value, body: &Value) -> Option<String> {
         .then(|| format!("autoseals are reported for the settlements {told:?}, expected {asked:?}"))
 }
 
+/// The response to a batch counts all items, and lists the ids of contracts in their order.
+fn batch(action: &str, request: &Value, body: &Value) -> Option<String> {
+    let items = request.as_array()?;
+    if body["accepted"] != items.len() {
+        return Some(format!(
+            "accepted is {}, expected {}",
+            body["accepted"],
+            items.len()
+        ));
+    }
+    let ids = &body["contractIds"];
+    let is_listed = |(position, item): (usize, &Value)| match &item["contractId"] {
+        Value::Null => ids[position].is_string(),
+        id => ids[position] == *id,
+    };
+    (action == "contract.addMany" && !items.iter().enumerate().all(is_listed))
+        .then(|| format!("contractIds is {ids}"))
+}
+
 /// A contract that is told is the one asked for, in the status that the change gives it.
 fn contract(action: &str, request: &Value, body: &Value) -> Option<String> {
     let status = match action {
@@ -123,6 +150,24 @@ mod tests {
         assert_eq!(words("balancing.sealEpoch", &epoch), all);
         assert_eq!(words("audit.approve", &json!({"approvals": 2})), "approved: 2");
         assert_eq!(words("asset.upsert", &json!({"index": 3})), "done");
+    }
+
+    #[test]
+    fn a_batch_is_answered_with_its_count_and_ids() {
+        let asked = json!([{"contractId": "c"}, {}]);
+        for (accepted, ids, is_right) in [
+            (2, json!(["c", "generated"]), true),
+            (1, json!(["c", "generated"]), false),
+            (2, json!(["generated", "c"]), false),
+            (2, json!(["c"]), false),
+        ] {
+            let body = json!({"accepted": accepted, "contractIds": ids});
+            assert_eq!(
+                parse("contract.addMany", &asked, &body).differs.is_none(),
+                is_right,
+                "{body}"
+            );
+        }
     }
 
     #[test]

@@ -120,7 +120,7 @@ fn refused(code: &str) -> Answer {
     Answer::Refused(code.to_owned())
 }
 
-/// Executes an action and returns its answer. Actions on nodes are handled by [`super::book`].
+/// Executes an action and returns its answer. Batches and actions on nodes are handled by [`super::book`].
 pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answer {
     let by_two = oracle.in_force == Rules::Two;
     let changed = |result: Result<u64, String>| match result {
@@ -240,7 +240,8 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
                 Answer::Reading(last, processed)
             }),
         // No wildcard: a new action must not be answered "done" by default.
-        Action::RegisterNode { .. }
+        Action::Batch { .. }
+        | Action::RegisterNode { .. }
         | Action::RevokeNode { .. }
         | Action::PromoteNode { .. }
         | Action::KnowRules { .. }

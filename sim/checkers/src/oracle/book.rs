@@ -241,7 +241,7 @@ impl Book {
             known.not_after = known.not_after.max(envelope.not_after);
             return answered(known.answer.clone(), known.index, true);
         }
-        let answer = self.execute(index, envelope, applied);
+        let answer = self.execute(index, &envelope.action, &envelope.signer, applied);
         let remembered = Remembered {
             not_after: envelope.not_after,
             action,
@@ -295,13 +295,13 @@ impl Book {
         Ok(())
     }
 
-    fn execute(&mut self, index: u64, envelope: &Envelope, applied: &mut Applied) -> Answer {
+    fn execute(&mut self, index: u64, action: &Action, signer: &Key, applied: &mut Applied) -> Answer {
         let refused = |code: &str| Answer::Refused(code.to_owned());
         let admin = self
             .genesis
             .as_ref()
-            .is_some_and(|g| g.development || g.admins.contains(&envelope.signer));
-        match &envelope.action {
+            .is_some_and(|g| g.development || g.admins.contains(signer));
+        match action {
             Action::SetAuditRule { .. }
             | Action::RegisterNode { .. }
             | Action::RevokeNode { .. }
@@ -320,14 +320,15 @@ impl Book {
                 return Answer::Done;
             }
             Action::RevokeNode { node } => return self.revoke(*node),
-            Action::KnowRules { node, rules } => return self.know(*node, *rules, &envelope.signer),
+            Action::KnowRules { node, rules } => return self.know(*node, *rules, signer),
             Action::AdoptRules { rules } => return self.adopt(*rules),
+            Action::Batch { items } => return self.batch(index, items, signer, applied),
             _ => {}
         }
         let before = self.oracle.statements.len();
         let known_seals = self.oracle.seals.len();
         let oracle = &mut self.oracle;
-        let answer = match &envelope.action {
+        let answer = match action {
             Action::UpsertAsset {
                 asset,
                 kind,
@@ -342,7 +343,7 @@ impl Book {
                 let too_large = fields + kind.as_ref().map_or(0, String::len) > MAX_METADATA;
                 // A bad rule is told first.
                 let mut tried = oracle.clone();
-                let answer = answer::answer(&mut tried, &envelope.action, &envelope.signer);
+                let answer = answer::answer(&mut tried, action, signer);
                 match answer {
                     Answer::Refused(_) if rule.is_some() => answer,
                     _ if too_large => refused("metadata_too_large"),
@@ -357,10 +358,22 @@ impl Book {
                     }
                 }
             }
-            action => answer::answer(oracle, action, &envelope.signer),
+            action => answer::answer(oracle, action, signer),
         };
         self.note(index, before, known_seals, applied);
         answer
+    }
+
+    /// Executes the items one by one on a copy, which replaces the book if none is refused.
+    fn batch(&mut self, index: u64, items: &[Action], signer: &Key, applied: &mut Applied) -> Answer {
+        let mut tried = self.clone();
+        for (position, item) in items.iter().enumerate() {
+            if let Answer::Refused(code) = tried.execute(index, item, signer, applied) {
+                return Answer::Refused(format!("{code} in item {position}"));
+            }
+        }
+        *self = tried;
+        Answer::Done
     }
 
     /// Digests what was booked and sealed.

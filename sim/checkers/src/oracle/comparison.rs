@@ -248,6 +248,12 @@ impl<S: Subject> Comparison<S> {
             }
             let code = answered.answer.code().map(str::to_owned);
             if answered.let_in {
+                if matches!(asked, Action::Batch { .. }) {
+                    self.count(match code {
+                        None => "a batch of assets or contracts accepted",
+                        Some(_) => "a batch of assets or contracts refused",
+                    });
+                }
                 self.first_answers.push(FirstAnswer {
                     nonce: answered.nonce,
                     index: answered.index,

@@ -197,6 +197,10 @@ pub enum Action {
     AdoptRules {
         rules: u64,
     },
+    /// Assets or contracts, all or none.
+    Batch {
+        items: Vec<Action>,
+    },
 }
 
 /// The entry of these bytes; `None` if they are none.
@@ -295,7 +299,12 @@ impl Reader<'_> {
         };
         // What is new stands under a higher version, and nothing else does.
         let newer = matches!(&body, Body::Envelopes(all) if all.iter().any(|envelope| envelope.newer));
-        (version == 1 + u8::from(newer)).then_some(Entry { at, body })
+        let is_batch = |envelope: &Envelope| matches!(envelope.action, Action::Batch { .. });
+        let expected = match &body {
+            Body::Envelopes(all) if all.iter().any(is_batch) => 3,
+            _ => 1 + u8::from(newer),
+        };
+        (version == expected).then_some(Entry { at, body })
     }
 
     fn genesis(&mut self) -> Option<Genesis> {
@@ -355,21 +364,10 @@ impl Reader<'_> {
         let number = self.byte()?;
         self.newer = number >= 15;
         Some(match number {
-            0 | 15 => Action::UpsertAsset {
-                asset: self.name()?,
-                kind: self.option(Self::text)?,
-                rule: self.option(|from| Some([from.option(Self::name)?, from.option(Self::name)?]))?,
-                metadata: self
-                    .list(|from| Some((from.text()?, from.text()?)))?
-                    .into_iter()
-                    .collect(),
-                valid_from: self.dated(number, 0)?,
-            },
-            1 => Action::AddContract {
-                terms: self.terms()?,
-                status: self.name()?,
-                priority: self.int()?,
-            },
+            0 | 15 => self.upsert(|from| from.dated(number, 0))?,
+            1 => self.contract()?,
+            23 => self.batch(|from| from.upsert(|from| from.option(Self::uint)))?,
+            24 => self.batch(Self::contract)?,
             2 | 16 => Action::ChangeContract {
                 contract: self.name()?,
                 change: self.name()?,
@@ -444,6 +442,38 @@ impl Reader<'_> {
             },
             _ => return None,
         })
+    }
+
+    fn upsert(&mut self, valid_from: impl FnOnce(&mut Self) -> Option<Option<u64>>) -> Option<Action> {
+        Some(Action::UpsertAsset {
+            asset: self.name()?,
+            kind: self.option(Self::text)?,
+            rule: self.option(|from| Some([from.option(Self::name)?, from.option(Self::name)?]))?,
+            metadata: self
+                .list(|from| Some((from.text()?, from.text()?)))?
+                .into_iter()
+                .collect(),
+            valid_from: valid_from(self)?,
+        })
+    }
+
+    fn contract(&mut self) -> Option<Action> {
+        Some(Action::AddContract {
+            terms: self.terms()?,
+            status: self.name()?,
+            priority: self.int()?,
+        })
+    }
+
+    /// A batch needs rules 2 only if one of its items does.
+    fn batch(&mut self, item: impl FnMut(&mut Self) -> Option<Action>) -> Option<Action> {
+        let items = self.list(item)?;
+        self.newer = items.iter().any(|item| match item {
+            Action::UpsertAsset { valid_from, .. } => valid_from.is_some(),
+            Action::AddContract { terms, .. } => terms.delivery == "shared",
+            _ => false,
+        });
+        Some(Action::Batch { items })
     }
 
     fn terms(&mut self) -> Option<Terms> {

@@ -84,6 +84,8 @@ fn whatever_the_log_the_oracle_says_what_the_product_does() {
     for what in [
         "a joint configuration",
         "a retry that was a duplicate",
+        "a batch of assets or contracts accepted",
+        "a batch of assets or contracts refused",
         "a seal",
         "a corrected seal",
         "a contract served",

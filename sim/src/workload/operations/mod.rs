@@ -1,6 +1,7 @@
 //! The main loop of a client and its basic operations: settle, seal, correct and read. The submodules hold operations that target
 //! specific races; contract operations are in [`super::trade`].
 
+mod batches;
 mod concurrent_settlements;
 mod invalid_requests;
 mod late_settlements;
@@ -56,6 +57,7 @@ impl Client {
                 "seal" => self.seal("balancing.seal").await,
                 "seal_epoch" => self.seal_epoch().await,
                 "correct" => self.seal("balancing.correct").await,
+                "trade" if self.made.is_multiple_of(5) => self.send_batch().await,
                 "trade" => self.trade().await,
                 "read" => self.read().await,
                 "large" => self.settle_many().await,

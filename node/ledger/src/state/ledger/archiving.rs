@@ -245,7 +245,9 @@ impl Ledger {
             | Action::SealEpoch { epoch, .. }
             | Action::Approve { epoch, .. } => touch(*epoch),
             Action::UpsertAsset { .. }
+            | Action::UpsertAssets { .. }
             | Action::AddContract { .. }
+            | Action::AddContracts { .. }
             | Action::ChangeContract { .. }
             | Action::SetMeritOrder { .. }
             | Action::AddRoster { .. }

@@ -45,9 +45,8 @@ impl Ledger {
     /// # Errors
     /// The refusal that applying it would answer.
     pub fn check_rules(&self, action: &Action) -> Result<(), Refusal> {
-        let prepares = matches!(action, Action::KnowRules { .. } | Action::AdoptRules { .. });
         match self.in_force.rules {
-            Rules::One if action.version() > 1 && !prepares => Err(TOO_OLD),
+            Rules::One if action.needs_rules_2() => Err(TOO_OLD),
             _ => Ok(()),
         }
     }

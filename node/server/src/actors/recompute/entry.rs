@@ -73,6 +73,11 @@ impl ShadowLedger {
                     self.settled(cursor, settlement)?;
                 }
             }
+            Action::UpsertAssets { .. } | Action::AddContracts { .. } => {
+                for item in action.items() {
+                    self.act(cursor, &item, signer)?;
+                }
+            }
             Action::SettleRoster { batch } => self.batch(cursor, batch)?,
             Action::SetTotals { totals } => {
                 for total in totals {

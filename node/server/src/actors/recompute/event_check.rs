@@ -17,7 +17,10 @@ pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> 
         ));
     }
     for (action, signer) in accepted(entry, applied) {
-        for place in 0..event_count(action) {
+        // A batch emits the events of its items, and none of its own.
+        let items: Vec<Action> = action.items().collect();
+        let actions = items.iter().chain([action]);
+        for (action, place) in actions.flat_map(|action| (0..event_count(action)).map(move |n| (action, n))) {
             let matches = claimed
                 .next_if(|event| describes(action, place, signer, event))
                 .is_some();

@@ -44,6 +44,26 @@ pub(crate) fn locate(
     }
 }
 
+/// The error for an action that needs newer rules. For an asset or contract batch it names the first item that does.
+pub(crate) fn not_adopted(backend: &dyn Backend, action: &Action) -> ApiError {
+    let ledger = status::read(backend.ledger());
+    let mut items = action.items().enumerate();
+    let (field, got) = match items.find(|(_, item)| ledger.check_rules(item).is_err()) {
+        Some((row, Action::UpsertAssetFrom { valid_from, .. })) => {
+            (in_batch(row, "valid_from"), valid_from.to_string())
+        }
+        Some((row, Action::AddContract { terms, .. })) => {
+            (in_batch(row, "delivery"), format!("\"{}\"", terms.delivery))
+        }
+        _ => return ApiError::NotAdopted,
+    };
+    let expected = format!("none, because {}", ApiError::NotAdopted);
+    ApiError::RefusedRow {
+        row: Box::new(ApiError::invalid(field, got, expected)),
+        refused: Box::new(ApiError::NotAdopted),
+    }
+}
+
 fn bad_row(ledger: &Ledger, action: &Action, refusal: &Refusal) -> Option<BadRow> {
     let is_refused = |name: &str| matches!(refusal, Refusal::OutOfRange { figure } if figure == name);
     let figure = |row, field, figure: i64| {

@@ -135,6 +135,7 @@ impl Media {
             expected: match body {
                 Body::Fields | Body::OpenFields => "application/json",
                 Body::Batch => "application/json, application/x-ndjson or application/vnd.gridseal.batch",
+                Body::Items | Body::OpenItems => "application/json or application/x-ndjson",
                 Body::Bytes => "application/octet-stream or application/json",
             },
         }

@@ -67,7 +67,7 @@ pub(crate) enum ApiError {
     /// A stream carried a malformed frame.
     #[error("{0}")]
     Frame(String),
-    #[error("the batch has {count} settlements; at most {limit} are accepted at once")]
+    #[error("the batch has {count} items; at most {limit} are accepted at once")]
     BatchTooLarge { count: usize, limit: usize },
     #[error("{field} is missing; expected {expected}")]
     Missing { field: String, expected: String },
@@ -235,6 +235,10 @@ impl ApiError {
                     ChangeRefusal::UnknownNode { .. } => (StatusCode::NOT_FOUND, "unknown_node"),
                     ChangeRefusal::BadAddress { .. } => (StatusCode::CONFLICT, "bad_address"),
                 },
+                RequestError::MemberTooOld { .. } => (StatusCode::CONFLICT, "member_too_old"),
+                RequestError::MemberVersionUnknown { .. } => {
+                    (StatusCode::SERVICE_UNAVAILABLE, "member_version_unknown")
+                }
                 RequestError::Unknown => (StatusCode::GATEWAY_TIMEOUT, "outcome_unknown"),
             },
         }
@@ -274,6 +278,9 @@ impl ApiError {
                 | ChangeRefusal::UnknownNode { node }
                 | ChangeRefusal::BadAddress { node } => json!({ "node": node }),
             },
+            ApiError::Request(
+                RequestError::MemberTooOld { nodes } | RequestError::MemberVersionUnknown { nodes },
+            ) => json!({ "nodes": nodes }),
             ApiError::Admin(AdminError::NotLeader { leader }) => json!({ "leader": leader }),
             ApiError::Request(RequestError::TooManyArchived { needed, most }) => {
                 json!({ "needed": needed, "limit": most })
@@ -370,6 +377,16 @@ fn refusal_message(refusal: &Refusal) -> String {
         | Refusal::RootIsNoMeter {}
         | Refusal::RootIsNoParty {}
         | Refusal::RootNotSealable {} => format!("{refusal}: `{}` balances all others", ROOT.as_str()),
+        Refusal::InBatch { item, refusal } => {
+            let hint = match **refusal {
+                Refusal::ContractExists { .. } => ", in the ledger or earlier in the batch",
+                _ => "",
+            };
+            format!(
+                "item [{item}]: {}{hint}; no item was applied",
+                refusal_message(refusal)
+            )
+        }
         _ => refusal.to_string(),
     }
 }
@@ -438,6 +455,17 @@ fn refusal_data(refusal: &Refusal) -> Value {
         Refusal::UnknownNode { node } | Refusal::KeyRevoked { node } => json!({ "node": node }),
         Refusal::Expired { not_after, .. } | Refusal::NotAfterTooFar { not_after, .. } => {
             json!({ "not_after": not_after })
+        }
+        Refusal::InBatch { item, refusal } => {
+            let mut data = refusal_data(refusal);
+            data["field"] = json!(match &**refusal {
+                Refusal::RuleCycle { .. } | Refusal::RootHasNoRule {} => format!("[{item}].balancerule"),
+                Refusal::ContractExists { .. } => format!("[{item}].contractId"),
+                Refusal::SameParty { .. } => format!("[{item}].partnerId"),
+                Refusal::OutOfRange { figure } => format!("[{item}].{figure}"),
+                _ => format!("[{item}]"),
+            });
+            data
         }
         _ => json!({}),
     }

@@ -115,8 +115,12 @@ pub(crate) async fn normalize_params(
     Ok(())
 }
 
-/// What is wrong with the first id of another form out of which an action would make something new.
-fn first_unnormalized(action: &Action, has: &dyn Fn(Kind, &str) -> bool) -> Option<ApiError> {
+/// What is wrong with the first id of another form out of which an action would make something new. `item` is its position in a batch.
+fn first_unnormalized(
+    action: &Action,
+    item: Option<usize>,
+    has: &dyn Fn(Kind, &str) -> bool,
+) -> Option<ApiError> {
     let check = |kind: Kind, id: &str, field: &dyn Fn() -> String| {
         let normalized = normalized(id).filter(|_| !has(kind, id))?;
         Some(ApiError::invalid(
@@ -125,18 +129,21 @@ fn first_unnormalized(action: &Action, has: &dyn Fn(Kind, &str) -> bool) -> Opti
             format!("{normalized:?}: new ids must be in Unicode NFC, without leading or trailing spaces"),
         ))
     };
-    let asset = |id: &AssetId, field: &str| check(Kind::Asset, id.as_str(), &|| field.to_owned());
+    let name = |field: &str| item.map_or_else(|| field.to_owned(), |item| format!("[{item}].{field}"));
+    let asset = |id: &AssetId, field: &str| check(Kind::Asset, id.as_str(), &|| name(field));
     match action {
+        Action::UpsertAssets { .. } | Action::AddContracts { .. } => {
+            let mut items = action.items().enumerate();
+            items.find_map(|(position, item)| first_unnormalized(&item, Some(position), has))
+        }
         Action::UpsertAsset { asset: id, rule, .. } | Action::UpsertAssetFrom { asset: id, rule, .. } => {
             asset(id, "assetId")
                 .or_else(|| asset(rule.as_ref()?.from.as_ref()?, "balancerule.from"))
                 .or_else(|| asset(rule.as_ref()?.to.as_ref()?, "balancerule.to"))
         }
-        Action::AddContract { terms, .. } => {
-            check(Kind::Contract, terms.id.as_str(), &|| "contractId".to_owned())
-                .or_else(|| asset(&terms.asset, "assetId"))
-                .or_else(|| asset(&terms.partner, "partnerId"))
-        }
+        Action::AddContract { terms, .. } => check(Kind::Contract, terms.id.as_str(), &|| name("contractId"))
+            .or_else(|| asset(&terms.asset, "assetId"))
+            .or_else(|| asset(&terms.partner, "partnerId")),
         Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
             settlements.iter().enumerate().find_map(|(row, settlement)| {
                 let field = || format!("[{row}].meterId");
@@ -155,13 +162,13 @@ fn first_unnormalized(action: &Action, has: &dyn Fn(Kind, &str) -> bool) -> Opti
 /// Refuses an action that can't be changed and would make a new id of another form.
 pub(crate) async fn check(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
     // The common case, which needs no barrier.
-    if first_unnormalized(action, &|_, _| false).is_none() {
+    if first_unnormalized(action, None, &|_, _| false).is_none() {
         return Ok(());
     }
     // The id may have been created through another node.
     backend.barrier().await?;
     let ledger = status::read(backend.ledger());
-    first_unnormalized(action, &|kind, id| kind.has(&ledger, id)).map_or(Ok(()), Err)
+    first_unnormalized(action, None, &|kind, id| kind.has(&ledger, id)).map_or(Ok(()), Err)
 }
 
 /// Normalizes the meter ids of unsigned settlements.

@@ -36,7 +36,7 @@ impl Params {
             fields,
             epoch_ms,
         };
-        if body != Body::OpenFields
+        if !body.is_open()
             && let Some(name) = params.fields.keys().find(|name| params.declared(name).is_none())
         {
             let known = declared.iter().map(|param| param.name).collect();
@@ -48,7 +48,8 @@ impl Params {
         Ok(params)
     }
 
-    fn name(&self, name: &str) -> String {
+    /// The name of a field in messages.
+    pub(crate) fn name(&self, name: &str) -> String {
         format!("{}{}", self.prefix, name.chars().take(80).collect::<String>())
     }
 

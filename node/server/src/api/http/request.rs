@@ -19,7 +19,7 @@ use super::memory_budget::Permit;
 use super::params::Params;
 use super::spec::{Access, Body, Param};
 use super::state::{AppState, ClusterNodes, Limits};
-use super::{epochs, ids, query};
+use super::{batch_errors, epochs, ids, query};
 use crate::backend::{Backend, Receipt, RequestError};
 use crate::runtime::status;
 
@@ -70,8 +70,8 @@ impl ApiRequest {
         let mut bytes = None;
         match (Media::of(&parts.headers), kind) {
             _ if body.is_empty() => {}
-            (Media::Json, Body::Batch) => batch = items(&body)?,
-            (Media::Lines, Body::Batch) => batch = lines(&body)?,
+            (Media::Json, _) if kind.is_list() => batch = items(&body)?,
+            (Media::Lines, _) if kind.is_list() => batch = lines(&body)?,
             (Media::Bytes, Body::Bytes) | (Media::Packed, Body::Batch) => bytes = Some(body),
             (Media::Json, _) => fields.extend(object(&body)?),
             (Media::Form, Body::Fields | Body::OpenFields) if !looks_like_json(&body) => {
@@ -91,7 +91,7 @@ impl ApiRequest {
             .enumerate()
             .map(|(i, fields)| Params::new(declared, kind, format!("[{i}]."), fields, limits.epoch_ms))
             .collect::<Result<_, _>>()?;
-        if kind == Body::Batch
+        if kind.is_list()
             && let Some(name) = fields.keys().next()
         {
             return Err(ApiError::Unknown {
@@ -129,6 +129,20 @@ impl ApiRequest {
             return Err(ApiError::Alarm { reason });
         }
         Ok(())
+    }
+
+    /// Reads the items of a batch of `what`, of which there must be at least one.
+    pub(crate) fn items<T>(
+        &self,
+        what: &str,
+        mut read: impl FnMut(usize, &Params) -> Result<T, ApiError>,
+    ) -> Result<Vec<T>, ApiError> {
+        if self.batch.is_empty() {
+            let expected = format!("a JSON array of {what}, or NDJSON, with at least one");
+            return Err(ApiError::missing("body", expected));
+        }
+        let items = self.batch.iter().enumerate();
+        items.map(|(position, params)| read(position, params)).collect()
     }
 
     /// Submits an action; a refusal is an error.
@@ -174,7 +188,7 @@ async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), ApiEr
             // The first leader has yet to write the entry that names the rules.
             return Err(RequestError::NoLeader.into());
         }
-        check().map_err(|_| ApiError::NotAdopted)?;
+        check().map_err(|_| batch_errors::not_adopted(backend, action))?;
     }
     Ok(())
 }

@@ -51,8 +51,24 @@ pub(crate) enum Body {
     OpenFields,
     /// A JSON array, or NDJSON, of objects with the parameters; or a packed batch.
     Batch,
+    /// A JSON array, or NDJSON, of objects with the parameters.
+    Items,
+    /// As [`Body::Items`], and names that aren't declared are kept.
+    OpenItems,
     /// Bytes, or a JSON object with the parameters.
     Bytes,
+}
+
+impl Body {
+    /// Whether it is a list of objects.
+    pub(crate) fn is_list(self) -> bool {
+        matches!(self, Body::Batch | Body::Items | Body::OpenItems)
+    }
+
+    /// Whether names that aren't declared are kept.
+    pub(crate) fn is_open(self) -> bool {
+        matches!(self, Body::OpenFields | Body::OpenItems)
+    }
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ledger::model::asset::{Asset, AssetId};
 use ledger::model::balancing_rule::Rule;
-use ledger::{Action, Ledger};
+use ledger::{Action, AssetUpsert, Ledger};
 use regex::Regex;
 use serde_json::Value;
 
@@ -13,7 +13,7 @@ use crate::api::http::paging::OFFSET;
 use crate::api::http::params::Params;
 use crate::api::http::request::require_asset;
 use crate::api::http::spec::{
-    ASSET, Body, EPOCH, Methods, VALID_FROM, limit_param, optional, required, schema,
+    ASSET, Body, EPOCH, Methods, Param, VALID_FROM, limit_param, optional, required, schema,
 };
 use crate::api::http::suggest::nearest;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route, parse};
@@ -26,30 +26,44 @@ const LIMIT: usize = 10_000;
 const MANY: usize = 1_000;
 const LIMIT_ABOUT: &str = "maximum number of assets, in id order; default 1000, at most 10000";
 
+const UPSERT: &[Param] = &[
+    ASSET,
+    optional("type", schema::TEXT, "EAF's type, e.g. `balance`, `meter`"),
+    optional(
+        "balancerule",
+        r#"{"type":"object","properties":{"from":{"type":"string"},"to":{"type":"string"},"updated":{"description":"EAF's; ignored"}},"additionalProperties":false}"#,
+        "the assets that it draws a deficit from and delivers a surplus to",
+    ),
+    VALID_FROM,
+];
+
+const UPSERT_REFUSALS: &[&str] = &[
+    "rule_cycle",
+    "root_has_no_rule",
+    "metadata_too_large",
+    "rules_too_old",
+];
+
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "asset.upsert",
         methods: Methods::Any,
         body: Body::OpenFields,
         about: "Creates or updates an asset. Its rule is replaced only if one is given. Any other field is stored as metadata (4 KiB in all) and merged.",
-        params: &[
-            ASSET,
-            optional("type", schema::TEXT, "EAF's type, e.g. `balance`, `meter`"),
-            optional(
-                "balancerule",
-                r#"{"type":"object","properties":{"from":{"type":"string"},"to":{"type":"string"},"updated":{"description":"EAF's; ignored"}},"additionalProperties":false}"#,
-                "the assets that it draws a deficit from and delivers a surplus to",
-            ),
-            VALID_FROM,
-        ],
+        params: UPSERT,
         response: schema::of::<outcome::Written>,
-        refusals: &[
-            "rule_cycle",
-            "root_has_no_rule",
-            "metadata_too_large",
-            "rules_too_old",
-        ],
+        refusals: UPSERT_REFUSALS,
         handler: |request| Box::pin(upsert(request)),
+        ..Route::WRITE
+    },
+    Route {
+        name: "asset.upsertMany",
+        body: Body::OpenItems,
+        about: "Creates or updates assets in the order given, all or none. Each item is as for asset.upsert.",
+        params: UPSERT,
+        response: schema::of::<outcome::AcceptedItems>,
+        refusals: UPSERT_REFUSALS,
+        handler: |request| Box::pin(upsert_many(request)),
         ..Route::WRITE
     },
     Route {
@@ -102,20 +116,28 @@ pub(crate) const ROUTES: &[Route] = &[
 ];
 
 async fn upsert(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let params = &request.params;
+    outcome::submit(&request, read_upsert(&request.params)?.into()).await
+}
+
+async fn upsert_many(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let assets = request.items("assets", |_, params| read_upsert(params))?;
+    outcome::submit(&request, Action::UpsertAssets { assets }).await
+}
+
+fn read_upsert(params: &Params) -> Result<AssetUpsert, ApiError> {
     let mut metadata = BTreeMap::new();
     for (name, value) in params.others() {
         // A misspelled parameter would silently become metadata.
         if nearest(name, ["balancerule", "valid_from"].into_iter(), 2).is_some() {
             return Err(ApiError::Unknown {
-                field: name.clone(),
+                field: params.name(name),
                 known: vec!["assetId", "type", "balancerule", "valid_from"],
             });
         }
         let text = value.to_string();
         // It is given back as JSON, so what no JSON reader takes (1e999) isn't let in.
         if serde_json::from_str::<Value>(&text).is_err() {
-            let (field, got) = (name.clone(), value.excerpt());
+            let (field, got) = (params.name(name), value.excerpt());
             return Err(ApiError::invalid(
                 field,
                 got,
@@ -124,25 +146,13 @@ async fn upsert(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         }
         metadata.insert(name.clone(), text);
     }
-    let asset = params.required("assetId", parse::asset)?;
-    let kind = params.optional("type", parse::text)?;
-    let rule = params.optional("balancerule", parse::rule)?;
-    let action = match params.valid_from()? {
-        None => Action::UpsertAsset {
-            asset,
-            kind,
-            rule,
-            metadata,
-        },
-        Some(valid_from) => Action::UpsertAssetFrom {
-            asset,
-            kind,
-            rule,
-            metadata,
-            valid_from,
-        },
-    };
-    outcome::submit(&request, action).await
+    Ok(AssetUpsert {
+        asset: params.required("assetId", parse::asset)?,
+        kind: params.optional("type", parse::text)?,
+        rule: params.optional("balancerule", parse::rule)?,
+        metadata,
+        valid_from: params.valid_from()?,
+    })
 }
 
 async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {

@@ -1,11 +1,12 @@
-//! Batch refusals name the row, field and value and what was expected, in every encoding.
+//! Batches of settlements, assets and contracts. Refusals name the row, field and value and what was expected, in every encoding.
 
 use ledger::base::canonical::Canonical;
 use ledger::model::roster::{Row, roster_id};
-use ledger::{Action, AssetId, Epoch, GramsCo2, RosterBatch, Settlement, Wh};
+use ledger::{Action, AssetId, AssetUpsert, Epoch, GramsCo2, RosterBatch, Settlement, Wh};
 use serde_json::{Value, json};
 
 use super::errors::is_error;
+use super::retries::keyed;
 use super::{Client, Got, key};
 
 const SECONDS: u64 = 1_766_563_200;
@@ -179,4 +180,167 @@ fn one_settlement_is_refused_by_its_fields() {
         "balancing.latestBalances",
         json!({ "assetId": "a", "before": SECONDS }),
     );
+}
+
+/// A contract of `a` with `b`, with these fields added or replaced.
+fn contract(fields: Value) -> Value {
+    let mut contract = json!({ "assetId": "a", "partnerId": "b", "direction": "to", "energy": 5 });
+    for (name, value) in fields.as_object().expect("an object") {
+        contract[name] = value.clone();
+    }
+    contract
+}
+
+#[test]
+fn assets_come_as_lines_with_metadata_dates_and_normalized_ids() {
+    let client = Client::newest();
+    let lines = concat!(
+        r#"{"assetId": "pv ", "type": "meter", "balancerule": {"to": " old"}, "kwp": 9.5}"#,
+        "\n",
+        r#"{"assetId": "pv", "balancerule": {"to": "new"}, "valid_from": 7, "roof": "south"}"#,
+    );
+    let ndjson = [("content-type", "application/x-ndjson")];
+    let got = client.raw("POST", "/api/asset/upsertMany", &ndjson, lines);
+    assert_eq!(got.body["accepted"], 2, "{}", got.body);
+    for (epoch, upstream) in [(6, "old"), (7, "new")] {
+        let pv = client.done("asset.get", json!({ "assetId": "pv", "epoch": epoch }));
+        let fields = json!([pv["balancerule"]["to"], pv["type"], pv["kwp"], pv["roof"]]);
+        assert_eq!(fields, json!([upstream, "meter", 9.5, "south"]));
+    }
+}
+
+#[test]
+fn a_retried_contract_batch_is_applied_once_with_the_same_generated_ids() {
+    let client = Client::new();
+    let body = json!([
+        contract(json!({})),
+        contract(json!({ "contractId": "k" })),
+        contract(json!({ "energy": 6 }))
+    ]);
+    let [first, again] = [(); 2].map(|()| keyed(&client, "contract.addMany", "key", &body).body);
+    assert_eq!(first, again);
+    assert_eq!(
+        (&first["accepted"], &first["contractIds"][1]),
+        (&json!(3), &json!("k"))
+    );
+    for (position, energy) in [5, 5, 6].into_iter().enumerate() {
+        let id = json!({ "contractId": first["contractIds"][position] });
+        assert_eq!(client.done("contract.get", id)["energy"], energy);
+    }
+    assert_eq!(
+        client.done("contract.list", json!({})).as_array().map(Vec::len),
+        Some(3)
+    );
+}
+
+#[test]
+fn a_refused_batch_of_assets_or_contracts_names_the_item_and_changes_nothing() {
+    let client = Client::new();
+    let refused = |action: &str, items: Value, status, code: &str, field: &str| {
+        let got = client.post(action, &items);
+        is_error(&got, status, code, Some(field));
+        let item = field.split('.').next().unwrap_or_default();
+        assert!(got.message().contains(item), "{}", got.body);
+    };
+    let first = json!({ "assetId": "a", "balancerule": { "to": "b" }, "x": "x".repeat(3_000) });
+    for (second, status, code, field) in [
+        (
+            json!({ "assetId": "b", "balancerule": { "from": "a" } }),
+            409,
+            "rule_cycle",
+            "[1].balancerule",
+        ),
+        (
+            json!({ "assetId": "a", "y": "y".repeat(3_000) }),
+            409,
+            "metadata_too_large",
+            "[1]",
+        ),
+        (
+            json!({ "assetId": "c", "valid_from": 3 }),
+            409,
+            "rules_too_old",
+            "[1].valid_from",
+        ),
+        (
+            json!({ "assetId": "c", "balancerul": {} }),
+            422,
+            "unknown_parameter",
+            "[1].balancerul",
+        ),
+        (
+            json!({ "type": "meter" }),
+            422,
+            "missing_parameter",
+            "[1].assetId",
+        ),
+    ] {
+        refused("asset.upsertMany", json!([first, second]), status, code, field);
+    }
+    let first = contract(json!({ "contractId": "k" }));
+    for (second, status, code, field) in [
+        (
+            json!({ "contractId": "k " }),
+            409,
+            "contract_exists",
+            "[1].contractId",
+        ),
+        (json!({ "partnerId": "a" }), 409, "same_party", "[1].partnerId"),
+        (
+            json!({ "delivery": "shared" }),
+            409,
+            "rules_too_old",
+            "[1].delivery",
+        ),
+        (json!({ "energy": -1 }), 422, "out_of_range", "[1].energy"),
+        (json!({ "colour": 1 }), 422, "unknown_parameter", "[1].colour"),
+    ] {
+        refused(
+            "contract.addMany",
+            json!([first, contract(second)]),
+            status,
+            code,
+            field,
+        );
+    }
+    for (action, item) in [
+        ("asset.upsertMany", json!({ "assetId": "a" })),
+        ("contract.addMany", first),
+    ] {
+        refused(action, json!([]), 422, "missing_parameter", "body");
+        is_error(
+            &client.post(action, &json!(vec![item; 101])),
+            413,
+            "batch_too_large",
+            None,
+        );
+    }
+    assert_eq!(client.solo.ledger.read().bounds(), ledger::Ledger::new().bounds());
+}
+
+#[test]
+fn a_signed_batch_is_refused_for_an_unnormalized_id() {
+    let client = Client::new();
+    let submit = |ids: [&str; 2], nonce| {
+        let item = |id: &str| AssetUpsert {
+            asset: id.parse().expect("an id"),
+            kind: None,
+            rule: None,
+            metadata: Default::default(),
+            valid_from: None,
+        };
+        let assets = ids.map(item).into();
+        let envelope = client
+            .solo
+            .envelope(&key(3), [nonce; 16], Action::UpsertAssets { assets });
+        let bytes = [("content-type", "application/octet-stream")];
+        client.raw("POST", "/api/envelope/submit", &bytes, envelope.to_bytes())
+    };
+    is_error(
+        &submit(["a", "b "], 1),
+        422,
+        "invalid_parameter",
+        Some("[1].assetId"),
+    );
+    assert_eq!(submit(["a", "b"], 2).body["accepted"], 2);
 }

@@ -201,7 +201,7 @@ fn what_is_no_json_is_refused_with_its_place() {
         assert!(got.message().contains("line 2 column 1"));
         let deep = format!("{}1{}", "[".repeat(5000), "]".repeat(5000));
         is_error(&client.raw("POST", &path, &[], deep), 400, "malformed_json", None);
-        let wrong = if route.body == Body::Batch { "{}" } else { "[]" };
+        let wrong = if route.body.is_list() { "{}" } else { "[]" };
         let got = client.raw("POST", &path, &[("content-type", "application/json")], wrong);
         is_error(&got, 422, "invalid_parameter", Some("body"));
     }
@@ -225,7 +225,7 @@ fn bodies_of_other_kinds_are_refused() {
             );
             is_error(&got, 415, "unsupported_media_type", None);
         }
-        if route.body != Body::Batch {
+        if !route.body.is_list() {
             let got = client.raw("POST", &path, &[("content-type", "application/x-ndjson")], "{}");
             is_error(&got, 415, "unsupported_media_type", None);
         }
@@ -445,6 +445,8 @@ fn codes_that_are_documented_are_those_that_are_answered() {
         }
         .into(),
         RequestError::NoLeader.into(),
+        RequestError::MemberTooOld { nodes: vec![2] }.into(),
+        RequestError::MemberVersionUnknown { nodes: vec![2] }.into(),
         RequestError::Stopping.into(),
         RequestError::Unknown.into(),
         refused(ledger::Refusal::NonceReused {}),

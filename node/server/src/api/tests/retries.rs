@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{Client, Got, key};
 
-fn keyed(client: &Client, action: &str, key: &str, body: &Value) -> Got {
+pub(super) fn keyed(client: &Client, action: &str, key: &str, body: &Value) -> Got {
     let path = format!("/api/{}", action.replacen('.', "/", 1));
     let headers = [("content-type", "application/json"), ("idempotency-key", key)];
     client.raw("POST", &path, &headers, body.to_string())

@@ -98,6 +98,11 @@ fn every_answer_is_as_promised() {
             "asset.upsert",
             json!({ "assetId": "z", "type": "meter", "note": { "deep": [1, null] } }),
         ),
+        ("asset.upsertMany", json!([{ "assetId": "z" }])),
+        (
+            "contract.addMany",
+            json!([{ "assetId": "u", "partnerId": "v", "direction": "to", "energy": 9 }]),
+        ),
         ("asset.get", json!({ "assetId": "z" })),
         ("asset.find", json!({ "type": "balance" })),
         ("asset.query", json!({ "q": { "balancerule.to": "seller1" } })),

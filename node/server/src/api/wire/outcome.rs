@@ -61,6 +61,22 @@ pub(crate) struct Accepted<'a> {
     autoseals: Vec<AutosealResult<'a>>,
 }
 
+// `AnyWritten` covers this as `Accepted`.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AcceptedItems {
+    index: u64,
+    accepted: u32,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct AcceptedContracts {
+    pub(crate) index: u64,
+    pub(crate) accepted: u32,
+    /// The ids of all contracts in the order of the items, including generated ones.
+    pub(crate) contract_ids: Vec<String>,
+}
+
 #[derive(Serialize, JsonSchema)]
 #[schemars(inline)]
 struct AutosealResult<'a> {
@@ -271,6 +287,7 @@ pub(crate) async fn settlement_response(
             body.index = Some(index);
             ApiResponse::json(body)
         }
+        &Outcome::Batch { count: accepted, .. } => ApiResponse::json(AcceptedItems { index, accepted }),
         &Outcome::Rules { rules, .. } => ApiResponse::json(Rules { index, rules }),
         &Outcome::Roster { roster, .. } => ApiResponse::json(Roster {
             index,

@@ -176,13 +176,7 @@ fn batch(request: &ApiRequest, mode: Mode) -> Result<Action, ApiError> {
     if let Some(bytes) = &request.bytes {
         return Ok((mode.packed)(packed(bytes, request.limits.batch)?));
     }
-    if request.batch.is_empty() {
-        return Err(ApiError::missing(
-            "body",
-            "a JSON array of settlements, or NDJSON, with at least one",
-        ));
-    }
-    let settlements = request.batch.iter().map(mode.read).collect::<Result<_, _>>()?;
+    let settlements = request.items("settlements", |_, params| (mode.read)(params))?;
     Ok((mode.listed)(settlements))
 }
 
