@@ -7,14 +7,15 @@
 //!
 //! - A file is written, synced and renamed, and its directory synced, before its existence is reported: anything that refers to
 //!   it may become durable at any time.
-//! - A file is always read whole and checked against its SHA-256. A corrupt or missing file is fetched from another member, with
-//!   unlimited retries; until then reads fail with an error that names it.
+//! - What is read, a file or a range of it, is checked against its SHA-256. A corrupt or missing file is fetched from another member,
+//!   with unlimited retries; until then reads fail with an error that names it.
 //! - A file is deleted only when neither the newest durable snapshot, the state machine nor a running operation refers to it.
 //!
 //! A name identifies its content: different bytes must get a different name.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -247,7 +248,20 @@ impl Attachments {
         attachment: &Attachment,
         reader: AttachmentReader,
     ) -> Result<Bytes, AttachmentError> {
-        let what = match self.read_here(attachment).await? {
+        self.read_range(attachment, 0..attachment.bytes, attachment.digest, reader)
+            .await
+    }
+
+    /// Like [`Attachments::read`], for a range of the file whose SHA-256 is `digest`. Damage outside the range isn't noticed, unless
+    /// it changed the file's length.
+    pub async fn read_range(
+        &self,
+        attachment: &Attachment,
+        range: Range<u64>,
+        digest: [u8; 32],
+        reader: AttachmentReader,
+    ) -> Result<Bytes, AttachmentError> {
+        let what = match self.read_here(attachment, &range, digest).await? {
             Ok(content) => return Ok(content),
             Err(what) => what,
         };
@@ -269,24 +283,31 @@ impl Attachments {
         if let Ok(Some(what)) = asked {
             return Err(unreadable(attachment, what));
         }
-        let content = self.read_here(attachment).await?;
+        let content = self.read_here(attachment, &range, digest).await?;
         content.map_err(|what| unreadable(attachment, what.to_owned()))
     }
 
-    /// All of a file, or what is wrong with it.
-    async fn read_here(&self, attachment: &Attachment) -> io::Result<Result<Bytes, &'static str>> {
+    /// A range of a file, or what is wrong with it.
+    async fn read_here(
+        &self,
+        attachment: &Attachment,
+        range: &Range<u64>,
+        digest: [u8; 32],
+    ) -> io::Result<Result<Bytes, &'static str>> {
         let reading = async {
             let file = match self.0.disk.open(&attachment.path()?, false).await {
                 Ok(file) => file,
                 Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Err(MISSING)),
                 Err(error) => return Err(error),
             };
-            let len = usize::try_from(attachment.bytes).map_err(io::Error::other)?;
-            // One more, to see that there is no more.
-            let Ok(content) = file.read_at(0, len + 1).await else {
+            let len = usize::try_from(range.end.saturating_sub(range.start)).map_err(io::Error::other)?;
+            let Ok(content) = file.read_at(range.start, len).await else {
                 return Ok(Err(UNREADABLE));
             };
-            let whole = content.len() == len && Sha256::digest(&content)[..] == attachment.digest;
+            if file.size().await? != attachment.bytes {
+                return Ok(Err(DAMAGED));
+            }
+            let whole = content.len() == len && Sha256::digest(&content)[..] == digest;
             Ok(whole.then_some(content).ok_or(DAMAGED))
         };
         reading.await.map_err(|error| self.fail(error))

@@ -1,6 +1,6 @@
 //! Archived epochs can still be read, proved and corrected, survive kill -9, and are transferred to a node that joins.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::common::http::Request;
@@ -100,6 +100,77 @@ fn files(cluster: &Cluster, id: u64) -> Vec<PathBuf> {
     let mut files: Vec<PathBuf> = found.map(|file| file.expect("a file").path()).collect();
     files.sort();
     files
+}
+
+fn names(directory: &Path) -> Vec<String> {
+    let found = std::fs::read_dir(directory).expect("the archive");
+    let name = |file: std::fs::DirEntry| file.file_name().to_string_lossy().into_owned();
+    let mut names: Vec<String> = found.map(|file| name(file.expect("a file"))).collect();
+    names.sort();
+    names
+}
+
+/// The files hold each row once, so the same files mean that no row is there twice.
+#[test]
+fn all_nodes_have_the_same_groups_after_a_correction_a_crash_and_a_snapshot_transfer() {
+    let options = "[log]\nkeep_entries = 5\n[archive]\nafter_epochs = 8\n";
+    let mut cluster = Plan::nodes(3).options(options).start();
+    let body = json!({"assetId": "pv", "balancerule": {"to": "seller"}});
+    write(&cluster, "asset.upsert", &body, "rule");
+    settle_and_seal(&cluster, 8..=32);
+    archived(&cluster, &[1, 2, 3], 16);
+    let on_disk = |cluster: &Cluster, id: u64| names(&cluster.path(&format!("data/node-{id}/disk/archive")));
+    let groups = on_disk(&cluster, 1);
+    assert_eq!(groups.len(), 4, "{groups:?}");
+
+    let late = json!({"meterId": "pv", "epoch": 12, "consumption": 7, "label": "late"});
+    write(&cluster, "balancing.addSettlement", &late, "late");
+    // Node 2 restarts from a snapshot with the late value, and node 1 from the log.
+    cluster.drop_log(&[2]);
+    write(&cluster, "balancing.sealEpoch", &json!({"epoch": 12}), "correct");
+    cluster.certified(&[1, 2, 3], 26);
+    archived(&cluster, &[1, 2, 3], 16);
+    let expected = on_disk(&cluster, 1);
+    let added: Vec<&String> = expected.iter().filter(|name| !groups.contains(name)).collect();
+    assert_eq!((expected.len(), added.len()), (6, 2), "{expected:?}");
+    assert!(
+        added.iter().all(|name| name.starts_with("0000000000012-late-")),
+        "{added:?}"
+    );
+    let corrected = shown(&cluster, 1, 12);
+    assert_eq!(corrected[0]["version"], 1, "{corrected:?}");
+
+    for id in [1, 2] {
+        cluster.kill9(id);
+        cluster.restart(id);
+    }
+    cluster.kill9(3);
+    settle_and_seal(&cluster, 33..=35);
+    cluster.certified(&[1, 2], 29);
+    cluster.drop_log(&[1, 2]);
+    cluster.restart(3);
+    cluster.certified(&[1, 2, 3], 29);
+    assert!(
+        cluster.log(3).contains("received a snapshot"),
+        "the log still reached back"
+    );
+    archived(&cluster, &[1, 2, 3], 16);
+    for id in cluster.ids() {
+        assert_eq!(on_disk(&cluster, id), expected, "node {id}");
+        assert_eq!(shown(&cluster, id, 12), corrected, "node {id}");
+    }
+    let backup = cluster.path("backup");
+    let (code, out, error) =
+        cluster.cli(&["backup", &backup.display().to_string(), "--data", &cluster.data()]);
+    assert_eq!(code, 0, "{out}{error}");
+    assert_eq!(names(&backup.join("archive")), expected);
+
+    // A group's file is repaired as a whole.
+    let damaged = files(&cluster, 3).remove(0);
+    let content = std::fs::read(&damaged).expect("the file");
+    std::fs::write(&damaged, vec![0; content.len()]).expect("the file");
+    assert_eq!(shown(&cluster, 3, 15), shown(&cluster, 1, 15));
+    assert_eq!(std::fs::read(&damaged).expect("the file"), content);
 }
 
 /// A counter is read once a month, and the epochs between went into the archive long ago.
@@ -249,8 +320,8 @@ fn archived_epochs_are_read_proved_corrected_restarted_and_handed_on() {
     let damaged = files(&cluster, 4).into_iter().next().expect("a file");
     let content = std::fs::read(&damaged).expect("the file");
     let mut changed = content.clone();
-    let middle = changed.len() / 2;
-    changed[middle] ^= 1;
+    // In the file's first epoch.
+    changed[100] ^= 1;
     std::fs::write(&damaged, changed).expect("the file");
     let name = damaged
         .file_name()

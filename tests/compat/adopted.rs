@@ -82,6 +82,8 @@ pub(crate) fn go_on(cluster: &Cluster) {
     }
     totals(cluster, FIRST + 5, 1);
     seal(cluster, FIRST + 5);
+    // This makes the whole group of the first epoch old enough.
+    settle(cluster, FIRST + 7, "farm", 12, 1);
     archived(cluster, 2, FIRST);
     member(cluster, &["snapshot", "--id", "2"]);
 

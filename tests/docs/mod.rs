@@ -27,8 +27,8 @@ use page::Page;
 use serde_json::{Value, json};
 use shell::Shell;
 
-/// Archives whatever is sealed, for the notebooks.
-const OPTIONS: &str = "[archive]\nafter_epochs = 0\n";
+/// Archives early, in groups of two epochs, for the notebooks.
+const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
 
 #[test]
 fn every_example_runs_and_prints_what_the_page_shows() {
@@ -71,7 +71,7 @@ fn archive(cluster: &Cluster) {
         "asset.upsert",
         &json!({"assetId": "shed", "balancerule": {"to": "farm"}}),
     );
-    for epoch in 1_900_000..1_900_004 {
+    for epoch in 1_900_000..1_900_006 {
         let settlement = json!({"meterId": "shed", "epoch": epoch, "consumption": 100, "label": "solar"});
         cluster.ok(1, "balancing.addSettlement", &settlement);
         cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": epoch}));

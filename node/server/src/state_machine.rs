@@ -225,6 +225,7 @@ impl StateMachine for Machine {
                 Payload::Membership(configs) => ledger.apply_membership(committed.index, configs),
                 Payload::Blank => ledger.apply_blank(committed.index),
             }
+            self.archive.plan(&mut ledger);
         }
         self.status_cell.update(&ledger);
         self.archive.applied(&mut ledger, certified);
@@ -287,7 +288,7 @@ impl StateMachine for Machine {
         }
         self.events.skip_to(index, ledger.state());
         self.feed(ApplyEvent::Restored(origin));
-        self.archive.restored();
+        self.archive.restored(&mut ledger);
         Ok(())
     }
 }
@@ -295,7 +296,7 @@ impl StateMachine for Machine {
 /// A ledger's state and the archive files it refers to, for a snapshot.
 pub(crate) fn capture(ledger: &Ledger) -> Capture {
     let captured = ledger.capture();
-    let files = ledger.archived_epochs().flat_map(|(_, files)| files);
+    let files = ledger.snapshot_files();
     Capture {
         encode: Box::new(move |give| captured.encode(&mut |piece| give(Bytes::from(piece)))),
         attachments: files.map(attachment).collect(),

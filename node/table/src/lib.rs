@@ -2,6 +2,8 @@
 //!
 //! The output depends only on the values. Nodes compare digests of their archive files, so the writer's settings must not change.
 
+mod concat;
+
 use std::io::{self, Write};
 use std::sync::Arc;
 
@@ -15,6 +17,8 @@ use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
 use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::ColumnPath;
+
+pub use concat::Concatenation;
 
 /// Text or bytes, reference-counted.
 pub type Text = ByteArray;
@@ -92,6 +96,13 @@ impl<W: Write + Send> Group<'_, W> {
     /// A column of texts or bytes.
     pub fn texts(&mut self, values: impl Iterator<Item = Text>) -> io::Result<()> {
         self.column::<ByteArrayType>(&values.collect::<Vec<_>>(), None)
+    }
+
+    /// Like [`Self::texts`] for borrowed values, which are copied into one buffer instead of one allocation each.
+    pub fn borrowed<'a>(&mut self, values: impl Iterator<Item = &'a [u8]>) -> io::Result<()> {
+        let values: Vec<&[u8]> = values.collect();
+        let mut rest = Bytes::from(values.concat());
+        self.texts(values.iter().map(|value| Text::from(rest.split_to(value.len()))))
     }
 
     /// A column in which texts may be missing.

@@ -61,6 +61,8 @@ pub const STATES: &[&str] = &[
     "an archived epoch read",
     "an archived epoch thawed",
     "an epoch archived",
+    "an epoch archived in a group",
+    "an epoch of a group archived again",
     "an epoch sealed by the leader itself",
     "entries waited for the archive",
     "forged envelopes answered",

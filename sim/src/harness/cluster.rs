@@ -210,8 +210,8 @@ impl ClusterSetup {
         }
         let snapshot_after_entries = rng.pick(&[100, 400, 10_000]);
         let keep_entries = rng.pick(&[5, 20, 200]);
-        // Epochs leave memory while clients still settle, seal and correct them.
-        let after_epochs = rng.pick(&[0, 1, 96]);
+        // Epochs leave memory while clients still settle, seal and correct them: alone, in pairs, or as many as exceed `keep_seals`.
+        let after_epochs = rng.pick(&[0, 2, 96]);
         let keep_seals = rng.pick(&[0, 20, 100_000]);
         // And entries wait for that.
         let most_seals = rng.pick(&[0, 30, 750_000]);

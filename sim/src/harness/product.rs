@@ -51,6 +51,7 @@ impl Subject for Product {
             let archived = server::archive::decode(epoch, ledger.bounds(), &contents);
             ledger.load(&archived.map_err(|error| format!("epoch {epoch}: {error}"))?);
         }
+        ledger.forget_archive_files();
         Ok(Product(ledger))
     }
 

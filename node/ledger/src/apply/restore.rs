@@ -11,13 +11,13 @@ use crate::model::asset::{Asset, Assets, Handle};
 use crate::model::contract::{Contract, Contracts, Record, TermsHistory};
 use crate::model::roster::{Roster, roster_id};
 use crate::model::statement::Label;
-use crate::state::archive::Archive;
+use crate::state::archive::{Archive, Groups};
 use crate::state::journal::{Book, SealRecord};
 use crate::state::ledger::Ledger;
 use crate::state::nonce::NonceEntry;
 use crate::state::snapshot::{
-    BEFORE_GENERATIONS, BEFORE_READINGS, BEFORE_RULES, Bounds, Captured, OLDEST, SnapshotError, VERSION,
-    decode_stored, inconsistent, restore_seals,
+    BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RULES, Bounds, Captured, OLDEST,
+    SnapshotError, VERSION, decode_stored, inconsistent, restore_seals,
 };
 use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +35,8 @@ impl Ledger {
     pub fn capture(&self) -> Captured {
         let mut out = Encoder::new();
         let version = match (self.in_force.is_old(), self.readings.is_empty()) {
-            _ if !self.generations.recoveries.is_empty() => VERSION,
+            _ if !self.archive.groups.files.is_empty() => VERSION,
+            _ if !self.generations.recoveries.is_empty() => BEFORE_GROUPS,
             (true, _) => BEFORE_RULES,
             (false, true) => BEFORE_READINGS,
             (false, false) => BEFORE_GENERATIONS,
@@ -64,6 +65,9 @@ impl Ledger {
         }
         if version > BEFORE_GENERATIONS {
             self.generations.encode(&mut behind);
+        }
+        if version > BEFORE_GROUPS {
+            self.archive.groups.encode(&mut behind);
         }
         Captured {
             out,
@@ -154,6 +158,9 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
     }
     if version > BEFORE_GENERATIONS {
         ledger.generations = Canonical::decode(from)?;
+    }
+    if version > BEFORE_GROUPS {
+        ledger.archive.groups = Groups::decode(from)?;
     }
     if ledger.epochs.keys().any(|epoch| ledger.archive.contains(*epoch)) {
         return Err(inconsistent("archived epochs"));

@@ -17,8 +17,9 @@
 //! | 4 | appends the data of rules 2: the rules in force and known to nodes; upstreams, contract status and priority by epoch |
 //! | 5 | appends each meter's last reading |
 //! | 6 | appends the generations |
+//! | 7 | appends the groups of archived epochs, whose files older builds can't read |
 //!
-//! A ledger is written in the oldest of versions 3 to 6 that can represent it.
+//! A ledger is written in the oldest of versions 3 to 7 that can represent it.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::chunks::Chunks;
@@ -38,7 +39,9 @@ use std::sync::Arc;
 pub use crate::state::archive_row::Bounds;
 
 /// The version of the layout.
-pub const VERSION: u8 = 6;
+pub const VERSION: u8 = 7;
+/// The version that is written while no archived epochs share their files.
+pub(crate) const BEFORE_GROUPS: u8 = 6;
 /// The version that is written in generation 0.
 pub(crate) const BEFORE_GENERATIONS: u8 = 5;
 /// The one that is written while there are no readings of counters.

@@ -1,16 +1,17 @@
-//! The background task that moves epochs from memory into files, one at a time.
+//! The background task that moves epochs from memory into files, one epoch or group at a time.
 
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use bytes::Bytes;
 use ledger::Epoch;
-use ledger::state::archive::{ArchiveFile, ArchivedEpoch};
-use raft::{AttachmentGuard, Priority, Replica, Role};
+use ledger::state::archive::{ArchiveFile, ArchiveTask, ArchivedEpoch, Extent};
+use raft::{Attachment, AttachmentGuard, Priority, Replica, Role};
 use tokio::sync::{oneshot, watch};
 
 use super::format::{self, Names};
-use super::{Archive, PendingEviction, file};
+use super::{Archive, PendingEviction, file, group};
 use crate::runtime::status;
 
 impl Archive {
@@ -52,17 +53,20 @@ impl Archive {
 
     /// Archives everything that should leave memory and can.
     pub(super) async fn archive_all(&self, ready_at: &watch::Receiver<Option<u64>>) -> io::Result<()> {
-        while let Some((epoch, pace)) = self.next(ready_at) {
-            self.archive(epoch, pace).await?;
+        while let Some((task, pace)) = self.next(ready_at) {
+            match task {
+                ArchiveTask::Epoch(epoch) => self.archive_epoch(epoch, pace).await?,
+                ArchiveTask::Group(epochs) => self.archive_group(epochs, pace).await?,
+            }
         }
         Ok(())
     }
 
-    /// The next epoch to archive, and whether that can give way to everything else.
-    pub(super) fn next(&self, ready_at: &watch::Receiver<Option<u64>>) -> Option<(Epoch, Priority)> {
+    /// What to archive next, and whether that can give way to everything else.
+    pub(super) fn next(&self, ready_at: &watch::Receiver<Option<u64>>) -> Option<(ArchiveTask, Priority)> {
         let ledger = status::read(&self.ledger);
-        let epoch = ledger.evictable(&self.limits.policy());
-        self.at_work.store(epoch.is_some(), Ordering::Release);
+        let task = ledger.next_archive_task();
+        self.at_work.store(task.is_some(), Ordering::Release);
         self.measure(&ledger);
         let ready_at = *ready_at.borrow();
         let ready = ready_at.is_some() && ledger.applied() >= ready_at;
@@ -71,68 +75,109 @@ impl Archive {
             true => Priority::Beside,
             false => Priority::Behind,
         };
-        epoch.map(|epoch| (epoch, pace))
+        task.map(|task| (task, pace))
     }
 
-    async fn archive(&self, epoch: Epoch, pace: Priority) -> io::Result<()> {
+    /// Evicts one epoch, after writing what no file holds yet.
+    async fn archive_epoch(&self, epoch: Epoch, pace: Priority) -> io::Result<()> {
         let Some(lent) = status::read(&self.ledger).snapshot_epoch(epoch) else {
             return Ok(());
         };
         let mut lent = raft::spawn_background(pace, || lent.scan()).await?;
-        let unchanged = {
+        let (mut files, unchanged, grouped, existing) = {
             let ledger = status::read(&self.ledger);
             ledger.add_leaves(&mut lent);
-            let files = ledger.unchanged_files(epoch);
+            let (unchanged, group) = (ledger.unchanged_files(epoch), ledger.group_of(epoch));
+            let is_unchanged = unchanged.is_some();
+            let files = unchanged
+                .or_else(|| group.map(|(files, _)| files.to_vec()))
+                .unwrap_or_default();
             // The ledger refers to them at this moment.
-            files.map(|files| {
-                let names = files.iter().map(|file| file.name.clone());
-                let held = self.attachments.hold(names);
-                (files, vec![held])
-            })
+            let existing = self.attachments.hold(files.iter().map(|file| file.name.clone()));
+            (files, is_unchanged, group.map(|(_, part)| part.extent), existing)
         };
-        let lent = Arc::new(lent);
-        let (files, held) = match unchanged {
-            Some(unchanged) => unchanged,
-            None => self.write(&lent, pace).await?,
-        };
-        let bytes: u64 = files.iter().map(|file| file.bytes).sum();
+        let complete = unchanged || grouped.is_some_and(|grouped| grouped == Extent::of(&lent));
+        let lent: Arc<[ArchivedEpoch]> = Arc::new([lent]);
+        let mut held = vec![existing];
+        if !complete {
+            let (names, epochs, cluster) = (self.names(&lent, pace).await?, Arc::clone(&lent), self.cluster);
+            let encode = move || format::encode(&epochs[0], grouped, cluster, &names);
+            let encoded = raft::spawn_background(pace, encode).await??;
+            files.extend(self.write(encoded, &mut held).await?);
+        }
         let evicted = self.evict(Arc::clone(&lent), files).await;
         drop(held);
-        tracing::debug!(%epoch, statements = lent.len(), bytes, evicted, "archived");
+        tracing::debug!(%epoch, evicted, "archived");
         // Nobody else may have the book any more: to drop it takes a while.
         raft::spawn_background(pace, || drop(lent)).await
     }
 
-    /// Writes an epoch's files, which are durable then.
+    /// Writes a group as it was planned, and evicts those of its epochs that haven't changed since.
+    async fn archive_group(&self, epochs: Vec<ArchivedEpoch>, pace: Priority) -> io::Result<()> {
+        let scan = || epochs.into_iter().map(ArchivedEpoch::scan).collect::<Vec<_>>();
+        let mut epochs = raft::spawn_background(pace, scan).await?;
+        {
+            let ledger = status::read(&self.ledger);
+            epochs.iter_mut().for_each(|archived| ledger.add_leaves(archived));
+        }
+        let epochs: Arc<[ArchivedEpoch]> = epochs.into();
+        let (names, shared, cluster) = (
+            self.names(&epochs, pace).await?,
+            Arc::clone(&epochs),
+            self.cluster,
+        );
+        let encoded = raft::spawn_background(pace, move || group::encode(&shared, cluster, &names)).await??;
+        // A snapshot that was installed meanwhile may have these rows in other files.
+        if status::read(&self.ledger).is_next_group(&epochs) {
+            let mut held = Vec::new();
+            let files = self.write(encoded.files, &mut held).await?;
+            let add = || {
+                self.ledger
+                    .write()
+                    .add_group(&epochs, files.clone(), encoded.parts)
+            };
+            if raft::block_in_place(add) {
+                let evicted = self.evict(Arc::clone(&epochs), files).await;
+                tracing::debug!(epochs = epochs.len(), evicted, "archived a group");
+            }
+        }
+        raft::spawn_background(pace, || drop(epochs)).await
+    }
+
+    /// Looks up the assets and contracts that these epochs mention.
+    async fn names(&self, epochs: &Arc<[ArchivedEpoch]>, pace: Priority) -> io::Result<Names> {
+        let epochs = Arc::clone(epochs);
+        let mut names = raft::spawn_background(pace, move || Names::meet(&epochs)).await?;
+        raft::block_in_place(|| names.learn(&self.ledger));
+        Ok(names)
+    }
+
+    /// Writes files durably. They stay as long as the guards that are added to `held`.
     async fn write(
         &self,
-        lent: &Arc<ArchivedEpoch>,
-        pace: Priority,
-    ) -> io::Result<(Vec<ArchiveFile>, Vec<AttachmentGuard>)> {
-        let (lent, cluster) = (Arc::clone(lent), self.cluster);
-        let met = Arc::clone(&lent);
-        let mut names = raft::spawn_background(pace, move || Names::meet(&met)).await?;
-        raft::block_in_place(|| names.learn(&self.ledger));
-        let encoded = raft::spawn_background(pace, move || format::encode(&lent, cluster, &names)).await??;
-        let (mut files, mut held) = (Vec::new(), Vec::new());
+        encoded: Vec<(Attachment, Bytes)>,
+        held: &mut Vec<AttachmentGuard>,
+    ) -> io::Result<Vec<ArchiveFile>> {
+        let mut files = Vec::new();
         for (attachment, content) in encoded {
             held.push(self.attachments.write(&attachment, content).await?);
             files.push(file(&attachment));
         }
-        Ok((files, held))
+        Ok(files)
     }
 
-    /// Evicts an unchanged epoch while no entry is about to be applied: now, or right after the current batch.
-    async fn evict(&self, book: Arc<ArchivedEpoch>, files: Vec<ArchiveFile>) -> bool {
+    /// Evicts the unchanged ones of these epochs while no entry is about to be applied: now, or right after the current batch.
+    /// Returns their number.
+    async fn evict(&self, epochs: Arc<[ArchivedEpoch]>, files: Vec<ArchiveFile>) -> usize {
         let (told, answer) = oneshot::channel();
-        *self.leaving.lock() = Some(PendingEviction { book, files, told });
+        *self.leaving.lock() = Some(PendingEviction { epochs, files, told });
         {
             let mut ledger = raft::block_in_place(|| self.ledger.write());
             if !self.is_applying() {
                 self.leave(&mut ledger);
             }
         }
-        answer.await.unwrap_or(false)
+        answer.await.unwrap_or(0)
     }
 }
 

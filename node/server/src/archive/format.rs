@@ -14,6 +14,10 @@
 //!
 //! The columns `…_number`, `booked` and `frontier` are internal. Metadata keys: `gridseal.format`, `.table`, `.cluster`,
 //! `.epoch`, `.rest` ([`ArchivedEpoch::rest`], base64).
+//!
+//! Most epochs have these files only as parts of their [group](super::group)'s. When such an epoch changes, it gets a supplement,
+//! `EEEEEEEEEEEEE-late-statements-…` and `…-late-seals-…`: the same tables with only the rows that the group lacks. Its `rest` and
+//! frontiers supersede the group's.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -28,7 +32,7 @@ use ledger::crypto::merkle::Frontier;
 use ledger::model::contract::Terms;
 use ledger::model::seal::Seal;
 use ledger::model::statement::{KindName, MeterSide};
-use ledger::state::archive::{ArchivedEpoch, Row, SealRow};
+use ledger::state::archive::{ArchivedEpoch, Extent, Row, SealRow};
 use ledger::state::journal::SealRecord;
 use ledger::state::snapshot::Bounds;
 use ledger::{ClusterId, Digest, Epoch, Label, Ledger};
@@ -40,6 +44,9 @@ use sha2::{Digest as _, Sha256};
 const GROUP: usize = 1 << 18;
 
 const FORMAT: &str = "1";
+
+/// The tables of an epoch, in the order of its files.
+pub(super) const TABLES: [&str; 2] = ["statements", "seals"];
 
 const STATEMENTS: &str = "message statement {
     required int64 index;
@@ -91,31 +98,46 @@ const NAMED: usize = 1024;
 const STATEMENT_BYTES: usize = 32;
 const SEAL_BYTES: usize = 512;
 
-/// Both files of an epoch.
+/// Both files of an epoch; or of its supplement, if its group holds it up to `grouped`.
 ///
 /// # Errors
 /// The encoder's.
 pub(super) fn encode(
     archived: &ArchivedEpoch,
+    grouped: Option<Extent>,
     cluster: ClusterId,
     names: &Names,
 ) -> io::Result<Vec<(Attachment, Bytes)>> {
-    let statements = statements(archived, cluster, names)?;
-    let seals = seals(archived, cluster)?;
-    Ok(vec![
-        named(archived.epoch(), "statements", statements),
-        named(archived.epoch(), "seals", seals),
+    let late = if grouped.is_some() { "-late" } else { "" };
+    let prefix = format!("{:0>13}{late}", archived.epoch());
+    let tables = TABLES.into_iter().zip(tables(archived, grouped, cluster, names)?);
+    Ok(tables
+        .map(|(table, content)| named(&prefix, table, content))
+        .collect())
+}
+
+/// The contents of those files.
+pub(super) fn tables(
+    archived: &ArchivedEpoch,
+    grouped: Option<Extent>,
+    cluster: ClusterId,
+    names: &Names,
+) -> io::Result<[Bytes; 2]> {
+    let skipped = usize::try_from(grouped.map_or(0, |extent| extent.statements)).map_err(io::Error::other)?;
+    Ok([
+        statements(archived, skipped, cluster, names)?.into(),
+        seals(archived, grouped.map(|extent| extent.block), cluster)?.into(),
     ])
 }
 
-fn named(epoch: Epoch, table: &str, content: Vec<u8>) -> (Attachment, Bytes) {
+pub(super) fn named(prefix: &str, table: &str, content: Bytes) -> (Attachment, Bytes) {
     let digest: [u8; 32] = Sha256::digest(&content).into();
     let attachment = Attachment {
-        name: format!("{epoch:0>13}-{table}-{}.parquet", hex::encode(&digest[..8])),
+        name: format!("{prefix}-{table}-{}.parquet", hex::encode(&digest[..8])),
         bytes: content.len() as u64,
         digest,
     };
-    (attachment, content.into())
+    (attachment, content)
 }
 
 fn notes(table: &str, cluster: ClusterId, epoch: Epoch) -> Vec<(&'static str, String)> {
@@ -136,9 +158,9 @@ pub(super) struct Names {
 
 impl Names {
     /// Meets the numbers. Takes as long as there are statements, and asks nobody.
-    pub(super) fn meet(archived: &ArchivedEpoch) -> Names {
+    pub(super) fn meet(epochs: &[ArchivedEpoch]) -> Names {
         let mut names = Names::default();
-        for row in archived.rows() {
+        for row in epochs.iter().flat_map(ArchivedEpoch::rows) {
             names.assets.meet(row.from);
             names.assets.meet(row.to);
             row.contract()
@@ -214,7 +236,13 @@ impl<T> NumberTable<T> {
     }
 }
 
-fn statements(archived: &ArchivedEpoch, cluster: ClusterId, names: &Names) -> io::Result<Vec<u8>> {
+/// The statements after the first `skipped`.
+fn statements(
+    archived: &ArchivedEpoch,
+    skipped: usize,
+    cluster: ClusterId,
+    names: &Names,
+) -> io::Result<Vec<u8>> {
     let epoch = epoch_number(archived.epoch());
     // In the order of their variants.
     let kinds: Vec<Text> = KindName::ALL
@@ -227,7 +255,7 @@ fn statements(archived: &ArchivedEpoch, cluster: ClusterId, names: &Names) -> io
         &["position"],
         Vec::with_capacity(archived.len() * STATEMENT_BYTES),
     )?;
-    let all: Vec<Row> = archived.rows().collect();
+    let all: Vec<Row> = archived.rows().skip(skipped).collect();
     for rows in all.chunks(GROUP) {
         let signed = || rows.iter().map(|row| row.signed());
         writer.group(|group| {
@@ -266,7 +294,8 @@ fn statements(archived: &ArchivedEpoch, cluster: ClusterId, names: &Names) -> io
     writer.finish()
 }
 
-fn seals(archived: &ArchivedEpoch, cluster: ClusterId) -> io::Result<Vec<u8>> {
+/// The seals in blocks after `block`.
+fn seals(archived: &ArchivedEpoch, block: Option<u64>, cluster: ClusterId) -> io::Result<Vec<u8>> {
     let mut notes = notes("seals", cluster, archived.epoch());
     notes.push(("rest", BASE64_STANDARD.encode(archived.rest())));
     let different = [
@@ -278,19 +307,21 @@ fn seals(archived: &ArchivedEpoch, cluster: ClusterId) -> io::Result<Vec<u8>> {
         "asset_number",
         "frontier",
     ];
-    let all: Vec<SealRow> = archived.seals().collect();
+    let all: Vec<SealRow> = archived
+        .seals()
+        .filter(|row| Some(row.record.index) > block)
+        .collect();
     let mut writer = Writer::new(
         SEALS,
         notes,
         &different,
         Vec::with_capacity(all.len() * SEAL_BYTES),
     )?;
-    let bytes = |digest: &Digest| Text::from(&digest.0[..]);
     for rows in all.chunks(GROUP) {
         let seals = || rows.iter().map(|row| &*row.record.seal);
         let records = || rows.iter().map(|row| &row.record);
         writer.group(|group| {
-            group.texts(seals().map(|seal| Text::from(seal.asset.as_str())))?;
+            group.borrowed(seals().map(|seal| seal.asset.as_str().as_bytes()))?;
             group.longs(seals().map(|seal| epoch_number(seal.epoch)))?;
             group.numbers(seals().map(|seal| seal.version))?;
             group.longs(seals().map(|seal| seal.watermark.cast_signed()))?;
@@ -300,11 +331,11 @@ fn seals(archived: &ArchivedEpoch, cluster: ClusterId) -> io::Result<Vec<u8>> {
             group.longs(seals().map(|seal| seal.energy_out.get()))?;
             group.longs(seals().map(|seal| seal.co2_in.get()))?;
             group.longs(seals().map(|seal| seal.co2_out.get()))?;
-            group.texts(seals().map(|seal| Text::from(seal.upstream_from.as_str())))?;
-            group.texts(seals().map(|seal| Text::from(seal.upstream_to.as_str())))?;
-            group.texts(records().map(|record| bytes(&record.digest)))?;
-            group.texts(seals().map(|seal| bytes(&seal.previous)))?;
-            group.texts(seals().map(|seal| bytes(&seal.root)))?;
+            group.borrowed(seals().map(|seal| seal.upstream_from.as_str().as_bytes()))?;
+            group.borrowed(seals().map(|seal| seal.upstream_to.as_str().as_bytes()))?;
+            group.borrowed(records().map(|record| &record.digest.0[..]))?;
+            group.borrowed(seals().map(|seal| &seal.previous.0[..]))?;
+            group.borrowed(seals().map(|seal| &seal.root.0[..]))?;
             group.longs(records().map(|record| record.index.cast_signed()))?;
             group.numbers(records().map(|record| record.leaf))?;
             group.texts(seals().map(|seal| Text::from(seal.to_bytes())))?;
@@ -325,37 +356,68 @@ fn epoch_number(epoch: Epoch) -> i64 {
     epoch.get().cast_signed()
 }
 
-/// The epoch that these files hold, in the order in which [`encode`] returned them.
+/// The epoch that these tables hold: its statements and seals, then those of its supplement, if it has one.
 ///
 /// # Errors
-/// They are not such files, or contradict one another.
+/// They are not such tables, or contradict one another.
 pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Bytes]) -> io::Result<ArchivedEpoch> {
-    let [statements, seals] = files else {
-        return Err(io::Error::other("expected two archive files for an epoch"));
+    let (pairs @ ([_] | [_, _]), []) = files.as_chunks::<2>() else {
+        return Err(io::Error::other(
+            "expected two or four archive files for an epoch",
+        ));
     };
-    let statements = open(statements, "statements", epoch)?;
-    let seals = open(seals, "seals", epoch)?;
-    let rest = seals.metadata("rest").map(|rest| BASE64_STANDARD.decode(rest));
-    let rest = rest.unwrap_or_else(|| Ok(Vec::new())).map_err(io::Error::other)?;
+    let (mut statements, mut seals) = (Vec::new(), Vec::new());
+    for [first, second] in pairs {
+        statements.push(open(first, "statements", epoch)?);
+        seals.push(open(second, "seals", epoch)?);
+    }
+    let rest = seals.last().and_then(|newest| newest.metadata("rest"));
+    let rest = BASE64_STANDARD
+        .decode(rest.unwrap_or_default())
+        .map_err(io::Error::other)?;
     // Somebody waits for it. Seals take more than half of the time.
     let (rows, seals) = std::thread::scope(|scope| {
-        let seals = scope.spawn(|| seal_rows(&seals));
-        (rows(&statements), seals.join())
+        let seals = scope.spawn(|| merged_seal_rows(&seals));
+        (
+            statements.iter().map(rows).collect::<io::Result<Vec<_>>>(),
+            seals.join(),
+        )
     });
     let seals = seals.map_err(|_| io::Error::other("reading the seals panicked"))?;
-    ArchivedEpoch::restore(bounds, epoch, rows?, seals?.into_iter(), &rest).map_err(io::Error::other)
+    let rows = rows?.into_iter().flatten();
+    ArchivedEpoch::restore(bounds, epoch, rows, seals?.into_iter(), &rest).map_err(io::Error::other)
 }
 
-/// What came to the asset of this number from each other one, less what went there, by the epoch's statements.
-pub(super) fn nets(epoch: Epoch, statements: &Bytes, asset: u32) -> io::Result<BTreeMap<u32, i128>> {
-    let table = open(statements, "statements", epoch)?;
-    let (from, to) = (table.numbers("from_number")?, table.numbers("to_number")?);
+/// The seals of an epoch and its supplement, by asset and version. Only an asset's newest keeps its frontier.
+fn merged_seal_rows(tables: &[Table]) -> io::Result<Vec<SealRow>> {
+    if let [only] = tables {
+        return seal_rows(only);
+    }
+    let mut rows = Vec::new();
+    for table in tables {
+        rows.append(&mut seal_rows(table)?);
+    }
+    // The sort is stable, and later tables have the later versions.
+    rows.sort_by_key(|row| row.asset);
+    for versions in rows.chunk_by_mut(|a, b| a.asset == b.asset) {
+        let older = versions.iter_mut().rev().skip(1);
+        older.for_each(|row| row.frontier = None);
+    }
+    Ok(rows)
+}
+
+/// What came to the asset of this number from each other one, less what went there, by the epoch's tables of statements.
+pub(super) fn nets(epoch: Epoch, statements: &[Bytes], asset: u32) -> io::Result<BTreeMap<u32, i128>> {
     let mut nets = BTreeMap::new();
-    for ((from, to), energy) in from.into_iter().zip(to).zip(table.longs("energy_wh")?) {
-        if to == asset {
-            *nets.entry(from).or_default() += i128::from(energy);
-        } else if from == asset {
-            *nets.entry(to).or_default() -= i128::from(energy);
+    for content in statements {
+        let table = open(content, "statements", epoch)?;
+        let (from, to) = (table.numbers("from_number")?, table.numbers("to_number")?);
+        for ((from, to), energy) in from.into_iter().zip(to).zip(table.longs("energy_wh")?) {
+            if to == asset {
+                *nets.entry(from).or_default() += i128::from(energy);
+            } else if from == asset {
+                *nets.entry(to).or_default() -= i128::from(energy);
+            }
         }
     }
     Ok(nets)

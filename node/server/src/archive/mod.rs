@@ -1,10 +1,11 @@
 //! The archive: old sealed epochs are stored in files instead of memory.
 //!
 //! Each node decides for itself what to archive ([`ledger::state::archive`]); its responses, seals and signatures don't depend on
-//! it. The [`archiver`] writes an epoch as two Parquet tables ([`mod@format`]) and evicts it once they are durable. An epoch is
-//! loaded before an entry that needs it is applied ([`Archive::load`]), or cached for readers ([`Archive::show`]).
+//! it. The [`archiver`] writes an epoch as two Parquet tables ([`mod@format`]), most often in the files of a [`group`], and evicts it
+//! once they are durable. An epoch is loaded before an entry that needs it is applied ([`Archive::load`]), or cached for readers
+//! ([`Archive::show`]).
 //!
-//! The ledger and snapshots refer only to durable files, and every read is checked against the file's SHA-256. A damaged file is
+//! The ledger and snapshots refer only to durable files, and every read is checked against a SHA-256. A damaged file is
 //! fetched from another node; meanwhile reads of its epoch are refused and an entry that needs it waits. If no node has it, that
 //! entry stops the node with an error that names the file.
 //!
@@ -12,18 +13,23 @@
 
 mod archiver;
 mod format;
+mod group;
+mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use bytes::Bytes;
 use ledger::state::archive::{ArchiveFile, ArchivedEpoch};
 use ledger::{AssetId, ClusterId, Digest, Epoch, Ledger};
 use parking_lot::{Mutex, RwLock};
-use raft::{Attachment, AttachmentError, AttachmentReader, Attachments, BoxFuture};
+use raft::{Attachment, AttachmentError, AttachmentGuard, AttachmentReader, Attachments, BoxFuture};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
+use self::source::Source;
+pub(crate) use self::source::attachment;
 use crate::base::config::Archiving;
 use crate::runtime::feed::{ApplyEvent, Backlog};
 use crate::runtime::status::CachedCount;
@@ -43,8 +49,8 @@ pub(crate) struct Archive {
     applying: AtomicBool,
     /// Something may have become fit to leave.
     due: Notify,
-    /// The newest epoch that was ever in memory when entries had been applied: a newer one makes others old.
-    newest: Mutex<Option<Epoch>>,
+    /// The entries at hand made something due.
+    planned: AtomicBool,
     /// Epochs came back for the entries at hand, which may leave them as they were.
     loaded: AtomicBool,
     /// The archivist moves out what can go, so that there will be room.
@@ -52,7 +58,7 @@ pub(crate) struct Archive {
     /// There is no room for more entries before something has gone. Only while the archivist is at work; whoever changes
     /// either holds the ledger, or has ended the archivist.
     full: watch::Sender<bool>,
-    /// An epoch that lies in files now, and leaves memory as soon as no entry is about to be applied.
+    /// Epochs that are in files now, and leave memory as soon as no entry is about to be applied.
     leaving: Mutex<Option<PendingEviction>>,
     /// How many epochs lie in files, and the files' bytes.
     archived: CachedCount<(u64, u64)>,
@@ -66,12 +72,12 @@ pub(crate) struct Archive {
 /// How many of those are remembered.
 const REMEMBERED: usize = 10_000;
 
-/// An archived epoch that waits to be evicted from memory.
+/// Archived epochs with the same files that wait to be evicted from memory.
 struct PendingEviction {
-    book: Arc<ArchivedEpoch>,
+    epochs: Arc<[ArchivedEpoch]>,
     files: Vec<ArchiveFile>,
-    /// Hears whether it went.
-    told: oneshot::Sender<bool>,
+    /// Receives how many were evicted.
+    told: oneshot::Sender<usize>,
 }
 
 /// What an archive has, for those who watch the node.
@@ -114,7 +120,7 @@ impl Archive {
             loading: tokio::sync::Mutex::default(),
             applying: AtomicBool::new(false),
             due: Notify::new(),
-            newest: Mutex::default(),
+            planned: AtomicBool::new(false),
             loaded: AtomicBool::new(false),
             at_work: AtomicBool::new(false),
             full: watch::Sender::new(false),
@@ -135,9 +141,8 @@ impl Archive {
     pub(crate) fn status(&self) -> ArchiveStatus {
         let (damaged, mended) = self.attachments.health();
         let count = |ledger: &Ledger, _| {
-            let bytes = |files: &[ArchiveFile]| files.iter().map(|file| file.bytes).sum::<u64>();
-            let add = |(epochs, sum), (_, files)| (epochs + 1, sum + bytes(files));
-            ledger.archived_epochs().fold((0, 0), add)
+            let bytes = ledger.snapshot_files().map(|file| file.bytes).sum();
+            (ledger.archived_epochs().count() as u64, bytes)
         };
         let (epochs, bytes) = self.archived.count(&self.ledger, count);
         ArchiveStatus {
@@ -156,18 +161,20 @@ impl Archive {
         self.applying.store(true, Ordering::Release);
     }
 
+    /// Plans what an entry has made due. Batches differ between nodes, so this must follow every single entry.
+    pub(crate) fn plan(&self, ledger: &mut Ledger) {
+        if ledger.plan_archive(&self.limits.policy()) {
+            self.planned.store(true, Ordering::Release);
+        }
+    }
+
     /// Entries were applied; `certified` if blocks became certified by them.
     pub(crate) fn applied(&self, ledger: &mut Ledger, certified: bool) {
         self.applying.store(false, Ordering::Release);
         self.leave(ledger);
         let loaded = self.loaded.swap(false, Ordering::AcqRel);
-        let aged = {
-            let (mut known, newest) = (self.newest.lock(), ledger.newest_epoch());
-            let aged = *known < newest;
-            *known = newest.max(*known);
-            aged
-        };
-        if certified || aged || loaded {
+        let planned = self.planned.swap(false, Ordering::AcqRel);
+        if certified || planned || loaded {
             self.due.notify_one();
             self.measure(ledger);
         }
@@ -193,20 +200,23 @@ impl Archive {
             .send_if_modified(|was| std::mem::replace(was, full) != full);
     }
 
-    /// Lets go of the book that waits for this, unless it has changed. No entry must be about to be applied.
+    /// Evicts the epochs that wait for this, except those that have changed. No entry must be about to be applied.
     fn leave(&self, ledger: &mut Ledger) {
-        let Some(PendingEviction { book, files, told }) = self.leaving.lock().take() else {
+        let Some(PendingEviction { epochs, files, told }) = self.leaving.lock().take() else {
             return;
         };
-        let evicted = ledger.evict(&book, files);
-        if evicted {
-            self.feed(ApplyEvent::Evicted {
-                index: ledger.applied().unwrap_or(0),
-                epoch: book.epoch(),
-            });
+        let mut evicted = 0;
+        for archived in epochs.iter() {
+            if ledger.evict(archived, files.clone()) {
+                evicted += 1;
+                self.feed(ApplyEvent::Evicted {
+                    index: ledger.applied().unwrap_or(0),
+                    epoch: archived.epoch(),
+                });
+            }
         }
-        // The archivist may have ended; then so has the node. Otherwise it drops the book, which takes a while.
-        drop(book);
+        // The archiver may have ended; then so has the node. Otherwise it drops the books, which takes a while.
+        drop(epochs);
         let _ = told.send(evicted);
     }
 
@@ -221,7 +231,8 @@ impl Archive {
     }
 
     /// The ledger is another one.
-    pub(crate) fn restored(&self) {
+    pub(crate) fn restored(&self, ledger: &mut Ledger) {
+        self.plan(ledger);
         self.due.notify_one();
     }
 
@@ -297,24 +308,22 @@ impl Archive {
     ) -> Result<(i128, i128), AttachmentError> {
         let (statements, number, held) = {
             let ledger = self.ledger.read();
-            let (Some([statements, _]), Some(number)) =
-                (ledger.uncached_files(epoch), ledger.asset_number(asset))
+            let (Some(tables), Some(number)) = (Source::all(&ledger, epoch), ledger.asset_number(asset))
             else {
                 return Ok(ledger.exchanged(epoch, asset));
             };
-            let held = self.attachments.hold([statements.name.clone()]);
-            (statements.clone(), number, held)
+            let statements: Vec<Source> = tables.into_iter().step_by(format::TABLES.len()).collect();
+            let held = self.hold(&statements);
+            (statements, number, held)
         };
-        let key = (statements.digest, number);
+        // A supplement names its epoch, whose part of the group never changes.
+        let key = (statements.last().map_or(Digest::ZERO, Source::digest), number);
         if let Some(known) = self.exchanged.lock().get(&key) {
             return Ok(*known);
         }
-        let content = self
-            .attachments
-            .read(&attachment(&statements), AttachmentReader::Guest)
-            .await?;
+        let contents = self.read(&statements, AttachmentReader::Guest).await?;
         drop(held);
-        let nets = raft::block_in_place(|| format::nets(epoch, &content, number))?;
+        let nets = raft::block_in_place(|| format::nets(epoch, &contents, number))?;
         let exchanged = self.ledger.read().exchanged_with(epoch, number, nets.into_iter());
         let mut remembered = self.exchanged.lock();
         if remembered.len() >= REMEMBERED {
@@ -324,26 +333,37 @@ impl Archive {
         Ok(exchanged)
     }
 
+    /// Protects files from deletion. The ledger must refer to them at this moment.
+    fn hold(&self, tables: &[Source]) -> AttachmentGuard {
+        self.attachments
+            .hold(tables.iter().map(|table| table.file.name.clone()))
+    }
+
+    async fn read(&self, tables: &[Source], reader: AttachmentReader) -> Result<Vec<Bytes>, AttachmentError> {
+        let mut contents = Vec::with_capacity(tables.len());
+        for table in tables {
+            contents.push(table.read(&self.attachments, reader).await?);
+        }
+        Ok(contents)
+    }
+
     /// Reads an epoch from its files; `None` if it is in memory.
     async fn read_epoch(
         &self,
         epoch: Epoch,
         reader: AttachmentReader,
     ) -> Result<Option<(ArchivedEpoch, Vec<ArchiveFile>)>, AttachmentError> {
-        let (files, bounds, held) = {
+        let (tables, bounds, held) = {
             let ledger = self.ledger.read();
-            let Some(files) = ledger.uncached_files(epoch) else {
+            let Some(tables) = Source::all(&ledger, epoch) else {
                 return Ok(None);
             };
-            // The ledger refers to them at this moment; from here on the hold keeps them.
-            let held = self.attachments.hold(files.iter().map(|file| file.name.clone()));
-            (files.to_vec(), ledger.bounds(), held)
+            let held = self.hold(&tables);
+            (tables, ledger.bounds(), held)
         };
-        let mut contents = Vec::with_capacity(files.len());
-        for file in &files {
-            contents.push(self.attachments.read(&attachment(file), reader).await?);
-        }
+        let contents = self.read(&tables, reader).await?;
         drop(held);
+        let files: Vec<ArchiveFile> = tables.into_iter().map(|table| table.file).collect();
         self.loads.fetch_add(1, Ordering::Relaxed);
         let decoded = raft::block_in_place(|| format::decode(epoch, bounds, &contents));
         match decoded {
@@ -370,16 +390,7 @@ fn stops(why: AttachmentError) -> io::Error {
     }
 }
 
-/// How raft names a file of the archive.
-pub(crate) fn attachment(file: &ArchiveFile) -> Attachment {
-    Attachment {
-        name: file.name.clone(),
-        bytes: file.bytes,
-        digest: file.digest.0,
-    }
-}
-
-/// How the ledger names it.
+/// How the ledger names an attachment.
 fn file(attachment: &Attachment) -> ArchiveFile {
     ArchiveFile {
         name: attachment.name.clone(),
@@ -388,16 +399,17 @@ fn file(attachment: &Attachment) -> ArchiveFile {
     }
 }
 
-/// Decodes an archived epoch from its files, for tools that inspect a node's disk.
+/// Decodes an archived epoch from its whole files, for tools that inspect a node's disk.
 ///
 /// # Errors
 /// They are no such files.
 pub fn decode(
     epoch: Epoch,
     bounds: ledger::state::snapshot::Bounds,
-    contents: &[bytes::Bytes],
+    contents: &[Bytes],
 ) -> io::Result<ArchivedEpoch> {
-    format::decode(epoch, bounds, contents)
+    let tables = contents.iter().map(|content| group::table_of(epoch, content));
+    format::decode(epoch, bounds, &tables.collect::<io::Result<Vec<_>>>()?)
 }
 
 #[cfg(test)]

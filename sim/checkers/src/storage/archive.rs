@@ -2,6 +2,7 @@
 //! because no peer supplies a file; the caller, which sees all disks, decides whether that was justified.
 //!
 //! A file name ends with the first eight bytes of the content's SHA-256, in hexadecimal. The rows of each table must match the log.
+//! A name starts with one epoch, with the first and last of a group, or with an epoch and `late` for the rows that its group lacks.
 
 use std::collections::BTreeMap;
 
@@ -64,26 +65,53 @@ pub fn tables(
         .map(|seal| ((&*seal.asset, seal.epoch, seal.version), seal))
         .collect();
     let wrong = |(name, content): (&&str, &&Bytes)| {
-        let mut parts = name.split('-');
-        let epoch = parts.next()?.parse().ok()?;
+        let parts: Vec<&str> = name.split('-').collect();
+        let first: u64 = parts.first()?.parse().ok()?;
+        let last = parts.get(1)?.parse().unwrap_or(first);
         let rows = match rows(content) {
             Ok(rows) => rows,
             Err(why) => return Some(format!("{name} can't be read: {why}")),
         };
-        let all = statements.get(&epoch).map_or(&[][..], Vec::as_slice);
-        let expected = |place: usize, row: &Value| match parts.clone().next() {
-            Some("statements") => all.get(place).map(|s| booked(s)),
-            _ => sealed(book, &seals, row),
-        };
-        let differing = rows.iter().enumerate().find_map(|(place, row)| {
-            let expected = expected(place, row).unwrap_or_default();
-            let fields = expected.as_object().into_iter().flatten();
-            let differs = expected.is_null() || fields.into_iter().any(|(name, value)| row[name] != *value);
-            differs.then(|| format!("{name} has {row}, expected {expected}"))
+        let late = parts.contains(&"late");
+        let epochs: Vec<&[Value]> = rows.chunk_by(|a, b| a["epoch"] == b["epoch"]).collect();
+        let numbers: Vec<u64> = epochs
+            .iter()
+            .filter_map(|rows| rows[0]["epoch"].as_u64())
+            .collect();
+        let as_named = numbers.first() == Some(&first) && numbers.last() == Some(&last);
+        // A correction need not add to both tables.
+        let ordered = as_named && numbers.len() == epochs.len() && numbers.is_sorted_by(|a, b| a < b);
+        if !(ordered || late && rows.is_empty()) {
+            return Some(format!("{name} has the epochs {numbers:?}"));
+        }
+        let differing = epochs.iter().zip(numbers).find_map(|(rows, epoch)| {
+            if !parts.contains(&"statements") {
+                return rows
+                    .iter()
+                    .find_map(|row| differs(row, sealed(book, &seals, row)));
+            }
+            let all = statements.get(&epoch).map_or(&[][..], Vec::as_slice);
+            let from = |start: usize| {
+                let mut rows = rows.iter().zip(start..);
+                rows.find_map(|(row, place)| differs(row, all.get(place).map(|s| booked(s))))
+            };
+            match late {
+                // Where the group ends is for the replay to check, which restores the epoch from both.
+                true => from(1).filter(|_| (2..all.len()).all(|start| from(start).is_some())),
+                false => from(0),
+            }
         });
-        differing.or_else(|| rows.is_empty().then(|| format!("{name} is empty")))
+        differing.map(|what| format!("{name} has {what}"))
     };
     files.iter().filter_map(wrong).collect()
+}
+
+/// Describes a row that lacks one of the expected fields, or that wasn't expected at all.
+fn differs(row: &Value, expected: Option<Value>) -> Option<String> {
+    let expected = expected.unwrap_or_default();
+    let mut fields = expected.as_object().into_iter().flatten();
+    let differs = expected.is_null() || fields.any(|(name, value)| row[name] != *value);
+    differs.then(|| format!("{row}, expected {expected}"))
 }
 
 /// A statement's row, as it counts: sums over the tables are what was delivered.

@@ -62,18 +62,24 @@ pub fn of_newest_snapshot(disk_view: &dyn DiskView) -> Vec<String> {
     snapshot.map_or_else(Vec::new, |snapshot| named(&snapshot.body))
 }
 
-/// The files of the archive that a snapshot names: an epoch of 13 digits, what is in it, and 16 digits of its digest.
+/// The files of the archive that a snapshot names: an epoch of 13 digits; a last epoch, `late` or neither; the table; and 16 digits
+/// of the digest.
 fn named(snapshot: &[u8]) -> Vec<String> {
     const ENDING: &[u8] = b".parquet";
+    let epoch_before = |bytes: &[u8]| {
+        let start = bytes.len().checked_sub(13)?;
+        bytes[start..].iter().all(u8::is_ascii_digit).then_some(start)
+    };
     let ends = memchr::memmem::find_iter(snapshot, ENDING);
     let name = |end: usize| {
         let digest = end.checked_sub(16)?;
         let table = snapshot[..digest].strip_suffix(b"-")?;
         let letters = table.iter().rev().take_while(|byte| byte.is_ascii_lowercase());
         let dash = table.len().checked_sub(letters.count() + 1)?;
-        let name = &snapshot[dash.checked_sub(13)?..end];
-        let is_epoch = name[..13].iter().all(u8::is_ascii_digit) && name[13] == b'-';
-        let name = str::from_utf8(name).ok().filter(|_| is_epoch)?;
+        let before = &snapshot[..dash];
+        let start = epoch_before(before.strip_suffix(b"-late").unwrap_or(before))?;
+        let first = snapshot[..start].strip_suffix(b"-").and_then(epoch_before);
+        let name = str::from_utf8(&snapshot[first.unwrap_or(start)..end]).ok()?;
         Some(format!("{name}.parquet"))
     };
     ends.filter_map(name).collect()
@@ -185,6 +191,8 @@ mod tests {
         let names = [
             "0000000001003-statements-0123456789abcdef",
             "0000000001004-seals-fedcba9876543210",
+            "0000000001005-0000000001007-seals-fedcba9876543210",
+            "0000000001006-late-statements-0123456789abcdef",
         ];
         let mut snapshot = b"13".to_vec();
         for name in names {

@@ -89,6 +89,17 @@ fn tables_tell_what_the_log_says() {
         "energy_out_wh": 700, "co2_in_g": 98, "co2_out_g": 98, "upstream_from": "bigbalancer", "upstream_to": "bigbalancer",
         "digest": hex(&book.versions(seller, 1337)[0]),
     }]);
+    let (all, later) = (
+        statements.clone(),
+        json!(statements.as_array().expect("rows")[2..]),
+    );
+    let supplement = "0000000001337-late-statements-0.parquet";
+    assert_eq!(complaints(supplement, &later), 0);
+    assert_eq!(complaints(supplement, &json!([])), 0);
+    assert_eq!(complaints(supplement, &all), 1, "it repeats its group's rows");
+    assert_eq!(complaints("0000000001337-statements-0.parquet", &later), 1);
+    let group = "0000000001337-0000000001338-statements-0.parquet";
+    assert_eq!(complaints(group, &all), 1, "its last epoch is missing");
     for (name, right) in [
         ("0000000001337-statements-0.parquet", statements),
         ("0000000001337-seals-0.parquet", seals),

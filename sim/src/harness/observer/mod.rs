@@ -16,6 +16,7 @@ use checkers::storage::archive;
 use checkers::storage::failstop::{self, Damaged, FailStop};
 use checkers::storage::retention::{self, Retention};
 use checkers::wal::DiskView;
+use ledger::state::archive::{ArchiveTask, ArchivedEpoch};
 use server::archive::ArchiveStatus;
 use server::backend::NodeStatus;
 use server::base::config::{self, Cluster};
@@ -271,7 +272,19 @@ impl Observer {
                 .files()
                 .map(|file| (file.name.clone(), file.digest.0))
                 .collect();
-            let stays = ledger.evictable(&cluster.archive.policy());
+            let due = ledger.due_for_archive(&cluster.archive.policy());
+            let stays = match ledger.next_archive_task() {
+                Some(ArchiveTask::Epoch(epoch)) => Some(epoch),
+                Some(ArchiveTask::Group(epochs)) => epochs.first().map(ArchivedEpoch::epoch),
+                None => due.concat().first().copied(),
+            };
+            for (epoch, files) in ledger.archived_epochs() {
+                if let Some((shared, _)) = ledger.group_of(epoch) {
+                    self.watch.count("an epoch archived in a group", 1);
+                    let supplement = u64::from(files.len() > shared.len());
+                    self.watch.count("an epoch of a group archived again", supplement);
+                }
+            }
             drop(ledger);
             let (pending, room) = (status.pending, gateway.archive_shares_taken());
             let left = [

@@ -8,37 +8,30 @@
 //! [`ArchivedEpoch::scan`] indexes it without the ledger, and once the files are written, [`crate::Ledger::evict`] drops it if it is
 //! unchanged. [`crate::Ledger::load`] brings it back for writing, [`crate::Ledger::cache_archived`] for reading only.
 //!
+//! [`crate::Ledger::plan_archive`] decides when epochs go, and which of them share their files as a group.
+//!
 //! Memory then holds the names of the files and a bitmap of the assets with a journal (pages of 4096 bits, shared between epochs).
 //! A block's Merkle leaves are dropped with the last epoch that has seals in it; headers and signatures stay. The server owns the
 //! files and their format.
 
 mod asset_bitmap;
 mod epoch;
+mod file;
+mod group;
 
 pub use crate::state::archive_row::{Row, SealRow};
 pub use epoch::ArchivedEpoch;
+pub use file::ArchiveFile;
+pub(crate) use group::Groups;
+pub use group::{ArchiveTask, Extent, GroupPart, Slice};
 
 use self::asset_bitmap::AssetBitmap;
-use crate::base::canonical::{Canonical, Decoder, Encoder, canonical_struct};
+use crate::base::canonical::{Canonical, Decoder, Encoder};
 use crate::base::units::Epoch;
-use crate::crypto::digest::Digest;
 use crate::state::journal::Book;
 use crate::state::snapshot::{SnapshotError, inconsistent};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
-
-/// One file of an archived epoch.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ArchiveFile {
-    /// Its name.
-    pub name: String,
-    /// Its length.
-    pub bytes: u64,
-    /// Its SHA-256.
-    pub digest: Digest,
-}
-
-canonical_struct!(ArchiveFile { name, bytes, digest });
 
 /// Selects the epochs to evict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,6 +65,13 @@ impl MemoryUsage {
         }
     }
 
+    pub(crate) fn plus(self, more: MemoryUsage) -> MemoryUsage {
+        MemoryUsage {
+            seals: self.seals + more.seals,
+            statements: self.statements + more.statements,
+        }
+    }
+
     /// Whether either limit is exceeded.
     pub fn exceeds(self, seals: usize, statements: usize) -> bool {
         self.seals > seals || self.statements > statements
@@ -97,6 +97,8 @@ pub(crate) struct Archive {
     pub(crate) clean: BTreeMap<Epoch, (Weak<Book>, Vec<ArchiveFile>)>,
     /// How many seals of each block are in archived epochs; its leaves are dropped once all are.
     pub(crate) leaves: BTreeMap<u64, u32>,
+    /// Encoded apart from the rest, because only newer snapshots have them.
+    pub(crate) groups: Groups,
 }
 
 impl Archive {

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 impl Ledger {
-    /// The oldest epoch that the policy selects for eviction and that can be evicted.
+    /// The oldest epoch that the policy selects for eviction and that can be evicted, without regard to groups.
     pub fn evictable(&self, policy: &EvictionPolicy) -> Option<Epoch> {
         let newest = self.epochs.last_key_value()?.0.get();
         let now = self.now.get().checked_div(self.epoch_ms()?)?;
@@ -50,7 +50,7 @@ impl Ledger {
         held
     }
 
-    fn can_evict(&self, book: &Book) -> bool {
+    pub(super) fn can_evict(&self, book: &Book) -> bool {
         let closed = book.open.handles().all(|handle| handle == ROOT_HANDLE);
         let certified = Some(book.newest_block) <= self.chain.certified;
         book.sealed > 0 && closed && certified
@@ -92,6 +92,7 @@ impl Ledger {
         }
         self.epochs.remove(&epoch);
         self.allocations.evicted(epoch);
+        self.archive.groups.released.remove(&epoch);
         self.archive.clean.remove(&epoch);
         for contract in archived.booked.keys() {
             self.contracts.get_mut(*contract).booked.remove(&epoch);
@@ -126,6 +127,7 @@ impl Ledger {
             return false;
         };
         self.archive.cached.retain(|cached| *cached != epoch);
+        self.archive.groups.released.insert(epoch);
         let clean = (Arc::downgrade(&archived.book), reference.files);
         self.archive.clean.insert(epoch, clean);
         for (contract, energy) in &archived.booked {
@@ -261,10 +263,12 @@ impl Ledger {
         }
     }
 
-    /// The size of an archived epoch's files; `None` if it isn't archived.
+    /// The bytes that an archived epoch takes in files; `None` if it isn't archived.
     pub fn archived_bytes(&self, epoch: Epoch) -> Option<u64> {
         let reference = self.archive.epochs.get(&epoch)?;
-        Some(reference.files.iter().map(|file| file.bytes).sum())
+        let slices = self.group_of(epoch).map_or(&[][..], |(_, part)| &part.slices);
+        let own = reference.files.iter().skip(slices.len()).map(|file| file.bytes);
+        Some(slices.iter().map(|slice| slice.table_bytes).chain(own).sum())
     }
 
     /// The files of an archived epoch that is not cached; `None` if the epoch is readable.
@@ -313,7 +317,7 @@ impl Ledger {
         }
     }
 
-    /// All archived epochs with their files.
+    /// All archived epochs with their files, which those of a group share.
     pub fn archived_epochs(&self) -> impl Iterator<Item = (Epoch, &[ArchiveFile])> {
         self.archive
             .epochs
@@ -321,11 +325,25 @@ impl Ledger {
             .map(|(epoch, reference)| (*epoch, &*reference.files))
     }
 
+    /// The files that a snapshot refers to, each once.
+    pub fn snapshot_files(&self) -> impl Iterator<Item = &ArchiveFile> {
+        let own = self
+            .archived_epochs()
+            .flat_map(|(epoch, files)| self.own_files(epoch, files));
+        self.archive.groups.files.iter().flatten().chain(own)
+    }
+
     /// The files that the state refers to, those of unchanged loaded epochs included.
     pub fn files(&self) -> impl Iterator<Item = &ArchiveFile> {
-        let archived = self.archive.epochs.values().map(|reference| &reference.files);
-        let clean = self.archive.clean.values().map(|(_, files)| files);
-        archived.chain(clean).flatten()
+        let clean = self.archive.clean.iter();
+        let clean = clean.flat_map(|(epoch, (_, files))| self.own_files(*epoch, files));
+        self.snapshot_files().chain(clean)
+    }
+
+    /// Those of an epoch's files that aren't its group's.
+    fn own_files<'a>(&self, epoch: Epoch, files: &'a [ArchiveFile]) -> &'a [ArchiveFile] {
+        let shared = self.group_of(epoch).map_or(0, |(files, _)| files.len());
+        files.get(shared..).unwrap_or_default()
     }
 
     /// The asset of this number.

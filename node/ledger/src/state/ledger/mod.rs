@@ -22,6 +22,7 @@
 mod allocation;
 mod archiving;
 mod books;
+mod grouping;
 mod terms;
 
 use crate::base::canonical::{Canonical, Encoder};

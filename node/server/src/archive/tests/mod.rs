@@ -1,5 +1,7 @@
 //! Archive files round-trip, and damage is detected.
 
+mod groups;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -120,7 +122,7 @@ impl Solo {
 
 /// What the numbers in an epoch mean.
 fn named(archived: &ArchivedEpoch, ledger: &RwLock<Ledger>) -> Names {
-    let mut names = Names::meet(archived);
+    let mut names = Names::meet(std::slice::from_ref(archived));
     names.learn(ledger);
     names
 }
@@ -204,8 +206,8 @@ fn what_goes_into_files_comes_out_again() {
     let out = lent(&ledger, 7);
     let (cluster, bounds) = (ledger.cluster(), ledger.bounds());
     let shared = RwLock::new(ledger);
-    let encoded = format::encode(&out, cluster, &named(&out, &shared)).expect("it can be encoded");
-    let again = format::encode(&out, cluster, &named(&out, &shared)).expect("it can be encoded");
+    let encoded = format::encode(&out, None, cluster, &named(&out, &shared)).expect("it can be encoded");
+    let again = format::encode(&out, None, cluster, &named(&out, &shared)).expect("it can be encoded");
     assert_eq!(encoded, again, "the same bytes each time");
     ledger = shared.into_inner();
 
@@ -339,7 +341,7 @@ fn the_files_say_in_words_what_the_ledger_says() {
     let out = lent(&ledger, 7);
     let cluster = ledger.cluster();
     let shared = RwLock::new(ledger);
-    let encoded = format::encode(&out, cluster, &named(&out, &shared)).expect("it can be encoded");
+    let encoded = format::encode(&out, None, cluster, &named(&out, &shared)).expect("it can be encoded");
     assert_eq!(columns(&encoded[0].1), statements);
     assert_eq!(columns(&encoded[1].1), seals);
 }
@@ -358,8 +360,8 @@ fn what_was_taken_back_does_not_count_as_delivered() {
     }
     let out = lent(&solo.ledger, 7);
     let (cluster, bounds) = (solo.ledger.cluster(), solo.ledger.bounds());
-    let encoded =
-        format::encode(&out, cluster, &named(&out, &RwLock::new(solo.ledger))).expect("it can be encoded");
+    let encoded = format::encode(&out, None, cluster, &named(&out, &RwLock::new(solo.ledger)))
+        .expect("it can be encoded");
     let rows = columns(&encoded[0].1);
     let shown = |name: &str| -> Vec<&Field> { rows.iter().map(|row| &row[name]).collect() };
     assert_eq!(shown("energy_wh"), [&long(500), &long(-50)]);
@@ -375,7 +377,7 @@ fn files_of_another_kind_or_epoch_are_refused() {
     let Solo { ledger, .. } = story();
     let (out, cluster, bounds) = (lent(&ledger, 7), ledger.cluster(), ledger.bounds());
     let encoded =
-        format::encode(&out, cluster, &named(&out, &RwLock::new(ledger))).expect("it can be encoded");
+        format::encode(&out, None, cluster, &named(&out, &RwLock::new(ledger))).expect("it can be encoded");
     let contents: Vec<_> = encoded.into_iter().map(|(_, content)| content).collect();
     let refused = |at, contents: &[bytes::Bytes]| format::decode(epoch(at), bounds, contents).map(drop);
     assert!(refused(7, &contents).is_ok());
@@ -406,9 +408,11 @@ const SOON: std::time::Duration = std::time::Duration::from_secs(60);
 
 /// An archive of these epochs below a directory.
 fn archive_of(
-    ledger: Ledger,
+    mut ledger: Ledger,
     directory: &std::path::Path,
 ) -> (Archive, mpsc::UnboundedReceiver<crate::runtime::feed::ApplyEvent>) {
+    // One epoch at a time.
+    ledger.plan_archive(&EAGER);
     let cluster = ledger.cluster();
     let (fed, feed) = mpsc::unbounded_channel();
     let archive = Archive::new(
@@ -450,6 +454,7 @@ async fn wait_for_room(archive: &Archive) {
 
 /// Entries were applied by which nothing was certified: whether the archivist has something to look at.
 fn applied(archive: &Archive, ledger: &mut Ledger) -> bool {
+    archive.plan(ledger);
     archive.applied(ledger, false);
     archive.due.notified().now_or_never().is_some()
 }
@@ -458,12 +463,15 @@ fn applied(archive: &Archive, ledger: &mut Ledger) -> bool {
 async fn an_epoch_is_archived_when_a_newer_one_begins_though_nothing_is_sealed() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut solo = story();
-    let (archive, _feed) = archive_of(Ledger::new(), directory.path());
+    let (mut archive, _feed) = archive_of(Ledger::new(), directory.path());
+    archive.limits = Archiving {
+        after_epochs: 1,
+        ..Archiving::default()
+    };
     let is_due = |solo: &mut Solo| applied(&archive, &mut solo.ledger);
-    assert!(is_due(&mut solo), "the first look");
     assert!(!is_due(&mut solo));
-    solo.act(vec![settle("pv", 7, 1), settle("pv", 8, 1)]);
-    assert!(!is_due(&mut solo), "late values");
+    solo.act(vec![settle("pv", 8, 1)]);
+    assert!(!is_due(&mut solo), "a late value");
     solo.act(vec![settle("pv", 9, 1)]);
     assert!(is_due(&mut solo));
     assert!(!is_due(&mut solo));
@@ -475,7 +483,6 @@ async fn an_epoch_that_came_back_for_nothing_leaves_again() {
     let (_ready_at, ready) = watch::channel(Some(0));
     let (archive, _feed) = archive_of(story().ledger, directory.path());
     let is_due = || applied(&archive, &mut archive.ledger.write());
-    assert!(is_due(), "the first look");
     archive.archive_all(&ready).await.expect("a disk");
     assert_eq!(archive.status().epochs, 2);
     assert!(!is_due());
@@ -570,7 +577,7 @@ fn each_of_thousands_of_meters_has_its_own_name() {
     let out = lent(&solo.ledger, 7);
     let cluster = solo.ledger.cluster();
     let shared = RwLock::new(solo.ledger);
-    let files = format::encode(&out, cluster, &named(&out, &shared)).expect("it can be encoded");
+    let files = format::encode(&out, None, cluster, &named(&out, &shared)).expect("it can be encoded");
     let mut found: Vec<String> = columns(&files[0].1)
         .into_iter()
         .filter_map(|row| match row.get("meter") {

@@ -1,0 +1,17 @@
+//! The reference to an archive file.
+
+use crate::base::canonical::canonical_struct;
+use crate::crypto::digest::Digest;
+
+/// One file of an archived epoch or of a group of epochs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ArchiveFile {
+    /// Its name.
+    pub name: String,
+    /// Its length.
+    pub bytes: u64,
+    /// Its SHA-256.
+    pub digest: Digest,
+}
+
+canonical_struct!(ArchiveFile { name, bytes, digest });

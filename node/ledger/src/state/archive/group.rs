@@ -1,0 +1,134 @@
+//! Groups: neighbouring epochs that share one pair of files.
+//!
+//! A group's files are written once and never replaced. Statements and seals are only ever appended to an epoch, so the files stay
+//! correct after a late value; what the epoch gains is stored in a *supplement*, a pair of files of its own.
+
+use super::epoch::ArchivedEpoch;
+use super::file::ArchiveFile;
+use crate::base::canonical::{Canonical, Decoder, Encoder, canonical_struct};
+use crate::base::units::Epoch;
+use crate::crypto::digest::{Digest, digest};
+use crate::state::journal::Book;
+use crate::state::snapshot::{SnapshotError, inconsistent};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+
+/// The range of a group's file that is read for one epoch. The slices of a file cover it without gaps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Slice {
+    /// Its offset in the file.
+    pub offset: u64,
+    /// Its length.
+    pub bytes: u64,
+    /// The length of the epoch's table, with which it starts. Only the last slice has more: the file's footer.
+    pub table_bytes: u64,
+    /// Its SHA-256.
+    pub digest: Digest,
+}
+
+canonical_struct!(Slice {
+    offset,
+    bytes,
+    table_bytes,
+    digest
+});
+
+/// How far an epoch had grown at some point.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Extent {
+    /// The number of its statements.
+    pub statements: u64,
+    /// The newest block with one of its seals.
+    pub block: u64,
+    /// The digest of [`ArchivedEpoch::rest`].
+    rest: Digest,
+}
+
+canonical_struct!(Extent {
+    statements,
+    block,
+    rest
+});
+
+impl Extent {
+    /// The extent of a scanned epoch that has its leaves.
+    pub fn of(archived: &ArchivedEpoch) -> Extent {
+        Extent {
+            statements: archived.len() as u64,
+            block: archived.book.newest_block,
+            rest: digest("archive-rest", &archived.rest()),
+        }
+    }
+}
+
+/// An epoch's part of its group's files.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GroupPart {
+    /// Where it is: one slice for each file.
+    pub slices: Vec<Slice>,
+    /// How much of the epoch it holds.
+    pub extent: Extent,
+}
+
+canonical_struct!(GroupPart { slices, extent });
+
+/// What to archive next.
+#[derive(Clone, Debug)]
+pub enum ArchiveTask {
+    /// Evict this epoch, after writing what its group's files don't hold; all of it, if it has no group.
+    Epoch(Epoch),
+    /// Write these epochs, which are not scanned yet, as a group.
+    Group(Vec<ArchivedEpoch>),
+}
+
+/// The epochs of a group as they were when it was planned.
+pub(crate) type Planned = Vec<(Epoch, Arc<Book>)>;
+
+/// The groups that are written or planned.
+#[derive(Debug, Default)]
+pub(crate) struct Groups {
+    /// The files of each written group.
+    pub(crate) files: Vec<Vec<ArchiveFile>>,
+    /// The epochs of written groups, archived or in memory, with their group's position in `files`.
+    pub(crate) parts: BTreeMap<Epoch, (u32, GroupPart)>,
+    /// Epochs in memory that join no further group, and are evicted whenever they can be.
+    pub(crate) released: BTreeSet<Epoch>,
+    /// Groups to be written, oldest first. Snapshots omit them; a restored ledger plans them again.
+    pub(crate) planned: VecDeque<Planned>,
+    /// The reference epoch, the newest block and the newest certified block at the last planning.
+    pub(crate) planned_at: Option<(u64, Option<u64>, Option<u64>)>,
+}
+
+impl Groups {
+    /// The files of an epoch's group and its part of them.
+    pub(crate) fn of(&self, epoch: Epoch) -> Option<(&[ArchiveFile], &GroupPart)> {
+        let (group, part) = self.parts.get(&epoch)?;
+        Some((self.files.get(*group as usize)?, part))
+    }
+
+    pub(crate) fn encode(&self, out: &mut Encoder) {
+        self.files.encode(out);
+        self.parts.encode(out);
+        self.released.encode(out);
+    }
+
+    pub(crate) fn decode(from: &mut Decoder<'_>) -> Result<Groups, SnapshotError> {
+        let groups = Groups {
+            files: Canonical::decode(from)?,
+            parts: Canonical::decode(from)?,
+            released: Canonical::decode(from)?,
+            ..Groups::default()
+        };
+        let inside = |(file, slice): (&ArchiveFile, &Slice)| {
+            slice.table_bytes <= slice.bytes && slice.offset.saturating_add(slice.bytes) <= file.bytes
+        };
+        let fits = |(files, part): (&[ArchiveFile], &GroupPart)| {
+            files.len() == part.slices.len() && files.iter().zip(&part.slices).all(inside)
+        };
+        let valid = |epoch: &Epoch| groups.of(*epoch).is_some_and(fits);
+        match groups.parts.keys().all(valid) {
+            true => Ok(groups),
+            false => Err(inconsistent("groups of archived epochs")),
+        }
+    }
+}

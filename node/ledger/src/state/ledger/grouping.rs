@@ -1,0 +1,216 @@
+//! Decides which epochs are archived together.
+//!
+//! Nodes repair their files from each other, so they must write the same ones. The plan therefore depends only on the log and the
+//! policy, never on how far a node's archiver has got: it is made after an entry, considers only epochs that no earlier plan
+//! included, and keeps their books as they are at that entry.
+//!
+//! Epochs are divided into aligned *windows* of `after_epochs` epochs, 96 at most. The evictable epochs of a window form one group,
+//! or several if they exceed the size bound. A group is due when its last epoch is old enough, or when too much is in memory.
+
+use crate::base::units::Epoch;
+use crate::state::archive::{
+    ArchiveFile, ArchiveTask, ArchivedEpoch, EvictionPolicy, GroupPart, MemoryUsage,
+};
+use crate::state::journal::Book;
+use crate::state::ledger::Ledger;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The most epochs in a group: a day of quarter-hours.
+const GROUP_EPOCHS: u64 = 96;
+/// The most seals and statements in a group. Its files then have about 20 MB.
+const GROUP_SEALS: usize = 50_000;
+const GROUP_STATEMENTS: usize = 250_000;
+
+/// Consecutive evictable epochs within the size bound, or one epoch beyond it.
+#[derive(Default)]
+struct Run {
+    epochs: Vec<Epoch>,
+    size: MemoryUsage,
+    /// This and the newer epochs are more than the policy keeps in memory.
+    over_limit: bool,
+    /// The size bound leaves no room for another epoch.
+    full: bool,
+}
+
+impl Run {
+    fn has_room_for(&self, more: MemoryUsage) -> bool {
+        !self.size.plus(more).exceeds(GROUP_SEALS, GROUP_STATEMENTS)
+    }
+}
+
+/// Splits a window's evictable epochs into runs. `held` is the size of this and all newer windows; this window's is subtracted.
+fn runs(window: &[Waiting], held: &mut MemoryUsage, policy: &EvictionPolicy) -> Vec<Run> {
+    let mut runs: Vec<Run> = Vec::new();
+    for waiting in window {
+        if waiting.evictable {
+            if let Some(run) = runs.last_mut() {
+                run.full |= !run.has_room_for(waiting.size);
+            }
+            let mut run = runs.pop_if(|run| !run.full).unwrap_or_else(|| Run {
+                over_limit: held.exceeds(policy.keep_seals, policy.keep_statements),
+                ..Run::default()
+            });
+            run.epochs.push(waiting.epoch);
+            run.size = run.size.plus(waiting.size);
+            // The next epoch will be about as large, so there is no point in waiting for it.
+            run.full = !run.has_room_for(waiting.size);
+            runs.push(run);
+        }
+        held.seals -= waiting.size.seals;
+        held.statements -= waiting.size.statements;
+    }
+    runs
+}
+
+/// An epoch with seals that no plan has included yet.
+struct Waiting {
+    epoch: Epoch,
+    size: MemoryUsage,
+    evictable: bool,
+    newest_block: u64,
+}
+
+impl Ledger {
+    /// Plans what has become due, and returns whether there was anything. Call it after every entry and after restoring; it returns
+    /// at once unless a block was made or certified or an epoch has begun.
+    pub fn plan_archive(&mut self, policy: &EvictionPolicy) -> bool {
+        let Some(reference) = self.reference_epoch() else {
+            return false;
+        };
+        let at = Some((reference, self.head_index(), self.chain.certified));
+        if std::mem::replace(&mut self.archive.groups.planned_at, at) == at {
+            return false;
+        }
+        let due = self.due_for_archive(policy);
+        for epochs in &due {
+            if let [alone] = epochs[..] {
+                self.archive.groups.released.insert(alone);
+            } else {
+                let book = |epoch: &Epoch| Some((*epoch, Arc::clone(self.epochs.get(epoch)?)));
+                let books = epochs.iter().filter_map(book).collect();
+                self.archive.groups.planned.push_back(books);
+            }
+        }
+        !due.is_empty()
+    }
+
+    /// The groups and single epochs that are due and not planned yet.
+    pub fn due_for_archive(&self, policy: &EvictionPolicy) -> Vec<Vec<Epoch>> {
+        let Some(reference) = self.reference_epoch() else {
+            return Vec::new();
+        };
+        let span = policy.after_epochs.clamp(1, GROUP_EPOCHS);
+        let aged = |epoch: u64| epoch.saturating_add(policy.after_epochs) < reference;
+        let waiting = self.waiting();
+        let mut held = (waiting.iter()).fold(MemoryUsage::default(), |sum, one| sum.plus(one.size));
+        let mut due = Vec::new();
+        for window in waiting.chunk_by(|a, b| a.epoch.get() / span == b.epoch.get() / span) {
+            let first = window[0].epoch.get() / span * span;
+            let finished = aged(first + span - 1) && !self.is_being_sealed(window, first..first + span);
+            for run in runs(window, &mut held, policy) {
+                let full_and_aged = run.full && run.epochs.last().is_some_and(|last| aged(last.get()));
+                if run.over_limit || full_and_aged || finished {
+                    due.push(run.epochs);
+                }
+            }
+        }
+        due
+    }
+
+    /// Whether more of a window is likely to become evictable soon. History that is imported is old from the start, so age alone
+    /// would archive its epochs one by one.
+    fn is_being_sealed(&self, window: &[Waiting], mut epochs: std::ops::Range<u64>) -> bool {
+        let newest = window.iter().map(|waiting| waiting.newest_block).max();
+        let has_seals = |epoch: Epoch| {
+            self.archive.contains(epoch) || self.epochs.get(&epoch).is_some_and(|book| book.sealed > 0)
+        };
+        let mut complete = || {
+            window.iter().all(|waiting| waiting.evictable)
+                && epochs.all(|epoch| Epoch::new(epoch).is_ok_and(has_seals))
+        };
+        newest > self.chain.certified || (newest == self.head_index() && !complete())
+    }
+
+    fn waiting(&self) -> Vec<Waiting> {
+        let groups = &self.archive.groups;
+        let planned: BTreeSet<Epoch> = groups.planned.iter().flatten().map(|(epoch, _)| *epoch).collect();
+        let waits = |(epoch, book): &(&Epoch, &Arc<Book>)| {
+            book.sealed > 0 && !groups.released.contains(epoch) && !planned.contains(epoch)
+        };
+        let describe = |(epoch, book): (&Epoch, &Arc<Book>)| Waiting {
+            epoch: *epoch,
+            size: MemoryUsage::of(book),
+            evictable: self.can_evict(book),
+            newest_block: book.newest_block,
+        };
+        self.epochs.iter().filter(waits).map(describe).collect()
+    }
+
+    /// The epoch from which age is counted: the newest with a booking, but none after the ledger's time.
+    fn reference_epoch(&self) -> Option<u64> {
+        let archived = self.archive.epochs.last_key_value().map(|(epoch, _)| *epoch);
+        let newest = self.newest_epoch().max(archived)?;
+        Some(newest.get().min(self.now.get().checked_div(self.epoch_ms()?)?))
+    }
+
+    fn head_index(&self) -> Option<u64> {
+        self.chain.blocks.last_key_value().map(|(index, _)| *index)
+    }
+
+    /// The next planned task that can be done now. It is returned again until it is done.
+    pub fn next_archive_task(&self) -> Option<ArchiveTask> {
+        let groups = &self.archive.groups;
+        let evictable = |epoch: &&Epoch| self.epochs.get(epoch).is_some_and(|book| self.can_evict(book));
+        if let Some(epoch) = groups.released.iter().find(evictable) {
+            return Some(ArchiveTask::Epoch(*epoch));
+        }
+        let share = |(epoch, book): &(Epoch, Arc<Book>)| ArchivedEpoch::new(*epoch, Arc::clone(book));
+        let epochs = groups.planned.front()?.iter().map(share);
+        Some(ArchiveTask::Group(epochs.collect()))
+    }
+
+    /// Whether these epochs are the next planned group. They aren't if the ledger was replaced by a snapshot since.
+    pub fn is_next_group(&self, epochs: &[ArchivedEpoch]) -> bool {
+        self.archive.groups.planned.front().is_some_and(|planned| {
+            let planned = planned.iter().map(|(_, book)| Arc::as_ptr(book));
+            planned.eq(epochs.iter().map(|archived| Arc::as_ptr(&archived.book)))
+        })
+    }
+
+    /// Records that the next planned group is in these durable files, with one part for each epoch; `false` if it isn't the next.
+    /// Its epochs can then be evicted with these files, unless they have changed.
+    pub fn add_group(
+        &mut self,
+        epochs: &[ArchivedEpoch],
+        files: Vec<ArchiveFile>,
+        parts: Vec<GroupPart>,
+    ) -> bool {
+        let Ok(group) = u32::try_from(self.archive.groups.files.len()) else {
+            return false;
+        };
+        if !self.is_next_group(epochs) || parts.len() != epochs.len() {
+            return false;
+        }
+        let groups = &mut self.archive.groups;
+        groups.planned.pop_front();
+        groups.files.push(files);
+        for (archived, part) in epochs.iter().zip(parts) {
+            groups.parts.insert(archived.epoch, (group, part));
+            groups.released.insert(archived.epoch);
+        }
+        true
+    }
+
+    /// The files of an epoch's group and its part of them. An archived epoch's files start with these; any others are its supplement.
+    pub fn group_of(&self, epoch: Epoch) -> Option<(&[ArchiveFile], &GroupPart)> {
+        self.archive.groups.of(epoch)
+    }
+
+    /// Forgets all files if no epoch is archived, so that the snapshot equals that of a ledger that never archived.
+    pub fn forget_archive_files(&mut self) {
+        if self.archive.epochs.is_empty() {
+            self.archive = crate::state::archive::Archive::default();
+        }
+    }
+}

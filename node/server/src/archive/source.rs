@@ -1,0 +1,64 @@
+//! Reads the tables of an archived epoch: its slices of its group's files, and the files of its own.
+
+use bytes::Bytes;
+use ledger::state::archive::{ArchiveFile, Slice};
+use ledger::{Digest, Epoch, Ledger};
+use raft::{Attachment, AttachmentError, AttachmentReader, Attachments};
+
+/// Where one table of an archived epoch is.
+pub(super) struct Source {
+    pub(super) file: ArchiveFile,
+    /// `None` for the whole file.
+    slice: Option<Slice>,
+}
+
+impl Source {
+    /// The tables of an archived epoch that is not cached: statements and seals, then those of its supplement.
+    pub(super) fn all(ledger: &Ledger, epoch: Epoch) -> Option<Vec<Source>> {
+        let slices = ledger.group_of(epoch).map_or(&[][..], |(_, part)| &part.slices);
+        let source = |(place, file): (usize, &ArchiveFile)| Source {
+            file: file.clone(),
+            slice: slices.get(place).copied(),
+        };
+        Some(
+            ledger
+                .uncached_files(epoch)?
+                .iter()
+                .enumerate()
+                .map(source)
+                .collect(),
+        )
+    }
+
+    /// Identifies the table's content.
+    pub(super) fn digest(&self) -> Digest {
+        self.slice.map_or(self.file.digest, |slice| slice.digest)
+    }
+
+    /// Reads and checks the table.
+    pub(super) async fn read(
+        &self,
+        attachments: &Attachments,
+        reader: AttachmentReader,
+    ) -> Result<Bytes, AttachmentError> {
+        let file = attachment(&self.file);
+        let Some(slice) = self.slice else {
+            return attachments.read(&file, reader).await;
+        };
+        let range = slice.offset..slice.offset + slice.bytes;
+        let mut content = attachments
+            .read_range(&file, range, slice.digest.0, reader)
+            .await?;
+        content.truncate(usize::try_from(slice.table_bytes).unwrap_or(usize::MAX));
+        Ok(content)
+    }
+}
+
+/// How raft names a file of the archive.
+pub(crate) fn attachment(file: &ArchiveFile) -> Attachment {
+    Attachment {
+        name: file.name.clone(),
+        bytes: file.bytes,
+        digest: file.digest.0,
+    }
+}

@@ -1,0 +1,307 @@
+//! Epochs share their files, and late values add to them without rewriting them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::path::PathBuf;
+
+use bytes::Bytes;
+use ledger::{Action, Ledger};
+use parquet::record::Field;
+use tokio::sync::watch;
+
+use super::{Archive, Archiving, Solo, archive_of, asset, columns, epoch, place, seal, settle};
+
+/// A ledger with an archive.
+struct Node {
+    solo: Solo,
+    archive: Archive,
+    directory: tempfile::TempDir,
+}
+
+impl Node {
+    fn new(limits: Archiving) -> Node {
+        let (mut solo, directory) = (Solo::new(), place());
+        let (mut archive, _feed) = archive_of(
+            std::mem::replace(&mut solo.ledger, Ledger::new()),
+            directory.path(),
+        );
+        archive.limits = limits;
+        Node {
+            solo,
+            archive,
+            directory,
+        }
+    }
+
+    /// With groups of four epochs.
+    fn small() -> Node {
+        Node::new(Archiving {
+            after_epochs: 4,
+            ..Archiving::default()
+        })
+    }
+
+    /// Applies and certifies an entry like the state machine does. The archiver doesn't run.
+    async fn act(&mut self, actions: Vec<Action>) {
+        for action in &actions {
+            let needed = self.archive.ledger.read().needs_of(action);
+            self.archive.load(needed).await.expect("a disk");
+        }
+        let mut ledger = self.archive.ledger.write();
+        std::mem::swap(&mut self.solo.ledger, &mut ledger);
+        self.solo.act(actions);
+        std::mem::swap(&mut self.solo.ledger, &mut ledger);
+        self.archive.plan(&mut ledger);
+    }
+
+    async fn book(&mut self, at: u64, energy: i64) {
+        self.act(vec![settle("pv", at, energy), seal(at)]).await;
+    }
+
+    async fn archive(&self) {
+        let (_sender, ready) = watch::channel(Some(0));
+        self.archive.archive_all(&ready).await.expect("a disk");
+    }
+
+    /// Seals one epoch after the other, with an archiver that keeps up.
+    async fn live(&mut self, epochs: Range<u64>) {
+        for at in epochs {
+            self.act(vec![settle("load", at, -7)]).await;
+            self.book(at, 100).await;
+            self.archive().await;
+        }
+    }
+
+    fn restart(&self) {
+        let mut ledger = self.archive.ledger.write();
+        *ledger = Ledger::restore(&ledger.snapshot()).expect("its own snapshot");
+        self.archive.restored(&mut ledger);
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.directory.path().join("archive").join(name)
+    }
+
+    /// The names of the files on disk.
+    fn files(&self) -> BTreeSet<String> {
+        let files = std::fs::read_dir(self.path("")).expect("the archive");
+        let name = |file: std::fs::DirEntry| file.file_name().to_string_lossy().into_owned();
+        files.map(|file| name(file.expect("a file"))).collect()
+    }
+
+    /// The epochs in the names of the statement files, without leading zeros.
+    fn layout(&self) -> Vec<String> {
+        let short = |name: &String| {
+            let parts = name.split_once("-statements-")?.0.split('-');
+            let parts: Vec<&str> = parts.map(|part| part.trim_start_matches('0')).collect();
+            Some(parts.join("-"))
+        };
+        self.files().iter().filter_map(short).collect()
+    }
+
+    fn content(&self, name: &str) -> Bytes {
+        std::fs::read(self.path(name)).expect("a file").into()
+    }
+
+    /// The rows of all files of a table, as a notebook reads them.
+    fn rows(&self, table: &str) -> Vec<BTreeMap<String, Field>> {
+        let files = self.files().into_iter().filter(|name| name.contains(table));
+        files.flat_map(|name| columns(&self.content(&name))).collect()
+    }
+
+    /// The snapshot after loading every epoch.
+    async fn whole_state(&self) -> Vec<u8> {
+        let epochs = self
+            .archive
+            .ledger
+            .read()
+            .archived_epochs()
+            .map(|(at, _)| at)
+            .collect();
+        self.archive.load(epochs).await.expect("a disk");
+        let mut ledger = self.archive.ledger.write();
+        ledger.forget_archive_files();
+        ledger.snapshot()
+    }
+}
+
+#[tokio::test]
+async fn a_live_cluster_writes_two_files_a_day() {
+    let mut node = Node::new(Archiving::default());
+    node.live(96..288).await;
+    assert_eq!(node.layout(), [""; 0], "epoch 191 is not older than 96 epochs");
+    assert!(
+        node.archive.ledger.read().snapshot()[0] < 7,
+        "older builds can read it"
+    );
+    node.live(288..385).await;
+    assert_eq!(node.layout(), ["96-191", "192-287"]);
+    assert_eq!(node.archive.ledger.read().snapshot()[0], 7);
+    let bytes = node
+        .files()
+        .iter()
+        .map(|name| node.content(name).len() as u64)
+        .sum();
+    let status = node.archive.status();
+    assert_eq!((status.epochs, status.bytes), (192, bytes));
+    assert_eq!(node.archive.ledger.read().snapshot_files().count(), 4);
+}
+
+#[tokio::test]
+async fn imported_history_is_grouped_although_it_is_old_from_the_start() {
+    let mut node = Node::small();
+    node.book(900, 1).await;
+    node.live(5..14).await;
+    assert_eq!(node.layout(), ["5-7", "8-11"]);
+    node.book(901, 1).await;
+    node.archive().await;
+    assert_eq!(node.layout(), ["5-7", "8-11", "12-13"], "sealing has moved on");
+}
+
+#[tokio::test]
+async fn the_memory_limit_ends_a_group_early() {
+    let mut node = Node::new(Archiving {
+        keep_seals: 5,
+        ..Archiving::default()
+    });
+    // Two seals each.
+    node.live(1..8).await;
+    assert_eq!(node.layout(), ["1-3", "4-6"]);
+}
+
+#[tokio::test]
+async fn the_size_bound_ends_a_group_and_large_epochs_stay_alone() {
+    let mut node = Node::new(Archiving::default());
+    for (at, statements) in [(1, 90_000), (2, 90_000), (3, 130_000), (4, 1)] {
+        let Action::Settle { settlements } = settle("pv", at, 1) else {
+            panic!("settlements");
+        };
+        let settlements = vec![settlements[0].clone(); 10_000.min(statements)];
+        for _ in 0..statements / settlements.len() {
+            let settlements = settlements.clone();
+            node.act(vec![Action::Settle { settlements }]).await;
+        }
+        node.act(vec![seal(at)]).await;
+    }
+    let policy = ledger::state::archive::EvictionPolicy {
+        after_epochs: 96,
+        keep_seals: usize::MAX,
+        keep_statements: 100_000,
+    };
+    let due = node.archive.ledger.read().due_for_archive(&policy);
+    assert_eq!(due, [vec![epoch(1), epoch(2)], vec![epoch(3)]]);
+}
+
+#[tokio::test]
+async fn a_late_value_adds_its_rows_and_leaves_the_group_alone() {
+    let mut node = Node::small();
+    let mut plain = Node::new(Archiving::default());
+    node.live(4..13).await;
+    plain.live(4..13).await;
+    let (files, statements, seals) = (node.files(), node.rows("-statements-"), node.rows("-seals-"));
+    let before = node
+        .archive
+        .exchanged(epoch(5), &asset("pv"))
+        .await
+        .expect("a disk");
+
+    for node in [&mut node, &mut plain] {
+        node.act(vec![settle("pv", 5, 11), settle("new", 5, 3)]).await;
+        // The snapshot has the epoch in memory, and must remember that its group has most of it.
+        node.restart();
+        node.act(vec![seal(5)]).await;
+        node.archive().await;
+    }
+    assert_eq!(node.archive.status().loads, 1);
+    assert_eq!(node.layout(), ["4-7", "5-late"]);
+    assert!(node.files().is_superset(&files));
+    let added = |table, before: &[BTreeMap<String, Field>], column: &str| -> Vec<String> {
+        let rows = node.rows(table);
+        assert_eq!(rows[..before.len()], *before);
+        rows[before.len()..]
+            .iter()
+            .map(|row| row[column].to_string())
+            .collect()
+    };
+    assert_eq!(added("-statements-", &statements, "energy_wh"), ["11", "3"]);
+    assert_eq!(added("-seals-", &seals, "version"), ["1", "0"]);
+
+    let after = node
+        .archive
+        .exchanged(epoch(5), &asset("pv"))
+        .await
+        .expect("a disk");
+    assert_eq!(
+        after,
+        plain.archive.ledger.read().exchanged(epoch(5), &asset("pv"))
+    );
+    assert_ne!(after, before);
+    // Tools read whole files.
+    for at in [4, 5, 7].map(epoch) {
+        let ledger = node.archive.ledger.read();
+        let files = ledger.uncached_files(at).expect("it is archived");
+        let contents: Vec<Bytes> = files.iter().map(|file| node.content(&file.name)).collect();
+        let decoded = crate::archive::decode(at, ledger.bounds(), &contents).expect("our own files");
+        let expected = plain
+            .archive
+            .ledger
+            .read()
+            .snapshot_epoch(at)
+            .expect("it is sealed");
+        assert!(decoded.rows().eq(expected.rows()) && decoded.seals().eq(expected.seals()));
+        assert!(crate::archive::decode(epoch(8), ledger.bounds(), &contents).is_err());
+    }
+    for node in [&mut node, &mut plain] {
+        node.book(5, 2).await;
+        node.archive().await;
+    }
+    assert_eq!(node.archive.ledger.read().files().count(), 4, "one supplement");
+    assert_eq!(node.whole_state().await, plain.whole_state().await);
+}
+
+#[tokio::test]
+async fn an_epoch_that_was_loaded_for_nothing_gets_no_supplement() {
+    let mut node = Node::small();
+    node.live(4..13).await;
+    node.archive.load([epoch(5)].into()).await.expect("a disk");
+    node.restart();
+    node.archive().await;
+    assert_eq!(node.layout(), ["4-7"]);
+    assert_eq!(node.archive.status().epochs, 4);
+}
+
+/// Otherwise they couldn't repair each other's files.
+#[tokio::test]
+async fn nodes_write_the_same_files_however_late_their_archivers_run() {
+    let (mut quick, mut slow) = (Node::small(), Node::small());
+    let mut history: Vec<u64> = (4..18).filter(|at| *at != 6).collect();
+    // A correction before its group is due, one after, and a gap that is filled later.
+    history.insert(5, 4);
+    history.extend([5, 6, 9]);
+    for at in history {
+        quick.book(at, 100).await;
+        quick.archive().await;
+        quick.restart();
+        slow.book(at, 100).await;
+    }
+    slow.archive().await;
+    assert_eq!(quick.layout(), ["4-7", "5-late", "6", "8-11", "9-late"]);
+    assert_eq!(slow.files(), quick.files());
+}
+
+#[tokio::test(start_paused = true)]
+async fn reading_an_epoch_checks_its_own_slice_and_the_slices_cover_the_file() {
+    for (place, damaged) in [(0, 4), (usize::MAX, 7)] {
+        let mut node = Node::small();
+        node.live(4..13).await;
+        let name = node.files().pop_first().expect("a file");
+        let mut content = node.content(&name).to_vec();
+        let place = place.min(content.len() - 1);
+        content[place] ^= 1;
+        std::fs::write(node.path(&name), content).expect("a disk");
+        for at in 4..8 {
+            let shown = node.archive.show(epoch(at)).await;
+            assert_eq!(shown.is_err(), at == damaged, "epoch {at}: {shown:?}");
+        }
+    }
+}
