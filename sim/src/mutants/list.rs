@@ -231,6 +231,7 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(2, "new-key-not-in-force", &["certificate soundness", "replay"], "a replaced key keeps voting until the membership changes"),
     mutant(6, "late-left-open", &["liveness"], "the leader seals a due epoch once, but not its late values"),
     mutant(6, "approvals-forgotten", &["alarm"], "the actors do not record approvals"),
+    mutant(6, "due-asset-omitted", &["alarm"], "sealing an epoch skips every third asset, which is neither sealed nor held"),
     mutant(6, "thaw-missed-at-restart", &["alarm"], "the actors miss an epoch loaded from the archive for the first entries after a snapshot"),
     mutant(6, "alarmed-by-one", &["alarm"], "a node raises the alarm as soon as one peer signs a different block"),
     mutant(1, "mended-and-nobody-told", &["liveness", "recovery", "archive"], "tasks waiting for a corrupt file are not notified of its repair"),

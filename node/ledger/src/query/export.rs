@@ -73,6 +73,24 @@ impl Ledger {
 }
 
 impl Export {
+    /// Moves each epoch that has seals into an export of its own, like that of [`Ledger::export_epoch`], to be read later or never.
+    pub fn split_off_sealed(&mut self) -> Vec<(Epoch, Export)> {
+        let sealed = self.books.extract_if(.., |(_, book)| book.sealed > 0);
+        let export = |(epoch, book)| {
+            let export = Export {
+                assets: self.assets.clone(),
+                contracts: self.contracts.clone(),
+                rosters: Vec::new(),
+                books: vec![(epoch, book)],
+                rules: None,
+                dated: BTreeMap::new(),
+                only: Some(epoch),
+            };
+            (epoch, export)
+        };
+        sealed.map(export).collect()
+    }
+
     /// The events: which rules are in force, assets, rosters, rules and audit rules, then contracts with what they booked, then, epoch by
     /// epoch, the sealed parts of journals and approvals by asset, and what is open in booking order. Sealed statements are not repeated
     /// where closing doesn't look back: a journal's image carries their balance and frontier. The root's journals are left out: it is never

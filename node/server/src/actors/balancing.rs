@@ -1,16 +1,19 @@
-//! The actor around [`ShadowLedger`]: receives entries in log order and sends its results to the attestor.
+//! The first balancing actor, which owns the [`ShadowLedger`]. It receives entries in log order, shares the hashing of their seals
+//! with the other balancing actors ([`super::hasher`]), and sends the results to the attestor.
 
 use std::sync::Arc;
 
-use actix::{Actor, Addr, Context, Handler, Message};
+use actix::{Actor, ActorFutureExt as _, Addr, Context, Handler, Message, ResponseActFuture, fut};
+use ledger::query::export::Export;
 use ledger::{Applied, ClusterId, Entry, Epoch, Event};
 
 use super::attestor::{Attestor, Contradiction, Recomputed};
-use super::recompute::ShadowLedger;
+use super::hasher::{self, Distribution, Gone, Hasher, Team};
+use super::recompute::{Hashed, PendingSeals, ShadowLedger};
 
-/// Something to recompute or to remember, in log order.
+/// Something to recompute or to remember, in log order. Await the answer before sending more.
 #[derive(Message)]
-#[rtype(result = "()")]
+#[rtype(result = "Result<(), Gone>")]
 pub(crate) enum Work {
     /// An entry as it stands in the log, and what the ledger made of it.
     Entry {
@@ -19,6 +22,8 @@ pub(crate) enum Work {
     },
     /// Some of what recreates the memory after this entry, or an epoch of it.
     Restored { index: u64, events: Vec<Event> },
+    /// An epoch of a snapshot, to be rebuilt when an entry touches it.
+    Defer { epoch: Epoch, export: Box<Export> },
     /// An epoch went into the archive.
     Forget { epoch: Epoch },
 }
@@ -27,14 +32,55 @@ pub(crate) enum Work {
 pub(crate) struct Balancing {
     shadow: ShadowLedger,
     attestor: Addr<Attestor>,
+    hashers: Vec<Addr<Hasher>>,
+    smallest_batch: usize,
 }
 
 impl Balancing {
-    /// An actor that remembers nothing yet.
-    pub(crate) fn new(cluster: ClusterId, attestor: Addr<Attestor>) -> Self {
+    /// An actor that remembers nothing yet. The rest of the team starts now and ends with it.
+    pub(crate) fn new(cluster: ClusterId, attestor: Addr<Attestor>, team: Team) -> Self {
         Balancing {
             shadow: ShadowLedger::new(cluster),
             attestor,
+            hashers: hasher::start(team),
+            smallest_batch: team.smallest_batch(),
+        }
+    }
+
+    fn entry(&mut self, entry: &Entry, applied: Arc<Applied>) -> ResponseActFuture<Self, Result<(), Gone>> {
+        let mut batches = Distribution::default();
+        let mut hand_out = |batch| batches.hand_out(batch, &self.hashers);
+        let begun = self
+            .shadow
+            .begin(entry, &applied, self.smallest_batch, &mut hand_out);
+        let results = fut::wrap_future(batches.results());
+        Box::pin(results.map(move |results, this: &mut Self, _| {
+            let results = results?;
+            let done = begun.and_then(|seals| this.finish(&applied, seals, results));
+            this.report(applied.index, done);
+            Ok(())
+        }))
+    }
+
+    fn finish(
+        &mut self,
+        applied: &Applied,
+        mut pending: PendingSeals,
+        results: Vec<Result<Vec<Hashed>, String>>,
+    ) -> Result<(), String> {
+        let batches = results.into_iter().collect::<Result<_, _>>()?;
+        let seals = self.shadow.finish(applied, &mut pending, batches)?;
+        if let Some(header) = applied.block.clone() {
+            tracing::trace!(index = header.index, seals = seals.len(), "recomputed");
+            self.attestor.do_send(Recomputed { header, seals });
+        }
+        self.shadow.release(pending);
+        Ok(())
+    }
+
+    fn report(&self, index: u64, done: Result<(), String>) {
+        if let Err(message) = done {
+            self.attestor.do_send(Contradiction { index, message });
         }
     }
 }
@@ -44,28 +90,19 @@ impl Actor for Balancing {
 }
 
 impl Handler<Work> for Balancing {
-    type Result = ();
+    type Result = ResponseActFuture<Self, Result<(), Gone>>;
 
-    fn handle(&mut self, work: Work, _ctx: &mut Self::Context) {
-        let (index, done) = match work {
-            Work::Entry { entry, applied } => {
-                let done = self.shadow.entry(&entry, &applied).map(|seals| {
-                    if let Some(header) = applied.block.clone() {
-                        tracing::trace!(index = header.index, seals = seals.len(), "recomputed");
-                        self.attestor.do_send(Recomputed { header, seals });
-                    }
-                });
-                (applied.index, done)
-            }
+    fn handle(&mut self, work: Work, _ctx: &mut Self::Context) -> Self::Result {
+        match work {
+            Work::Entry { entry, applied } => return self.entry(&entry, applied),
             Work::Restored { index, events } => {
                 let taken = events.into_iter().try_for_each(|event| self.shadow.take(event));
-                (index, taken)
+                self.report(index, taken);
             }
-            Work::Forget { epoch } => return self.shadow.forget(epoch),
-        };
-        if let Err(message) = done {
-            self.attestor.do_send(Contradiction { index, message });
+            Work::Defer { epoch, export } => self.shadow.defer(epoch, *export),
+            Work::Forget { epoch } => self.shadow.forget(epoch),
         }
+        Box::pin(fut::ready(Ok(())))
     }
 }
 
@@ -81,5 +118,20 @@ impl Handler<Die> for Balancing {
 
     fn handle(&mut self, _: Die, ctx: &mut Self::Context) {
         actix::ActorContext::stop(ctx);
+    }
+}
+
+/// Replaces the other actors by one that has ended.
+#[cfg(test)]
+#[derive(Message)]
+#[rtype(result = "()")]
+pub(super) struct LoseHashers;
+
+#[cfg(test)]
+impl Handler<LoseHashers> for Balancing {
+    type Result = ();
+
+    fn handle(&mut self, _: LoseHashers, _: &mut Self::Context) {
+        self.hashers = vec![Addr::new(actix::dev::channel::channel(1).0)];
     }
 }

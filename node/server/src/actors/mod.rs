@@ -1,12 +1,18 @@
 //! The actors that recompute every seal, compare it with the ledger's, and sign the blocks that match.
 //!
 //! ```text
+//!                                           further balancing actors
+//!                                               Batch ▲  ▼ Hashed
 //! state machine ─ ApplyEvent ─► router ─ Work ─► balancing actor ─ Recomputed ─► attestor ─► signer ─► log
 //!                                                       └────── Contradiction ────┘└─► alarm
 //! ```
 //!
-//! The logic is in pure modules ([`recompute`], [`attestation`]); the actors only wrap them. No actor waits for another, modifies
-//! the ledger, or holds state across an await.
+//! The first balancing actor owns the only shadow ledger and computes allocations and figures in log order, because lifetime caps tie
+//! epochs together. All balancing actors share the hashing of an entry's seals. Each has an arbiter of its own, which the first shares
+//! with the router; in the simulator all run on the node's `LocalSet`.
+//!
+//! The logic is in pure modules ([`recompute`], [`attestation`]); the actors only wrap them. No actor blocks on another or modifies
+//! the ledger.
 //!
 //! After a restart the shadow ledger starts from the snapshot's journals, written by this node or by a peer without an alarm, and
 //! trusts them. It likewise trusts an epoch that is loaded back from the archive.
@@ -14,6 +20,7 @@
 mod attestation;
 mod attestor;
 mod balancing;
+mod hasher;
 mod mismatch;
 mod recompute;
 mod router;
@@ -51,21 +58,25 @@ pub(crate) struct Setup {
 }
 
 /// Starts the recomputation and returns the verified headers. Call it on a `LocalSet` before anything is applied, or the backlog fills
-/// and blocks the state machine. It ends with the `LocalSet` or the state machine.
+/// and blocks the state machine. It ends with the state machine. `actors` is the number of balancing actors, or 0 for the default.
 pub(crate) fn start_recomputing(
     supervisor: &Supervisor,
     cluster: ClusterId,
     ledger: Arc<RwLock<Ledger>>,
     feed: mpsc::UnboundedReceiver<ApplyEvent>,
     backlog: Arc<Backlog>,
+    actors: usize,
 ) -> mpsc::UnboundedReceiver<Header> {
     let (headers, verified) = mpsc::unbounded_channel();
     let attestor = supervisor.spawn_actor(
         "attestor",
         attestor::Attestor::new(cluster, headers, supervisor.alarms().clone()),
     );
-    let router = router::Router::new(cluster, ledger, attestor, backlog);
-    supervisor.spawn_local("router", router.run(feed));
+    let (team, waiting) = (hasher::Team::new(actors), Arc::clone(&backlog));
+    let router = move || router::Router::new(cluster, ledger, attestor, backlog, team).run(feed);
+    if !supervisor.spawn_at(team.placement, "router", router) {
+        waiting.end();
+    }
     verified
 }
 

@@ -38,6 +38,9 @@ pub(crate) enum ApplyEvent {
     /// An actor fails.
     #[cfg(test)]
     Death,
+    /// The actors that hash fail.
+    #[cfg(test)]
+    HasherDeath,
 }
 
 /// The state from which a shadow ledger starts.
@@ -57,7 +60,7 @@ impl ApplyEvent {
             ApplyEvent::Applied { bytes, .. } => *bytes,
             ApplyEvent::Restored(_) | ApplyEvent::Evicted { .. } | ApplyEvent::Loaded { .. } => 0,
             #[cfg(test)]
-            ApplyEvent::Death => 0,
+            ApplyEvent::Death | ApplyEvent::HasherDeath => 0,
         }
     }
 }

@@ -2,6 +2,7 @@
 
 pub mod admin_command;
 pub mod alarm;
+pub(crate) mod arbiter;
 pub mod events;
 pub(crate) mod feed;
 pub(crate) mod http_server;

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use crate::runtime::alarm::Alarms;
+use crate::runtime::arbiter::Placement;
 use crate::runtime::status::StatusCell;
 
 /// How long to wait for the shutdown cause before reporting a task's exit.
@@ -52,6 +53,21 @@ impl Supervisor {
     /// Like [`Supervisor::spawn`], on this thread's `LocalSet`.
     pub(crate) fn spawn_local(&self, name: &'static str, task: impl Future<Output = ()> + 'static) {
         tokio::task::spawn_local(self.clone().supervise(name, task.boxed_local()));
+    }
+
+    /// Like [`Supervisor::spawn_local`], in the given place. Returns whether the task could be started.
+    pub(crate) fn spawn_at<F: Future<Output = ()> + 'static>(
+        &self,
+        placement: Placement,
+        name: &'static str,
+        make: impl FnOnce() -> F + Send + 'static,
+    ) -> bool {
+        let supervisor = self.clone();
+        let task = move || supervisor.supervise(name, async move { make().await }.boxed_local());
+        let started = placement.spawn(name, task);
+        started
+            .inspect_err(|error| self.raise(name, &format!("got no thread ({error})")))
+            .is_ok()
     }
 
     /// Runs an actor, like [`Supervisor::spawn_local`].

@@ -28,7 +28,7 @@ use self::disk_check::check_disk;
 pub use self::error::StartError;
 use crate::archive::Archive;
 use crate::backend::waiters::Waiters;
-use crate::base::config::Cluster;
+use crate::base::config::{Actors, Cluster};
 use crate::base::seams::Seams;
 use crate::byzantine::ByzantineConfig;
 use crate::cluster::founding::{FoundingGuard, RunRecord};
@@ -95,12 +95,25 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
     start_at(Home::default(), config, seams)
 }
 
-/// Starts a node. Must be called on a `LocalSet`, which the balancing actors share.
+/// [`start_with`] the default number of balancing actors.
 ///
 /// # Errors
 /// See [`StartError`]; nothing goes on running then.
 pub fn start_at(
     home: Home,
+    config: NodeConfig,
+    seams: Seams,
+) -> LocalBoxFuture<'static, Result<Node, StartError>> {
+    start_with(home, Actors::default(), config, seams)
+}
+
+/// Starts a node. Must be called on a `LocalSet`, where some of its actors run.
+///
+/// # Errors
+/// See [`StartError`]; nothing goes on running then.
+pub fn start_with(
+    home: Home,
+    Actors { balancing }: Actors,
     config: NodeConfig,
     seams: Seams,
 ) -> LocalBoxFuture<'static, Result<Node, StartError>> {
@@ -177,6 +190,7 @@ pub fn start_at(
             Arc::clone(&ledger),
             feed,
             Arc::clone(&backlog),
+            balancing,
         );
         // And who makes room for it in memory.
         let (ready_at, ready_seen) = watch::channel(None);

@@ -29,6 +29,15 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// Between two looks.
 const PAUSE: Duration = Duration::from_millis(20);
 
+/// How a cluster differs from the usual one.
+pub(super) struct Layout {
+    pub(super) nodes: u64,
+    /// The rules that its genesis names.
+    pub(super) rules: Option<u32>,
+    /// Tables to append to the cluster file.
+    pub(super) options: String,
+}
+
 /// A running cluster.
 pub(super) struct Cluster {
     /// A client of all nodes.
@@ -53,18 +62,28 @@ impl Drop for TempDir {
 impl Cluster {
     /// Starts one below `dir` and waits until every node is ready.
     pub(super) async fn start(dir: &Path) -> Result<Self, Failure> {
+        let layout = Layout {
+            nodes: NODES,
+            rules: None,
+            options: String::new(),
+        };
+        Self::start_as(dir, &layout).await
+    }
+
+    /// Like [`Cluster::start`], with another layout.
+    pub(super) async fn start_as(dir: &Path, layout: &Layout) -> Result<Self, Failure> {
         let temp = TempDir(dir.join(format!("cluster-{}", super::super::call::random_key()?)));
         let broken = |error: std::io::Error| Failure::Broken(format!("{}: {error}", temp.0.display()));
         std::fs::create_dir_all(&temp.0).map_err(broken)?;
         let file = temp.0.join("cluster.toml");
-        let nodes = (1..=NODES)
+        let nodes = (1..=layout.nodes)
             .map(NodeAddresses::free)
             .collect::<Result<Vec<_>, _>>();
         let nodes = nodes.map_err(|error| Failure::Broken(error.to_string()))?;
-        std::fs::write(&file, cluster_file(900_000, true, &nodes)).map_err(broken)?;
+        std::fs::write(&file, cluster_file(900_000, true, &nodes) + &layout.options).map_err(broken)?;
         let cluster = File::read(&file)?;
         let data = temp.0.join("data");
-        identity::init(&data, &cluster, SystemClock.now(), &mut os_entropy)?;
+        identity::init_with_rules(&data, &cluster, SystemClock.now(), layout.rules, &mut os_entropy)?;
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
         let specs = recipes(&cluster, Some(&file), &data)?;
         for spec in &specs {

@@ -18,12 +18,13 @@ use self::fd_reserve::ReservingNetwork;
 use super::support::cluster_file;
 use super::support::program_name::quoted;
 use super::{ClusterPaths, Failure};
+use server::base::config::Actors;
 use server::base::seams::{Seams, SystemClock, SystemEntropy};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::cluster::restored;
 use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
 use server::keys::identity::{Identity, load_lineage, node_dir};
-use server::start::{Home, NodeConfig, StartError, start_at};
+use server::start::{Home, NodeConfig, StartError, start_with};
 
 /// For demonstrations: falsifies this node's ledger from that log index on, so that it must fall out.
 const CORRUPT: &str = "GRIDSEAL_TEST_CORRUPT";
@@ -55,7 +56,7 @@ pub(super) struct Node {
 impl Node {
     pub(super) async fn run(self) -> Result<(), Failure> {
         self.log()?;
-        // The balancing actors share the node's thread.
+        // Actors without an arbiter of their own share the node's thread.
         tokio::task::LocalSet::new().run_until(self.serve()).await
     }
 
@@ -82,7 +83,8 @@ impl Node {
     }
 
     async fn serve(self) -> Result<(), Failure> {
-        let (cluster, _) = cluster_file::find(self.place.cluster.as_deref())?;
+        let (cluster, file) = cluster_file::find(self.place.cluster.as_deref())?;
+        let actors = file.as_deref().map_or(Ok(Actors::default()), Actors::read)?;
         if cluster.node(self.id).is_none() {
             let ids: Vec<String> = cluster.nodes.iter().map(|node| node.id.to_string()).collect();
             return Err(Failure::Usage(format!(
@@ -176,7 +178,7 @@ impl Node {
                 .await
                 .map_err(unusable)?;
         }
-        let node = start_at(home, config, seams)
+        let node = start_with(home, actors, config, seams)
             .await
             .map_err(|error| not_started(error, &directory))?;
         disk_location::stamp(&directory).map_err(unusable)?;

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use allocation::Flow;
 use allocation::flows::{AssetFlows, EnergyCo2};
 use ledger::base::radix_map::RadixMap;
+use serde::{Deserialize, Serialize};
 
 use super::asset_numbers::{AssetNum, ROOT_NUM};
 
 /// What a line is about; labels and contracts as numbers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Subject {
     Metered(u32),
     /// What passed through; `net` where it undoes what the own meter moved.
@@ -21,7 +22,7 @@ pub(crate) enum Subject {
 }
 
 /// What one side delivers to the other, booked by one asset.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Line {
     pub(crate) from: AssetNum,
     pub(crate) to: AssetNum,
@@ -41,8 +42,8 @@ pub(crate) struct Change {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Account {
     pub(crate) lines: Lines,
-    got: EnergyCo2,
-    gave: EnergyCo2,
+    pub(super) got: EnergyCo2,
+    pub(super) gave: EnergyCo2,
     pub(crate) open: Open,
 }
 
@@ -65,8 +66,8 @@ pub(crate) struct Open {
     pub(crate) residual: i128,
     /// What the own meter moved out, less what it moved in.
     pub(crate) own: i128,
-    /// What its contracts booked, by age.
-    pub(crate) traded: BTreeMap<u32, i128>,
+    /// Each booking of its contracts: the contract's age and the energy.
+    pub(crate) traded: Vec<(u32, i128)>,
 }
 
 /// The accounts of an epoch; the root has none.
@@ -89,6 +90,11 @@ impl Accounts {
     /// An asset's account.
     pub(crate) fn get(&self, asset: AssetNum) -> Option<&Account> {
         self.0.get(asset)
+    }
+
+    /// An asset's account, created if it has none.
+    pub(super) fn entry(&mut self, asset: AssetNum) -> &mut Account {
+        self.0.entry(asset)
     }
 
     /// All that is past an asset's watermark is sealed now.
@@ -124,7 +130,7 @@ impl Account {
         self.lines.add(line, mix);
         match line.subject {
             Subject::Metered(_) if open => self.open.own -= flow,
-            Subject::Contract(age) if open => *self.open.traded.entry(age).or_default() += mix.energy,
+            Subject::Contract(age) if open => self.open.traded.push((age, mix.energy)),
             _ => {}
         }
     }

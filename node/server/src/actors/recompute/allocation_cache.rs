@@ -151,7 +151,7 @@ impl AllocationCache {
                 load_min: agreed.load_min.get(),
                 price: agreed.price.get(),
             });
-            let elsewhere = owned.contract.balanced - owned.booked_in(epoch);
+            let elsewhere = owned.contract.balanced - all_terms.booked_in(*age, epoch);
             let cap = cap(agreed, 0, elsewhere);
             values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));
         }

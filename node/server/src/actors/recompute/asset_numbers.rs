@@ -1,5 +1,6 @@
 //! Interns asset ids in order of first use. The table only grows and is unrelated to the ledger's handles.
 
+use ledger::base::chunks::Chunks;
 use ledger::{AssetId, ROOT};
 
 /// The number of a name.
@@ -10,7 +11,7 @@ pub(crate) const ROOT_NUM: AssetNum = 0;
 /// Names by number, and numbers by name.
 #[derive(Clone, Debug)]
 pub(crate) struct AssetNumbers {
-    names: Vec<AssetId>,
+    names: Chunks<AssetId>,
     #[expect(
         clippy::disallowed_types,
         reason = "it is only asked for single names, so its order can't leak"
@@ -21,7 +22,7 @@ pub(crate) struct AssetNumbers {
 impl Default for AssetNumbers {
     fn default() -> Self {
         let mut names = AssetNumbers {
-            names: Vec::new(),
+            names: Chunks::default(),
             numbers: Default::default(),
         };
         let root = names.number(&ROOT);
@@ -45,6 +46,11 @@ impl AssetNumbers {
 
     /// The name of a number that was given here.
     pub(crate) fn name(&self, number: AssetNum) -> &AssetId {
-        &self.names[number as usize]
+        self.names.at(number as usize)
+    }
+
+    /// All names, by number.
+    pub(crate) fn all(&self) -> &Chunks<AssetId> {
+        &self.names
     }
 }

@@ -1,20 +1,31 @@
 //! Recomputes one log entry: dispatches each accepted action and checks the ledger's events in order.
 
-use ledger::crypto::leaf_cache::LeafHashCache;
-use ledger::log::event::Sealed;
-use ledger::{Action, Applied, Digest, Entry, Event, PublicKey, Refusal, StatementId};
+use std::sync::Arc;
 
+use ledger::base::radix_map::RadixMap;
+use ledger::log::event::Sealed;
+use ledger::{Action, Applied, Digest, Entry, Event, Outcome, PublicKey, Refusal, StatementId};
+
+use super::asset_numbers::AssetNum;
 use super::event_check;
+use super::hashing::{Batch, Hashed, PendingSeals};
 use super::rules_version::Rules;
 use super::shadow_ledger::{EntryCursor, ShadowLedger};
 use super::terms::Aspect;
 
 impl ShadowLedger {
-    /// Recomputes an entry and returns the digests of its seals.
+    /// Recomputes an entry, except for the hashes of its seals. Batches of at least `smallest_batch` statements go to `hand_out`.
+    /// Pass their results to [`Self::finish`] before the next entry begins.
     ///
     /// # Errors
     /// The first mismatch with the ledger.
-    pub(crate) fn entry(&mut self, entry: &Entry, applied: &Applied) -> Result<Vec<Digest>, String> {
+    pub(crate) fn begin(
+        &mut self,
+        entry: &Entry,
+        applied: &Applied,
+        smallest_batch: usize,
+        hand_out: &mut dyn FnMut(Batch),
+    ) -> Result<PendingSeals, String> {
         if let Some(contradiction) = event_check::contradiction(entry, applied) {
             return Err(contradiction);
         }
@@ -27,37 +38,90 @@ impl ShadowLedger {
         }
         let claimed = applied.events.iter();
         let claimed = claimed.filter(|event| !matches!(event, Event::AssetAdded { .. }));
+        let seals = applied.block.as_ref().map_or(0, |header| header.count as usize);
         let mut cursor = EntryCursor {
             next: StatementId {
                 index: applied.index,
                 position: 0,
             },
             claimed: claimed.collect::<Vec<_>>().into_iter().peekable(),
+            seals: PendingSeals::new(seals, smallest_batch),
+            hand_out,
         };
         if let Some(rules) = event_check::first_rules(entry, applied) {
             cursor.claimed.next();
             self.take(Event::RulesAdopted { rules })?;
         }
-        let mut seals = Vec::new();
-        for (action, signer) in event_check::accepted(entry, applied) {
+        for (action, signer, outcome) in event_check::accepted(entry, applied) {
             self.act(&mut cursor, action, signer)?;
-            while let Some(Event::Sealed(claim)) =
-                cursor.claimed.next_if(|event| matches!(event, Event::Sealed(_)))
-            {
-                seals.push(self.seal(&mut cursor, claim)?);
-            }
-            if let Action::SealEpoch { epoch, .. } = action
-                && let Some(book) = self.books.get_mut(epoch)
-            {
-                book.leaves = LeafHashCache::default();
-            }
+            self.seals_of(&mut cursor, action, outcome)?;
         }
         match cursor.claimed.next() {
-            None => Ok(seals),
+            None => Ok(cursor.seals),
             Some(event) => Err(format!(
                 "the ledger emitted {event:?}, which matches no action in the log"
             )),
         }
+    }
+
+    /// Completes an entry with the results of its batches, and returns the digests of its seals.
+    ///
+    /// # Errors
+    /// A seal differs from the ledger's, or the ledger made no block of the seals.
+    pub(crate) fn finish(
+        &mut self,
+        applied: &Applied,
+        seals: &mut PendingSeals,
+        batches: Vec<Vec<Hashed>>,
+    ) -> Result<Vec<Digest>, String> {
+        let digests = seals.finish(batches, &mut self.books, &self.names)?;
+        if applied.block.is_none() && !digests.is_empty() {
+            return Err(format!("the ledger omitted the block of {} seals", digests.len()));
+        }
+        Ok(digests)
+    }
+
+    /// Recomputes the seals of an accepted action, and checks that none is missing.
+    fn seals_of(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        action: &Action,
+        outcome: &Outcome,
+    ) -> Result<(), String> {
+        match (action, outcome) {
+            (Action::Seal { asset, epoch } | Action::Correct { asset, epoch }, _) => {
+                let claim = next_seal(cursor)
+                    .filter(|claim| (&claim.seal.asset, claim.seal.epoch) == (asset, *epoch));
+                let claim = claim.ok_or_else(|| format!("the ledger omitted the seal of {asset}/{epoch}"))?;
+                self.seal(cursor, claim)?;
+            }
+            (Action::Settle { .. }, Outcome::Settled { autoseals, .. }) => {
+                for seal in autoseals
+                    .iter()
+                    .filter_map(|autoseal| autoseal.result.as_ref().ok())
+                {
+                    let claim = next_seal(cursor).filter(|claim| claim.seal.id() == *seal);
+                    let claim = claim.ok_or_else(|| format!("the ledger omitted the seal {seal}"))?;
+                    self.seal(cursor, claim)?;
+                }
+            }
+            (Action::SealEpoch { epoch, under }, Outcome::EpochSealed { seals, .. }) => {
+                let mut sealed = RadixMap::default();
+                for seal in seals.iter() {
+                    let claim = next_seal(cursor)
+                        .filter(|claim| (&claim.seal.asset, claim.seal.epoch) == (&seal.asset, *epoch));
+                    let claim = claim.ok_or_else(|| format!("the ledger omitted the seal {seal}"))?;
+                    sealed.entry(self.seal(cursor, claim)?);
+                }
+                self.check_nothing_omitted(*epoch, under.as_ref(), &sealed, cursor.next())?;
+                // The ledger has no book of an empty epoch, so it would never be archived and forgotten.
+                if self.books.get(epoch).is_some_and(|book| book.is_empty()) {
+                    self.books.remove(epoch);
+                }
+            }
+            _ => {}
+        }
+        Ok(())
     }
 
     /// Applies an accepted action, except for its seals.
@@ -87,8 +151,10 @@ impl ShadowLedger {
                     self.total(cursor, &total)?;
                 }
             }
-            Action::SealEpoch { epoch, under } if self.rules_of(*epoch) == Rules::Two => {
-                self.trades(cursor, *epoch, under.as_ref())?;
+            Action::SealEpoch { epoch, under } => {
+                if self.touch(*epoch)? == Rules::Two {
+                    self.trades(cursor, *epoch, under.as_ref())?;
+                }
             }
             _ => {
                 for place in 0..event_check::event_count(action) {
@@ -118,12 +184,23 @@ impl ShadowLedger {
         }
     }
 
-    fn seal(&mut self, cursor: &mut EntryCursor<'_>, claim: &Sealed) -> Result<Digest, String> {
+    /// Recomputes a seal and returns the number of its asset.
+    fn seal(&mut self, cursor: &mut EntryCursor<'_>, claim: &Arc<Sealed>) -> Result<AssetNum, String> {
         let (asset, epoch) = (&claim.seal.asset, claim.seal.epoch);
-        let sealed = match self.rules_of(epoch) {
-            Rules::One => self.seal_v1(cursor, claim),
-            Rules::Two => self.seal_v2(cursor, claim),
+        let number = self.names.number(asset);
+        let sealed = match self.touch(epoch)? {
+            Rules::One => self.seal_v1(cursor, number, claim),
+            Rules::Two => self.seal_v2(cursor, number, claim),
         };
-        sealed.map_err(|what| format!("seal of {asset}/{epoch}: {what}"))
+        sealed.map_err(|what| format!("seal of {asset}/{epoch}: {what}"))?;
+        Ok(number)
+    }
+}
+
+/// The ledger's next event, if it is a seal.
+fn next_seal<'a>(cursor: &mut EntryCursor<'a>) -> Option<&'a Arc<Sealed>> {
+    match cursor.claimed.next()? {
+        Event::Sealed(claim) => Some(claim),
+        _ => None,
     }
 }

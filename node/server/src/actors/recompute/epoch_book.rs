@@ -1,115 +1,86 @@
 //! One epoch of the shadow ledger: each asset's unsealed statements and a summary of its sealed ones.
 //!
-//! A statement is stored once (a settlement in 32 bytes) and hashed when it is sealed, or on arrival in a long journal. The
-//! sealed part keeps only two balances, a Merkle frontier and, under rules 2, the accounts.
+//! A statement is stored once and hashed when it is sealed, or on arrival in a very long journal. The sealed part keeps only a
+//! balance, a Merkle frontier and, under rules 2, the accounts. A completely sealed book can be [packed](super::packing).
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::base::chunks::Chunks;
 use ledger::base::multimap::{List, MultiMap};
 use ledger::base::small_list::SmallList;
-use ledger::crypto::leaf_cache::LeafHashCache;
-use ledger::crypto::merkle::Frontier;
+use ledger::crypto::merkle::{self, Frontier};
 use ledger::model::balance::Balance;
-use ledger::model::statement::{Label, MeterSide, Metered};
-use ledger::{Digest, Epoch, PublicKey, Statement, StatementId};
+use ledger::model::statement::Label;
+use ledger::{Digest, Epoch, PublicKey, Statement};
 
 use super::account::Accounts;
 use super::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
-
-/// A settlement's statement, made from the log's settlement and the meter's rule.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Row {
-    pub(crate) id: StatementId,
-    pub(crate) energy: i64,
-    pub(crate) co2: i64,
-    pub(crate) from: AssetNum,
-    pub(crate) to: AssetNum,
-    /// On which side the meter stands.
-    pub(crate) meter: MeterSide,
-    /// The number of its label in the book.
-    pub(crate) label: u32,
-}
-
-/// A statement in compact form.
-#[derive(Clone, Copy, Debug)]
-struct StoredStatement {
-    energy: i64,
-    co2: i64,
-    position: u32,
-    from: AssetNum,
-    to: AssetNum,
-    what: KindTag,
-}
-
-/// A statement's kind, with the number of its label or of the full statement.
-#[derive(Clone, Copy, Debug)]
-struct KindTag(u32);
-
-impl KindTag {
-    const BITS: u32 = 30;
-    const NUMBERS: u32 = 1 << Self::BITS;
-
-    fn new(kind: u32, number: usize) -> KindTag {
-        // 2^30 statements of one epoch would take 40 GB.
-        let number = u32::try_from(number)
-            .ok()
-            .filter(|number| *number < Self::NUMBERS);
-        KindTag(kind << Self::BITS | number.expect("less than 2^30 statements in an epoch"))
-    }
-
-    fn metered(meter: MeterSide, label: u32) -> KindTag {
-        KindTag::new(u32::from(meter == MeterSide::From), label as usize)
-    }
-
-    fn whole(number: usize) -> KindTag {
-        KindTag::new(2, number)
-    }
-
-    fn number(self) -> usize {
-        (self.0 % Self::NUMBERS) as usize
-    }
-
-    /// On which side the meter of a settlement stands.
-    fn meter(self) -> Option<MeterSide> {
-        match self.0 >> Self::BITS {
-            0 => Some(MeterSide::To),
-            1 => Some(MeterSide::From),
-            _ => None,
-        }
-    }
-}
+use super::rules_version::Rules;
+use super::statements::{Row, Statements};
 
 /// The summary of an asset's sealed statements.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SealedPart {
-    /// Version and digest of the newest seal.
-    pub(crate) newest: (u32, Digest),
+    /// The version of the newest seal.
+    pub(crate) version: u32,
     /// The balance up to its watermark.
     pub(crate) sealed: Balance,
-    /// The frontier up to it.
+    /// `None` while the newest seal is being hashed, which ends with the entry that made it.
+    pub(crate) hashes: Option<Hashes>,
+}
+
+/// What the next seal of an asset builds on.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Hashes {
+    /// The digest of the newest seal; zeros if there is none.
+    pub(crate) digest: Digest,
+    /// The Merkle frontier up to its watermark.
     pub(crate) frontier: Frontier,
 }
 
 /// An asset's journal, once there is more to it than one open statement.
 #[derive(Clone, Debug, Default)]
 struct Journal {
-    /// Past the watermark.
-    open: SmallList<Tally>,
+    open: OpenPart,
     past: Option<Box<SealedPart>>,
 }
+
+/// The numbers of a journal's statements past the watermark.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct OpenPart(SmallList<Tally>);
 
 /// What is kept up to date of a long open part, so that recomputing its seal costs what came last.
 #[derive(Clone, Debug, Default)]
 struct Tally {
     balance: Balance,
-    /// The Merkle frontier over the sealed part and the first `hashed` open statements.
+    /// The Merkle frontier over the sealed part and the first `hashed` open statements, if `hashed` is not 0.
     ahead: Frontier,
     hashed: usize,
 }
 
-/// Long open parts are hashed as they grow: with each statement that comes, so many, until all are. Short ones are hashed when they are sealed.
+/// Open parts of at least this length are hashed as they grow. Shorter ones wait for the seal, which hashes a statement once for
+/// both of its journals.
+const HASH_AHEAD_FROM: usize = 1024;
+/// Statements that are hashed ahead for each new settlement, until all are.
 const HASHED_AT_ONCE: usize = 3;
+
+impl OpenPart {
+    /// How many statements it has.
+    pub(crate) fn len(&self) -> usize {
+        self.0.as_slice().len()
+    }
+
+    /// Extends the frontier of the sealed part by these statements.
+    pub(crate) fn extend(&self, sealed: Frontier, mut leaf: impl FnMut(u32) -> Digest) -> Frontier {
+        let (mut frontier, hashed) = match self.0.tally().filter(|tally| tally.hashed > 0) {
+            Some(tally) => (tally.ahead.clone(), tally.hashed),
+            None => (sealed, 0),
+        };
+        for number in &self.0.as_slice()[hashed..] {
+            frontier.push_leaf(leaf(*number));
+        }
+        frontier
+    }
+}
 
 impl Journal {
     /// The journal of one open statement, or of none yet.
@@ -117,158 +88,103 @@ impl Journal {
         let mut journal = Journal::default();
         if let Some(number) = number {
             // One number is no long list.
-            journal.open.push(number, |_| {}, |_| Tally::default());
+            journal.open.0.push(number, |_| {}, |_| Tally::default());
         }
         journal
     }
 
-    /// Hashes of what isn't hashed yet a little, if the open part is long.
-    fn hash_ahead(&mut self, leaf: impl FnMut(u32) -> Digest) {
-        if let Some((numbers, tally)) = self.open.tally_mut() {
-            let bite = numbers.len().min(tally.hashed + HASHED_AT_ONCE);
-            extend(&mut tally.ahead, &numbers[tally.hashed..bite], leaf);
-            tally.hashed = bite;
+    /// Hashes a few more statements, if the open part is very long.
+    fn hash_ahead(&mut self, mut leaf: impl FnMut(u32) -> Digest) {
+        let long = self.open.0.tally_mut();
+        let Some((numbers, tally)) = long.filter(|(numbers, _)| numbers.len() >= HASH_AHEAD_FROM) else {
+            return;
+        };
+        if let (0, Some(past)) = (tally.hashed, &self.past) {
+            let Some(hashes) = &past.hashes else { return };
+            tally.ahead = hashes.frontier.clone();
+        }
+        for number in numbers[tally.hashed..].iter().take(HASHED_AT_ONCE) {
+            tally.ahead.push_leaf(leaf(*number));
+            tally.hashed += 1;
         }
     }
-}
-
-/// Takes these statements into a frontier.
-fn extend(frontier: &mut Frontier, numbers: &[u32], mut leaf: impl FnMut(u32) -> Digest) {
-    numbers
-        .iter()
-        .for_each(|number| frontier.push_leaf(leaf(*number)));
-}
-
-/// Statements by number.
-#[derive(Clone, Debug, Default)]
-struct Statements {
-    kept: Chunks<StoredStatement>,
-    /// From which number on statements are of the entry with this index.
-    entries: Vec<(u32, u64)>,
-    /// Those of them that are no settlements, or take one back.
-    whole: Vec<Statement>,
-}
-
-/// Labels by number, and their numbers.
-#[derive(Clone, Debug, Default)]
-struct Labels {
-    all: Vec<Label>,
-    numbers: BTreeMap<Label, u32>,
 }
 
 /// One epoch.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct EpochBook {
-    statements: Statements,
-    labels: Labels,
+    pub(crate) statements: Statements,
+    label_numbers: BTreeMap<Label, u32>,
     journals: MultiMap<Journal>,
     /// How many of them have an open part.
     open: usize,
-    /// Whether any has a sealed one.
-    pub(crate) is_sealed: bool,
+    /// How many of them have a sealed part.
+    sealed: usize,
+    /// The rules of its first seal.
+    pub(crate) rules: Option<Rules>,
     /// For the next seals.
     approvals: BTreeMap<AssetNum, BTreeSet<PublicKey>>,
-    /// Of an epoch that follows rules 2.
+    /// Under rules 2, from the first total or seal on.
     pub(crate) accounts: Option<Accounts>,
-    /// Hashes of statements, kept while the whole epoch is closed.
-    pub(crate) leaves: LeafHashCache,
+    /// The sealed parts and accounts, while they are packed.
+    pub(super) packed: Option<Box<[u8]>>,
 }
 
 impl EpochBook {
-    /// An empty one; with accounts where rules 2 are in force.
-    pub(crate) fn new(accounts: Option<Accounts>) -> EpochBook {
-        EpochBook {
-            accounts,
-            ..EpochBook::default()
-        }
-    }
-
     /// The number of a label.
     pub(crate) fn label(&mut self, label: &Label) -> u32 {
-        if let Some(known) = self.labels.numbers.get(label) {
+        if let Some(known) = self.label_numbers.get(label) {
             return *known;
         }
         // Labels of 2^30 statements at most.
-        let number = u32::try_from(self.labels.all.len()).unwrap_or(u32::MAX);
-        self.labels.all.push(label.clone());
-        self.labels.numbers.insert(label.clone(), number);
+        let number = u32::try_from(self.label_numbers.len()).unwrap_or(u32::MAX);
+        self.statements.labels.push(label.clone());
+        self.label_numbers.insert(label.clone(), number);
         number
     }
 
     /// The label of a number that was given here.
     pub(crate) fn label_of(&self, number: u32) -> &Label {
-        &self.labels.all[number as usize]
+        self.statements.labels.at(number as usize)
     }
 
     /// Takes a settlement's statement into the journals of these of its sides.
-    pub(crate) fn settle(&mut self, row: &Row, sides: [bool; 2], epoch: Epoch, names: &AssetNumbers) {
-        if !is_needed([row.from, row.to], sides) {
-            return;
+    pub(crate) fn settle(&mut self, row: &Row, open: [bool; 2], epoch: Epoch, names: &AssetNumbers) {
+        let mut number = None;
+        for asset in open_sides([row.from, row.to], open) {
+            let number = *number.get_or_insert_with(|| self.statements.push_row(row));
+            if let Some((journal, statements)) = self.enter(asset, number) {
+                journal.hash_ahead(|one| merkle::leaf(&statements.digest(one, epoch, names.all())));
+            }
         }
-        let kept = StoredStatement {
-            energy: row.energy,
-            co2: row.co2,
-            position: row.id.position,
-            from: row.from,
-            to: row.to,
-            what: KindTag::metered(row.meter, row.label),
-        };
-        let number = self.statements.push(row.id.index, kept);
-        self.enter(sides, number, epoch, names);
     }
 
     /// Takes any other statement into the journals of these of its sides.
-    pub(crate) fn add(
-        &mut self,
-        statement: &Statement,
-        [from, to]: [AssetNum; 2],
-        sides: [bool; 2],
-        names: &AssetNumbers,
-    ) {
-        if !is_needed([from, to], sides) {
-            return;
+    pub(crate) fn add(&mut self, statement: &Statement, sides: [AssetNum; 2], open: [bool; 2]) {
+        let mut number = None;
+        for asset in open_sides(sides, open) {
+            let number = *number.get_or_insert_with(|| self.statements.push_other(statement, sides));
+            self.enter(asset, number);
         }
-        let kept = StoredStatement {
-            energy: statement.energy.get(),
-            co2: statement.co2eq.get(),
-            position: statement.id.position,
-            from,
-            to,
-            what: self.statements.whole(statement),
-        };
-        let number = self.statements.push(statement.id.index, kept);
-        self.enter(sides, number, statement.epoch, names);
     }
 
-    /// Enters a statement in the journals of these of its sides.
-    fn enter(&mut self, sides: [bool; 2], number: u32, epoch: Epoch, names: &AssetNumbers) {
-        let kept = *self.statements.kept.at(number as usize);
-        let (statements, labels, leaves) = (&self.statements, &self.labels, &mut self.leaves);
-        let mut hash = |one| leaves.of(one, || statements.digest(one, epoch, labels, names));
-        // Made for the first journal that needs it.
-        let mut made = None;
-        let sides = [kept.from, kept.to].into_iter().zip(sides);
-        for (asset, _) in sides.filter(|(asset, enters)| *enters && *asset != ROOT_NUM) {
-            let Some(journal) = self.journals.first(asset, number, Journal::of) else {
-                self.open += 1;
-                continue;
-            };
-            self.open += usize::from(journal.open.is_empty());
-            let past = journal.past.as_deref();
-            journal.open.push(
-                number,
-                |tally| statements.add_to(&mut tally.balance, number, asset),
-                |numbers| Tally {
-                    balance: statements.sum(numbers, asset),
-                    ahead: past.map(|past| past.frontier.clone()).unwrap_or_default(),
-                    hashed: 0,
-                },
-            );
-            journal.hash_ahead(|one| match one == number {
-                true => *made.get_or_insert_with(|| hash(one)),
-                false => hash(one),
-            });
-        }
+    /// Appends a statement to an asset's journal. Returns the journal, unless that is its only statement.
+    fn enter(&mut self, asset: AssetNum, number: u32) -> Option<(&mut Journal, &Statements)> {
+        let Some(journal) = self.journals.first(asset, number, Journal::of) else {
+            self.open += 1;
+            return None;
+        };
+        let statements = &self.statements;
+        self.open += usize::from(journal.open.len() == 0);
+        journal.open.0.push(
+            number,
+            |tally| statements.add_to(&mut tally.balance, number, asset),
+            |numbers| Tally {
+                balance: statements.sum(numbers, asset),
+                ..Tally::default()
+            },
+        );
+        Some((journal, statements))
     }
 
     /// What is remembered of an asset's sealed part; nothing if it has none.
@@ -279,84 +195,67 @@ impl EpochBook {
         }
     }
 
-    /// The numbers of an asset's open part, and its tally if it is long.
-    fn open_part(&self, asset: AssetNum) -> (&[u32], Option<&Tally>) {
-        match self.journals.get(asset) {
-            None => (&[], None),
-            Some(List::One(number)) => (std::slice::from_ref(number), None),
-            Some(List::Full(journal)) => (journal.open.as_slice(), journal.open.tally()),
-        }
+    /// The same, to be changed.
+    pub(crate) fn past_mut(&mut self, asset: AssetNum) -> Option<&mut SealedPart> {
+        self.journals.full_mut(asset)?.past.as_deref_mut()
     }
 
     /// The balance of an asset's open part.
     pub(crate) fn open(&self, asset: AssetNum) -> Balance {
-        match self.open_part(asset) {
-            (_, Some(tally)) => tally.balance,
-            (numbers, None) => self.statements.sum(numbers, asset),
+        match self.journals.get(asset) {
+            None => Balance::default(),
+            Some(List::One(number)) => self.statements.sum(&[*number], asset),
+            Some(List::Full(journal)) => match journal.open.0.tally() {
+                Some(tally) => tally.balance,
+                None => self.statements.sum(journal.open.0.as_slice(), asset),
+            },
         }
-    }
-
-    /// The Merkle frontier over all of an asset's statements, the open ones included.
-    pub(crate) fn frontier(
-        &self,
-        asset: AssetNum,
-        epoch: Epoch,
-        names: &AssetNumbers,
-        leaves: &mut LeafHashCache,
-    ) -> Frontier {
-        let (numbers, tally) = self.open_part(asset);
-        let (mut frontier, hashed) = match tally {
-            Some(tally) => (tally.ahead.clone(), tally.hashed),
-            None => {
-                let past = self.past(asset);
-                (past.map(|past| past.frontier.clone()).unwrap_or_default(), 0)
-            }
-        };
-        extend(&mut frontier, &numbers[hashed..], |number| {
-            leaves.of(number, || {
-                self.statements.digest(number, epoch, &self.labels, names)
-            })
-        });
-        frontier
     }
 
     /// Whether an asset has an open part.
     pub(crate) fn has_open(&self, asset: AssetNum) -> bool {
-        !self.open_part(asset).0.is_empty()
-    }
-
-    /// All statements that are kept, in booking order: as long as nothing is sealed, all there are.
-    pub(crate) fn statements<'a>(
-        &'a self,
-        epoch: Epoch,
-        names: &'a AssetNumbers,
-    ) -> impl Iterator<Item = Statement> + 'a {
-        let numbers = (0..self.statements.kept.len()).filter_map(|number| u32::try_from(number).ok());
-        numbers.map(move |number| {
-            let metered = self.statements.metered(number, epoch, &self.labels, names);
-            metered.map_or_else(
-                || self.statements.other(number).clone(),
-                |metered| metered.statement(),
-            )
+        self.journals.get(asset).is_some_and(|journal| match journal {
+            List::One(_) => true,
+            List::Full(journal) => journal.open.len() > 0,
         })
     }
 
-    /// All of the asset's open part is sealed now.
-    pub(crate) fn seal(&mut self, asset: AssetNum, past: SealedPart) {
+    /// The assets that have a journal, ascending.
+    pub(crate) fn assets(&self) -> impl Iterator<Item = AssetNum> {
+        self.journals.iter().map(|(asset, _)| asset)
+    }
+
+    /// How many assets have a seal, if none has an open part.
+    pub(crate) fn completely_sealed(&self) -> Option<usize> {
+        (self.open == 0).then_some(self.sealed)
+    }
+
+    /// Whether nothing was ever booked or approved.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.open == 0 && self.rules.is_none() && self.approvals.is_empty()
+    }
+
+    /// Seals all of an asset's open part. Returns that part, and the previous seal's hashes unless they are still being computed.
+    pub(crate) fn seal(
+        &mut self,
+        asset: AssetNum,
+        past: SealedPart,
+        rules: Rules,
+    ) -> (OpenPart, Option<Hashes>) {
         let journal = self.journals.filled(asset, Journal::of);
-        self.open -= usize::from(!journal.open.is_empty());
-        journal.open = SmallList::default();
-        journal.past = Some(Box::new(past));
-        self.is_sealed = true;
+        let open = std::mem::take(&mut journal.open);
+        let before = journal.past.replace(Box::new(past));
+        self.open -= usize::from(open.len() > 0);
+        self.sealed += usize::from(before.is_none());
+        self.rules = Some(rules);
         self.approvals.remove(&asset);
         if let Some(accounts) = &mut self.accounts {
             accounts.seal(asset);
         }
-        // No journal needs them any more.
-        if self.open == 0 {
-            self.statements = Statements::default();
-            self.leaves = LeafHashCache::default();
-        }
+        (
+            open,
+            before.map_or(Some(Hashes::default()), |before| before.hashes),
+        )
     }
 
     /// Approvals for an asset's next seal.
@@ -372,106 +271,26 @@ impl EpochBook {
     /// Takes over the sealed part of an asset of which nothing is known here.
     pub(crate) fn restore(&mut self, asset: AssetNum, past: SealedPart) {
         self.journals.filled(asset, Journal::of).past = Some(Box::new(past));
-        self.is_sealed = true;
+        self.sealed += 1;
+    }
+
+    /// Replaces the journals and accounts of a completely sealed book by their packed form.
+    pub(super) fn replace_by(&mut self, packed: Box<[u8]>) {
+        (self.journals, self.sealed, self.accounts) = Default::default();
+        self.packed = Some(packed);
     }
 }
 
-/// Whether a journal needs a statement that is open for these of its sides. The root's is not kept: it is never sealed.
-fn is_needed(assets: [AssetNum; 2], sides: [bool; 2]) -> bool {
-    assets
-        .into_iter()
-        .zip(sides)
-        .any(|(asset, open)| open && asset != ROOT_NUM)
-}
-
-impl Statements {
-    /// Keeps a statement of the entry with this index; its number.
-    fn push(&mut self, index: u64, kept: StoredStatement) -> u32 {
-        // `KindTag` has seen to it that there are fewer.
-        let number = u32::try_from(self.kept.len()).unwrap_or(u32::MAX);
-        self.kept.push(kept);
-        if self.entries.last().is_none_or(|(_, last)| *last != index) {
-            self.entries.push((number, index));
-        }
-        number
-    }
-
-    fn id(&self, number: u32) -> StatementId {
-        let entry = match self.entries.last() {
-            // Mostly it is one of the last.
-            Some(last) if last.0 <= number => last,
-            _ => &self.entries[self.entries.partition_point(|(first, _)| *first <= number) - 1],
-        };
-        StatementId {
-            index: entry.1,
-            position: self.kept.at(number as usize).position,
-        }
-    }
-
-    fn whole(&mut self, statement: &Statement) -> KindTag {
-        self.whole.push(statement.clone());
-        KindTag::whole(self.whole.len() - 1)
-    }
-
-    /// A settlement's statement, which is not kept as one.
-    fn metered<'a>(
-        &self,
-        number: u32,
-        epoch: Epoch,
-        labels: &'a Labels,
-        names: &'a AssetNumbers,
-    ) -> Option<Metered<'a>> {
-        let kept = self.kept.at(number as usize);
-        Some(Metered {
-            id: self.id(number),
-            from: names.name(kept.from),
-            to: names.name(kept.to),
-            epoch,
-            energy: kept.energy,
-            co2eq: kept.co2,
-            meter: kept.what.meter()?,
-            label: &labels.all[kept.what.number()],
-        })
-    }
-
-    /// One that is kept whole.
-    fn other(&self, number: u32) -> &Statement {
-        &self.whole[self.kept.at(number as usize).what.number()]
-    }
-
-    /// A statement's digest. A settlement is hashed without being made.
-    fn digest(&self, number: u32, epoch: Epoch, labels: &Labels, names: &AssetNumbers) -> Digest {
-        match self.metered(number, epoch, labels, names) {
-            Some(metered) => metered.digest(),
-            None => self.other(number).digest(),
-        }
-    }
-
-    /// Adds a statement as `asset` sees it.
-    fn add_to(&self, balance: &mut Balance, number: u32, asset: AssetNum) {
-        let kept = self.kept.at(number as usize);
-        let side = if kept.from == asset {
-            MeterSide::From
-        } else {
-            MeterSide::To
-        };
-        let own = kept.what.meter() == Some(side);
-        balance.add_side(side, own, kept.energy.into(), kept.co2.into());
-    }
-
-    fn sum(&self, numbers: &[u32], asset: AssetNum) -> Balance {
-        let mut balance = Balance::default();
-        numbers
-            .iter()
-            .for_each(|number| self.add_to(&mut balance, *number, asset));
-        balance
-    }
+/// The sides whose journals need a statement. The root's is not kept: it is never sealed.
+fn open_sides(assets: [AssetNum; 2], open: [bool; 2]) -> impl Iterator<Item = AssetNum> {
+    let sides = assets.into_iter().zip(open);
+    sides.filter_map(|(asset, open)| (open && asset != ROOT_NUM).then_some(asset))
 }
 
 #[cfg(test)]
 mod tests {
-    use ledger::model::statement::Kind;
-    use ledger::{AssetId, GramsCo2, Wh};
+    use ledger::model::statement::{Kind, MeterSide};
+    use ledger::{AssetId, GramsCo2, StatementId, Wh};
 
     use super::*;
 
@@ -497,20 +316,20 @@ mod tests {
         }
     }
 
-    /// Hashing as statements come changes nothing: however long the journal, sealed in between or not, kept whole or not, its frontier is
-    /// that over the digests, its balance the sum.
+    /// Hashing as statements come changes nothing: however long the journal, and whenever the hashes of its last seal arrive, its
+    /// frontier is that over the digests, its balance the sum.
     #[test]
     fn a_journal_is_hashed_as_it_grows_like_all_at_once() {
         let mut names = AssetNumbers::default();
         let [street, meter] = ["street", "meter"].map(|name| names.number(&name.try_into().expect("a name")));
         let mut book = EpochBook::default();
-        let (mut whole, mut open) = (Frontier::default(), 0);
-        for index in 0..200 {
+        let (mut whole, mut sealed, mut open) = (Frontier::default(), Frontier::default(), 0);
+        for index in 0..4000 {
             let one = statement(index);
             whole.push(one.digest());
             open += i128::from(one.energy.get());
             if index % 3 == 0 {
-                book.add(&one, [street, meter], [false, true], &names);
+                book.add(&one, [street, meter], [false, true]);
             } else {
                 let row = Row {
                     id: one.id,
@@ -523,17 +342,22 @@ mod tests {
                 };
                 book.settle(&row, [index % 2 == 0, true], one.epoch, &names);
             }
-            let frontier = book.frontier(meter, one.epoch, &names, &mut LeafHashCache::default());
-            assert_eq!(frontier, whole, "at {index}");
-            assert_eq!(book.open(meter).total_in().energy, open, "at {index}");
-            if [0, 14, 90].contains(&index) {
-                let past = SealedPart {
-                    newest: (0, Digest::ZERO),
-                    sealed: book.open(meter),
-                    frontier: whole.clone(),
-                };
-                book.seal(meter, past);
-                open = 0;
+            if index < 40 || index % 100 == 0 {
+                let (part, _) = book.clone().seal(meter, SealedPart::default(), Rules::Two);
+                let digest = |number| book.statements.digest(number, one.epoch, names.all());
+                let frontier = part.extend(sealed.clone(), |number| merkle::leaf(&digest(number)));
+                assert_eq!(frontier, whole, "at {index}");
+                assert_eq!(book.open(meter).total_in().energy, open, "at {index}");
+            }
+            if [0, 14, 1300].contains(&index) {
+                book.seal(meter, SealedPart::default(), Rules::Two);
+                (sealed, open) = (whole.clone(), 0);
+            }
+            if [0, 14, 2500].contains(&index) {
+                book.past_mut(meter).expect("it is sealed").hashes = Some(Hashes {
+                    digest: Digest::ZERO,
+                    frontier: sealed.clone(),
+                });
             }
         }
     }

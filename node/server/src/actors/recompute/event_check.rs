@@ -16,7 +16,7 @@ pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> 
             "the cluster was founded under rules {rules}, and the ledger did not adopt them"
         ));
     }
-    for (action, signer) in accepted(entry, applied) {
+    for (action, signer, _) in accepted(entry, applied) {
         for place in 0..event_count(action) {
             let matches = claimed
                 .next_if(|event| describes(action, place, signer, event))
@@ -42,11 +42,11 @@ pub(super) fn first_rules(entry: &Entry, applied: &Applied) -> Option<u32> {
     }
 }
 
-/// The actions of an entry that were neither refused nor taken for repeated, and who signed them.
+/// The actions of an entry that were neither refused nor taken for repeated, who signed them, and their outcomes.
 pub(super) fn accepted<'a>(
     entry: &'a Entry,
     applied: &'a Applied,
-) -> impl Iterator<Item = (&'a Action, &'a PublicKey)> {
+) -> impl Iterator<Item = (&'a Action, &'a PublicKey, &'a Outcome)> {
     let envelopes = match &entry.body {
         Body::Envelopes { envelopes } => envelopes.as_slice(),
         _ => &[],
@@ -55,7 +55,7 @@ pub(super) fn accepted<'a>(
         .iter()
         .zip(&applied.answers)
         .filter(|(_, answer)| !answer.duplicate && !matches!(answer.outcome, Outcome::Refused { .. }))
-        .map(|(envelope, _)| (&envelope.action, &envelope.signer))
+        .map(|(envelope, answer)| (&envelope.action, &envelope.signer, &answer.outcome))
 }
 
 /// How many events an action that changes terms emits.

@@ -3,24 +3,32 @@
 //!
 //! - Statements of settlements, totals and readings are rebuilt from the log and the meters' balancing rules.
 //! - Events about rules, contracts, rosters and approvals must match the logged actions ([`event_check`]).
-//! - Seals are rebuilt by [`v1`] under rules 1 and by [`v2`] under rules 2.
+//! - Seals are rebuilt by [`v1`] under rules 1 and by [`v2`] under rules 2. Other actors can share their [`hashing`].
+//! - No seal that was due may be missing ([`omission`]).
 //!
 //! The arithmetic is shared with the ledger, so this catches corrupted state, not a wrong formula. One input is trusted: the
 //! epoch from which an undated change of terms applies, which may depend on archived epochs.
 
 mod account;
+mod adjustments;
 mod allocation_cache;
 mod asset_numbers;
 mod entry;
 mod epoch_book;
 mod event_check;
+mod hashing;
+mod omission;
+mod packing;
 mod readings;
 mod rules_version;
+mod settlements;
 mod shadow_ledger;
+mod statements;
 mod terms;
 #[cfg(test)]
 mod tests;
 mod v1;
 mod v2;
 
+pub(super) use hashing::{Batch, Hashed, PendingSeals};
 pub(super) use shadow_ledger::ShadowLedger;

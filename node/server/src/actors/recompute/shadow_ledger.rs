@@ -1,22 +1,34 @@
 //! The shadow ledger's state: booking statements, and restoring from a snapshot or the archive.
+//!
+//! Work and memory are spent only where an entry needs them. An epoch gets its accounts with its first total or seal, and is packed
+//! once it is completely sealed. An epoch that had seals in the snapshot is rebuilt when an entry touches it.
 
 use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::sync::Arc;
 
-use ledger::log::event::JournalImage;
+use ledger::log::event::{JournalImage, Sealed};
+use ledger::model::balance::Balance;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::reading::Reading;
-use ledger::model::statement::{Kind, MeterSide, Metered};
-use ledger::{AssetId, ClusterId, Epoch, Event, RosterBatch, RosterId, Settlement, Statement, StatementId};
+use ledger::model::seal::Seal;
+use ledger::model::statement::{Kind, MeterSide};
+use ledger::query::export::Export;
+use ledger::{AssetId, ClusterId, Epoch, Event, RosterId, Statement, StatementId};
 
 use super::account::{Accounts, Change, Line, Subject};
 use super::allocation_cache::AllocationCache;
 use super::asset_numbers::{AssetNum, AssetNumbers};
-use super::epoch_book::{EpochBook, Row, SealedPart};
+use super::epoch_book::{EpochBook, Hashes, SealedPart};
+use super::hashing::{Batch, Job, PendingSeals};
 use super::rules_version::{Links, Rules};
+use super::statements::Row;
 use super::terms::Terms;
 use crate::actors::mismatch;
+
+/// An entry packs a completely sealed epoch if it sealed at least one in so many of its assets. Small corrections thus don't pay for
+/// packing the whole epoch again.
+const PACK_FROM_ONE_IN: usize = 4;
 
 /// A second copy of the state that seals depend on, built from the log.
 #[derive(Debug, Default)]
@@ -25,8 +37,10 @@ pub(crate) struct ShadowLedger {
     pub(super) names: AssetNumbers,
     pub(super) terms: Terms,
     pub(super) books: BTreeMap<Epoch, EpochBook>,
+    /// Epochs of the snapshot that no entry has touched yet.
+    deferred: BTreeMap<Epoch, Export>,
     pub(super) allocations: AllocationCache,
-    rosters: BTreeMap<RosterId, Arc<[AssetNum]>>,
+    pub(super) rosters: BTreeMap<RosterId, Arc<[AssetNum]>>,
     /// The last of each meter that was read since the start.
     pub(super) readings: BTreeMap<AssetNum, Reading>,
     /// The rules that epochs without a seal follow.
@@ -38,6 +52,10 @@ pub(super) struct EntryCursor<'a> {
     pub(super) next: StatementId,
     /// The ledger's remaining events, without `AssetAdded`.
     pub(super) claimed: Peekable<std::vec::IntoIter<&'a Event>>,
+    /// The seals so far.
+    pub(super) seals: PendingSeals,
+    /// Takes a batch of them for hashing.
+    pub(super) hand_out: &'a mut dyn FnMut(Batch),
 }
 
 impl EntryCursor<'_> {
@@ -86,7 +104,6 @@ impl ShadowLedger {
             Event::RulesAdopted { rules } => {
                 self.in_force = Rules::of(rules).ok_or_else(|| format!("unknown rules version {rules}"))?;
                 self.allocations.forget();
-                self.follow();
             }
             Event::AuditRuleSet { asset, rule } => self.terms.audit(self.names.number(&asset), rule),
             Event::Approved {
@@ -114,9 +131,72 @@ impl ShadowLedger {
         Ok(())
     }
 
+    /// Keeps the export of an epoch until an entry touches that epoch.
+    pub(crate) fn defer(&mut self, epoch: Epoch, export: Export) {
+        self.deferred.insert(epoch, export);
+    }
+
+    /// Rebuilds an epoch if it is deferred or packed, and returns the rules that it follows. Call it before using the epoch's book.
+    pub(super) fn touch(&mut self, epoch: Epoch) -> Result<Rules, String> {
+        if let Some(export) = self.deferred.remove(&epoch) {
+            export.events().try_for_each(|event| self.take(event))?;
+        }
+        let Some(book) = self.books.get_mut(&epoch) else {
+            return Ok(self.in_force);
+        };
+        book.unpack()
+            .ok_or_else(|| format!("the shadow ledger's copy of epoch {epoch} is corrupt"))?;
+        Ok(book.rules.unwrap_or(self.in_force))
+    }
+
+    /// Seals an asset's open statements with these figures and this balance, and queues the seal for hashing.
+    pub(super) fn queue_seal(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        asset: AssetNum,
+        (seal, sealed): (Seal, Balance),
+        claim: &Arc<Sealed>,
+        rules: Rules,
+    ) {
+        let past = SealedPart {
+            version: seal.version,
+            sealed,
+            hashes: None,
+        };
+        let book = self.books.entry(seal.epoch).or_default();
+        let (open, before) = book.seal(asset, past, rules);
+        let job = Job {
+            place: cursor.seals.push(seal.epoch),
+            asset,
+            seal,
+            open,
+            claim: Arc::clone(claim),
+        };
+        if let Some(batch) = cursor.seals.queue(job, before, &book.statements, &self.names) {
+            (cursor.hand_out)(batch);
+        }
+    }
+
+    /// Frees what a finished entry's seals no longer need.
+    pub(crate) fn release(&mut self, seals: PendingSeals) {
+        for (epoch, count) in seals.into_counts() {
+            let Some(book) = self.books.get_mut(&epoch) else {
+                continue;
+            };
+            let Some(assets) = book.completely_sealed() else {
+                continue;
+            };
+            book.statements.clear();
+            if count * PACK_FROM_ONE_IN >= assets {
+                book.pack();
+            }
+        }
+    }
+
     /// Forgets an epoch, which went into the archive.
     pub(crate) fn forget(&mut self, epoch: Epoch) {
         self.books.remove(&epoch);
+        self.deferred.remove(&epoch);
         self.terms.forget(epoch);
         self.allocations.forget_of(epoch);
     }
@@ -130,183 +210,42 @@ impl ShadowLedger {
         self.terms.link(asset, links, valid_from);
     }
 
-    /// The rules that an epoch follows: those of its first seal.
-    pub(super) fn rules_of(&self, epoch: Epoch) -> Rules {
-        match self.books.get(&epoch) {
-            None => self.in_force,
-            Some(book) if book.accounts.is_some() => Rules::Two,
-            Some(_) => Rules::One,
+    /// Gives an epoch under rules 2 its accounts, unless it has them. Nothing is sealed before that, so the book has all statements.
+    pub(super) fn open_accounts(&mut self, epoch: Epoch) {
+        let book = self.books.entry(epoch).or_default();
+        if book.accounts.is_some() {
+            return;
         }
-    }
-
-    /// Epochs without a seal follow the rules in force.
-    fn follow(&mut self) {
-        let unsealed = self.books.iter_mut().filter(|(_, book)| !book.is_sealed);
-        for (epoch, book) in unsealed.filter(|_| self.in_force == Rules::Two) {
-            let mut accounts = Accounts::default();
-            let statements: Vec<Statement> = book.statements(*epoch, &self.names).collect();
-            for statement in &statements {
-                if let Some(change) = change(statement, book, &mut self.names, &self.terms) {
-                    accounts.add(&change, [true; 2]);
-                }
+        let mut accounts = Accounts::default();
+        for number in book.statements.numbers() {
+            let change = book.statements.row(number).map(|row| metered(&row)).or_else(|| {
+                let statement = book.statements.other(number, epoch, self.names.all());
+                change(&statement, book, &mut self.names, &self.terms)
+            });
+            if let Some(change) = change {
+                accounts.add(&change, [true; 2]);
             }
-            book.accounts = Some(accounts);
         }
+        book.accounts = Some(accounts);
     }
 
     pub(super) fn book_of(&mut self, epoch: Epoch) -> &mut EpochBook {
-        let accounts = || (self.in_force == Rules::Two).then(Accounts::default);
-        self.books
-            .entry(epoch)
-            .or_insert_with(|| EpochBook::new(accounts()))
-    }
-
-    /// Makes a settlement's statement from the log's settlement and the meter's rule.
-    pub(super) fn settled(
-        &mut self,
-        cursor: &mut EntryCursor<'_>,
-        settlement: &Settlement,
-    ) -> Result<(), String> {
-        let (epoch, rules) = (settlement.epoch, self.rules_of(settlement.epoch));
-        let meter = self.names.number(&settlement.meter);
-        let links = self.terms.links_in(meter, epoch);
-        let (meter_side, other) = rules.side(links, settlement.consumption.get());
-        let [from, to] = sides(meter_side, meter, other);
-        let row = Row {
-            id: cursor.take_next(),
-            energy: settlement.consumption.get().abs(),
-            co2: settlement.co2eq.get(),
-            from,
-            to,
-            meter: meter_side,
-            label: self.book_of(epoch).label(&settlement.label),
-        };
-        let made = Metered {
-            id: row.id,
-            from: self.names.name(from),
-            to: self.names.name(to),
-            epoch,
-            energy: row.energy,
-            co2eq: row.co2,
-            meter: meter_side,
-            label: &settlement.label,
-        };
-        expect_booked(cursor, &made.statement())?;
-        self.settle(&row, epoch, [true; 2]);
-        Ok(())
-    }
-
-    /// Makes the statements of a batch from the log's rows and the meters' rules.
-    pub(super) fn batch(&mut self, cursor: &mut EntryCursor<'_>, batch: &RosterBatch) -> Result<(), String> {
-        if batch.rows.is_empty() {
-            return Ok(());
-        }
-        let meters = self.meters(batch)?;
-        let wanted = (cursor.next().position, batch.rows.len(), sums_of(batch));
-        match cursor.claimed.next() {
-            // Before anything is signed: what stands in the journals shows only when they are sealed.
-            Some(Event::RosterBooked {
-                first, count, sums, ..
-            }) if (*first, *count as usize, *sums) == wanted => {}
-            other => {
-                return Err(format!(
-                    "the log has a batch of settlements {wanted:?}, but the ledger emitted {other:?}"
-                ));
-            }
-        }
-        let (epoch, rules) = (batch.epoch, self.rules_of(batch.epoch));
-        let label = self.book_of(epoch).label(&batch.label);
-        for row in batch.rows.iter() {
-            let meter = *meters
-                .get(row.place as usize)
-                .ok_or_else(|| nowhere(batch, row.place))?;
-            let links = self.terms.links_in(meter, epoch);
-            let (meter_side, other) = rules.side(links, row.consumption);
-            let [from, to] = sides(meter_side, meter, other);
-            let row = Row {
-                id: cursor.take_next(),
-                energy: row.consumption.abs(),
-                co2: row.co2eq,
-                from,
-                to,
-                meter: meter_side,
-                label,
-            };
-            self.settle(&row, epoch, [true; 2]);
-        }
-        Ok(())
-    }
-
-    fn meters(&self, batch: &RosterBatch) -> Result<Arc<[AssetNum]>, String> {
-        let known = self.rosters.get(&batch.roster).cloned();
-        known.ok_or_else(|| {
-            format!(
-                "the ledger booked a batch of roster {}, which was never registered",
-                batch.roster
-            )
-        })
-    }
-
-    /// A batch as settlements.
-    pub(super) fn expand_batch(&self, batch: &RosterBatch) -> Result<Vec<Settlement>, String> {
-        let meters = self.meters(batch)?;
-        let expand_batch = batch.rows.iter().map(|row| {
-            let meter = *meters
-                .get(row.place as usize)
-                .ok_or_else(|| nowhere(batch, row.place))?;
-            Ok(Settlement {
-                meter: self.names.name(meter).clone(),
-                epoch: batch.epoch,
-                consumption: ledger::Wh::new(row.consumption).map_err(|error| error.to_string())?,
-                label: batch.label.clone(),
-                co2eq: ledger::GramsCo2::new(row.co2eq).map_err(|error| error.to_string())?,
-                autoseal: None,
-            })
-        });
-        expand_batch.collect()
+        self.books.entry(epoch).or_default()
     }
 
     /// Takes a settlement's statement into the journals, and into what is open of them.
-    fn settle(&mut self, row: &Row, epoch: Epoch, open: [bool; 2]) {
-        self.book_of(epoch);
-        let Some(book) = self.books.get_mut(&epoch) else {
-            return;
-        };
+    pub(super) fn settle(&mut self, row: &Row, epoch: Epoch, open: [bool; 2]) {
+        let book = self.books.entry(epoch).or_default();
         book.settle(row, open, epoch, &self.names);
+        let change = metered(row);
         if let Some(accounts) = &mut book.accounts {
-            let change = Change {
-                line: Line {
-                    from: row.from,
-                    to: row.to,
-                    subject: Subject::Metered(row.label),
-                },
-                by: if row.meter == MeterSide::From {
-                    row.from
-                } else {
-                    row.to
-                },
-                mix: allocation::flows::EnergyCo2::new(row.energy, row.co2),
-            };
             accounts.add(&change, open);
-            self.allocations.changed(epoch, &change);
         }
-    }
-
-    /// Books a statement that is no settlement in these of its sides' journals.
-    pub(super) fn book(&mut self, statement: &Statement, open: [bool; 2]) {
-        self.enter(statement, open);
-        if let Kind::Contract { contract, .. } = &statement.kind
-            && let Some(age) = self.terms.age(contract)
-        {
-            let energy = statement.energy.wide();
-            let energy = if statement.back { -energy } else { energy };
-            self.terms.book(age, statement.epoch, energy);
-            self.allocations.forget_others(statement.epoch);
-        }
+        self.allocations.changed(epoch, &change);
     }
 
     /// Takes a statement into the journals of those sides for which it is open, and into the accounts.
-    fn enter(&mut self, statement: &Statement, open: [bool; 2]) {
+    pub(super) fn enter(&mut self, statement: &Statement, open: [bool; 2]) {
         let epoch = statement.epoch;
         let label = match &statement.kind {
             Kind::Metered { label, .. } => Some(self.book_of(epoch).label(label)),
@@ -326,11 +265,8 @@ impl ShadowLedger {
             self.settle(&row, epoch, open);
             return;
         }
-        self.book_of(epoch);
-        let Some(book) = self.books.get_mut(&epoch) else {
-            return;
-        };
-        book.add(statement, [from, to], open, &self.names);
+        let book = self.books.entry(epoch).or_default();
+        book.add(statement, [from, to], open);
         if book.accounts.is_some()
             && let Some(change) = change(statement, book, &mut self.names, &self.terms)
             && let Some(accounts) = &mut book.accounts
@@ -346,13 +282,17 @@ impl ShadowLedger {
         let asset = self.names.number(&image.asset);
         let (seal, digest) = image.newest;
         let past = SealedPart {
-            newest: (seal.version, digest),
+            version: seal.version,
             sealed: image.sealed,
-            frontier: image.frontier,
+            hashes: Some(Hashes {
+                digest,
+                frontier: image.frontier,
+            }),
         };
         let book = self.book_of(image.epoch);
         // Sealed parts come first, so its accounts are empty yet.
-        if !book.is_sealed {
+        if book.rules.is_none() {
+            book.rules = Some(seal.standing.map_or(Rules::One, |_| Rules::Two));
             book.accounts = seal.standing.map(|_| Accounts::default());
         }
         book.restore(asset, past);
@@ -385,11 +325,20 @@ pub(super) fn expect_booked(cursor: &mut EntryCursor<'_>, made: &Statement) -> R
     }
 }
 
-fn nowhere(batch: &RosterBatch, place: u32) -> String {
-    format!(
-        "the ledger booked position {place} of roster {}, which is out of range",
-        batch.roster
-    )
+/// What a settlement's statement changes in the accounts.
+fn metered(row: &Row) -> Change {
+    Change {
+        line: Line {
+            from: row.from,
+            to: row.to,
+            subject: Subject::Metered(row.label),
+        },
+        by: match row.meter {
+            MeterSide::From => row.from,
+            MeterSide::To => row.to,
+        },
+        mix: allocation::flows::EnergyCo2::new(row.energy, row.co2),
+    }
 }
 
 /// What a statement changes in the accounts. Residuals of rules 1 change none.
@@ -418,12 +367,4 @@ fn change(
     };
     let line = Line { from, to, subject };
     Some(Change { line, by, mix })
-}
-
-/// What the settlements of a batch have together, in watt-hours, whichever way they flow, and in grams.
-fn sums_of(batch: &RosterBatch) -> (i128, i128) {
-    batch.rows.iter().fold((0, 0), |(energy, co2), row| {
-        let (more, co2eq) = (row.consumption.unsigned_abs(), row.co2eq);
-        (energy + i128::from(more), co2 + i128::from(co2eq))
-    })
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ledger::base::radix_map::RadixMap;
 use ledger::model::audit::AuditRule;
 use ledger::model::by_epoch::ByEpoch;
 use ledger::model::contract::{Contract, Status};
@@ -20,9 +21,54 @@ pub(crate) struct Terms {
     audits: BTreeMap<AssetNum, AuditRule>,
     /// By age, the oldest first.
     contracts: Vec<ContractState>,
-    ages: BTreeMap<ContractId, u32>,
+    #[expect(
+        clippy::disallowed_types,
+        reason = "it is only asked for single ids, so its order can't leak"
+    )]
+    ages: std::collections::HashMap<ContractId, u32>,
     /// The ages of each owner's contracts.
-    own: BTreeMap<AssetNum, Vec<u32>>,
+    own: RadixMap<Vec<u32>>,
+    /// The energy that contracts booked, by epoch and age.
+    booked: BTreeMap<Epoch, RadixMap<i128>>,
+}
+
+/// The assets that a `sealEpoch` covers: all, or one and everything downstream of it.
+pub(crate) struct Scope {
+    epoch: Epoch,
+    /// The answers so far; `None` if all assets are covered.
+    known: Option<RadixMap<bool>>,
+}
+
+impl Scope {
+    pub(crate) fn new(top: Option<AssetNum>, epoch: Epoch) -> Scope {
+        let known = top.filter(|top| *top != ROOT_NUM).map(|top| {
+            let mut known = RadixMap::default();
+            *known.entry(top) = true;
+            known
+        });
+        Scope { epoch, known }
+    }
+
+    /// Whether it covers an asset.
+    pub(crate) fn contains(&mut self, asset: AssetNum, terms: &Terms) -> bool {
+        let Some(known) = &mut self.known else {
+            return true;
+        };
+        // Depth first: an asset is decided when it comes off the stack again, after its upstreams.
+        let mut stack = vec![(asset, false)];
+        while let Some((asset, again)) = stack.pop() {
+            let Links { from, to } = terms.links_in(asset, self.epoch);
+            let mut upstreams = [from, to].into_iter().flatten();
+            if again {
+                *known.entry(asset) = upstreams.any(|upstream| known.get(upstream) == Some(&true));
+            } else if !known.contains(asset) {
+                known.entry(asset);
+                stack.push((asset, true));
+                stack.extend(upstreams.map(|upstream| (upstream, false)));
+            }
+        }
+        known.get(asset) == Some(&true)
+    }
 }
 
 /// One contract.
@@ -36,7 +82,6 @@ pub(crate) struct ContractState {
     /// From here on it is cancelled.
     end: Option<Epoch>,
     priority: ByEpoch<i64>,
-    booked: BTreeMap<Epoch, i128>,
 }
 
 /// What of a contract changes from an epoch on.
@@ -54,7 +99,6 @@ impl ContractState {
             status: ByEpoch::always(contract.status),
             end: None,
             priority: ByEpoch::always(contract.priority),
-            booked: BTreeMap::new(),
             contract,
         };
         owned.set_always(owned.contract.status, owned.contract.priority);
@@ -95,11 +139,6 @@ impl ContractState {
     pub(crate) fn served_in(&self, epoch: Epoch) -> bool {
         self.status_in(epoch) == Status::Active && self.contract.terms.valid_in(epoch)
     }
-
-    /// What it booked in an epoch.
-    pub(crate) fn booked_in(&self, epoch: Epoch) -> i128 {
-        self.booked.get(&epoch).copied().unwrap_or(0)
-    }
 }
 
 impl Terms {
@@ -122,21 +161,6 @@ impl Terms {
             let dated = self.dated.entry(asset).or_insert_with(|| ByEpoch::always(before));
             dated.set(valid_from, links);
         }
-    }
-
-    /// Whether an asset is this one, or downstream of it in an epoch.
-    pub(crate) fn is_under(&self, asset: AssetNum, top: AssetNum, epoch: Epoch) -> bool {
-        let (mut seen, mut stack) = (BTreeSet::new(), vec![asset]);
-        while let Some(asset) = stack.pop() {
-            if asset == top || top == ROOT_NUM {
-                return true;
-            }
-            if seen.insert(asset) {
-                let Links { from, to } = self.links_in(asset, epoch);
-                stack.extend([from, to].into_iter().flatten());
-            }
-        }
-        false
     }
 
     /// Replaces an audit rule.
@@ -212,7 +236,7 @@ impl Terms {
         let age = u32::try_from(self.contracts.len()).expect("less than 2^32 contracts");
         self.ages.insert(contract.terms.id.clone(), age);
         let owned = ContractState::new(contract, names);
-        self.own.entry(owned.owner).or_default().push(age);
+        self.own.entry(owned.owner).push(age);
         self.contracts.push(owned);
     }
 
@@ -231,16 +255,26 @@ impl Terms {
 
     /// From a snapshot or the archive: what a contract had booked.
     pub(crate) fn restore_booked(&mut self, id: &ContractId, booked: Vec<(Epoch, i128)>) {
-        if let Some(owned) = self.known(id) {
-            owned.booked.extend(booked);
+        let Some(age) = self.age(id) else { return };
+        for (epoch, energy) in booked {
+            *self.booked.entry(epoch).or_default().entry(age) = energy;
         }
     }
 
     /// Forgets what was booked in an epoch.
     pub(crate) fn forget(&mut self, epoch: Epoch) {
-        for owned in &mut self.contracts {
-            owned.booked.remove(&epoch);
-        }
+        self.booked.remove(&epoch);
+    }
+
+    /// What the contract of this age booked in an epoch.
+    pub(crate) fn booked_in(&self, age: u32, epoch: Epoch) -> i128 {
+        let booked = self.booked.get(&epoch).and_then(|booked| booked.get(age));
+        booked.copied().unwrap_or(0)
+    }
+
+    /// The assets that own a contract, ascending.
+    pub(crate) fn owners(&self) -> impl Iterator<Item = AssetNum> {
+        self.own.handles()
     }
 
     /// A contract's age.
@@ -260,14 +294,13 @@ impl Terms {
 
     /// The ages of an owner's contracts that are served in an epoch.
     pub(crate) fn served(&self, owner: AssetNum, epoch: Epoch) -> Vec<u32> {
-        let own = self.own.get(&owner).into_iter().flatten().copied();
+        let own = self.own.get(owner).into_iter().flatten().copied();
         own.filter(|age| self.contract(*age).served_in(epoch)).collect()
     }
 
     /// A contract booked so much, or took it back.
     pub(crate) fn book(&mut self, age: u32, epoch: Epoch, energy: i128) {
-        let owned = &mut self.contracts[age as usize];
-        owned.contract.balanced += energy;
-        *owned.booked.entry(epoch).or_default() += energy;
+        self.contracts[age as usize].contract.balanced += energy;
+        *self.booked.entry(epoch).or_default().entry(age) += energy;
     }
 }

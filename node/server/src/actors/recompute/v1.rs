@@ -1,127 +1,267 @@
-//! Recomputes a seal under rules 1, by running the ledger crate's pure [`close`] on the shadow ledger.
+//! Recomputes a seal under rules 1: the residual, then the contracts in merit order. It follows the steps of the ledger's
+//! [`ledger::model::seal::close`], but leaves all hashing to [`super::hashing`].
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use ledger::crypto::leaf_cache::LeafHashCache;
+use ledger::base::units::OutOfRange;
 use ledger::log::event::Sealed;
-use ledger::model::balance::Flow;
-use ledger::model::contract::Contract;
-use ledger::model::merit_order::PartnerView;
-use ledger::model::seal::{Opening, Partners, close};
-use ledger::{AssetId, Digest, Statement};
+use ledger::model::balance::{Balance, Flow};
+use ledger::model::contract::Direction;
+use ledger::model::merit_order::{PartnerView, intensity, take, value};
+use ledger::model::seal::{Seal, Served, Turn};
+use ledger::model::statement::{Kind, MeterSide};
+use ledger::{Digest, Epoch, GramsCo2, MicroCurrency, PublicKey, Statement, StatementId, Wh};
 
-use super::asset_numbers::AssetNum;
-use super::epoch_book::{EpochBook, SealedPart};
+use super::asset_numbers::{AssetNum, AssetNumbers};
+use super::epoch_book::EpochBook;
 use super::rules_version::Rules;
 use super::shadow_ledger::{EntryCursor, ShadowLedger};
 use crate::actors::mismatch;
 
-impl ShadowLedger {
-    /// Recomputes a seal and returns its digest.
-    pub(super) fn seal_v1(&mut self, cursor: &mut EntryCursor<'_>, claim: &Sealed) -> Result<Digest, String> {
-        let (asset, epoch) = (&claim.seal.asset, claim.seal.epoch);
-        let number = self.names.number(asset);
-        let Some(book) = self.books.get(&epoch) else {
-            return Err("the epoch has no statements".to_owned());
-        };
-        let links = self.terms.links_in(number, epoch);
-        let [upstream_from, upstream_to] = Rules::One
-            .upstreams(links)
-            .map(|upstream| self.names.name(upstream).clone());
-        let mut served = self.terms.served(number, epoch);
-        served.sort_by_key(|age| {
-            let owned = self.terms.contract(*age);
-            (owned.priority_in(epoch), &owned.contract.terms.id)
-        });
-        let contracts = served.iter().map(|age| self.terms.contract(*age));
-        let past = book.past(number);
-        let newest = past.map(|past| past.newest);
-        let opening = Opening {
-            cluster: self.cluster,
-            asset: asset.clone(),
-            epoch,
-            version: newest.map_or(0, |(version, _)| version + 1),
-            previous: newest.map_or(Digest::ZERO, |(_, digest)| digest),
-            upstream_from,
-            upstream_to,
-            sealed: past.map(|past| past.sealed).unwrap_or_default(),
-            open: book.open(number),
-            frontier: book.frontier(number, epoch, &self.names, &mut LeafHashCache::default()),
-            contracts: contracts
-                .map(|owned| (&owned.contract, owned.booked_in(epoch)))
-                .collect(),
-            approvals: self.terms.counting(number, &book.approvals(number))?,
-            first: cursor.next(),
-        };
-        let number_of = |contract: &Contract| {
-            let age = self.terms.age(&contract.terms.id);
-            age.map(|age| self.terms.contract(age).partner)
-        };
-        let mut others = Others {
-            book,
-            number_of: &number_of,
-            moved: BTreeMap::new(),
-        };
-        let closed = close(opening, &mut others).map_err(|error| error.to_string())?;
-        if closed.digest != claim.digest {
-            return Err(mismatch::between(&closed.seal, &*claim.seal));
-        }
-        if closed.residual != claim.residual || closed.turns != claim.turns {
-            return Err(format!(
-                "recomputed {}, but the ledger booked {}",
-                mismatch::list(closed.statements()),
-                mismatch::list(claim.statements())
-            ));
-        }
-        for statement in closed.statements() {
-            cursor.take_next();
-            // On its own side it is sealed already.
-            self.book(
-                statement,
-                [&statement.from, &statement.to].map(|side| side != asset),
-            );
-        }
-        let past = SealedPart {
-            newest: (closed.seal.version, closed.digest),
-            sealed: closed.sealed,
-            frontier: closed.frontier,
-        };
-        self.book_of(epoch).seal(number, past);
-        Ok(closed.digest)
-    }
+/// A seal's figures and statements, before anything is booked or hashed.
+pub(super) struct Draft {
+    /// Without `watermark`, `previous` and `root`.
+    seal: Seal,
+    /// The balance that it covers.
+    sealed: Balance,
+    residual: Option<Statement>,
+    turns: Vec<Turn>,
+    /// The ages of the turns' contracts.
+    ages: Vec<u32>,
+    /// The sides of all its statements, in order.
+    sides: Vec<[AssetNum; 2]>,
 }
 
-/// The other parties as this memory knows them, and what the sealing has moved on them so far.
-struct Others<'a> {
-    book: &'a EpochBook,
-    /// The number of a contract's partner.
-    number_of: &'a dyn Fn(&Contract) -> Option<AssetNum>,
-    moved: BTreeMap<AssetId, Flow>,
+/// Makes the statements of one seal.
+struct Drafting<'a> {
+    names: &'a AssetNumbers,
+    asset: AssetNum,
+    epoch: Epoch,
+    next: StatementId,
+    sealed: Balance,
+    sides: Vec<[AssetNum; 2]>,
+    /// What they add to the positions of the partners whose contracts are served.
+    moved: BTreeMap<AssetNum, Flow>,
 }
 
-impl Partners for Others<'_> {
-    fn booked(&mut self, statement: &Statement) {
-        for (asset, sign) in [(&statement.from, -1), (&statement.to, 1)] {
-            let flow = self.moved.entry(asset.clone()).or_default();
-            flow.energy += sign * statement.energy.wide();
-            flow.co2 += sign * statement.co2eq.wide();
+impl Drafting<'_> {
+    fn statement(
+        &mut self,
+        [from, to]: [AssetNum; 2],
+        flow: Flow,
+        kind: Kind,
+    ) -> Result<Statement, OutOfRange> {
+        let statement = Statement {
+            id: self.next,
+            from: self.names.name(from).clone(),
+            to: self.names.name(to).clone(),
+            epoch: self.epoch,
+            energy: Wh::new(flow.energy)?,
+            co2eq: GramsCo2::new(flow.co2)?,
+            kind,
+            back: false,
+        };
+        self.next.position = self.next.position.saturating_add(1);
+        let (side, other, sign) = match from == self.asset {
+            true => (MeterSide::From, to, 1),
+            false => (MeterSide::To, from, -1),
+        };
+        self.sealed.add_side(side, false, flow.energy, flow.co2);
+        if let Some(moved) = self.moved.get_mut(&other) {
+            moved.energy += sign * flow.energy;
+            moved.co2 += sign * flow.co2;
         }
+        self.sides.push([from, to]);
+        Ok(statement)
     }
 
-    fn view(&mut self, contract: &Contract) -> PartnerView {
-        let partner = (self.number_of)(contract);
-        if partner.is_some_and(|partner| self.book.past(partner).is_some()) {
+    /// A partner as the seal sees it at this point.
+    fn view(&self, book: &EpochBook, partner: AssetNum) -> PartnerView {
+        if book.past(partner).is_some() {
             return PartnerView::Sealed {};
         }
-        let open = partner.map(|partner| self.book.open(partner));
-        let mut position = open.unwrap_or_default().position();
-        let moved = self
-            .moved
-            .get(&contract.terms.partner)
-            .copied()
-            .unwrap_or_default();
+        let mut position = book.open(partner).position();
+        let moved = self.moved.get(&partner).copied().unwrap_or_default();
         position.energy += moved.energy;
         position.co2 += moved.co2;
         PartnerView::Open { position }
+    }
+}
+
+impl Draft {
+    fn statements(&self) -> impl Iterator<Item = &Statement> {
+        let traded = self.turns.iter().filter_map(|turn| turn.booked.as_ref());
+        let traded = traded.flat_map(|(contract, counter)| [contract, counter]);
+        self.residual.iter().chain(traded)
+    }
+}
+
+impl ShadowLedger {
+    /// Recomputes a seal's statements and figures, and queues it for hashing.
+    pub(super) fn seal_v1(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        asset: AssetNum,
+        claim: &Arc<Sealed>,
+    ) -> Result<(), String> {
+        let epoch = claim.seal.epoch;
+        let draft = self.draft_v1(asset, epoch, cursor.next())?;
+        if draft.residual != claim.residual || draft.turns != claim.turns {
+            return Err(format!(
+                "recomputed {}, but the ledger booked {}",
+                mismatch::list(draft.statements()),
+                mismatch::list(claim.statements())
+            ));
+        }
+        let book = self.book_of(epoch);
+        for (statement, sides) in draft.statements().zip(&draft.sides) {
+            cursor.take_next();
+            book.add(statement, *sides, [true; 2]);
+        }
+        for (turn, age) in draft.turns.iter().zip(draft.ages) {
+            if let Some((trade, _)) = &turn.booked {
+                self.terms.book(age, epoch, trade.energy.wide());
+                self.allocations.forget_others(epoch);
+            }
+        }
+        self.queue_seal(cursor, asset, (draft.seal, draft.sealed), claim, Rules::One);
+        Ok(())
+    }
+
+    /// Drafts an asset's next seal, whose first statement has the id `first`.
+    pub(super) fn draft_v1(
+        &self,
+        asset: AssetNum,
+        epoch: Epoch,
+        first: StatementId,
+    ) -> Result<Draft, String> {
+        let book = self.books.get(&epoch).filter(|book| book.has_open(asset));
+        let book = book.ok_or("there was nothing to seal")?;
+        let approvals = self.terms.counting(asset, &book.approvals(asset))?;
+        let draft = self.close(book, asset, epoch, first, approvals);
+        draft.map_err(|error| error.to_string())
+    }
+
+    fn close(
+        &self,
+        book: &EpochBook,
+        asset: AssetNum,
+        epoch: Epoch,
+        first: StatementId,
+        approvals: Vec<PublicKey>,
+    ) -> Result<Draft, OutOfRange> {
+        let [upstream_from, upstream_to] = Rules::One.upstreams(self.terms.links_in(asset, epoch));
+        let mut ages = self.terms.served(asset, epoch);
+        ages.sort_by_key(|age| {
+            let owned = self.terms.contract(*age);
+            (owned.priority_in(epoch), &owned.contract.terms.id)
+        });
+        let (past, open) = (book.past(asset), book.open(asset));
+        let mut drafting = Drafting {
+            names: &self.names,
+            asset,
+            epoch,
+            next: first,
+            sealed: past.map(|past| past.sealed).unwrap_or_default(),
+            sides: Vec::new(),
+            moved: BTreeMap::new(),
+        };
+        drafting.sealed.merge(&open);
+        for age in &ages {
+            drafting
+                .moved
+                .insert(self.terms.contract(*age).partner, Flow::default());
+        }
+
+        let passed = open.residual();
+        let residual = if passed.energy < 0 {
+            let deficit = Flow {
+                energy: -passed.energy,
+                co2: -passed.co2,
+            };
+            Some(drafting.statement([upstream_from, asset], deficit, Kind::Residual)?)
+        } else if passed != Flow::default() {
+            Some(drafting.statement([asset, upstream_to], passed, Kind::Residual)?)
+        } else {
+            None
+        };
+
+        let offered = open.position();
+        let mut position = offered.energy;
+        let mut turns = Vec::with_capacity(ages.len());
+        for age in &ages {
+            let owned = self.terms.contract(*age);
+            let (terms, partner) = (&owned.contract.terms, drafting.view(book, owned.partner));
+            let here = self.terms.booked_in(*age, epoch);
+            let turn = take(terms, here, owned.contract.balanced, position, partner);
+            let booked = match (turn.energy, partner) {
+                (0, _) | (_, PartnerView::Sealed {}) => None,
+                (energy, PartnerView::Open { position: theirs }) => {
+                    let (sold, source, trade, counter) = match terms.direction {
+                        Direction::To => (energy, offered, [asset, owned.partner], [upstream_to, asset]),
+                        Direction::From => (-energy, theirs, [owned.partner, asset], [asset, upstream_from]),
+                    };
+                    position -= sold;
+                    let flow = Flow {
+                        energy,
+                        co2: intensity(source, energy),
+                    };
+                    let kind = Kind::Contract {
+                        contract: terms.id.clone(),
+                        value: MicroCurrency::new(value(terms, energy))?,
+                    };
+                    let contract = terms.id.clone();
+                    Some((
+                        drafting.statement(trade, flow, kind)?,
+                        drafting.statement(counter, flow, Kind::Counter { contract })?,
+                    ))
+                }
+            };
+            turns.push(Turn {
+                contract: terms.id.clone(),
+                partner,
+                taken: Wh::new(turn.energy)?,
+                reason: turn.reason,
+                booked,
+            });
+        }
+
+        let served = |turn: &Turn| Served {
+            contract: turn.contract.clone(),
+            energy: turn.taken,
+            total: None,
+            reason: turn.reason,
+        };
+        let Drafting { sealed, sides, .. } = drafting;
+        let (all_in, all_out) = (sealed.total_in(), sealed.total_out());
+        let seal = Seal {
+            cluster: self.cluster,
+            asset: self.names.name(asset).clone(),
+            epoch,
+            version: past.map_or(0, |past| past.version + 1),
+            watermark: 0,
+            previous: Digest::ZERO,
+            root: Digest::ZERO,
+            upstream_from: self.names.name(upstream_from).clone(),
+            upstream_to: self.names.name(upstream_to).clone(),
+            residual: Wh::new(passed.energy)?,
+            position: Wh::new(offered.energy)?,
+            standing: None,
+            energy_in: Wh::new(all_in.energy)?,
+            energy_out: Wh::new(all_out.energy)?,
+            co2_in: GramsCo2::new(all_in.co2)?,
+            co2_out: GramsCo2::new(all_out.co2)?,
+            contracts: turns.iter().map(served).collect(),
+            approvals,
+        };
+        Ok(Draft {
+            seal,
+            sealed,
+            residual,
+            turns,
+            ages,
+            sides,
+        })
     }
 }

@@ -1,6 +1,6 @@
-//! Passes every applied entry to the balancing actor in log order, and supervises that actor.
+//! Passes every applied entry to the first balancing actor in log order, and supervises the balancing actors.
 //!
-//! A crashed actor loses its shadow ledger, so its replacement starts from the ledger's journals, as after a restart. Blocks in
+//! If one crashes, all are replaced and start from the ledger's journals, as after a restart. Blocks in
 //! between are left for other nodes to sign; this node's later blocks confirm them through the chain. After repeated crashes the
 //! router exits, which raises an alarm.
 
@@ -17,6 +17,7 @@ use tokio::sync::mpsc;
 
 use super::attestor::{Attestor, Restart};
 use super::balancing::{Balancing, Work};
+use super::hasher::{Gone, Team};
 use crate::runtime::feed::{ApplyEvent, Backlog, RestorePoint};
 
 /// So many of an export's events are made and handed out before the next: some megabytes.
@@ -31,6 +32,7 @@ pub(crate) struct Router {
     ledger: Arc<RwLock<Ledger>>,
     attestor: Addr<Attestor>,
     backlog: Arc<Backlog>,
+    team: Team,
     balancing: Addr<Balancing>,
     /// Entries up to here are in its memory already.
     known: Option<u64>,
@@ -42,9 +44,6 @@ impl Drop for Router {
     }
 }
 
-/// The actor is gone.
-struct Gone;
-
 impl Router {
     /// A router with an actor that remembers nothing yet.
     pub(crate) fn new(
@@ -52,9 +51,11 @@ impl Router {
         ledger: Arc<RwLock<Ledger>>,
         attestor: Addr<Attestor>,
         backlog: Arc<Backlog>,
+        team: Team,
     ) -> Self {
         Router {
-            balancing: Balancing::new(cluster, attestor.clone()).start(),
+            balancing: Balancing::new(cluster, attestor.clone(), team).start(),
+            team,
             cluster,
             ledger,
             attestor,
@@ -78,6 +79,11 @@ impl Router {
                     self.balancing.do_send(super::balancing::Die);
                     Ok(())
                 }
+                #[cfg(test)]
+                ApplyEvent::HasherDeath => {
+                    self.balancing.do_send(super::balancing::LoseHashers);
+                    Ok(())
+                }
             };
             self.backlog.done(bytes);
             if let Err(Gone) = done {
@@ -93,13 +99,17 @@ impl Router {
         }
     }
 
-    async fn begin(&mut self, origin: RestorePoint) -> Result<(), Gone> {
-        self.balancing = Balancing::new(self.cluster, self.attestor.clone()).start();
+    async fn begin(&mut self, mut origin: RestorePoint) -> Result<(), Gone> {
+        self.balancing = Balancing::new(self.cluster, self.attestor.clone(), self.team).start();
         self.known = Some(origin.index);
         self.attestor.do_send(Restart {
             index: origin.index,
             head: origin.head,
         });
+        for (epoch, export) in origin.export.split_off_sealed() {
+            let export = Box::new(export);
+            self.give(Work::Defer { epoch, export }).await?;
+        }
         self.restore(origin.index, &origin.export).await
     }
 
@@ -146,6 +156,6 @@ impl Router {
 
     /// One entry at a time: a slow actor slows attestation, never apply.
     async fn give(&self, work: Work) -> Result<(), Gone> {
-        self.balancing.send(work).await.map_err(|_| Gone)
+        self.balancing.send(work).await.map_err(|_| Gone)?
     }
 }

@@ -1,4 +1,4 @@
-//! The router replaces a crashed balancing actor.
+//! Several balancing actors verify blocks together, and the router replaces them if one crashes.
 
 use std::sync::Arc;
 
@@ -40,7 +40,7 @@ async fn a_node_verifies_on_after_an_actor_has_failed() {
         let (feed, event) = mpsc::unbounded_channel();
         let shared = (Arc::clone(&ledger), Arc::clone(&backlog));
         let supervisor = Supervisor::new(alarms.clone(), StatusCell::new(), Arc::default());
-        let mut verified = start_recomputing(&supervisor, cluster, shared.0, event, shared.1);
+        let mut verified = start_recomputing(&supervisor, cluster, shared.0, event, shared.1, 0);
         let apply = async |index: u64, body: Body| {
             let entry = Entry {
                 at: Timestamp::ZERO,
@@ -93,4 +93,109 @@ async fn a_node_verifies_on_after_an_actor_has_failed() {
     let verifying = tokio::time::timeout(std::time::Duration::from_secs(60), verifying);
     let verified = tokio::task::LocalSet::new().run_until(verifying).await;
     verified.expect("it would not sign any more");
+}
+
+/// Seals four epochs of 2,000 meters with so many actors. The ledger's first seal of the last one is wrong, and the actors that hash are
+/// lost before the second.
+async fn seal_large_epochs(rules: u32, actors: usize) {
+    let ((key, _), genesis) = (testing::key(), testing::genesis().with_rules(rules));
+    let cluster = genesis.cluster();
+    let ledger = Arc::new(RwLock::new(Ledger::new()));
+    let (alarms, backlog) = (Alarms::default(), Backlog::new(0));
+    let (feed, events) = mpsc::unbounded_channel();
+    let supervisor = Supervisor::new(alarms.clone(), StatusCell::new(), Arc::default());
+    let shared = (Arc::clone(&ledger), Arc::clone(&backlog));
+    let mut verified = start_recomputing(&supervisor, cluster, shared.0, events, shared.1, actors);
+    let send = async |event: ApplyEvent| {
+        backlog.add(event.bytes());
+        assert!(feed.send(event).is_ok(), "the actors are there");
+        if let Some(room) = backlog.room() {
+            room.await;
+        }
+    };
+    let apply = async |index: u64, body: Body| {
+        let entry = Arc::new(Entry {
+            at: Timestamp::ZERO,
+            body,
+        });
+        let mut applied = ledger.write().apply(index, &entry);
+        if index == 5 {
+            crate::byzantine::seals(&mut applied);
+        }
+        let (header, applied) = (applied.block.clone(), Arc::new(applied));
+        send(ApplyEvent::Applied {
+            entry,
+            applied,
+            bytes: 1,
+        })
+        .await;
+        header
+    };
+    let seal = async |of: u8| {
+        let meter = |n| Settlement {
+            meter: format!("m{n:04}").try_into().expect("a name"),
+            ..settlement(of, n)
+        };
+        let settlements = (0..2000).map(meter).collect();
+        let seal = Action::SealEpoch {
+            epoch: epoch(of),
+            under: None,
+        };
+        let actions = (2 * of..).zip([Action::Settle { settlements }, seal]);
+        let sign = |(nonce, action)| sign_envelope(&key, cluster, [nonce; 16], Timestamp::ZERO, action);
+        let envelopes = actions.map(sign).collect();
+        apply(u64::from(of), Body::Envelopes { envelopes })
+            .await
+            .expect("a block")
+    };
+    apply(1, Body::founding(genesis)).await;
+    let first = seal(2).await;
+    assert_eq!(verified.recv().await, Some(first));
+
+    send(ApplyEvent::HasherDeath).await;
+    seal(3).await;
+    // That block is left to other nodes. The router has taken its restore point once it has handled another event.
+    send(ApplyEvent::Applied {
+        entry: Arc::new(Entry {
+            at: Timestamp::ZERO,
+            body: Body::Tick {},
+        }),
+        applied: Arc::default(),
+        bytes: 1,
+    })
+    .await;
+    let next = seal(4).await;
+    assert_eq!(verified.recv().await, Some(next));
+    assert_eq!(alarms.list(), vec![]);
+
+    seal(5).await;
+    alarms
+        .watch()
+        .wait_for(|raised| *raised)
+        .await
+        .expect("it is there");
+    let alarm = alarms.list().remove(0).message;
+    assert!(alarm.starts_with("seal of m0000/5: energy_in is"), "{alarm}");
+    supervisor.stop();
+}
+
+async fn with_all_teams() {
+    for (rules, actors) in [(1, 1), (1, 3), (2, 2)] {
+        let test = tokio::time::timeout(
+            std::time::Duration::from_secs(120),
+            seal_large_epochs(rules, actors),
+        );
+        let done = tokio::task::LocalSet::new().run_until(test).await;
+        done.expect("the actors answer");
+    }
+}
+
+#[tokio::test]
+async fn several_actors_verify_large_blocks_on_one_thread() {
+    with_all_teams().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn several_actors_verify_large_blocks_on_their_own_arbiters() {
+    with_all_teams().await;
 }

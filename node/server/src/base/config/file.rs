@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::{Archiving, Cluster, ConfigError, Limits, Log, Member, Sealing, Timing};
+use super::{Actors, Archiving, Cluster, ConfigError, Limits, Log, Member, Sealing, Timing};
 
 /// Lengths of an epoch that make sense: a second to a day.
 const EPOCH_MS: std::ops::RangeInclusive<u64> = 1_000..=86_400_000;
@@ -29,6 +29,7 @@ impl Cluster {
         at.timing(&file.timing)?;
         at.log(&file.log)?;
         at.limits(&file.limits)?;
+        at.actors(&file.actors)?;
 
         Ok(Self {
             source: source.to_owned(),
@@ -41,6 +42,19 @@ impl Cluster {
             seal: file.seal,
             archive: file.archive,
         })
+    }
+}
+
+impl Actors {
+    /// Reads the table from the text of a cluster file; `source` names it in messages.
+    ///
+    /// # Errors
+    /// What is wrong with the file's syntax or with this table.
+    pub fn parse(source: &str, text: &str) -> Result<Self, ConfigError> {
+        let at = Located { source, text };
+        let file: File = toml::from_str(text).map_err(|error| at.syntax(&error))?;
+        at.actors(&file.actors)?;
+        Ok(file.actors.into_inner())
     }
 }
 
@@ -64,6 +78,8 @@ struct File {
     seal: Sealing,
     #[serde(default)]
     archive: Archiving,
+    #[serde(default = "unplaced")]
+    actors: Spanned<Actors>,
 }
 
 #[derive(Deserialize)]
@@ -204,6 +220,11 @@ impl Located<'_> {
         let memory_bytes = u64::try_from(limits.memory_bytes).unwrap_or(u64::MAX);
         let rule = Rule::between(memory_bytes, 16 << 20, 1 << 40);
         self.check(table, "limits", "memory_bytes", rule)
+    }
+
+    fn actors(&self, table: &Spanned<Actors>) -> Result<(), ConfigError> {
+        let balancing = u64::try_from(table.get_ref().balancing).unwrap_or(u64::MAX);
+        self.check(table, "actors", "balancing", Rule::between(balancing, 0, 64))
     }
 
     fn nodes(&self, nodes: Vec<Spanned<Node>>) -> Result<Vec<Member>, ConfigError> {
@@ -352,6 +373,10 @@ mod tests {
             (
                 "[limits]\nbatch = 0",
                 "c.toml:6: limits.batch: expected 1 to 1000000, found 0",
+            ),
+            (
+                "[actors]\nbalancing = 65",
+                "c.toml:6: actors.balancing: expected 0 to 64, found 65",
             ),
             (
                 "[log]\nsegment_bytes = 5",

@@ -119,6 +119,33 @@ pub struct Sealing {
     pub grace_epochs: u64,
 }
 
+/// The `[actors]` table. It is read apart from [`Cluster`], whose fields are fixed for programs that construct one.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Actors {
+    /// Balancing actors per node; 0 means one per core, at most four.
+    pub balancing: usize,
+}
+
+impl Actors {
+    /// Reads the table from a cluster file.
+    ///
+    /// # Errors
+    /// As [`Cluster::read`].
+    pub fn read(path: &Path) -> Result<Self, ConfigError> {
+        Self::parse(&path.display().to_string(), &read_text(path)?)
+    }
+}
+
+fn read_text(path: &Path) -> Result<String, ConfigError> {
+    std::fs::read_to_string(path).map_err(|error| ConfigError {
+        file: path.display().to_string(),
+        line: 0,
+        field: String::new(),
+        message: format!("can't be read: {error}"),
+    })
+}
+
 /// What leaves memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -262,16 +289,7 @@ impl Cluster {
     /// # Errors
     /// If it can't be read, or as [`Cluster::parse`].
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
-        let source = path.display().to_string();
-        match std::fs::read_to_string(path) {
-            Ok(text) => Self::parse(&source, &text),
-            Err(error) => Err(ConfigError {
-                file: source,
-                line: 0,
-                field: String::new(),
-                message: format!("can't be read: {error}"),
-            }),
-        }
+        Self::parse(&path.display().to_string(), &read_text(path)?)
     }
 
     /// The cluster that ships with the product: three nodes on this machine.
@@ -358,6 +376,7 @@ mod tests {
         assert_eq!(bare.limits, shipped.limits);
         assert_eq!(bare.seal, shipped.seal);
         assert_eq!(bare.archive, shipped.archive);
+        assert_eq!(Actors::parse("c.toml", SHIPPED), Ok(Actors::default()));
         assert_eq!(bare.epoch_ms, 3_600_000);
         assert!(!bare.development, "development is never a default");
     }

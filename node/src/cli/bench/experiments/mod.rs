@@ -1,5 +1,6 @@
 //! Measurements that don't fit the throughput table, one per file.
 
+mod actors;
 mod catch_up;
 mod failover;
 mod history;
@@ -29,6 +30,9 @@ pub(super) struct Experiments {
     /// Seal whole epochs of 1 000 to 1 000 000 assets, and measure the time per asset.
     #[arg(long)]
     seal_cost: bool,
+    /// Seal epochs on a single node with one and with two balancing actors, and measure the time until they are certified.
+    #[arg(long)]
+    actors: bool,
     /// Measure a node's memory per settlement of an open epoch.
     #[arg(long)]
     memory: bool,
@@ -47,7 +51,12 @@ struct Finding {
 impl Experiments {
     /// Whether any is asked for.
     pub(super) fn any(&self) -> bool {
-        self.failover || self.catch_up || self.seal_cost || self.memory || self.history.is_some()
+        self.failover
+            || self.catch_up
+            || self.seal_cost
+            || self.actors
+            || self.memory
+            || self.history.is_some()
     }
 
     /// Runs those that are asked for; says each answer as it comes.
@@ -70,6 +79,9 @@ impl Experiments {
         }
         if self.seal_cost {
             take("seal_cost", sealing::run(dir).await)?;
+        }
+        if self.actors {
+            take("actors", actors::run(dir).await)?;
         }
         if self.memory {
             take("memory", memory::run(dir).await)?;

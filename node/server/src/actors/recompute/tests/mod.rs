@@ -1,6 +1,9 @@
 //! On random histories, which may adopt rules 2 midway, the shadow ledger makes the same seals as the ledger and reports no
 //! mismatch. The histories include restores from an export, of the whole ledger or of one epoch.
 
+mod omissions;
+mod storage;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -10,7 +13,8 @@ use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
 use ledger::model::roster::{RosterBatch, Row, roster_id};
 use ledger::{
-    Action, AssetId, Body, Entry, Epoch, GramsCo2, Label, Ledger, PublicKey, Settlement, Timestamp, Wh,
+    Action, Applied, AssetId, Body, Digest, Entry, Epoch, GramsCo2, Label, Ledger, PublicKey, Settlement,
+    Timestamp, Wh,
 };
 use proptest::prelude::*;
 
@@ -35,6 +39,21 @@ fn settlement(meter: u8, of: u8, energy: i64) -> Settlement {
         label: Label::try_from(label).expect("a label"),
         co2eq: GramsCo2::new(energy * 2).expect("small"),
         autoseal: None,
+    }
+}
+
+fn settle(meters: impl IntoIterator<Item = u8>, of: u8) -> Action {
+    let settlements = meters
+        .into_iter()
+        .map(|meter| settlement(meter, of, 30))
+        .collect();
+    Action::Settle { settlements }
+}
+
+fn seal_epoch(of: u8) -> Action {
+    Action::SealEpoch {
+        epoch: epoch(of),
+        under: None,
     }
 }
 
@@ -190,6 +209,18 @@ fn adoption() -> [Action; 2] {
     ]
 }
 
+impl ShadowLedger {
+    /// Recomputes an entry as the actors do, in small batches that are hashed last to first.
+    fn entry(&mut self, entry: &Entry, applied: &Applied) -> Result<Vec<Digest>, String> {
+        let mut batches = Vec::new();
+        let mut pending = self.begin(entry, applied, 12, &mut |batch| batches.push(batch))?;
+        let hashed = batches.into_iter().rev().map(super::Batch::hash);
+        let digests = self.finish(applied, &mut pending, hashed.collect::<Result<_, _>>()?)?;
+        self.release(pending);
+        Ok(digests)
+    }
+}
+
 /// A ledger and a memory that follows it.
 struct Both {
     ledger: Ledger,
@@ -217,7 +248,10 @@ impl Both {
     /// The memory begins anew.
     fn restore(&mut self) -> Result<(), String> {
         self.memory = ShadowLedger::new(self.ledger.cluster());
-        let export = self.ledger.export();
+        let mut export = self.ledger.export();
+        for (epoch, sealed) in export.split_off_sealed() {
+            self.memory.defer(epoch, sealed);
+        }
         export.events().try_for_each(|event| self.memory.take(event))
     }
 
@@ -269,9 +303,9 @@ fn follow(choices: &[(u8, u8, u8)], adopted: usize) -> Result<(), String> {
     Ok(())
 }
 
-/// Founds a cluster under rules 2 in which `a0` has a firm contract with `a1`, and returns how to sign an entry for it.
-fn trading() -> (Both, impl FnMut(Action) -> Body) {
-    let ((key, public), genesis) = (testing::key(), testing::genesis().with_rules(2));
+/// Founds a cluster, and returns how to sign an entry for it.
+fn founded(rules: u32) -> (Both, impl FnMut(Action) -> Body) {
+    let ((key, _), genesis) = (testing::key(), testing::genesis().with_rules(rules));
     let cluster = genesis.cluster();
     let mut both = Both {
         ledger: Ledger::new(),
@@ -279,7 +313,7 @@ fn trading() -> (Both, impl FnMut(Action) -> Body) {
         index: 0,
     };
     let mut nonce = 0;
-    let mut signed = move |action| {
+    let signed = move |action| {
         nonce += 1;
         let envelope = sign_envelope(&key, cluster, [nonce; 16], Timestamp::ZERO.plus(60_000), action);
         Body::Envelopes {
@@ -287,7 +321,14 @@ fn trading() -> (Both, impl FnMut(Action) -> Body) {
         }
     };
     both.apply(Body::founding(genesis)).expect("a genesis");
-    both.apply(signed(action(8, 24, 1, public))).expect("a contract");
+    (both, signed)
+}
+
+/// The same under rules 2, where `a0` has a firm contract with `a1`.
+fn trading() -> (Both, impl FnMut(Action) -> Body) {
+    let (mut both, mut signed) = founded(2);
+    let contract = action(8, 24, 1, testing::key().1);
+    both.apply(signed(contract)).expect("a contract");
     (both, signed)
 }
 

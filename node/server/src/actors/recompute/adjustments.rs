@@ -1,0 +1,202 @@
+//! Under rules 2: the targets of an asset's lines, and the statements that bring the lines to their targets.
+
+use std::sync::LazyLock;
+
+use allocation::flows::EnergyCo2;
+use ledger::model::contract::Direction;
+use ledger::model::merit_order::value;
+use ledger::model::statement::{Kind, MeterSide};
+use ledger::{Epoch, GramsCo2, MicroCurrency, Statement, StatementId, Wh};
+
+use super::account::{Account, Change, Line, Lines, Subject};
+use super::allocation_cache::Allocation;
+use super::asset_numbers::AssetNum;
+use super::rules_version::Rules;
+use super::shadow_ledger::ShadowLedger;
+
+/// An adjusting statement and the change it makes to its line.
+#[derive(Debug)]
+pub(super) struct Adjustment {
+    pub(super) statement: Statement,
+    pub(super) change: Change,
+}
+
+/// Which of an asset's lines are looked at.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Part {
+    All,
+    /// Contracts and their counters.
+    Trades,
+}
+
+impl ShadowLedger {
+    pub(super) fn account(&self, asset: AssetNum, epoch: Epoch) -> &Account {
+        static NOTHING: LazyLock<Account> = LazyLock::new(Account::default);
+        let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
+        let account = accounts.and_then(|accounts| accounts.get(asset));
+        account.unwrap_or(&NOTHING)
+    }
+
+    pub(super) fn upstreams(&self, asset: AssetNum, epoch: Epoch) -> [AssetNum; 2] {
+        Rules::Two.upstreams(self.terms.links_in(asset, epoch))
+    }
+
+    /// An asset's valid contracts: purchases before sales, then by priority, then by age.
+    pub(super) fn merit_order(&self, asset: AssetNum, epoch: Epoch) -> Vec<u32> {
+        let mut valid = self.terms.served(asset, epoch);
+        valid.sort_by_key(|age| {
+            let owned = self.terms.contract(*age);
+            let sells = owned.contract.terms.direction == Direction::To;
+            (sells, owned.priority_in(epoch), *age)
+        });
+        valid
+    }
+
+    /// The adjustments for an asset's lines, without ids. Reversals of obsolete lines come first.
+    pub(super) fn adjustments(
+        &self,
+        deal: &Allocation,
+        asset: AssetNum,
+        epoch: Epoch,
+        part: Part,
+        valid: &[u32],
+    ) -> Result<Vec<Adjustment>, String> {
+        let account = self.account(asset, epoch);
+        let [upstream_from, upstream_to] = self.upstreams(asset, epoch);
+        let mut should = Lines::default();
+        if part == Part::All {
+            for (line, has) in account.lines.iter() {
+                let Subject::Metered(_) = line.subject else {
+                    continue;
+                };
+                // Where its upstream is no longer that of the epoch, it moves.
+                let [from, to] = match line.from == asset {
+                    true => [asset, upstream_to],
+                    false => [upstream_from, asset],
+                };
+                should.add(Line { from, to, ..*line }, *has);
+            }
+            let closed = account.figures(asset).close();
+            let residuals = [
+                (asset, upstream_from, true, closed.net_out),
+                (asset, upstream_to, false, closed.end_out),
+                (upstream_to, asset, true, closed.net_in),
+                (upstream_from, asset, false, closed.end_in),
+            ];
+            for (from, to, net, mix) in residuals.into_iter().filter(|(.., mix)| mix.energy != 0) {
+                let subject = Subject::Residual { net };
+                should.add(Line { from, to, subject }, mix);
+            }
+        }
+        for age in valid.iter().copied() {
+            let dealt = deal.get(age);
+            if dealt.energy == 0 {
+                continue;
+            }
+            let owned = self.terms.contract(age);
+            let [trade, counter] = match owned.contract.terms.direction {
+                Direction::To => [(asset, owned.partner), (upstream_to, asset)],
+                Direction::From => [(owned.partner, asset), (asset, upstream_from)],
+            };
+            for ((from, to), subject, co2) in [
+                (trade, Subject::Contract(age), dealt.co2),
+                (counter, Subject::Counter(age), dealt.counter_co2),
+            ] {
+                should.add(Line { from, to, subject }, EnergyCo2::new(dealt.energy, co2));
+            }
+        }
+        let looked_at =
+            |subject| part == Part::All || matches!(subject, Subject::Contract(_) | Subject::Counter(_));
+        let gone = account.lines.iter().map(|(line, _)| *line);
+        let gone = gone.filter(|line| looked_at(line.subject) && should.has(line).is_none());
+        let gone = gone.map(|line| (line, EnergyCo2::default()));
+        let mut made = Vec::new();
+        for (line, should) in gone.chain(should.iter().copied()) {
+            let has = account.lines.has(&line).unwrap_or_default();
+            made.extend(self.adjustment(asset, epoch, &line, has, should)?);
+        }
+        Ok(made)
+    }
+
+    /// The adjusting statement (target minus booked), or `None` if they are equal.
+    pub(super) fn adjustment(
+        &self,
+        asset: AssetNum,
+        epoch: Epoch,
+        line: &Line,
+        has: EnergyCo2,
+        should: EnergyCo2,
+    ) -> Result<Option<Adjustment>, String> {
+        let more = should - has;
+        if more == EnergyCo2::default() {
+            return Ok(None);
+        }
+        let mut made = self.made(asset, epoch, line, more)?;
+        if let (Kind::Contract { value: worth, .. }, Subject::Contract(age)) =
+            (&mut made.statement.kind, line.subject)
+        {
+            let terms = &self.terms.contract(age).contract.terms;
+            let more = value(terms, should.energy) - value(terms, has.energy);
+            *worth = MicroCurrency::new(more).map_err(|error| error.to_string())?;
+        }
+        Ok(Some(made))
+    }
+
+    /// A statement of one of `asset`'s lines, without id and value: one that takes back where the energy is less than nothing.
+    pub(super) fn made(
+        &self,
+        asset: AssetNum,
+        epoch: Epoch,
+        line: &Line,
+        mix: EnergyCo2,
+    ) -> Result<Adjustment, String> {
+        let change = Change {
+            line: *line,
+            by: asset,
+            mix,
+        };
+        let back = mix.energy < 0;
+        let (from, to, mix) = match back {
+            true => (line.to, line.from, -mix),
+            false => (line.from, line.to, mix),
+        };
+        let by = if from == asset {
+            MeterSide::From
+        } else {
+            MeterSide::To
+        };
+        let contract = |age: u32| self.terms.contract(age).contract.terms.id.clone();
+        let kind = match line.subject {
+            Subject::Metered(label) => {
+                let book = self.books.get(&epoch);
+                let label = book.map(|book| book.label_of(label).clone());
+                Kind::Metered {
+                    meter: by,
+                    label: label.ok_or("the epoch has no statements")?,
+                }
+            }
+            Subject::Residual { net } => Kind::Closing { by, net },
+            Subject::Contract(age) => Kind::Contract {
+                contract: contract(age),
+                value: MicroCurrency::ZERO,
+            },
+            Subject::Counter(age) => Kind::Counter {
+                contract: contract(age),
+            },
+        };
+        let statement = Statement {
+            id: StatementId {
+                index: 0,
+                position: 0,
+            },
+            from: self.names.name(from).clone(),
+            to: self.names.name(to).clone(),
+            epoch,
+            energy: Wh::new(mix.energy).map_err(|error| error.to_string())?,
+            co2eq: GramsCo2::new(mix.co2).map_err(|error| error.to_string())?,
+            kind,
+            back,
+        };
+        Ok(Adjustment { statement, change })
+    }
+}

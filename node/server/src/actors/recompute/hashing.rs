@@ -1,0 +1,230 @@
+//! The part of sealing that can run in parallel: hashing statements, Merkle trees and seals.
+//!
+//! The shadow ledger computes each seal's figures in log order and collects the seals in [`Batch`]es. A batch carries all that it
+//! needs, so any actor can hash it while the shadow ledger goes on. A second seal of an asset within one entry builds on the
+//! first, and is hashed after all batches are back.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+
+use ledger::base::chunks::Chunks;
+use ledger::crypto::merkle;
+use ledger::log::event::Sealed;
+use ledger::model::seal::Seal;
+use ledger::{AssetId, Digest, Epoch};
+
+use super::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
+use super::epoch_book::{EpochBook, Hashes, OpenPart};
+use super::statements::Statements;
+use crate::actors::mismatch;
+
+/// A batch has one statement for so many seals of the entry, which makes about a hundred batches.
+const SEALS_PER_BATCHED_STATEMENT: usize = 16;
+/// Hashing a seal costs about as much as this many statements.
+const SEAL_WEIGHT: usize = 2;
+/// Leaf hashes are cached if the epoch has at most this many statements for each seal of the entry.
+const CACHED_PER_SEAL: usize = 64;
+/// Leaf hashes in one page of the cache.
+const PAGE: usize = 128;
+
+/// A seal whose figures are computed, without `watermark`, `previous` and `root`.
+pub(super) struct Job {
+    /// Its position in the block.
+    pub(super) place: usize,
+    pub(super) asset: AssetNum,
+    pub(super) seal: Seal,
+    /// The statements that it seals.
+    pub(super) open: OpenPart,
+    /// The ledger's seal.
+    pub(super) claim: Arc<Sealed>,
+}
+
+/// The result of a [`Job`].
+pub(crate) struct Hashed {
+    place: usize,
+    epoch: Epoch,
+    asset: AssetNum,
+    hashes: Hashes,
+}
+
+/// Seals of one epoch, and the data to hash them.
+pub(crate) struct Batch {
+    jobs: Vec<(Job, Hashes)>,
+    statements: Statements,
+    names: Chunks<AssetId>,
+    leaves: Leaves,
+}
+
+impl Batch {
+    /// Hashes the seals.
+    ///
+    /// # Errors
+    /// The first seal that differs from the ledger's.
+    pub(crate) fn hash(self) -> Result<Vec<Hashed>, String> {
+        let hash =
+            |(job, before): (Job, Hashes)| job.hash(before, &self.statements, &self.names, &self.leaves);
+        self.jobs.into_iter().map(hash).collect()
+    }
+}
+
+impl Job {
+    fn hash(
+        mut self,
+        before: Hashes,
+        statements: &Statements,
+        names: &Chunks<AssetId>,
+        leaves: &Leaves,
+    ) -> Result<Hashed, String> {
+        let (seal, epoch) = (&mut self.seal, self.claim.seal.epoch);
+        let mut frontier = self.open.extend(before.frontier, |number| {
+            let leaf = || merkle::leaf(&statements.digest(number, epoch, names));
+            match leaves.page(number as usize / PAGE) {
+                Some(page) if !statements.sides(number).contains(&ROOT_NUM) => {
+                    *page[number as usize % PAGE].get_or_init(leaf)
+                }
+                _ => leaf(),
+            }
+        });
+        frontier.shrink();
+        (seal.watermark, seal.previous, seal.root) = (frontier.len(), before.digest, frontier.root());
+        let digest = seal.digest();
+        if digest != self.claim.digest {
+            let what = mismatch::between(seal, &*self.claim.seal);
+            return Err(format!("seal of {}/{epoch}: {what}", seal.asset));
+        }
+        Ok(Hashed {
+            place: self.place,
+            epoch,
+            asset: self.asset,
+            hashes: Hashes { digest, frontier },
+        })
+    }
+}
+
+/// Leaf hashes by statement number, shared by all batches of an epoch: most statements are in two journals.
+#[derive(Clone, Default)]
+struct Leaves(Chunks<Arc<[OnceLock<Digest>; PAGE]>>);
+
+impl Leaves {
+    fn cover(&mut self, statements: &Statements, seals: usize) {
+        let count = statements.numbers().len();
+        while seals > 1 && count <= seals * CACHED_PER_SEAL && self.0.len() * PAGE < count {
+            self.0.push(Arc::new([const { OnceLock::new() }; PAGE]));
+        }
+    }
+
+    fn page(&self, number: usize) -> Option<&[OnceLock<Digest>; PAGE]> {
+        (number < self.0.len()).then(|| &**self.0.at(number))
+    }
+}
+
+/// An epoch's seals in the current entry.
+#[derive(Default)]
+struct EpochSeals {
+    count: usize,
+    /// The next batch, and its cost in statements.
+    jobs: Vec<(Job, Hashes)>,
+    weight: usize,
+    leaves: Leaves,
+}
+
+/// The seals of an entry, until all are hashed.
+pub(crate) struct PendingSeals {
+    /// How many the ledger made.
+    claimed: usize,
+    batch_weight: usize,
+    /// How many there are so far.
+    count: usize,
+    epochs: BTreeMap<Epoch, EpochSeals>,
+    /// Those that build on an earlier seal of the same entry.
+    later: Vec<Job>,
+}
+
+impl PendingSeals {
+    /// For an entry in which the ledger made `claimed` seals. No batch has fewer than about `smallest_batch` statements.
+    pub(super) fn new(claimed: usize, smallest_batch: usize) -> Self {
+        PendingSeals {
+            claimed,
+            batch_weight: smallest_batch.max(claimed / SEALS_PER_BATCHED_STATEMENT),
+            count: 0,
+            epochs: BTreeMap::new(),
+            later: Vec::new(),
+        }
+    }
+
+    /// Adds the block's next seal and returns its position.
+    pub(super) fn push(&mut self, epoch: Epoch) -> usize {
+        self.epochs.entry(epoch).or_default().count += 1;
+        self.count += 1;
+        self.count - 1
+    }
+
+    /// Queues a job with the hashes that it builds on, if those are known. Returns a batch if one is full.
+    pub(super) fn queue(
+        &mut self,
+        job: Job,
+        before: Option<Hashes>,
+        statements: &Statements,
+        names: &AssetNumbers,
+    ) -> Option<Batch> {
+        let Some(before) = before else {
+            self.later.push(job);
+            return None;
+        };
+        let seals = self.epochs.entry(job.seal.epoch).or_default();
+        seals.weight += job.open.len() + SEAL_WEIGHT;
+        seals.jobs.push((job, before));
+        if seals.weight < self.batch_weight {
+            return None;
+        }
+        seals.weight = 0;
+        seals.leaves.cover(statements, self.claimed);
+        let next = Vec::with_capacity(seals.jobs.len());
+        Some(Batch {
+            jobs: std::mem::replace(&mut seals.jobs, next),
+            statements: statements.clone(),
+            names: names.all().clone(),
+            leaves: seals.leaves.clone(),
+        })
+    }
+
+    /// Stores the results of all batches in the books and hashes the remaining seals. Returns the digests in the order of the block.
+    pub(super) fn finish(
+        &mut self,
+        batches: Vec<Vec<Hashed>>,
+        books: &mut BTreeMap<Epoch, EpochBook>,
+        names: &AssetNumbers,
+    ) -> Result<Vec<Digest>, String> {
+        const LOST: &str = "the shadow ledger has lost a seal that it was hashing";
+        let mut digests = vec![Digest::ZERO; self.count];
+        let mut store = |book: &mut EpochBook, hashed: Hashed| {
+            digests[hashed.place] = hashed.hashes.digest;
+            book.past_mut(hashed.asset).ok_or(LOST)?.hashes = Some(hashed.hashes);
+            Ok::<_, String>(())
+        };
+        for hashed in batches.into_iter().flatten() {
+            store(books.get_mut(&hashed.epoch).ok_or(LOST)?, hashed)?;
+        }
+        for (epoch, seals) in self.epochs.iter_mut().filter(|(_, seals)| !seals.jobs.is_empty()) {
+            let book = books.get_mut(epoch).ok_or(LOST)?;
+            seals.leaves.cover(&book.statements, seals.count);
+            for (job, before) in seals.jobs.drain(..) {
+                let hashed = job.hash(before, &book.statements, names.all(), &seals.leaves)?;
+                store(book, hashed)?;
+            }
+        }
+        for job in self.later.drain(..) {
+            let book = books.get_mut(&job.seal.epoch).ok_or(LOST)?;
+            let before = book.past_mut(job.asset).and_then(|past| past.hashes.take());
+            let before = before.ok_or(LOST)?;
+            let hashed = job.hash(before, &book.statements, names.all(), &Leaves::default())?;
+            store(book, hashed)?;
+        }
+        Ok(digests)
+    }
+
+    /// The epochs in which the entry made seals, and how many.
+    pub(super) fn into_counts(self) -> impl Iterator<Item = (Epoch, usize)> {
+        self.epochs.into_iter().map(|(epoch, seals)| (epoch, seals.count))
+    }
+}

@@ -1,0 +1,63 @@
+//! Detects seals that the ledger omitted.
+//!
+//! The ledger repeats its passes over an epoch until one makes no seal. So when a `sealEpoch` is done, every asset in its scope that
+//! is still due must be held: a direct downstream asset is open, approvals are missing, or a figure is out of range.
+
+use ledger::base::radix_map::RadixMap;
+use ledger::{AssetId, Epoch, StatementId};
+
+use super::asset_numbers::AssetNum;
+use super::rules_version::{Links, Rules};
+use super::shadow_ledger::ShadowLedger;
+use super::terms::Scope;
+
+impl ShadowLedger {
+    /// Checks that nothing is left to seal after a `sealEpoch` that sealed these assets. `next` is the id of the next statement.
+    pub(super) fn check_nothing_omitted(
+        &mut self,
+        epoch: Epoch,
+        under: Option<&AssetId>,
+        sealed: &RadixMap<()>,
+        next: StatementId,
+    ) -> Result<(), String> {
+        let mut scope = Scope::new(under.map(|top| self.names.number(top)), epoch);
+        let deal = match self.touch(epoch)? {
+            Rules::One => None,
+            Rules::Two => Some(self.allocation_of(epoch)?),
+        };
+        let Some(book) = self.books.get(&epoch) else {
+            return Ok(());
+        };
+        let mut suspects: Vec<AssetNum> = book.assets().filter(|asset| book.has_open(*asset)).collect();
+        let mut waiting = RadixMap::<()>::default();
+        for open in &suspects {
+            let Links { from, to } = self.terms.links_in(*open, epoch);
+            for upstream in [from, to].into_iter().flatten() {
+                waiting.entry(upstream);
+            }
+        }
+        if deal.is_some() {
+            // Under rules 2 an asset is also due if its lines differ from their targets. Those of an asset that was just sealed don't.
+            let without_journal = self.terms.owners().filter(|owner| book.past(*owner).is_none());
+            let others = book.assets().chain(without_journal);
+            suspects.extend(others.filter(|asset| !sealed.contains(*asset) && !book.has_open(*asset)));
+        }
+        for asset in suspects {
+            if waiting.contains(asset) || !scope.contains(asset, &self.terms) {
+                continue;
+            }
+            // Both fail if approvals are missing or a figure is out of range.
+            let can_be_sealed = match &deal {
+                Some(deal) => matches!(self.draft_v2(deal, asset, epoch), Ok(Some(_))),
+                None => self.draft_v1(asset, epoch, next).is_ok(),
+            };
+            if can_be_sealed {
+                return Err(format!(
+                    "the ledger omitted the seal of {}/{epoch}, which is due and has no reason to be held",
+                    self.names.name(asset)
+                ));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,95 @@
+//! Packs a completely sealed epoch into variable-length integers. Most epochs are never touched again before they are archived.
+
+use allocation::flows::EnergyCo2;
+use ledger::Digest;
+use ledger::base::canonical::{Canonical, Decoder, Encoder};
+use ledger::crypto::merkle::Frontier;
+use ledger::model::balance::{Balance, Flow};
+
+use super::account::{Account, Accounts, Line};
+use super::asset_numbers::AssetNum;
+use super::epoch_book::{EpochBook, Hashes, SealedPart};
+use super::rules_version::Rules;
+
+/// Energy and CO2.
+type Pair = (i128, i128);
+/// An asset, its seal's version, its balance, its hashes, its foreign flows and its lines.
+type Record<'a> = (AssetNum, u32, [Pair; 4], &'a [u8], [Pair; 2], Vec<(Line, Pair)>);
+
+impl EpochBook {
+    /// Packs the book, unless something in it is open.
+    pub(super) fn pack(&mut self) {
+        if self.packed.is_none()
+            && self.completely_sealed().is_some()
+            && let Some(packed) = self.encode()
+        {
+            self.replace_by(packed.into());
+        }
+    }
+
+    fn encode(&self) -> Option<Vec<u8>> {
+        let (mut packed, mut hashes, nothing) = (Vec::new(), Encoder::new(), Account::default());
+        for asset in self.assets() {
+            let past = self.past(asset)?;
+            let Hashes { digest, frontier } = past.hashes.as_ref()?;
+            hashes.clear();
+            digest.encode(&mut hashes);
+            frontier.encode(&mut hashes);
+            let sums = &past.sealed;
+            let balance = [sums.production, sums.consumption, sums.inflow, sums.outflow];
+            let account = self.accounts.as_ref().and_then(|accounts| accounts.get(asset));
+            let account = account.unwrap_or(&nothing);
+            let pair = |mix: EnergyCo2| (mix.energy, mix.co2);
+            let lines = account.lines.iter().map(|(line, mix)| (*line, pair(*mix)));
+            let record: Record<'_> = (
+                asset,
+                past.version,
+                balance.map(|flow| (flow.energy, flow.co2)),
+                hashes.as_bytes(),
+                [account.got, account.gave].map(pair),
+                lines.collect(),
+            );
+            packed = postcard::to_extend(&record, packed).ok()?;
+        }
+        Some(packed)
+    }
+
+    /// Unpacks the book if it is packed; `None` if the bytes are corrupt.
+    pub(super) fn unpack(&mut self) -> Option<()> {
+        let Some(packed) = self.packed.take() else {
+            return Some(());
+        };
+        self.accounts = (self.rules == Some(Rules::Two)).then(Accounts::default);
+        let mut rest = &*packed;
+        while !rest.is_empty() {
+            let record: Record<'_>;
+            (record, rest) = postcard::take_from_bytes(rest).ok()?;
+            let (asset, version, balance, hashes, foreign, lines) = record;
+            let [production, consumption, inflow, outflow] =
+                balance.map(|(energy, co2)| Flow { energy, co2 });
+            let mut hashes = Decoder::new(hashes);
+            let past = SealedPart {
+                version,
+                sealed: Balance {
+                    production,
+                    consumption,
+                    inflow,
+                    outflow,
+                },
+                hashes: Some(Hashes {
+                    digest: Digest::decode(&mut hashes).ok()?,
+                    frontier: Frontier::decode(&mut hashes).ok()?,
+                }),
+            };
+            self.restore(asset, past);
+            if let Some(accounts) = &mut self.accounts {
+                let (account, mix) = (accounts.entry(asset), |(energy, co2)| EnergyCo2 { energy, co2 });
+                [account.got, account.gave] = foreign.map(mix);
+                for (line, has) in lines {
+                    account.lines.add(line, mix(has));
+                }
+            }
+        }
+        Some(())
+    }
+}

@@ -1,0 +1,132 @@
+//! Rebuilds the statements of settlements, single or in a roster's batch, from the log and the meters' balancing rules.
+
+use std::sync::Arc;
+
+use ledger::model::statement::Metered;
+use ledger::{Event, RosterBatch, Settlement};
+
+use super::asset_numbers::AssetNum;
+use super::shadow_ledger::{EntryCursor, ShadowLedger, expect_booked, sides};
+use super::statements::Row;
+
+impl ShadowLedger {
+    /// Makes a settlement's statement from the log's settlement and the meter's rule.
+    pub(super) fn settled(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        settlement: &Settlement,
+    ) -> Result<(), String> {
+        let (epoch, rules) = (settlement.epoch, self.touch(settlement.epoch)?);
+        let meter = self.names.number(&settlement.meter);
+        let links = self.terms.links_in(meter, epoch);
+        let (meter_side, other) = rules.side(links, settlement.consumption.get());
+        let [from, to] = sides(meter_side, meter, other);
+        let row = Row {
+            id: cursor.take_next(),
+            energy: settlement.consumption.get().abs(),
+            co2: settlement.co2eq.get(),
+            from,
+            to,
+            meter: meter_side,
+            label: self.book_of(epoch).label(&settlement.label),
+        };
+        let made = Metered {
+            id: row.id,
+            from: self.names.name(from),
+            to: self.names.name(to),
+            epoch,
+            energy: row.energy,
+            co2eq: row.co2,
+            meter: meter_side,
+            label: &settlement.label,
+        };
+        expect_booked(cursor, &made.statement())?;
+        self.settle(&row, epoch, [true; 2]);
+        Ok(())
+    }
+
+    /// Makes the statements of a batch from the log's rows and the meters' rules.
+    pub(super) fn batch(&mut self, cursor: &mut EntryCursor<'_>, batch: &RosterBatch) -> Result<(), String> {
+        if batch.rows.is_empty() {
+            return Ok(());
+        }
+        let meters = self.meters(batch)?;
+        let wanted = (cursor.next().position, batch.rows.len(), sums_of(batch));
+        match cursor.claimed.next() {
+            // Before anything is signed: what stands in the journals shows only when they are sealed.
+            Some(Event::RosterBooked {
+                first, count, sums, ..
+            }) if (*first, *count as usize, *sums) == wanted => {}
+            other => {
+                return Err(format!(
+                    "the log has a batch of settlements {wanted:?}, but the ledger emitted {other:?}"
+                ));
+            }
+        }
+        let (epoch, rules) = (batch.epoch, self.touch(batch.epoch)?);
+        let label = self.book_of(epoch).label(&batch.label);
+        for row in batch.rows.iter() {
+            let meter = *meters
+                .get(row.place as usize)
+                .ok_or_else(|| nowhere(batch, row.place))?;
+            let links = self.terms.links_in(meter, epoch);
+            let (meter_side, other) = rules.side(links, row.consumption);
+            let [from, to] = sides(meter_side, meter, other);
+            let row = Row {
+                id: cursor.take_next(),
+                energy: row.consumption.abs(),
+                co2: row.co2eq,
+                from,
+                to,
+                meter: meter_side,
+                label,
+            };
+            self.settle(&row, epoch, [true; 2]);
+        }
+        Ok(())
+    }
+
+    fn meters(&self, batch: &RosterBatch) -> Result<Arc<[AssetNum]>, String> {
+        let known = self.rosters.get(&batch.roster).cloned();
+        known.ok_or_else(|| {
+            format!(
+                "the ledger booked a batch of roster {}, which was never registered",
+                batch.roster
+            )
+        })
+    }
+
+    /// A batch as settlements.
+    pub(super) fn expand_batch(&self, batch: &RosterBatch) -> Result<Vec<Settlement>, String> {
+        let meters = self.meters(batch)?;
+        let expand_batch = batch.rows.iter().map(|row| {
+            let meter = *meters
+                .get(row.place as usize)
+                .ok_or_else(|| nowhere(batch, row.place))?;
+            Ok(Settlement {
+                meter: self.names.name(meter).clone(),
+                epoch: batch.epoch,
+                consumption: ledger::Wh::new(row.consumption).map_err(|error| error.to_string())?,
+                label: batch.label.clone(),
+                co2eq: ledger::GramsCo2::new(row.co2eq).map_err(|error| error.to_string())?,
+                autoseal: None,
+            })
+        });
+        expand_batch.collect()
+    }
+}
+
+fn nowhere(batch: &RosterBatch, place: u32) -> String {
+    format!(
+        "the ledger booked position {place} of roster {}, which is out of range",
+        batch.roster
+    )
+}
+
+/// What the settlements of a batch have together, in watt-hours, whichever way they flow, and in grams.
+fn sums_of(batch: &RosterBatch) -> (i128, i128) {
+    batch.rows.iter().fold((0, 0), |(energy, co2), row| {
+        let (more, co2eq) = (row.consumption.unsigned_abs(), row.co2eq);
+        (energy + i128::from(more), co2 + i128::from(co2eq))
+    })
+}

@@ -1,0 +1,153 @@
+//! A ledger that does less than the log says is contradicted; one that rightly holds an asset is not.
+
+use std::collections::BTreeMap;
+
+use ledger::model::balancing_rule::Rule;
+use ledger::{Action, Applied, Body, Entry, Epoch, Event, GramsCo2, Outcome, Refusal, Timestamp};
+
+use super::{Both, action, asset, epoch, founded, seal_epoch, settle, settlement, trading};
+use crate::testing;
+
+fn entry(body: Body) -> Entry {
+    Entry {
+        at: Timestamp::ZERO,
+        body,
+    }
+}
+
+/// The shadow ledger's alarm if the log has `logged`, and the ledger applies `done` and then changes its result.
+fn alarm(both: &mut Both, logged: Body, done: Body, change: impl FnOnce(&mut Applied)) -> String {
+    let mut applied = both.ledger.apply(both.index + 1, &entry(done));
+    change(&mut applied);
+    both.memory.entry(&entry(logged), &applied).expect_err("an alarm")
+}
+
+fn seal_under(top: u8) -> Action {
+    Action::SealEpoch {
+        epoch: epoch(0),
+        under: Some(asset(top)),
+    }
+}
+
+fn link(below: u8, above: u8) -> Action {
+    Action::UpsertAsset {
+        asset: asset(below),
+        kind: None,
+        rule: Some(Rule {
+            from: Some(asset(above)),
+            to: None,
+        }),
+        metadata: BTreeMap::new(),
+    }
+}
+
+#[test]
+fn an_open_asset_that_is_left_out_is_an_alarm() {
+    for rules in [1, 2] {
+        // Another meter, an upstream that only the seal of its meter makes due, and the whole block.
+        for (meters, done, missing) in [
+            (vec![1, 2], seal_under(1), "a2/0"),
+            (vec![3], seal_under(3), "a4/0"),
+            (vec![1], seal_epoch(7), "a1/0"),
+        ] {
+            let (mut both, mut signed) = founded(rules);
+            for action in [link(3, 4), settle(meters, 0)] {
+                both.apply(signed(action)).expect("no alarm");
+            }
+            let alarm = alarm(&mut both, signed(seal_epoch(0)), signed(done), |_| {});
+            let expected = format!("the ledger omitted the seal of {missing},");
+            assert!(alarm.starts_with(&expected), "rules {rules}: {alarm}");
+        }
+    }
+}
+
+#[test]
+fn an_asset_that_is_due_without_an_open_statement_is_missed_too() {
+    let (mut both, mut signed) = founded(2);
+    let moved = Action::UpsertAssetFrom {
+        asset: asset(1),
+        kind: None,
+        rule: Some(Rule {
+            from: Some(asset(2)),
+            to: None,
+        }),
+        metadata: BTreeMap::new(),
+        valid_from: Epoch::default(),
+    };
+    for action in [settle([1], 0), seal_epoch(0), moved] {
+        both.apply(signed(action)).expect("no alarm");
+    }
+    let alarm = alarm(&mut both, signed(seal_epoch(0)), signed(seal_epoch(7)), |_| {});
+    assert!(
+        alarm.starts_with("the ledger omitted the seal of a1/0,"),
+        "{alarm}"
+    );
+}
+
+#[test]
+fn a_missing_block_or_a_missing_seal_of_one_asset_is_an_alarm() {
+    let (mut both, mut signed) = trading();
+    let body = signed(seal_epoch(0));
+    let said = alarm(&mut both, body.clone(), body, |applied| applied.block = None);
+    assert_eq!(said, "the ledger omitted the block of 2 seals");
+
+    let seal = Action::Seal {
+        asset: asset(1),
+        epoch: epoch(0),
+    };
+    let mut settlements = vec![settlement(1, 1, 5)];
+    settlements[0].autoseal = Some(1);
+    for action in [seal, Action::Settle { settlements }] {
+        let (mut both, mut signed) = founded(2);
+        both.apply(signed(settle([1], 0))).expect("no alarm");
+        let body = signed(action);
+        let said = alarm(&mut both, body.clone(), body, |applied| {
+            applied.events.retain(|event| !matches!(event, Event::Sealed(_)));
+            applied.block = None;
+        });
+        assert!(
+            said.starts_with("the ledger omitted the seal") && said.contains("a1/0"),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn assets_that_are_held_for_each_reason_are_no_alarm() {
+    for rules in [1, 2] {
+        let (mut both, mut signed) = founded(rules);
+        let mut largest = settlement(3, 0, 1);
+        largest.co2eq = GramsCo2::new(ledger::base::units::MAX_SETTLEMENT).expect("in range");
+        let settlements = vec![largest; 1 << 13];
+        let audit = action(11, 1, 0, testing::key().1);
+        for action in [
+            link(1, 2),
+            audit,
+            settle([1, 5], 0),
+            Action::Settle { settlements },
+        ] {
+            both.apply(signed(action)).expect("no alarm");
+        }
+        let entry = entry(signed(seal_epoch(0)));
+        let applied = both.ledger.apply(both.index + 1, &entry);
+        let Outcome::EpochSealed { held, .. } = &applied.answers[0].outcome else {
+            panic!("{:?}", applied.answers);
+        };
+        let reasons: Vec<&Refusal> = held.iter().map(|held| &held.refusal).collect();
+        assert!(
+            matches!(
+                reasons[..],
+                [
+                    Refusal::ApprovalMissing { .. },
+                    Refusal::DownstreamOpen { .. },
+                    Refusal::OutOfRange { .. }
+                ]
+            ),
+            "{held:?}"
+        );
+        assert_eq!(
+            both.memory.entry(&entry, &applied).map(|seals| seals.len()),
+            Ok(1)
+        );
+    }
+}

@@ -1,0 +1,119 @@
+//! Measures what a second balancing actor gains on a single node, under both versions of the rules.
+//!
+//! The ledger seals an epoch first, and the actors recompute it afterwards. So the time from the request until the block is
+//! certified is split where the node reports the entry as applied.
+
+use std::path::Path;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
+
+use super::super::super::Failure;
+use super::super::cluster::{Cluster, Layout};
+use super::super::latency::Latencies;
+use super::super::payload::{self, Encoding};
+use super::super::population::{FIRST_EPOCH, Population, Slice};
+use super::super::{procfs, workload};
+use super::Finding;
+use server::client::{ApiRequest, Client};
+
+/// Meters, each with a contract.
+const METERS: usize = 20_000;
+/// Epochs per cluster. Together they stay below the default of `archive.keep_seals`, so that archiving takes no core.
+const EPOCHS: u64 = 9;
+/// Settlements a request.
+const BATCH: usize = 8_000;
+/// Between two polls.
+const PAUSE: Duration = Duration::from_millis(2);
+/// How long an epoch may take.
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
+    let population = Population::grid(METERS, METERS);
+    let (mut rows, mut words) = (Vec::new(), Vec::new());
+    for (rules, actors) in [(1, 1), (1, 2), (2, 1), (2, 2)] {
+        let layout = Layout {
+            nodes: 1,
+            rules: Some(rules),
+            options: format!("[actors]\nbalancing = {actors}\n"),
+        };
+        let cluster = Cluster::start_as(dir, &layout).await?;
+        let [recomputed, certified] = measure(&cluster.client, &population).await?;
+        cluster.agreed().await?;
+        rows.push(json!({"rules": rules, "actors": actors, "meters": METERS,
+            "recomputed_ms": recomputed, "certified_ms": certified}));
+        words.push(format!(
+            "rules {rules}, balancing = {actors}: certified {certified:.0} ms after the request, {recomputed:.0} ms after the ledger"
+        ));
+    }
+    Ok(Finding {
+        json: Value::Array(rows),
+        text: words.join("; "),
+    })
+}
+
+/// The median milliseconds until an epoch is certified: from when the ledger has sealed it, and from the request.
+async fn measure(client: &Client, population: &Population) -> Result<[f64; 2], Failure> {
+    workload::prepare(client, population).await?;
+    let encoder = payload::encoder(Encoding::Packed, client, population, BATCH).await?;
+    let (mut recomputed, mut certified) = (Latencies::default(), Latencies::default());
+    for epoch in FIRST_EPOCH..FIRST_EPOCH + EPOCHS {
+        for first in (0..METERS).step_by(BATCH) {
+            let len = BATCH.min(METERS - first);
+            let ask = encoder.encode(population, &Slice { epoch, first, len });
+            client.call(0, &ask).await?.ok(&ask.action)?;
+        }
+        wait_for(client, "gridseal_actor_backlog ", |waiting| waiting == 0).await?;
+        let before = metric(client, "gridseal_certified_index ").await?;
+        let body = json!({"epoch": epoch, "brief": true});
+        let ask = ApiRequest::once("balancing.sealEpoch", &body, format!("seal-{epoch}"));
+        let begun = Instant::now();
+        let watch = async {
+            let sealed = ApiRequest::new(
+                "balancing.isSealed",
+                &json!({"assetId": population.meter(0), "epoch": epoch}),
+            )
+            .local();
+            while client.call(0, &sealed).await?.ok(&sealed.action)? != Value::Bool(true) {
+                pause(begun, "a sealed epoch").await?;
+            }
+            let applied = Instant::now();
+            wait_for(client, "gridseal_certified_index ", |index| index > before).await?;
+            recomputed.add(applied.elapsed());
+            certified.add(begun.elapsed());
+            Ok::<_, Failure>(())
+        };
+        let call = async { Ok::<_, Failure>(client.call(0, &ask).await?) };
+        // The answer is parsed only now, so that it doesn't delay the polls.
+        let ((), answer) = tokio::try_join!(watch, call)?;
+        answer.ok(&ask.action)?;
+    }
+    Ok([recomputed, certified].map(|mut times| times.at(0.5) as f64 / 1e3))
+}
+
+async fn wait_for(client: &Client, name: &str, holds: impl Fn(u64) -> bool) -> Result<(), Failure> {
+    let begun = Instant::now();
+    while !holds(metric(client, name).await?) {
+        pause(begun, name.trim_end()).await?;
+    }
+    Ok(())
+}
+
+async fn pause(begun: Instant, awaited: &str) -> Result<(), Failure> {
+    if begun.elapsed() > TIMEOUT {
+        let seconds = TIMEOUT.as_secs();
+        return Err(Failure::Broken(format!(
+            "still waiting for {awaited} after {seconds} s"
+        )));
+    }
+    sleep(PAUSE).await;
+    Ok(())
+}
+
+async fn metric(client: &Client, name: &str) -> Result<u64, Failure> {
+    let metrics = client.send(0, &ApiRequest::get("/metrics")).await?;
+    let text = metrics.map_err(Failure::Unavailable)?.body;
+    procfs::number_after(&String::from_utf8_lossy(&text), name)
+        .ok_or_else(|| Failure::Broken(format!("/metrics has no {name}")))
+}
