@@ -6,3 +6,4 @@ pub mod export;
 pub mod listing;
 pub mod overview;
 pub mod read;
+mod resealing;

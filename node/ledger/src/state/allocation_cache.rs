@@ -57,6 +57,8 @@ pub(crate) struct AllocationCache {
     pub(crate) newest: Option<(Epoch, Arc<EpochAllocation>)>,
     /// Each contract's delivery at its owner's last seal, for epochs that needed no further adjustment then.
     pub(crate) settled: BTreeMap<Epoch, Vec<(u32, Delivered)>>,
+    /// Epochs that were sealed completely, with no booking or change of terms since. They stay here when they are archived.
+    pub(crate) complete: BTreeSet<Epoch>,
 }
 
 impl AllocationCache {
@@ -78,6 +80,9 @@ impl AllocationCache {
 
     /// A statement was booked in an epoch: only what was metered matters.
     pub(crate) fn booked(&mut self, epoch: Epoch, stored: &Stored) {
+        if self.complete.last() >= Some(&epoch) {
+            self.complete.remove(&epoch);
+        }
         let Some((_, allocation)) = self.newest.as_mut().filter(|(known, _)| *known == epoch) else {
             return;
         };
@@ -105,6 +110,7 @@ impl AllocationCache {
 
     /// No asset needs an adjustment in this epoch.
     pub(crate) fn settle(&mut self, epoch: Epoch, allocation: &EpochAllocation) {
+        self.complete.insert(epoch);
         self.settled.insert(epoch, allocation.delivered().collect());
     }
 

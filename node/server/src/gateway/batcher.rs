@@ -225,8 +225,8 @@ impl Batcher {
         let mut batch = Batch::default();
         offers.into_iter().for_each(|offer| batch.add(offer));
         let mut entries = Vec::new();
-        if !batch.envelopes.is_empty() {
-            entries.push(entry_builder::entry(at, BodyKind::Envelopes, &batch.envelopes));
+        for envelopes in entry_builder::split(&batch.envelopes) {
+            entries.push(entry_builder::entry(at, BodyKind::Envelopes, envelopes));
         }
         if !batch.attestations.is_empty() {
             entries.push(entry_builder::entry(

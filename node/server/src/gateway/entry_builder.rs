@@ -35,6 +35,18 @@ pub(crate) fn entry(at: Timestamp, kind: BodyKind, parts: &[Bytes]) -> Bytes {
     bytes.freeze()
 }
 
+/// Splits encoded envelopes into entries, between consecutive seals of whole epochs.
+///
+/// An entry's seals form one block, and each archived epoch stores the leaves of all its blocks. Sealing many epochs in one entry
+/// would make the archive grow with the square of their number.
+pub(crate) fn split(envelopes: &[Bytes]) -> impl Iterator<Item = &[Bytes]> {
+    /// The action follows the signer, the nonce and `not_after`, and begins with its tag.
+    const ACTION: usize = 32 + 16 + 8;
+    const SEAL_EPOCH: u8 = 7;
+    let seals_epoch = |envelope: &Bytes| envelope.get(ACTION) == Some(&SEAL_EPOCH);
+    envelopes.chunk_by(move |one, next| !(seals_epoch(one) && seals_epoch(next)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -61,6 +73,12 @@ mod tests {
             header: Digest([4; 32]),
             signature: Signature([5; 64]),
         };
+        let other = Envelope {
+            action: Action::AdoptRules { rules: 2 },
+            ..envelope.clone()
+        };
+        let mixed = [&other, &envelope, &envelope, &other, &other].map(|part| Bytes::from(part.to_bytes()));
+        assert_eq!(split(&mixed).map(<[Bytes]>::len).collect::<Vec<_>>(), [2, 3]);
         let envelopes = vec![envelope.clone(), envelope];
         let parts: Vec<Bytes> = envelopes
             .iter()

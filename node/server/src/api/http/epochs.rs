@@ -19,7 +19,7 @@ const END_MS: i64 = 7_289_654_400_000;
 const BEGIN_MS: i64 = 946_684_800_000;
 
 /// The last epoch of the year 2200.
-fn last(epoch_ms: i64) -> i64 {
+pub(super) fn last(epoch_ms: i64) -> i64 {
     (END_MS - 1) / epoch_ms
 }
 

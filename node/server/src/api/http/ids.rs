@@ -48,7 +48,7 @@ pub(crate) fn has_ids(parameter: &str) -> bool {
 }
 
 /// The normalized form of an id; `None` if it already has it.
-fn normalized(id: &str) -> Option<String> {
+pub(super) fn normalized(id: &str) -> Option<String> {
     // Nearly all ids are of this kind, and each settlement has one.
     if let [first, .., last] = id.as_bytes()
         && first.is_ascii_graphic()

@@ -12,6 +12,7 @@ pub(crate) mod memory_budget;
 pub(crate) mod paging;
 pub(crate) mod params;
 pub(crate) mod parse;
+mod plain_batch;
 pub(crate) mod query;
 pub(crate) mod request;
 pub(crate) mod response;

@@ -9,7 +9,7 @@ use axum::extract::Request;
 use axum::http::HeaderMap;
 use bytes::Bytes;
 use ledger::crypto::digest::digest;
-use ledger::{Action, AssetId, Epoch, Ledger, Nonce, Outcome, Refusal};
+use ledger::{Action, AssetId, Epoch, Ledger, Nonce, Outcome, Refusal, Settlement};
 use parking_lot::RwLockReadGuard;
 
 use super::body::{self, Media};
@@ -19,7 +19,7 @@ use super::memory_budget::Permit;
 use super::params::Params;
 use super::spec::{Access, Body, Param};
 use super::state::{AppState, ClusterNodes, Limits};
-use super::{epochs, ids, query};
+use super::{epochs, ids, plain_batch, query};
 use crate::backend::{Backend, Receipt, RequestError};
 use crate::runtime::status;
 
@@ -34,6 +34,8 @@ pub(crate) struct ApiRequest {
     /// The parameters; empty for a batch.
     pub(crate) params: Params,
     pub(crate) batch: Vec<Params>,
+    /// In place of `batch`, if the fast parser understood it.
+    pub(crate) settlements: Option<Vec<Settlement>>,
     /// A body of bytes or a packed batch, where the route takes one.
     pub(crate) bytes: Option<Bytes>,
     pub(crate) limits: Limits,
@@ -67,10 +69,13 @@ impl ApiRequest {
             .acquire_timeout(body.len() * PARSED_SIZE_FACTOR)
             .await?;
         let mut batch = Vec::new();
-        let mut bytes = None;
+        let (mut bytes, mut settlements) = (None, None);
         match (Media::of(&parts.headers), kind) {
             _ if body.is_empty() => {}
-            (Media::Json, Body::Batch) => batch = items(&body)?,
+            (Media::Json, Body::Batch) => match plain_batch::parse(&body, declared, limits) {
+                None => batch = items(&body)?,
+                plain => settlements = plain,
+            },
             (Media::Lines, Body::Batch) => batch = lines(&body)?,
             (Media::Bytes, Body::Bytes) | (Media::Packed, Body::Batch) => bytes = Some(body),
             (Media::Json, _) => fields.extend(object(&body)?),
@@ -104,6 +109,7 @@ impl ApiRequest {
             backend: Arc::clone(&state.backend),
             params,
             batch,
+            settlements,
             bytes,
             limits,
             nonce,
@@ -139,6 +145,17 @@ impl ApiRequest {
     /// Submits a further action, which the client's Idempotency-Key doesn't cover.
     pub(crate) async fn submit_without_key(&self, action: Action) -> Result<Receipt, ApiError> {
         self.submit_as(action, None).await
+    }
+
+    /// Submits one of several actions of a request. The Idempotency-Key covers each under its number.
+    pub(crate) async fn submit_part(&self, action: Action, part: u64) -> Result<Receipt, ApiError> {
+        let derive = |nonce: Nonce| {
+            half(&digest(
+                "request-part",
+                &[&nonce[..], &part.to_be_bytes()].concat(),
+            ))
+        };
+        self.submit_as(action, self.nonce.map(derive)).await
     }
 
     async fn submit_as(&self, action: Action, nonce: Option<Nonce>) -> Result<Receipt, ApiError> {

@@ -29,6 +29,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         meritorder::ROUTES,
         balancing::settle::ROUTES,
         balancing::seal::ROUTES,
+        balancing::seal_many::ROUTES,
         balancing::journal::ROUTES,
         balancing::balance::ROUTES,
         balancing::proof::ROUTES,

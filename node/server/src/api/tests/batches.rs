@@ -180,3 +180,97 @@ fn one_settlement_is_refused_by_its_fields() {
         json!({ "assetId": "a", "before": SECONDS }),
     );
 }
+
+/// NDJSON always takes the general parser, and a JSON array the fast one where it can.
+#[test]
+fn both_parsers_agree_on_random_batches() {
+    const ODD: &[&str] = &[
+        "null",
+        "0",
+        "-0",
+        "-7",
+        "1.5",
+        "1e2",
+        "1099511627776",
+        "1099511627777",
+        "-1099511627777",
+        "-9223372036854775808",
+        "99999999999",
+        "18446744073709551616",
+        "true",
+        "[]",
+        "{}",
+        r#""""#,
+        r#""5""#,
+        r#"" a""#,
+        r#"".a""#,
+        r#""a[""#,
+        r#""\u0061""#,
+        "\"a\u{308}\"",
+        "\"ä\"",
+        r#""undefined""#,
+        r#""eaf_generic_balancegroup""#,
+    ];
+    const NAMES: [&str; 8] = [
+        "meterId",
+        "epoch",
+        "label",
+        "co2eq",
+        "drawn",
+        "consumption",
+        "autoseal",
+        "other",
+    ];
+    let (array, lines) = (Client::newest(), Client::newest());
+    let mut state = ledger::Digest([1; 32]);
+    let mut below = |bound: usize| {
+        state = ledger::crypto::digest::digest("test", &state.0);
+        usize::from(state.0[0]) % bound
+    };
+    let mut accepted = 0;
+    for round in 0..1_000 {
+        let (path, energy) = [("setSettlements", "drawn"), ("addSettlements", "consumption")][round % 2];
+        let mut fields = vec![
+            ("meterId", r#""m""#),
+            ("epoch", "3"),
+            ("label", r#""x""#),
+            (energy, ["4", "-9"][below(2)]),
+        ];
+        let (name, value) = (NAMES[below(NAMES.len())], ODD[below(ODD.len())]);
+        match below(8) {
+            0 => {}
+            1 => drop(fields.remove(below(4))),
+            2 => fields.push((name, value)),
+            _ => {
+                fields.retain(|(other, _)| *other != name);
+                fields.push((name, value));
+            }
+        }
+        let fields: Vec<String> = fields
+            .iter()
+            .map(|(name, value)| format!("{name:?}:{value}"))
+            .collect();
+        let row = match round {
+            0 => r#"["m",3,"x",4]"#.to_owned(),
+            _ => format!("{{{}}}", fields.join(",")),
+        };
+        let send = |client: &Client, media: &str, body: String| {
+            let got = client.raw(
+                "POST",
+                &format!("/api/balancing/{path}"),
+                &[("content-type", media)],
+                body,
+            );
+            let ledger = crate::backend::Backend::ledger(&*client.solo).read();
+            let booked: Vec<_> = ledger
+                .epochs()
+                .flat_map(|epoch| ledger.statements(epoch))
+                .collect();
+            (got.status, got.body["error"]["code"].clone(), booked)
+        };
+        let fast = send(&array, "application/json", format!("[{row}]"));
+        accepted += usize::from(fast.0.is_success());
+        assert_eq!(fast, send(&lines, "application/x-ndjson", row.clone()), "{row}");
+    }
+    assert!(accepted > 150, "{accepted}");
+}

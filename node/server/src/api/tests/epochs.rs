@@ -129,3 +129,103 @@ fn an_epoch_is_open_then_sealed_then_late_then_corrected() {
     assert_eq!(states(), ["7", "2", "1", "0", "true"]);
     assert_eq!(client.done("balancing.epochs", json!({ "before": 7 })), json!([]));
 }
+
+/// The epoch, the number of seals and the number of held assets of each result of `sealEpochs`.
+fn seal_epochs(client: &Client, epochs: &[u64], key: &str) -> Value {
+    let headers = [("content-type", "application/json"), ("idempotency-key", key)];
+    let body = json!({ "epochs": epochs }).to_string();
+    let got = client.raw("POST", "/api/balancing/sealEpochs", &headers, body);
+    let results = got.body.as_array().unwrap_or_else(|| panic!("{}", got.body));
+    let brief = |result: &Value| {
+        json!([
+            result["epoch"],
+            result["seals"],
+            result["held"].as_array().map(Vec::len)
+        ])
+    };
+    results.iter().map(brief).collect()
+}
+
+#[test]
+fn many_epochs_are_sealed_once_however_a_retry_groups_them() {
+    let client = Client::newest();
+    for (meter, epoch) in [("a", 1), ("b", 1), ("a", 3)] {
+        client.settle(meter, epoch, 5);
+    }
+    let first = seal_epochs(&client, &[1, 2, 3], "one");
+    assert_eq!(first, json!([[1, 2, 0], [2, 0, 0], [3, 1, 0]]));
+    client.settle("b", 3, 5);
+    assert_eq!(seal_epochs(&client, &[3], "one"), json!([[3, 1, 0]]));
+    let is_sealed = client.done("balancing.isSealed", json!({ "assetId": "b", "epoch": 3 }));
+    assert_eq!(is_sealed, false);
+    assert_eq!(
+        seal_epochs(&client, &[1, 3], "two"),
+        json!([[1, 0, 0], [3, 1, 0]])
+    );
+
+    let many: Vec<u64> = (0..100).collect();
+    assert_eq!(
+        seal_epochs(&client, &many, "many").as_array().map(Vec::len),
+        Some(64)
+    );
+    for epochs in [json!([]), json!([2, 1]), json!([1, 1])] {
+        let got = client.post("balancing.sealEpochs", &json!({ "epochs": epochs }));
+        assert!(
+            got.message().contains("later than the one before"),
+            "{}",
+            got.body
+        );
+    }
+}
+
+#[test]
+fn no_epoch_is_sealed_after_one_that_awaits_an_approval() {
+    let client = Client::newest();
+    for (meter, epoch) in [("a", 1), ("audited", 2), ("a", 3)] {
+        client.settle(meter, epoch, 5);
+    }
+    client.done("audit.setRule", json!({ "assetId": "audited", "approvals": 1 }));
+    assert_eq!(
+        seal_epochs(&client, &[1, 2, 3], "key"),
+        json!([[1, 1, 0], [2, 0, 1]])
+    );
+    let is_sealed = client.done("balancing.isSealed", json!({ "assetId": "a", "epoch": 3 }));
+    assert_eq!(is_sealed, false);
+}
+
+#[test]
+fn an_epoch_is_up_to_date_until_its_values_or_any_terms_change() {
+    let client = Client::newest();
+    let up_to_date = || client.done("balancing.epochs", json!({}))[0]["upToDate"] == true;
+    let seal = || client.done("balancing.sealEpoch", json!({ "epoch": 7 }));
+    let contract = |id: &str, cap: Option<u64>| json!({ "contractId": id, "assetId": "a", "partnerId": "b", "direction": "to", "energy": 1, "energy_total": cap, "valid_from": 0 });
+    client.settle("a", 7, -5);
+    for (action, body) in [
+        (
+            "balancing.addSettlement",
+            json!({ "meterId": "b", "epoch": 7, "consumption": 1, "label": "x" }),
+        ),
+        (
+            "asset.upsert",
+            json!({ "assetId": "a", "balancerule": { "to": "group" }, "valid_from": 0 }),
+        ),
+        ("contract.add", contract("c", None)),
+        ("contract.add", contract("d", None)),
+        (
+            "meritorder.set",
+            json!({ "assetId": "a", "mol": ["d", "c"], "valid_from": 0 }),
+        ),
+        ("contract.suspend", json!({ "contractId": "c", "valid_from": 0 })),
+    ] {
+        seal();
+        assert!(up_to_date(), "before {action}");
+        client.done(action, body);
+        assert!(!up_to_date(), "after {action}");
+    }
+    client.done("contract.add", contract("capped", Some(10)));
+    seal();
+    assert!(
+        !up_to_date(),
+        "with a cap, sealing another epoch may change this one"
+    );
+}

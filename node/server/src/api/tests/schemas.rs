@@ -135,6 +135,7 @@ fn every_answer_is_as_promised() {
             json!([{ "meterId": "w", "epoch": 6, "consumption": 7, "label": "x" }]),
         ),
         ("balancing.sealEpoch", json!({ "epoch": 6, "brief": true })),
+        ("balancing.sealEpochs", json!({ "epochs": [6, 99] })),
         ("balancing.seal", of("buyer1")),
         (
             "balancing.addSettlement",

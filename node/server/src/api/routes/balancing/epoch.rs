@@ -76,6 +76,9 @@ struct EpochSummary {
     archived: bool,
     /// Whether all its seals are certified.
     certified: bool,
+    /// Present in `balancing.epochs` if this node knows that sealing the epoch again would change nothing.
+    #[serde(rename = "upToDate", skip_serializing_if = "Option::is_none")]
+    up_to_date: Option<bool>,
     #[serde(flatten)]
     counts: Option<EpochCounts>,
 }
@@ -174,6 +177,7 @@ fn summary(state: &EpochState, epoch_ms: u64) -> EpochSummary {
         time: state.epoch.get().saturating_mul(epoch_ms),
         archived: state.figures.is_none(),
         certified: state.figures.is_none_or(|figures| figures.certified),
+        up_to_date: None,
         counts: state.figures.map(|figures| EpochCounts {
             statements: figures.statements,
             seals: figures.seals,
@@ -189,7 +193,11 @@ async fn epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let ledger = request.ledger();
     let epoch_ms = ledger.epoch_ms().unwrap_or_default();
     let states = ledger.epoch_states(before, limit);
-    let states = states.iter().map(|known| summary(known, epoch_ms));
+    let is_up_to_date = ledger.up_to_date();
+    let states = states.iter().map(|known| EpochSummary {
+        up_to_date: is_up_to_date(known.epoch).then_some(true),
+        ..summary(known, epoch_ms)
+    });
     Ok(ApiResponse::list(states))
 }
 

@@ -5,5 +5,6 @@ pub(crate) mod epoch;
 pub(crate) mod journal;
 pub(crate) mod proof;
 pub(crate) mod seal;
+pub(crate) mod seal_many;
 pub(crate) mod settle;
 pub(crate) mod upstream;

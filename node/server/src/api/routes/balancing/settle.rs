@@ -176,6 +176,9 @@ fn batch(request: &ApiRequest, mode: Mode) -> Result<Action, ApiError> {
     if let Some(bytes) = &request.bytes {
         return Ok((mode.packed)(packed(bytes, request.limits.batch)?));
     }
+    if let Some(settlements) = &request.settlements {
+        return Ok((mode.listed)(settlements.clone()));
+    }
     if request.batch.is_empty() {
         return Err(ApiError::missing(
             "body",

@@ -1,0 +1,62 @@
+//! A fast parser for the JSON batches that programs usually send: whole numbers, and normalized ids without escapes.
+//!
+//! It accepts only what the general parser accepts with the same result, and leaves everything else to that one, errors included.
+
+use ledger::{Epoch, GramsCo2, Settlement, Wh};
+use serde::Deserialize;
+
+use super::spec::Param;
+use super::state::Limits;
+use super::{epochs, ids};
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+struct Row<'a> {
+    meter_id: &'a str,
+    epoch: u64,
+    label: &'a str,
+    #[serde(default, deserialize_with = "given")]
+    drawn: Option<i64>,
+    #[serde(default, deserialize_with = "given")]
+    consumption: Option<i64>,
+    #[serde(default)]
+    co2eq: i64,
+}
+
+/// Refuses `null`, which would hide a field that the route doesn't have.
+fn given<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> {
+    i64::deserialize(from).map(Some)
+}
+
+/// The settlements or totals in `body`, for a route with these parameters.
+pub(super) fn parse(body: &[u8], declared: &[Param], limits: Limits) -> Option<Vec<Settlement>> {
+    let declares = |name: &str| declared.iter().any(|param| param.name == name);
+    let (is_totals, is_settlements) = (declares("drawn"), declares("consumption"));
+    // serde would also take a list of values for a row.
+    if !(is_totals || is_settlements) || body.trim_ascii_start().get(1..)?.contains(&b'[') {
+        return None;
+    }
+    let rows: Vec<Row> = serde_json::from_str(std::str::from_utf8(body).ok()?).ok()?;
+    if !(1..=limits.batch).contains(&rows.len()) {
+        return None;
+    }
+    let last_epoch = epochs::last(limits.epoch_ms).unsigned_abs();
+    let settlement = |row: &Row| {
+        let energy = match (row.drawn, row.consumption) {
+            (Some(drawn), None) if is_totals => drawn,
+            (None, Some(consumption)) if is_settlements => consumption,
+            _ => return None,
+        };
+        let settlement = Settlement {
+            meter: row.meter_id.try_into().ok()?,
+            epoch: Epoch::new(row.epoch).ok()?,
+            consumption: Wh::new(energy).ok()?,
+            label: row.label.try_into().ok()?,
+            co2eq: GramsCo2::new(row.co2eq).ok()?,
+            autoseal: None,
+        };
+        let is_plain = row.epoch <= last_epoch && ids::normalized(row.meter_id).is_none();
+        (is_plain && settlement.out_of_range().is_none()).then_some(settlement)
+    };
+    rows.iter().map(settlement).collect()
+}

@@ -1,0 +1,128 @@
+//! `balancing.sealEpochs`: one `SealEpoch` action for each of several epochs.
+//!
+//! The actions are in flight together, so that they share syncs and round trips. They go one at a time where that can change the
+//! result: lifetime caps make their order matter, and an audit rule can hold an epoch, after which no other is sealed.
+
+use futures::future::join_all;
+use ledger::{Action, Epoch, Ledger, Outcome};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::api::http::spec::{required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::backend::{Receipt, RequestError};
+
+/// Epochs that one request seals.
+const MOST_EPOCHS: usize = 64;
+/// Statements in those epochs, unless the first has more. Other requests wait while they are sealed.
+const MOST_STATEMENTS: u64 = 20_000;
+/// About what a statement and its share of the seals take in the archive.
+const ARCHIVED_BYTES: u64 = 64;
+
+pub(crate) const ROUTES: &[Route] = &[Route {
+    name: "balancing.sealEpochs",
+    about: "Seals several epochs, each as by sealEpoch, and returns a summary of each. The response may cover only the first of \
+            them: send the rest again, with the same Idempotency-Key.",
+    params: &[required(
+        "epochs",
+        r#"{"type":"array","minItems":1,"items":{"type":"integer","minimum":0}}"#,
+        "the epochs, in ascending order",
+    )],
+    response: schema::of::<Vec<EpochResult>>,
+    handler: |request| Box::pin(seal_epochs(request)),
+    ..Route::WRITE
+}];
+
+#[derive(Serialize, JsonSchema)]
+struct EpochResult {
+    epoch: u64,
+    /// The log entry; also the block, if there are seals.
+    index: u64,
+    /// How many seals were created.
+    seals: usize,
+    /// The assets that are still open.
+    held: Vec<HeldAsset>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+#[serde(rename_all = "camelCase")]
+struct HeldAsset {
+    asset_id: String,
+    code: &'static str,
+}
+
+async fn seal_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let params = &request.params;
+    let mut epochs = params.required("epochs", parse::list("a list of epochs", parse::epoch))?;
+    if epochs.is_empty() || !epochs.is_sorted_by(|one, next| one < next) {
+        return Err(params.invalid("epochs", "at least one epoch, each later than the one before"));
+    }
+    // A cap or an audit rule may have been added through another node.
+    request.backend.barrier().await?;
+    let at_once = {
+        let ledger = request.ledger();
+        epochs.truncate(fitting(&ledger, &epochs));
+        let is_ordered = ledger.has_lifetime_caps() || ledger.assets().any(|asset| asset.audit.approvals > 0);
+        if is_ordered { 1 } else { epochs.len() }
+    };
+    let seal = |&epoch: &Epoch| request.submit_part(Action::SealEpoch { epoch, under: None }, epoch.get());
+    let (mut results, mut now) = (Vec::new(), None);
+    'waves: for wave in epochs.chunks(at_once) {
+        for (epoch, receipt) in wave.iter().zip(join_all(wave.iter().map(seal)).await) {
+            match receipt {
+                Ok(receipt) => {
+                    now = Some(receipt.now);
+                    results.push(summary(*epoch, receipt)?);
+                }
+                // The client meets the error when it sends the rest.
+                Err(_) if !results.is_empty() => break 'waves,
+                // Such an error promises that nothing was done, which is not known of the other epochs.
+                Err(ApiError::Request(
+                    RequestError::NoLeader
+                    | RequestError::Stopping
+                    | RequestError::Busy { .. }
+                    | RequestError::ArchiveBusy { .. },
+                )) if wave.len() > 1 => {
+                    return Err(RequestError::Unknown.into());
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        if results.last().is_some_and(|last| !last.held.is_empty()) {
+            break;
+        }
+    }
+    Ok(ApiResponse::json(results).at(now))
+}
+
+/// How many of the epochs fit into one request; at least one.
+fn fitting(ledger: &Ledger, epochs: &[Epoch]) -> usize {
+    let (mut statements, contracts) = (0, ledger.list_contracts().len() as u64);
+    let fits = |epoch: &&Epoch| {
+        // A contract can book in an epoch that has no statements yet.
+        statements += contracts;
+        statements += match ledger.epoch_state(**epoch).figures {
+            Some(figures) => figures.statements as u64,
+            None => ledger.archived_bytes(**epoch).unwrap_or(0) / ARCHIVED_BYTES,
+        };
+        statements <= MOST_STATEMENTS
+    };
+    epochs.iter().take(MOST_EPOCHS).take_while(fits).count().max(1)
+}
+
+fn summary(epoch: Epoch, receipt: Receipt) -> Result<EpochResult, ApiError> {
+    let Outcome::EpochSealed { index, seals, held } = receipt.outcome else {
+        return Err(RequestError::Unknown.into());
+    };
+    let held = held.iter().map(|held| HeldAsset {
+        asset_id: held.asset.to_string(),
+        code: held.refusal.code(),
+    });
+    Ok(EpochResult {
+        epoch: epoch.get(),
+        index,
+        seals: seals.len(),
+        held: held.collect(),
+    })
+}
