@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::super::Failure;
 use super::super::progress::Progress;
+use super::super::support::sealing::seal_epochs;
 use super::street::{self, GRID, GROUP, Street};
 use super::week::Week;
 use server::client::{ApiRequest, Client};
@@ -110,18 +111,9 @@ async fn window(
         settle(client, turn, week, rows).await?;
         done.settled = readings;
     }
-    for (position, epoch) in open.into_iter().enumerate() {
-        let key = format!("demo-seal-{epoch}");
-        let ask = ApiRequest::once("balancing.sealEpoch", &json!({"epoch": epoch}), key);
-        let answer = client.call(turn + position, &ask).await?.ok(&ask.action)?;
-        if answer["held"].as_array().is_none_or(|held| !held.is_empty()) {
-            return Err(Failure::Broken(format!(
-                "epoch {epoch} could not be sealed completely: {}",
-                answer["held"]
-            )));
-        }
-        done.sealed += 1;
-    }
+    let key = format!("demo-seal-{}", rows.first().map_or(0, |row| row.0));
+    seal_epochs(client, turn, &open, &key).await?;
+    done.sealed = open.len() as u64;
     progress.add(readings);
     Ok(done)
 }

@@ -12,10 +12,9 @@ use super::super::progress::Progress;
 use super::super::table::thousands;
 use super::super::{Failure, text, totals};
 use super::lookup::{AT_ONCE, Lookup};
-use super::pace::Pace;
 use super::plan::{Change, Labels, Planner};
+use super::sending::Sender;
 use super::window::{Entry, Files, Overruled, Window};
-use server::client::Client;
 
 /// What became of the values.
 #[derive(Clone, Copy, Debug, Default)]
@@ -74,7 +73,7 @@ pub(super) async fn run(
 ) -> Result<Booked, Failure> {
     let client = totals::connect(nodes).await?;
     let progress = Progress::new("values", values);
-    let (mut booked, mut pace) = (Booked::default(), Pace::default());
+    let mut sender = Sender::new(&client, &progress).await;
     let mut planner = Planner::new(labels, files.options.flow.is_some());
     let mut values_left = values;
     for (place, epochs) in ranges.iter().enumerate() {
@@ -87,57 +86,43 @@ pub(super) async fn run(
                 files.clock.moment(*epochs.start())
             ),
         };
-        let changes = plan(&client, files, &window, &mut planner, &undone).await?;
+        let lookup = Lookup::new(&client, &window).await?;
+        let changes = plan(&lookup, files, &window, &mut planner, &undone).await?;
         planner.known += window.repeated;
         // Before anything is replaced, in case the command is interrupted.
         overruled
             .lines(files.paths)
             .chain(planner.take_lines())
             .for_each(|line| text::note(&line));
-        let mut changes = &changes[..];
-        for part in window
-            .entries
-            .chunk_by(|one, other| !seal || one.epoch == other.epoch)
-        {
-            let last = part[part.len() - 1].epoch;
-            let (mut due, later) =
-                changes.split_at(changes.partition_point(|change| change.entry.epoch <= last));
-            changes = later;
-            let mut unsent = part.len();
-            while !due.is_empty() {
-                let (batch, later) = due.split_at(batch_length(due));
-                due = later;
-                let rows = batch.iter().map(|change| total(&window, change)).collect();
-                let answer = totals::set(&client, rows).await?;
-                let count = batch.iter().filter(|change| change.clear.is_none()).count();
-                booked.late += answer["late"].as_u64().unwrap_or(0).min(count as u64);
-                unsent -= count;
-                progress.add(count as u64);
+        match seal {
+            true => {
+                sender
+                    .book_and_seal(&window, &changes, &lookup.up_to_date)
+                    .await?
             }
-            progress.add(unsent as u64);
-            values_left = values_left.saturating_sub(part.len() as u64);
-            if seal && totals::seal(&client, last, None).await? {
-                booked.sealed += 1;
-                pace.sealed(&client, part.len() as u64).await?;
-            }
+            false => sender.book(&window, &changes).await?,
         }
+        values_left = values_left.saturating_sub(window.entries.len() as u64);
     }
     progress.add(values_left);
     progress.finish();
-    (booked.booked, booked.corrected) = (planner.new + planner.changed, planner.changed);
-    booked.known = planner.known;
-    Ok(booked)
+    Ok(Booked {
+        booked: planner.new + planner.changed,
+        corrected: planner.changed,
+        known: planner.known,
+        late: sender.late,
+        sealed: sender.sealed,
+    })
 }
 
 /// Compares a whole window with the ledger, so that a question comes before any of it is booked.
 async fn plan<'w>(
-    client: &Client,
+    lookup: &Lookup<'_>,
     files: &Files<'_>,
     window: &'w Window,
     planner: &mut Planner<'_>,
     undone: &str,
 ) -> Result<Vec<Change<'w>>, Failure> {
-    let lookup = &Lookup::new(client, window).await?;
     let epochs = window.entries.chunk_by(|one, other| one.epoch == other.epoch);
     let read = |entries| async move { Ok::<_, Failure>((entries, lookup.totals(entries).await?)) };
     let mut epochs = stream::iter(epochs).map(read).buffered(AT_ONCE);
@@ -158,20 +143,4 @@ async fn plan<'w>(
         }
     }
     Ok(changes)
-}
-
-/// How many changes go into the next request. Those of one meter and epoch stay together, so that a replacement is atomic.
-fn batch_length(changes: &[Change]) -> usize {
-    let ends_cell = |length: &usize| !changes[length - 1].entry.is_same_cell(changes[*length].entry);
-    (totals::BATCH..changes.len())
-        .find(ends_cell)
-        .unwrap_or(changes.len())
-}
-
-fn total(window: &Window, Change { entry, clear }: &Change) -> serde_json::Value {
-    let channel = window.channel(entry);
-    let (label, drawn) = clear
-        .as_ref()
-        .map_or((&channel.label, entry.drawn), |label| (label, 0));
-    json!({"meterId": &*channel.meter, "epoch": entry.epoch, "drawn": drawn, "label": &**label})
 }

@@ -3,6 +3,7 @@
 //! Only epochs and meters that have statements are read, so importing a new period costs a few requests. Many meters of one epoch are
 //! read together, from the journals of their upstreams.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -51,16 +52,22 @@ struct Statement {
 #[derive(Deserialize)]
 struct Listed {
     epoch: u64,
+    #[serde(default, rename = "upToDate")]
+    up_to_date: bool,
 }
 
 /// Reads the ledger for one window.
 pub(super) struct Lookup<'a> {
     client: &'a Client,
     window: &'a Window,
+    /// The places of the window's meters.
+    places: BTreeMap<&'a str, usize>,
     /// The node that answered a linearizable read for this window, so its local state is recent enough.
     recent: String,
     /// The epochs in which anything is booked.
     used: BTreeSet<u64>,
+    /// Those of them in which sealing would change nothing.
+    pub(super) up_to_date: BTreeSet<u64>,
     /// By meter: the newest epoch with a statement, up to the last that the window has of it.
     newest: Vec<Option<u64>>,
     /// By meter; empty if the meters are read one by one.
@@ -72,8 +79,10 @@ impl<'a> Lookup<'a> {
         let mut lookup = Self {
             client,
             window,
+            places: window.meters.iter().map(|id| &**id).zip(0..).collect(),
             recent: String::new(),
             used: BTreeSet::new(),
+            up_to_date: BTreeSet::new(),
             newest: Vec::new(),
             upstreams: Vec::new(),
         };
@@ -141,10 +150,6 @@ impl<'a> Lookup<'a> {
             *below.entry(upstream).or_default() += 1;
         }
         below.insert(ROOT, meters.len());
-        let places: BTreeMap<&str, usize> = meters
-            .iter()
-            .map(|meter| (&*self.window.meters[*meter], *meter))
-            .collect();
         let (mut totals, mut read) = (BTreeMap::<usize, Vec<Total>>::new(), BTreeSet::new());
         for (upstream, count) in below.into_iter().filter(|(_, count)| *count > 1) {
             let limit = count * STATEMENTS_A_REQUEST;
@@ -156,7 +161,9 @@ impl<'a> Lookup<'a> {
             read.insert(upstream);
             for statement in journal.statements {
                 let meter = statement.metered_by().filter(|meter| meter != upstream);
-                if let Some(meter) = meter.and_then(|meter| places.get(&*meter)) {
+                if let Some(meter) = meter.and_then(|meter| self.places.get(&*meter))
+                    && meters.binary_search(meter).is_ok()
+                {
                     statement.add_to(totals.entry(*meter).or_default());
                 }
             }
@@ -195,6 +202,8 @@ impl<'a> Lookup<'a> {
             let page: Vec<Listed> =
                 serde_json::from_value(answer.ok(&ask.action)?).map_err(|error| broken(&ask, &error))?;
             self.used.extend(page.iter().map(|listed| listed.epoch));
+            let up_to_date = page.iter().filter(|listed| listed.up_to_date);
+            self.up_to_date.extend(up_to_date.map(|listed| listed.epoch));
             let oldest = page.get(PAGE - 1).map_or(0, |listed| listed.epoch);
             entries = &entries[..entries.partition_point(|entry| entry.epoch < oldest)];
         }
@@ -247,7 +256,7 @@ impl<'a> Lookup<'a> {
 
 impl Statement {
     /// The meter that measured it, in the form of the window's ids.
-    fn metered_by(&self) -> Option<String> {
+    fn metered_by(&self) -> Option<Cow<'_, str>> {
         self.meter.as_deref().filter(|_| self.kind == "metered").map(tidy)
     }
 

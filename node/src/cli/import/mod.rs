@@ -8,6 +8,7 @@ mod pace;
 mod plan;
 mod reading;
 mod review;
+mod sending;
 mod window;
 
 use std::collections::BTreeMap;

@@ -69,7 +69,7 @@ impl Review {
                 *span = span.start.min(time.start)..span.end.max(time.end);
             };
             self.spans
-                .entry(tidy(meter))
+                .entry(tidy(meter).into_owned())
                 .and_modify(widen)
                 .or_insert(time.clone());
         }

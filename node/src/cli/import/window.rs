@@ -1,5 +1,6 @@
 //! The values of all files for a range of epochs, with energy that several files describe counted once.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -88,8 +89,12 @@ pub(super) fn ranges(counts: &Counts) -> Vec<RangeInclusive<u64>> {
     ranges
 }
 
-pub(super) fn tidy(id: &str) -> String {
-    id.trim().nfc().collect()
+/// An id in the form that the ledger gives new ones.
+pub(super) fn tidy(id: &str) -> Cow<'_, str> {
+    match id.is_ascii() {
+        true => id.trim().into(),
+        false => id.trim().nfc().collect::<String>().into(),
+    }
 }
 
 /// Whether two files have the same name, apart from the extension, in different folders.

@@ -5,4 +5,5 @@ pub(super) mod client;
 pub(super) mod cluster_file;
 pub(super) mod local_nodes;
 pub(super) mod program_name;
+pub(super) mod sealing;
 pub(super) mod wait_notice;

@@ -1,0 +1,171 @@
+//! Sends a window's changes to the cluster and seals its epochs.
+//!
+//! Epochs travel in groups, and one group is booked while the one before it is sealed. Groups are sealed strictly in order, because
+//! contracts with a lifetime cap deliver to the epochs that are sealed first. Booking ahead doesn't affect that.
+
+use std::collections::BTreeSet;
+
+use serde::Serialize;
+
+use super::super::progress::Progress;
+use super::super::support::client::random_key;
+use super::super::support::sealing::seal_epochs;
+use super::super::{Failure, totals};
+use super::pace::Pace;
+use super::plan::Change;
+use super::window::{Entry, Window};
+use server::client::{ApiRequest, Client};
+
+/// Epochs that are booked and sealed together, unless they have more than [`totals::BATCH`] values.
+const GROUP: usize = 64;
+
+/// Sends the windows of one import.
+pub(super) struct Sender<'a> {
+    client: &'a Client,
+    /// The node to try first: the leader saves a round trip.
+    node: usize,
+    progress: &'a Progress,
+    pace: Pace,
+    /// Values that arrived after a seal.
+    pub(super) late: u64,
+    /// Epochs in which anything was sealed.
+    pub(super) sealed: u64,
+}
+
+/// One row of `balancing.setSettlements`.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Total<'a> {
+    meter_id: &'a str,
+    epoch: u64,
+    drawn: i64,
+    label: &'a str,
+}
+
+impl<'a> Sender<'a> {
+    pub(super) async fn new(client: &'a Client, progress: &'a Progress) -> Self {
+        Self {
+            client,
+            node: client.leader().await.unwrap_or(0),
+            progress,
+            pace: Pace::default(),
+            late: 0,
+            sealed: 0,
+        }
+    }
+
+    /// Books the changes and seals nothing.
+    pub(super) async fn book(&mut self, window: &Window, changes: &[Change<'_>]) -> Result<(), Failure> {
+        self.late += self.book_part(window, window.entries.len(), changes).await?;
+        Ok(())
+    }
+
+    /// Books the changes and seals all epochs of the window, except those that are `up_to_date` and get no change.
+    pub(super) async fn book_and_seal(
+        &mut self,
+        window: &Window,
+        mut changes: &[Change<'_>],
+        up_to_date: &BTreeSet<u64>,
+    ) -> Result<(), Failure> {
+        let mut entries = &window.entries[..];
+        let mut booked: Vec<u64> = Vec::new();
+        while !entries.is_empty() || !booked.is_empty() {
+            let group = entries.split_off(..group_length(entries)).unwrap_or_default();
+            let last = group.last().map(|entry| entry.epoch);
+            let length = changes.partition_point(|change| Some(change.entry.epoch) <= last);
+            let due = changes.split_off(..length).unwrap_or_default();
+            let key = random_key()?;
+            // Neither is cancelled if the other fails, so that no request is left with an unknown outcome.
+            let (sealed, late) = tokio::join!(
+                seal_epochs(self.client, self.node, &booked, &key),
+                self.book_part(window, group.len(), due)
+            );
+            for epoch in sealed? {
+                self.sealed += 1;
+                let before = |epoch| window.entries.partition_point(|entry| entry.epoch < epoch);
+                let values = before(epoch + 1) - before(epoch);
+                self.pace.sealed(self.client, values as u64).await?;
+            }
+            self.late += late?;
+            let is_changed = |epoch: &u64| {
+                due.binary_search_by_key(epoch, |change| change.entry.epoch)
+                    .is_ok()
+            };
+            booked = by_epoch(group)
+                .map(|entries| entries[0].epoch)
+                .filter(|epoch| !up_to_date.contains(epoch) || is_changed(epoch))
+                .collect();
+        }
+        Ok(())
+    }
+
+    /// Books the changes that come from so many values, and returns how many were late.
+    async fn book_part(
+        &self,
+        window: &Window,
+        values: usize,
+        mut changes: &[Change<'_>],
+    ) -> Result<u64, Failure> {
+        let (mut late, mut unsent, mut most) = (0, values, totals::BATCH);
+        while !changes.is_empty() {
+            let (batch, later) = changes.split_at(batch_length(changes, most));
+            let answer = self.client.call(self.node, &request(window, batch)?).await?;
+            if answer.code() == "too_many_archived" && most > 1 {
+                // Nothing was booked: a request may correct only a limited number of archived epochs.
+                most = most.min(batch.len()).div_ceil(2);
+                continue;
+            }
+            // Under rules 1 the refusal names the command that adopts rules 2.
+            let answer = answer.ok("balancing.setSettlements")?;
+            let count = batch.iter().filter(|change| change.clear.is_none()).count();
+            late += answer["late"].as_u64().unwrap_or(0).min(count as u64);
+            unsent -= count;
+            self.progress.add(count as u64);
+            changes = later;
+        }
+        self.progress.add(unsent as u64);
+        Ok(late)
+    }
+}
+
+fn by_epoch(entries: &[Entry]) -> impl Iterator<Item = &[Entry]> {
+    entries.chunk_by(|one, other| one.epoch == other.epoch)
+}
+
+/// How many entries form the next group: whole epochs, and at least one.
+fn group_length(entries: &[Entry]) -> usize {
+    let mut length = 0;
+    for epoch in by_epoch(entries).take(GROUP) {
+        if length > 0 && length + epoch.len() > totals::BATCH {
+            break;
+        }
+        length += epoch.len();
+    }
+    length
+}
+
+/// How many changes go into the next request. Those of one meter and epoch stay together, so that a replacement is atomic.
+fn batch_length(changes: &[Change], most: usize) -> usize {
+    let ends_cell = |length: &usize| !changes[length - 1].entry.is_same_cell(changes[*length].entry);
+    (most..changes.len()).find(ends_cell).unwrap_or(changes.len())
+}
+
+fn request(window: &Window, batch: &[Change]) -> Result<ApiRequest, Failure> {
+    let totals: Vec<Total> = batch
+        .iter()
+        .map(|Change { entry, clear }| {
+            let channel = window.channel(entry);
+            Total {
+                meter_id: &channel.meter,
+                epoch: entry.epoch,
+                drawn: if clear.is_some() { 0 } else { entry.drawn },
+                label: clear.as_ref().unwrap_or(&channel.label),
+            }
+        })
+        .collect();
+    let body = serde_json::to_vec(&totals).map_err(|error| Failure::Broken(error.to_string()))?;
+    Ok(ApiRequest {
+        key: Some(random_key()?),
+        ..ApiRequest::bytes("balancing.setSettlements", "application/json", body.into())
+    })
+}
