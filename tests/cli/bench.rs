@@ -80,3 +80,30 @@ fn a_workload_that_does_not_exist_is_said() {
     assert_eq!(code, 2, "{error}");
     assert!(error.contains("--list"), "{error}");
 }
+
+#[test]
+fn the_import_experiment_compares_every_value() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let place = dir.path().display().to_string();
+    let run = |program: &str| {
+        gridseal(&[
+            "bench",
+            "--import",
+            "1",
+            "--program",
+            program,
+            "--dir",
+            &place,
+            "--json",
+        ])
+    };
+    let (code, out, error) = run(crate::common::binary().to_str().expect("a path"));
+    assert_eq!(code, 0, "{error}");
+    let result: Value = serde_json::from_str(&out).expect("JSON");
+    assert_eq!(result["experiments"]["import"]["compared"], 200 * 96);
+    let (code, _, error) = run("no-such-program");
+    assert!(
+        code == 2 && error.contains("--program no-such-program"),
+        "{error}"
+    );
+}

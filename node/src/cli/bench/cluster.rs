@@ -29,6 +29,31 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// Between two looks.
 const PAUSE: Duration = Duration::from_millis(20);
 
+/// Where clusters run, and which build.
+pub(super) struct Setup {
+    pub(super) dir: PathBuf,
+    pub(super) program: PathBuf,
+}
+
+impl Setup {
+    /// Without a `program` it is this one.
+    pub(super) fn new(dir: &Path, program: Option<&Path>) -> Result<Self, Failure> {
+        let program = match program {
+            Some(program) => program.canonicalize().map_err(|error| {
+                Failure::Usage(format!(
+                    "--program {}: {error}; expected the path of a gridseal executable",
+                    program.display()
+                ))
+            })?,
+            None => std::env::current_exe().map_err(|error| {
+                Failure::Broken(format!("can't determine the path of this program: {error}"))
+            })?,
+        };
+        let dir = dir.to_owned();
+        Ok(Self { dir, program })
+    }
+}
+
 /// A running cluster.
 pub(super) struct Cluster {
     /// A client of all nodes.
@@ -51,9 +76,18 @@ impl Drop for TempDir {
 }
 
 impl Cluster {
-    /// Starts one below `dir` and waits until every node is ready.
-    pub(super) async fn start(dir: &Path) -> Result<Self, Failure> {
-        let temp = TempDir(dir.join(format!("cluster-{}", super::super::call::random_key()?)));
+    /// Starts one and waits until every node is ready.
+    pub(super) async fn start(setup: &Setup) -> Result<Self, Failure> {
+        Self::start_with_rules(setup, None).await
+    }
+
+    /// The same, with the rules that the cluster begins with.
+    pub(super) async fn start_with_rules(setup: &Setup, rules: Option<u32>) -> Result<Self, Failure> {
+        let temp = TempDir(
+            setup
+                .dir
+                .join(format!("cluster-{}", super::super::call::random_key()?)),
+        );
         let broken = |error: std::io::Error| Failure::Broken(format!("{}: {error}", temp.0.display()));
         std::fs::create_dir_all(&temp.0).map_err(broken)?;
         let file = temp.0.join("cluster.toml");
@@ -64,10 +98,11 @@ impl Cluster {
         std::fs::write(&file, cluster_file(900_000, true, &nodes)).map_err(broken)?;
         let cluster = File::read(&file)?;
         let data = temp.0.join("data");
-        identity::init(&data, &cluster, SystemClock.now(), &mut os_entropy)?;
+        identity::init_with_rules(&data, &cluster, SystemClock.now(), rules, &mut os_entropy)?;
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
-        let specs = recipes(&cluster, Some(&file), &data)?;
-        for spec in &specs {
+        let mut specs = recipes(&cluster, Some(&file), &data)?;
+        for spec in &mut specs {
+            spec.program.clone_from(&setup.program);
             rotate_log(&spec.log).map_err(broken)?;
         }
         let mut cluster = Self {
@@ -158,6 +193,24 @@ impl Cluster {
         nodes
             .map(|node| size(&node).map_err(|error| Failure::Broken(format!("{}: {error}", node.display()))))
             .try_fold(0, |most, one| Ok(most.max(one?)))
+    }
+
+    /// The path of a file that is removed with the cluster.
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        self.temp.0.join(name)
+    }
+
+    /// The number of archive files of the node that has the most.
+    pub(super) fn archive_files(&self) -> Result<u64, Failure> {
+        let data = self.path("data");
+        self.specs.iter().try_fold(0, |most, spec| {
+            let archive = identity::node_dir(&data, spec.id).join("disk").join("archive");
+            match std::fs::read_dir(&archive) {
+                Ok(files) => Ok(most.max(files.count() as u64)),
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(most),
+                Err(error) => Err(Failure::Broken(format!("{}: {error}", archive.display()))),
+            }
+        })
     }
 
     /// What all nodes have asked of the disk since they were started.

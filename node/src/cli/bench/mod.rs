@@ -52,6 +52,9 @@ pub(super) struct Bench {
     /// The directory for the nodes' data; it must be on a disk, not on tmpfs.
     #[arg(long, value_name = "DIR", default_value_os_t = std::env::temp_dir())]
     dir: PathBuf,
+    /// Measure this build of gridseal instead of the running one, to compare releases.
+    #[arg(long, value_name = "PATH")]
+    program: Option<PathBuf>,
     /// Print JSON: {machine, floor, workloads: [...]}, and {experiments: {...}} if there were any.
     #[arg(long)]
     json: bool,
@@ -96,6 +99,7 @@ impl Bench {
     async fn measure(&self, plan: &[plan::Workload]) -> Result<(), Failure> {
         std::fs::create_dir_all(&self.dir)
             .map_err(|error| Failure::Usage(format!("{}: {error}", self.dir.display())))?;
+        let setup = cluster::Setup::new(&self.dir, self.program.as_deref())?;
         let machine = Machine::inspect(&self.dir)?;
         eprintln!("{}", machine.line());
         let baseline = measure_baseline(self.dir.clone()).await?;
@@ -103,13 +107,13 @@ impl Bench {
 
         let mut rows = Vec::new();
         for workload in plan {
-            let row = workload::run(&self.dir, workload)
+            let row = workload::run(&setup, workload)
                 .await
                 .map_err(|failure| report::in_workload(&workload.name, failure))?;
             eprintln!("{}", row.note());
             rows.push(row);
         }
-        let found = self.experiments.run(&self.dir).await?;
+        let found = self.experiments.run(&setup).await?;
         if self.json {
             let workloads: Vec<Value> = rows.iter().map(report::Row::json).collect();
             let mut all =

@@ -1,6 +1,5 @@
 //! Runs one workload: starts a cluster, loads it, kills all nodes under load, and checks the ledger.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +11,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::super::Failure;
-use super::cluster::Cluster;
+use super::cluster::{Cluster, Setup};
 use super::latency::Latencies;
 use super::load::{Load, LoadResult, LoadSpec};
 use super::payload::{self, Encoding};
@@ -55,8 +54,8 @@ impl Usage {
 ///
 /// # Errors
 /// If the cluster refuses the load, loses an acknowledged settlement, or the nodes disagree.
-pub(super) async fn run(dir: &Path, workload: &Workload) -> Result<Row, Failure> {
-    let mut cluster = Cluster::start(dir).await?;
+pub(super) async fn run(setup: &Setup, workload: &Workload) -> Result<Row, Failure> {
+    let mut cluster = Cluster::start(setup).await?;
     let population = Arc::new(match workload.population {
         PopulationKind::Flat(meters) => Population::flat(meters),
         PopulationKind::Grid(assets, contracts) => Population::grid(assets, contracts),

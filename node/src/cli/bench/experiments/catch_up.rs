@@ -4,7 +4,6 @@
 //! the fixed rate of the European Union's meters, where it continues. The time runs from the follower's start until it has
 //! caught up with the leader.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use super::super::super::Failure;
 use super::super::super::table::thousands;
-use super::super::cluster::Cluster;
+use super::super::cluster::{Cluster, Setup};
 use super::super::load::{Load, LoadSpec};
 use super::super::population::Population;
 use super::super::throttle::{RateLimit, Throttle};
@@ -30,9 +29,9 @@ const PAUSE: Duration = Duration::from_millis(10);
 /// How long it may take.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
-    let at_full_speed = return_after(dir, None).await?;
-    let evenly = return_after(dir, Some(EUROPE)).await?;
+pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
+    let at_full_speed = return_after(setup, None).await?;
+    let evenly = return_after(setup, Some(EUROPE)).await?;
     Ok(Finding {
         text: format!(
             "{}; {}",
@@ -84,8 +83,8 @@ impl CatchUp {
 }
 
 /// Kills a follower under load, and starts it again: with an even rate while the load goes on, without one when it is over.
-async fn return_after(dir: &Path, even_rate: Option<f64>) -> Result<CatchUp, Failure> {
-    let mut cluster = Cluster::start(dir).await?;
+async fn return_after(setup: &Setup, even_rate: Option<f64>) -> Result<CatchUp, Failure> {
+    let mut cluster = Cluster::start(setup).await?;
     let leader = cluster.leader().await?;
     let follower = (leader + 1) % cluster.client.len();
     let population = Arc::new(Population::flat(METERS));

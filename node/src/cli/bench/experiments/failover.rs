@@ -3,7 +3,6 @@
 //! The time is what a retrying client sees: from the kill to the first acknowledgement of a write that was first sent after
 //! it. The killed node is restarted before the next round.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::super::super::Failure;
 use super::super::check;
-use super::super::cluster::Cluster;
+use super::super::cluster::{Cluster, Setup};
 use super::super::load::{Acknowledged, LoadResult, Schedule};
 use super::super::payload::{self, Encoder as _};
 use super::super::population::Population;
@@ -74,8 +73,8 @@ impl Shared {
     }
 }
 
-pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
-    let mut cluster = Cluster::start(dir).await?;
+pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
+    let mut cluster = Cluster::start(setup).await?;
     let (stop, stopped) = watch::channel(false);
     let (newest, mut seen) = watch::channel(None);
     let shared = Arc::new(Shared {

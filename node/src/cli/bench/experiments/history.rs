@@ -4,7 +4,6 @@
 //! where latency is queueing. The second runs at a sustainable fixed rate, and shows the delay from sealing, archiving and
 //! snapshots. No node is killed meanwhile, so any election is spurious.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +13,7 @@ use tokio::time::Instant;
 use super::super::super::Failure;
 use super::super::super::table::thousands;
 use super::super::check;
-use super::super::cluster::Cluster;
+use super::super::cluster::{Cluster, Setup};
 use super::super::latency::Latencies;
 use super::super::load::{Load, LoadResult, LoadSpec};
 use super::super::population::{FIRST_EPOCH, Population};
@@ -41,8 +40,8 @@ const LOOKS: u64 = 10;
 /// How long the check may take.
 const CHECK: Duration = Duration::from_secs(30);
 
-pub(super) async fn run(dir: &Path, settlements: u64) -> Result<Finding, Failure> {
-    let mut cluster = Cluster::start(dir).await?;
+pub(super) async fn run(setup: &Setup, settlements: u64) -> Result<Finding, Failure> {
+    let mut cluster = Cluster::start(setup).await?;
     let population = Arc::new(Population::grid(METERS, 0));
     prepare(&cluster.client, &population).await?;
     let before = term(&cluster).await?;

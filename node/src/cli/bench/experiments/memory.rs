@@ -3,7 +3,6 @@
 //! Divides the growth of resident memory by the settlements booked meanwhile. That includes the ledger's journals, the actors'
 //! copies, and allocator overhead. The meters exist before the first sample.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +10,7 @@ use serde_json::json;
 
 use super::super::super::Failure;
 use super::super::super::table::thousands;
-use super::super::cluster::Cluster;
+use super::super::cluster::{Cluster, Setup};
 use super::super::load::{Load, LoadSpec};
 use super::super::population::Population;
 use super::Finding;
@@ -26,8 +25,8 @@ const CLIENTS: usize = 4;
 /// Between two looks.
 const PAUSE: Duration = Duration::from_millis(20);
 
-pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
-    let cluster = Cluster::start(dir).await?;
+pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
+    let cluster = Cluster::start(setup).await?;
     let population = Arc::new(Population::flat(METERS));
     let mut load = Load::start(LoadSpec::packed(&cluster, &population, BATCH, CLIENTS).await?);
     reach(&mut load, BEFORE).await?;

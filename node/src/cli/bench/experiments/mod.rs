@@ -3,15 +3,15 @@
 mod catch_up;
 mod failover;
 mod history;
+mod import;
 mod memory;
 mod sealing;
-
-use std::path::Path;
 
 use clap::Args;
 use serde_json::{Map, Value};
 
 use super::super::Failure;
+use super::cluster::Setup;
 use super::report::in_workload;
 
 /// Settlements a second of the European Union's 300 million metering points, every quarter of an hour.
@@ -35,6 +35,9 @@ pub(super) struct Experiments {
     /// Settle, seal and archive this many settlements; measure memory, disk use, restart time, latency, and reads of old epochs.
     #[arg(long, value_name = "SETTLEMENTS")]
     history: Option<u64>,
+    /// Import and seal a file of 200 meters, twice; measure the time, disk use and archive files. By default it has 30 days.
+    #[arg(long, value_name = "DAYS", num_args = 0..=1, default_missing_value = "30", value_parser = clap::value_parser!(u64).range(1..=3_660))]
+    import: Option<u64>,
 }
 
 /// An answer, for programs and for people.
@@ -47,14 +50,19 @@ struct Finding {
 impl Experiments {
     /// Whether any is asked for.
     pub(super) fn any(&self) -> bool {
-        self.failover || self.catch_up || self.seal_cost || self.memory || self.history.is_some()
+        self.failover
+            || self.catch_up
+            || self.seal_cost
+            || self.memory
+            || self.history.is_some()
+            || self.import.is_some()
     }
 
     /// Runs those that are asked for; says each answer as it comes.
     ///
     /// # Errors
     /// If the cluster can't be started, refuses, or loses anything.
-    pub(super) async fn run(&self, dir: &Path) -> Result<Map<String, Value>, Failure> {
+    pub(super) async fn run(&self, setup: &Setup) -> Result<Map<String, Value>, Failure> {
         let mut found = Map::new();
         let mut take = |name: &str, outcome: Result<Finding, Failure>| {
             let finding = outcome.map_err(|failure| in_workload(name, failure))?;
@@ -63,19 +71,22 @@ impl Experiments {
             Ok::<_, Failure>(())
         };
         if self.failover {
-            take("failover", failover::run(dir).await)?;
+            take("failover", failover::run(setup).await)?;
         }
         if self.catch_up {
-            take("catch_up", catch_up::run(dir).await)?;
+            take("catch_up", catch_up::run(setup).await)?;
         }
         if self.seal_cost {
-            take("seal_cost", sealing::run(dir).await)?;
+            take("seal_cost", sealing::run(setup).await)?;
         }
         if self.memory {
-            take("memory", memory::run(dir).await)?;
+            take("memory", memory::run(setup).await)?;
         }
         if let Some(settlements) = self.history {
-            take("history", history::run(dir, settlements).await)?;
+            take("history", history::run(setup, settlements).await)?;
+        }
+        if let Some(days) = self.import {
+            take("import", import::run(setup, days).await)?;
         }
         Ok(found)
     }

@@ -3,7 +3,6 @@
 //! The meters have no rules or contracts and one settlement each, so only the number of statements grows. The time runs from
 //! the request until a node reports the epoch as sealed, to exclude building a response with a million seals.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use super::super::super::Failure;
 use super::super::super::table::thousands;
-use super::super::cluster::Cluster;
+use super::super::cluster::{Cluster, Setup};
 use super::super::payload::{self, Encoding};
 use super::super::population::{FIRST_EPOCH, Population, Slice};
 use super::Finding;
@@ -27,11 +26,11 @@ const PAUSE: Duration = Duration::from_millis(2);
 /// How long an epoch may take.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
-pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
+pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     let mut sizes = Vec::new();
     let mut words = Vec::new();
     for size in SIZES {
-        let cluster = Cluster::start(dir).await?;
+        let cluster = Cluster::start(setup).await?;
         let took = seal(&cluster, size).await?;
         cluster.agreed().await?;
         drop(cluster);

@@ -1,0 +1,191 @@
+//! Measures `gridseal import --seal` of a generated meter file, and the same import again, which must book nothing.
+//!
+//! The import is a child process. Afterwards all nodes are killed with -9 and restarted, and every epoch is compared with the file.
+
+use std::fs::File;
+use std::io::{self, BufWriter, Write as _};
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use meters::EPOCH_SECONDS;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::process::Command;
+use tokio::time::{Instant, sleep};
+
+use super::super::super::Failure;
+use super::super::super::table::thousands;
+use super::super::cluster::{Cluster, Setup};
+use super::super::population::mixed;
+use super::Finding;
+use server::client::{ApiRequest, Client};
+
+const METERS: u64 = 200;
+const EPOCHS_A_DAY: u64 = 96;
+/// 1 January 2015, 00:00 UTC, so that the longest file ends in the past.
+const FIRST_EPOCH: u64 = 1_577_856;
+const LABEL: &str = "Verbrauch";
+/// Journals that are read at once.
+const AT_ONCE: usize = 6;
+/// The archives count as complete when they haven't grown for this long.
+const QUIET: Duration = Duration::from_secs(1);
+
+fn meter(number: u64) -> String {
+    format!("AT002000000000000000000000{number:07}")
+}
+
+/// What a meter drew, in Wh.
+fn drawn(epoch: u64, meter: u64) -> u64 {
+    1 + mixed(epoch * METERS + meter) % 999
+}
+
+pub(super) async fn run(setup: &Setup, days: u64) -> Result<Finding, Failure> {
+    let mut cluster = Cluster::start_with_rules(setup, Some(2)).await?;
+    let (epochs, file) = (days * EPOCHS_A_DAY, cluster.path("meters.csv"));
+    write(&file, epochs).map_err(|error| Failure::Broken(format!("{}: {error}", file.display())))?;
+    let values = epochs * METERS;
+
+    let cpu = || Ok::<f64, Failure>(cluster.cpu_s()?.iter().sum());
+    let idle = cpu()?;
+    let seconds = import(setup, &cluster, &file, [values, 0, epochs]).await?;
+    let cpu_s = cpu()? - idle;
+    let (files, stored) = (archived(&cluster).await?, cluster.stored()?);
+    let repeat = import(setup, &cluster, &file, [0, values, 0]).await?;
+
+    cluster.crash().await?;
+    cluster.agreed().await?;
+    stream::iter((FIRST_EPOCH..FIRST_EPOCH + epochs).enumerate())
+        .map(|(turn, epoch)| compare(&cluster.client, turn, epoch))
+        .buffer_unordered(AT_ONCE)
+        .try_collect::<()>()
+        .await?;
+    let rate = (values as f64 / seconds).round();
+    Ok(Finding {
+        json: json!({
+            "meters": METERS, "days": days, "values": values, "seconds": seconds, "values_per_s": rate, "node_cpu_s": cpu_s,
+            "repeat_seconds": repeat, "disk_bytes": stored, "archive_files": files, "compared": values,
+        }),
+        text: format!(
+            "{} values booked and sealed in {seconds:.1} s ({} a second, {cpu_s:.1} CPU seconds on the nodes), imported again in \
+             {repeat:.1} s; a node has {} MB and {} archive files; all values compared after kill -9",
+            thousands(values.into()),
+            thousands(rate as i128),
+            stored / 1_000_000,
+            thousands(files.into())
+        ),
+    })
+}
+
+/// Writes a row for each epoch and a column for each meter.
+fn write(path: &Path, epochs: u64) -> io::Result<()> {
+    let mut out = BufWriter::new(File::create(path)?);
+    write!(out, "start")?;
+    for number in 0..METERS {
+        write!(out, ",{} {LABEL} [kWh]", meter(number))?;
+    }
+    for epoch in FIRST_EPOCH..FIRST_EPOCH + epochs {
+        let start = jiff::Timestamp::from_second(epoch.cast_signed() * EPOCH_SECONDS);
+        write!(out, "\n{}", start.map_err(io::Error::other)?)?;
+        for number in 0..METERS {
+            write!(out, ",0.{:03}", drawn(epoch, number))?;
+        }
+    }
+    writeln!(out)?;
+    out.flush()
+}
+
+/// Runs the import and returns its seconds. It must report the `expected` new values, known values and sealed epochs.
+async fn import(setup: &Setup, cluster: &Cluster, file: &Path, expected: [u64; 3]) -> Result<f64, Failure> {
+    let mut command = Command::new(&setup.program);
+    command.args(["import", "--seal", "--json", "--cluster"]);
+    command.arg(cluster.path("cluster.toml")).arg(file);
+    let begun = Instant::now();
+    let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await;
+    let seconds = begun.elapsed().as_secs_f64();
+    let output = output.map_err(|error| Failure::Broken(format!("{}: {error}", setup.program.display())))?;
+    if !output.status.success() {
+        let notes = String::from_utf8_lossy(&output.stderr);
+        let last = notes.lines().last().unwrap_or_default();
+        return Err(Failure::Broken(format!(
+            "the import failed ({}): {last}",
+            output.status
+        )));
+    }
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+    if ["new", "known", "sealedEpochs"].map(|name| summary[name].as_u64()) != expected.map(Some) {
+        let [new, known, sealed] = expected;
+        return Err(Failure::Broken(format!(
+            "the import reported {summary}; expected {new} new and {known} known values, and {sealed} sealed epochs"
+        )));
+    }
+    Ok(seconds)
+}
+
+/// Waits until the nodes have stopped archiving, and returns the number of files.
+async fn archived(cluster: &Cluster) -> Result<u64, Failure> {
+    let mut before = None;
+    loop {
+        let now = Some((cluster.archive_files()?, cluster.disk_work().await?.bytes));
+        match now {
+            Some((files, _)) if now == before => return Ok(files),
+            _ => before = now,
+        }
+        sleep(QUIET).await;
+    }
+}
+
+#[derive(Deserialize)]
+struct Journal {
+    statements: Vec<Statement>,
+}
+
+#[derive(Debug, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
+struct Statement {
+    kind: String,
+    label: String,
+    from: String,
+    to: String,
+    energy: u64,
+}
+
+/// Compares an epoch's journal with the file: each meter has its value once, and there is nothing else.
+async fn compare(client: &Client, node: usize, epoch: u64) -> Result<(), Failure> {
+    let root = ledger::ROOT.to_string();
+    let ask = ApiRequest::new("balancing.journal", &json!({"assetId": root, "epoch": epoch}));
+    let reply = client.send(node, &ask).await?.map_err(Failure::Unavailable)?;
+    let journal: Journal = serde_json::from_slice(&reply.body).map_err(|error| {
+        let status = reply.status;
+        Failure::Broken(format!("epoch {epoch}: no journal (status {status}): {error}"))
+    })?;
+    let expected = (0..METERS).map(|number| Statement {
+        kind: "metered".to_owned(),
+        label: LABEL.to_owned(),
+        from: root.clone(),
+        to: meter(number),
+        energy: drawn(epoch, number),
+    });
+    let (mut found, mut expected) = (journal.statements, expected.collect::<Vec<_>>());
+    found.sort_unstable();
+    expected.sort_unstable();
+    match (0..found.len().max(expected.len())).find(|place| found.get(*place) != expected.get(*place)) {
+        None => check_sealed(client, node, epoch).await,
+        Some(place) => Err(Failure::Broken(format!(
+            "epoch {epoch}: the ledger has {:?} where the file implies {:?}",
+            found.get(place),
+            expected.get(place)
+        ))),
+    }
+}
+
+async fn check_sealed(client: &Client, node: usize, epoch: u64) -> Result<(), Failure> {
+    let ask = ApiRequest::new("balancing.epochs", &json!({"before": epoch + 1, "limit": 1})).local();
+    let listed = client.call(node, &ask).await?.ok(&ask.action)?;
+    let state = &listed[0];
+    // Only an epoch that is sealed completely is archived.
+    match state["archived"] == true || (state["seals"] == METERS && state["open"] == 0) {
+        true => Ok(()),
+        false => Err(Failure::Broken(format!("epoch {epoch} is not sealed: {state}"))),
+    }
+}
