@@ -3,14 +3,13 @@
 //! The ledger seals an epoch first, and the actors recompute it afterwards. So the time from the request until the block is
 //! certified is split where the node reports the entry as applied.
 
-use std::path::Path;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::super::super::Failure;
-use super::super::cluster::{Cluster, Layout};
+use super::super::cluster::{Cluster, Layout, Setup};
 use super::super::latency::Latencies;
 use super::super::payload::{self, Encoding};
 use super::super::population::{FIRST_EPOCH, Population, Slice};
@@ -29,16 +28,16 @@ const PAUSE: Duration = Duration::from_millis(2);
 /// How long an epoch may take.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
+pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     let population = Population::grid(METERS, METERS);
     let (mut rows, mut words) = (Vec::new(), Vec::new());
     for (rules, actors) in [(1, 1), (1, 2), (2, 1), (2, 2)] {
         let layout = Layout {
             nodes: 1,
-            rules: Some(rules),
+            rules,
             options: format!("[actors]\nbalancing = {actors}\n"),
         };
-        let cluster = Cluster::start_as(dir, &layout).await?;
+        let cluster = Cluster::start_as(setup, &layout).await?;
         let [recomputed, certified] = measure(&cluster.client, &population).await?;
         cluster.agreed().await?;
         rows.push(json!({"rules": rules, "actors": actors, "meters": METERS,

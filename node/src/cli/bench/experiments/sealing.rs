@@ -4,7 +4,6 @@
 //! the request until a node reports the epoch as sealed, to exclude building a response with a million seals. It is the
 //! median of several epochs, each sealed after the previous one is certified.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use super::super::super::Failure;
 use super::super::super::table::thousands;
-use super::super::cluster::Cluster;
+use super::super::cluster::{Cluster, Setup};
 use super::super::payload::{self, Encoder, Encoding};
 use super::super::population::{FIRST_EPOCH, Population, Slice};
 use super::super::sealer::certified_everywhere;
@@ -31,11 +30,11 @@ const PAUSE: Duration = Duration::from_millis(2);
 /// How long an epoch may take.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
-pub(super) async fn run(dir: &Path) -> Result<Finding, Failure> {
+pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     let mut sizes = Vec::new();
     let mut words = Vec::new();
     for size in SIZES {
-        let cluster = Cluster::start(dir).await?;
+        let cluster = Cluster::start(setup).await?;
         let population = Population::flat(size);
         let encoder = payload::encoder(Encoding::Packed, &cluster.client, &population, BATCH).await?;
         let mut times = Vec::new();
