@@ -44,9 +44,19 @@ pub use output::summary::Summary;
 /// `name` is the file's name: its stem is the meter's id unless the file or the options have one.
 pub fn read_report(
     name: &str,
-    mut input: impl Read,
+    input: impl Read,
     options: &Options,
     sink: &mut dyn FnMut(Value),
+) -> Result<Report, Error> {
+    read_borrowed(name, input, options, &mut |value| sink(value.clone()))
+}
+
+/// Like [`read_report`], and faster if `sink` doesn't keep the values.
+pub fn read_borrowed(
+    name: &str,
+    mut input: impl Read,
+    options: &Options,
+    sink: &mut dyn FnMut(&Value),
 ) -> Result<Report, Error> {
     file::read(name, &mut input, options, sink)
 }

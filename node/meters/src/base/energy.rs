@@ -1,6 +1,6 @@
 //! Exact energy amounts, and their split into quarter-hours.
 
-use crate::base::number::{Decimal, divide_rounded, to_f64};
+use crate::base::number::{Decimal, divide, divide_rounded, to_f64};
 pub use crate::base::unit::Unit;
 
 /// Length of an epoch in seconds: the market's quarter-hour.
@@ -27,14 +27,19 @@ impl Energy {
 
     /// Whole watt-hours, halves upwards: what is left is never more than half of one, and adding it changes no direction.
     pub(crate) fn nearest(self) -> i64 {
-        i64::try_from((self.0 + WATT_HOUR / 2).div_euclid(WATT_HOUR)).unwrap_or(i64::MAX)
+        let (quotient, rest) = divide(self.0 + WATT_HOUR / 2, WATT_HOUR);
+        i64::try_from(quotient - i128::from(rest < 0)).unwrap_or(i64::MAX)
     }
 
-    pub(crate) fn is_whole(self) -> bool {
-        self.0 % WATT_HOUR == 0
+    /// The watt-hours, if they are a whole number.
+    #[inline]
+    pub(crate) fn whole(self) -> Option<i64> {
+        let (quotient, rest) = divide(self.0, WATT_HOUR);
+        (rest == 0).then(|| i64::try_from(quotient).unwrap_or(i64::MAX))
     }
 
     /// In watt-hours, for sums that people read.
+    #[inline]
     pub(crate) fn lossy(self) -> f64 {
         to_f64(self.0) / WATT_HOUR as f64
     }
@@ -54,6 +59,7 @@ impl Unit {
     }
 
     /// What `number` of this unit come to; for a power, over this many seconds.
+    #[inline]
     pub(crate) fn energy(self, number: Decimal, seconds: i64) -> Option<Energy> {
         let unit = match self {
             Self::Wh => WATT_HOUR,

@@ -2,6 +2,7 @@
 
 pub(crate) mod energy;
 pub(crate) mod error;
+pub(crate) mod fast_path;
 pub(crate) mod limits;
 pub(crate) mod number;
 pub(crate) mod text;

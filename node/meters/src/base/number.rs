@@ -1,6 +1,18 @@
 //! Parses decimal numbers: `0,172`, `1.234,5`, `1 234.50`, `1,2E-05`.
 
+use crate::base::fast_path;
 use crate::base::unit::{Unit, unit};
+
+/// The powers of ten that fit in 64 bits. All are exact as `f64` too.
+const POWERS_OF_TEN: [i64; 19] = {
+    let mut powers = [1; 19];
+    let mut exponent = 1;
+    while exponent < powers.len() {
+        powers[exponent] = 10 * powers[exponent - 1];
+        exponent += 1;
+    }
+    powers
+};
 
 /// The decimal separator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Deserialize)]
@@ -58,6 +70,7 @@ fn is_bare(cell: &str) -> bool {
 }
 
 /// Whether a cell has content: `-` and `NULL` count as empty.
+#[inline]
 pub(crate) fn is_filled(cell: &str) -> bool {
     is_bare(cell)
         || !matches!(
@@ -128,8 +141,37 @@ pub(crate) struct Decimal {
 impl Decimal {
     const MOST_DIGITS: usize = 24;
 
+    /// The fast path of [`Self::parse`]: up to 18 characters like `412` or `-0.412`. Without a `mark`, only whole numbers.
+    #[inline]
+    pub(crate) fn parse_simple(text: &str, mark: Option<DecimalMark>) -> Option<Self> {
+        let (sign, digits) = match text.as_bytes() {
+            [b'-', digits @ ..] => (-1, digits),
+            digits => (1, digits),
+        };
+        if !(1..=18).contains(&digits.len()) || !fast_path::is_enabled() {
+            return None;
+        }
+        let (mut mantissa, mut scale) = (0_i64, 0);
+        for (at, byte) in digits.iter().enumerate() {
+            if byte.is_ascii_digit() {
+                mantissa = mantissa * 10 + i64::from(byte - b'0');
+            } else if *byte == mark?.byte() && scale == 0 && (1..digits.len() - 1).contains(&at) {
+                scale = digits.len() - 1 - at;
+            } else {
+                return None;
+            }
+        }
+        Some(Self {
+            mantissa: (sign * mantissa).into(),
+            scale: scale as u32,
+        })
+    }
+
     /// Reads a number with this decimal mark. Spaces, apostrophes and the other mark may group the digits.
     pub(crate) fn parse(text: &str, mark: DecimalMark) -> Option<Self> {
+        if let Some(number) = Self::parse_simple(text, Some(mark)) {
+            return Some(number);
+        }
         let text = text.trim();
         let (text, exponent) = match text.bytes().position(|byte| matches!(byte, b'e' | b'E')) {
             Some(at) => (&text[..at], text[at + 1..].parse::<i32>().ok()?),
@@ -181,7 +223,28 @@ impl Decimal {
     }
 
     /// This many units of `unit` each, rounded to a whole number of them, halves away from zero.
+    #[inline]
     pub(crate) fn times(self, unit: i128) -> Option<i128> {
+        self.times_exactly(unit).or_else(|| self.times_rounded(unit))
+    }
+
+    /// The fast path of [`Self::times`]: both factors have 64 bits, and nothing is rounded.
+    #[inline]
+    fn times_exactly(self, unit: i128) -> Option<i128> {
+        let (mantissa, unit) = (i64::try_from(self.mantissa).ok()?, i64::try_from(unit).ok()?);
+        let factor = match self.scale {
+            _ if !fast_path::is_enabled() => return None,
+            0 => unit,
+            scale => {
+                let divisor = POWERS_OF_TEN.get(scale as usize)?;
+                (unit % divisor == 0).then_some(unit / divisor)?
+            }
+        };
+        Some(i128::from(mantissa) * i128::from(factor))
+    }
+
+    #[inline(never)]
+    fn times_rounded(self, unit: i128) -> Option<i128> {
         let product = self.mantissa.checked_mul(unit)?;
         Some(match 10_i128.checked_pow(self.scale) {
             Some(divisor) => divide_rounded(product, divisor),
@@ -200,8 +263,14 @@ impl Decimal {
     }
 
     /// For comparisons that tolerate rounding.
+    #[inline]
     pub(crate) fn lossy(self) -> f64 {
-        to_f64(self.mantissa) / 10_f64.powi(i32::try_from(self.scale).unwrap_or(i32::MAX))
+        let divisor = match POWERS_OF_TEN.get(self.scale as usize) {
+            Some(1) => return to_f64(self.mantissa),
+            Some(power) if fast_path::is_enabled() => *power as f64,
+            _ => 10_f64.powi(i32::try_from(self.scale).unwrap_or(i32::MAX)),
+        };
+        to_f64(self.mantissa) / divisor
     }
 
     /// `self × 10^power`.
@@ -228,17 +297,30 @@ impl Decimal {
 }
 
 /// Converts through `i64` where it fits, which is one instruction instead of a library call.
+#[inline]
 pub(crate) fn to_f64(number: i128) -> f64 {
     #[cold]
+    #[inline(never)]
     fn wide(number: i128) -> f64 {
-        number as f64
+        // Otherwise the compiler makes this call for every number, and picks a result afterwards.
+        std::hint::black_box(number) as f64
     }
     i64::try_from(number).map_or_else(|_| wide(number), |number| number as f64)
 }
 
+/// `a / b` and `a % b`, in 64 bits where they fit; `b` is positive.
+#[inline]
+pub(crate) fn divide(a: i128, b: i128) -> (i128, i128) {
+    match (i64::try_from(a), i64::try_from(b)) {
+        (Ok(a), Ok(b)) if fast_path::is_enabled() => ((a / b).into(), (a % b).into()),
+        _ => (a / b, a % b),
+    }
+}
+
 /// `a / b`, halves away from zero; `b` is positive.
+#[inline]
 pub(crate) fn divide_rounded(a: i128, b: i128) -> i128 {
-    let (quotient, rest) = (a / b, a % b);
+    let (quotient, rest) = divide(a, b);
     if rest.abs() >= b - rest.abs() {
         quotient + rest.signum()
     } else {

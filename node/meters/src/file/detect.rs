@@ -58,7 +58,7 @@ pub(crate) fn read_table(
     rows: Rows<'_>,
     name: &str,
     options: &Options,
-    sink: &mut dyn FnMut(Value),
+    sink: &mut dyn FnMut(&Value),
     report: &mut Report,
 ) -> Result<(), Error> {
     let mut into = Collector::new(sink);

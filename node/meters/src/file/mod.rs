@@ -2,6 +2,8 @@
 
 mod archive;
 mod detect;
+#[cfg(test)]
+mod fast_path_tests;
 
 use std::io::Read;
 
@@ -19,11 +21,13 @@ pub(crate) fn read(
     name: &str,
     input: &mut dyn Read,
     options: &Options,
-    sink: &mut dyn FnMut(Value),
+    sink: &mut dyn FnMut(&Value),
 ) -> Result<Report, Error> {
     let mut report = Report::default();
     match open(input, options)? {
-        File::Archive(archive) => archive::read(archive, name, options, sink, &mut report)?,
+        File::Archive(archive) => {
+            archive::read(archive, name, options, &mut |value| sink(&value), &mut report)?
+        }
         File::Table(rows) => read_table(rows, name, options, sink, &mut report)?,
         File::Standard(format, mut input) => {
             let mut channels = Channels::new(options, Collector::new(sink), &mut report);

@@ -6,9 +6,9 @@ use csv::ByteRecord;
 use encoding_rs::{Encoding, WINDOWS_1250, WINDOWS_1252};
 
 use crate::base::error::Error;
-use crate::base::limits;
 use crate::base::number::is_filled;
 use crate::base::text::words;
+use crate::base::{fast_path, limits};
 use crate::heading::quantity::Quantity;
 
 /// One line of a table.
@@ -128,9 +128,7 @@ fn delimited<'a>(mut text: impl Read + 'a, separator: fn(&[u8]) -> u8) -> Result
         // One cell represents an empty row, however wide it is.
         let width = if is_blank { 1 } else { record.len() };
         row.cells.resize(width, String::new());
-        for (text, cell) in row.cells.iter_mut().zip(&record) {
-            decode(cell, letters, text);
-        }
+        decode_record(&record, letters, &mut row.cells);
         if is_read {
             (row.line, row.sheet) = (line(&record, reader.position().line(), returns), None);
         }
@@ -166,6 +164,21 @@ fn letters(start: &[u8]) -> &'static Encoding {
         WINDOWS_1250
     } else {
         WINDOWS_1252
+    }
+}
+
+fn decode_record(record: &ByteRecord, letters: &'static Encoding, cells: &mut [String]) {
+    let cells = cells.iter_mut().zip(record);
+    match std::str::from_utf8(record.as_slice()) {
+        Ok(mut rest) if rest.is_ascii() && fast_path::is_enabled() => {
+            for (text, cell) in cells {
+                let own;
+                (own, rest) = rest.split_at(cell.len());
+                text.clear();
+                text.push_str(own);
+            }
+        }
+        _ => cells.for_each(|(text, cell)| decode(cell, letters, text)),
     }
 }
 

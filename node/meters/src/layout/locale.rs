@@ -1,5 +1,6 @@
 //! Detects a table's decimal mark, date order and time zone.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use jiff::civil::Date;
@@ -21,9 +22,11 @@ pub(super) fn is_european(table: &Candidate<'_>) -> bool {
 
 /// The decimal mark of the columns `own`; `None` if they have only whole numbers and nothing else tells. Numbers that can be read in
 /// two ways follow the other `taken` columns, then all `numeric` columns, then earlier tables.
+/// `of_table` keeps what `taken` and `numeric` prove, which is the same for all series of a table.
 pub(super) fn mark(
     table: &Candidate<'_>,
     [own, taken, numeric]: [&[usize]; 3],
+    of_table: &OnceCell<BTreeSet<DecimalMark>>,
     title: &Title,
     notes: &mut Notes,
 ) -> Result<Option<DecimalMark>, Error> {
@@ -47,11 +50,16 @@ pub(super) fn mark(
     if cells.is_empty() && table.sample.is_complete {
         return Ok(None);
     }
-    for columns in [taken, numeric] {
-        if marks.is_empty() {
-            // A wide table proves it in its first columns, if at all.
-            marks = proved(&marked(&columns[..columns.len().min(32)]));
-        }
+    if marks.is_empty() {
+        // A wide table proves it in its first columns, if at all.
+        let first = |columns: &[usize]| proved(&marked(&columns[..columns.len().min(32)]));
+        let find = || {
+            [taken, numeric]
+                .into_iter()
+                .map(first)
+                .find(|marks| !marks.is_empty())
+        };
+        marks.clone_from(of_table.get_or_init(|| find().unwrap_or_default()));
     }
     match (marks.first(), marks.len(), title.mark) {
         (Some(mark), 1, _) => Ok(Some(*mark)),

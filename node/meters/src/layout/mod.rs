@@ -24,6 +24,7 @@ mod title;
 mod unknown_columns;
 
 use std::borrow::Cow;
+use std::cell::OnceCell;
 use std::ops::Range;
 
 use jiff::civil::Date;
@@ -274,6 +275,7 @@ impl Layout {
         };
         columns::add_spares(table, &mut series, spares, &mut notes);
         let taken: Vec<usize> = series.iter().map(|one| one.column).collect();
+        let marks = OnceCell::new();
         for one in &mut series {
             let own = if is_day {
                 &numeric[..]
@@ -283,6 +285,7 @@ impl Layout {
             one.mark = locale::mark(
                 table,
                 [own, if is_day { own } else { &taken }, &numeric],
+                &marks,
                 title,
                 &mut notes,
             )?;

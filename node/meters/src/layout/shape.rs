@@ -12,14 +12,15 @@ pub(crate) struct Trend {
 }
 
 impl Trend {
+    #[inline]
     pub(crate) fn add(&mut self, number: f64) {
         if self.count == 0 {
             self.first = number;
-        } else if number > self.last {
-            self.rises += 1;
+        } else {
+            // Without branches, which would be mispredicted for half of a household's values.
+            self.rises += usize::from(number > self.last);
+            self.falls += usize::from(number < self.last);
             self.largest_rise = self.largest_rise.max(number - self.last);
-        } else if number < self.last {
-            self.falls += 1;
         }
         (self.count, self.last) = (self.count + 1, number);
     }
@@ -57,6 +58,7 @@ impl Daily {
     const NIGHT: [usize; 6] = [22, 23, 0, 1, 2, 3];
 
     /// Adds an amount from a span in seconds of local time.
+    #[inline]
     pub(crate) fn add(&mut self, (start, end): (i64, i64), watt_hours: f64) {
         if end - start <= 3_600 {
             let hour = &mut self.hours[usize::try_from(start.rem_euclid(86_400) / 3_600).unwrap_or_default()];

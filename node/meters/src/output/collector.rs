@@ -1,15 +1,15 @@
 //! Sums amounts over arbitrary intervals into one value per quarter-hour.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use jiff::tz::TimeZone;
 
 use crate::base::energy::{EPOCH_SECONDS, Energy, epoch_of, spread};
 use crate::base::error::Problem;
+use crate::base::fast_path;
 use crate::output::Value;
 use crate::output::coverage::{Epochs, Way};
-use crate::output::repeats::Recent;
+use crate::output::repeats::Repeats;
 use crate::output::report::Report;
 use crate::output::rounding::Rounding;
 
@@ -19,14 +19,13 @@ const LONGEST_MEASURED: i64 = 3_600;
 /// Takes amounts in any order, adds up what falls into an epoch, and rounds once. An amount that comes again unchanged
 /// counts once.
 pub(crate) struct Collector<'a> {
-    sink: &'a mut dyn FnMut(Value),
+    sink: &'a mut dyn FnMut(&Value),
     series: Vec<Series>,
     places: BTreeMap<(String, String), usize>,
     /// A number for each meter.
     meters: BTreeMap<String, usize>,
     rounding: Rounding,
-    /// How many readings all series remember.
-    remembered: usize,
+    repeats: Repeats,
     repeated: u64,
     began_anew: u64,
     spread: crate::base::limits::Spread,
@@ -35,15 +34,16 @@ pub(crate) struct Collector<'a> {
 }
 
 struct Series {
-    meter: Arc<str>,
+    /// Has the meter and the label, and is lent to the sink with each epoch's figures.
+    value: Value,
     meter_number: usize,
-    label: Arc<str>,
-    /// Epochs that the last amount touched: the next may add to them.
-    open: BTreeMap<i64, Open>,
+    /// Epochs that the last amount touched, in order: the next may add to them.
+    open: Vec<Open>,
+    /// The only open epoch, in place of `open`, where the fast path finds it.
+    sole: Option<Open>,
     /// From when to when the last amount was.
     last: (i64, i64),
     seen: Epochs,
-    recent: Recent,
     totals: Totals,
 }
 
@@ -57,7 +57,9 @@ struct Totals {
     fed_in: bool,
 }
 
+#[derive(Clone, Copy)]
 struct Open {
+    epoch: i64,
     amount: Energy,
     estimated: bool,
     line: u64,
@@ -81,14 +83,14 @@ impl Conflict {
 }
 
 impl<'a> Collector<'a> {
-    pub(crate) fn new(sink: &'a mut dyn FnMut(Value)) -> Self {
+    pub(crate) fn new(sink: &'a mut dyn FnMut(&Value)) -> Self {
         Self {
             sink,
             series: Vec::new(),
             places: BTreeMap::new(),
             meters: BTreeMap::new(),
             rounding: Rounding::new(),
-            remembered: 0,
+            repeats: Repeats::default(),
             repeated: 0,
             began_anew: 0,
             spread: crate::base::limits::Spread::default(),
@@ -109,15 +111,22 @@ impl<'a> Collector<'a> {
             .entry((meter.to_owned(), label.to_owned()))
             .or_insert(next);
         if place == next {
+            self.repeats.add_series();
             let next_meter = self.meters.len();
             self.series.push(Series {
-                meter: meter.into(),
+                value: Value {
+                    meter: meter.into(),
+                    epoch: 0,
+                    drawn: 0,
+                    label: label.into(),
+                    estimated: false,
+                    line: 0,
+                },
                 meter_number: *self.meters.entry(meter.to_owned()).or_insert(next_meter),
-                label: label.into(),
-                open: BTreeMap::new(),
+                open: Vec::new(),
+                sole: None,
                 last: (0, 0),
                 seen: Epochs::default(),
-                recent: Recent::default(),
                 totals: Totals::default(),
             });
         }
@@ -125,9 +134,52 @@ impl<'a> Collector<'a> {
     }
 
     /// What flowed from `start` to `end`: drawn, or fed in if negative.
+    #[inline]
     pub(crate) fn add(
         &mut self,
         series: usize,
+        (start, end): (i64, i64),
+        amount: Energy,
+        estimated: bool,
+        line: u64,
+    ) -> Result<(), Conflict> {
+        let (own, epoch) = (&mut self.series[series], epoch_of(start));
+        // The fast path: a new quarter-hour takes the place of the only open one.
+        if (start, end) == (epoch * EPOCH_SECONDS, (epoch + 1) * EPOCH_SECONDS)
+            && let Some(open) = &mut own.sole
+            && self.too_large.is_none()
+            && fast_path::is_enabled()
+            && (start >= own.last.1 || end <= own.last.0)
+            && own.seen.mark(epoch)
+        {
+            let done = std::mem::replace(
+                open,
+                Open {
+                    epoch,
+                    amount,
+                    estimated,
+                    line,
+                },
+            );
+            own.last = (start, end);
+            own.totals.exact.0 += amount.0;
+            self.repeats.remember(series, (start, end), amount);
+            own.deliver(done, self.sink, &mut self.rounding);
+            return Ok(());
+        }
+        own.open.extend(own.sole.take());
+        let added = self.add_any(series, (start, end), amount, estimated, line);
+        let own = &mut self.series[series];
+        if own.open.len() == 1 {
+            own.sole = own.open.pop();
+        }
+        added
+    }
+
+    #[inline(never)]
+    fn add_any(
+        &mut self,
+        number: usize,
         (start, end): (i64, i64),
         amount: Energy,
         estimated: bool,
@@ -140,29 +192,25 @@ impl<'a> Collector<'a> {
             self.too_large = Some(error);
             return Ok(());
         }
-        let series = &mut self.series[series];
+        let series = &mut self.series[number];
         let (first, last) = (epoch_of(start), epoch_of(end - 1).max(epoch_of(start)));
         let overlaps = start < series.last.1 && end > series.last.0;
         let known = (first..=last).find(|epoch| series.seen.has(*epoch));
-        if known.is_some() && series.recent.contains((start, end), amount) {
+        if known.is_some() && self.repeats.contains(number, (start, end), amount) {
             self.repeated += 1;
             return Ok(());
         }
-        let is_closed = |epoch: &i64| series.seen.has(*epoch) && !series.open.contains_key(epoch);
+        let is_closed = |epoch: &i64| series.seen.has(*epoch) && series.find_open(*epoch).is_err();
         let closed = known.and_then(|known| (known..=last).find(is_closed));
         if let Some(epoch) = closed.or(overlaps.then_some(first)) {
             return Err(Conflict { epoch });
         }
         series.last = (start, end);
-        series.recent.remember((start, end), amount);
-        self.remembered += 1;
-        if self.remembered > Recent::MOST {
-            self.remembered -= series.recent.forget(start);
-        }
+        series.totals.exact.0 += amount.0;
+        self.repeats.remember(number, (start, end), amount);
         series.close(self.sink, &mut self.rounding, |epoch| {
             epoch < first || epoch > last
         });
-        series.totals.exact.0 += amount.0;
         // A long reading is rounded as a whole, so that its quarter-hours add up to it.
         let amount = match end - start > EPOCH_SECONDS {
             true => Energy::watt_hours(self.rounding.whole(series.meter_number, start, amount)),
@@ -171,11 +219,20 @@ impl<'a> Collector<'a> {
         let estimated = estimated || end - start > LONGEST_MEASURED;
         for (epoch, part) in spread(start, end, amount) {
             series.seen.mark(epoch);
-            let open = series.open.entry(epoch).or_insert(Open {
-                amount: Energy(0),
-                estimated: false,
-                line,
+            let at = series.find_open(epoch).unwrap_or_else(|at| {
+                let amount = Energy(0);
+                series.open.insert(
+                    at,
+                    Open {
+                        epoch,
+                        amount,
+                        estimated,
+                        line,
+                    },
+                );
+                at
             });
+            let open = &mut series.open[at];
             open.amount.0 += part.0;
             open.estimated |= estimated;
         }
@@ -183,8 +240,8 @@ impl<'a> Collector<'a> {
     }
 
     /// The number and the watt-hours of a series' readings in a span, if they fill it and are still remembered.
-    pub(crate) fn count(&self, series: usize, span: (i64, i64)) -> Option<(usize, f64)> {
-        self.series[series].recent.count(span)
+    pub(crate) fn count(&mut self, series: usize, span: (i64, i64)) -> Option<(usize, f64)> {
+        self.repeats.count(series, span)
     }
 
     /// Records that a counter has restarted.
@@ -205,6 +262,7 @@ impl<'a> Collector<'a> {
         }
         let mut meters = std::collections::BTreeSet::new();
         for mut series in self.series {
+            series.open.extend(series.sole.take());
             series.close(self.sink, &mut self.rounding, |_| true);
             let Some((first, last)) = series.seen.range() else {
                 continue;
@@ -214,8 +272,8 @@ impl<'a> Collector<'a> {
                 (false, true) => Way::FedIn,
                 (false, false) => Way::Idle,
             };
-            report.covered.add(&series.meter, way, &series.seen);
-            meters.insert(series.meter);
+            report.covered.add(&series.value.meter, way, &series.seen);
+            meters.insert(series.value.meter);
             let Totals {
                 exact,
                 rounded,
@@ -238,24 +296,39 @@ impl<'a> Collector<'a> {
 }
 
 impl Series {
+    /// The index of an open epoch, or where it belongs.
+    fn find_open(&self, epoch: i64) -> Result<usize, usize> {
+        self.open.binary_search_by_key(&epoch, |open| open.epoch)
+    }
+
     /// Hands the open epochs that are done to the sink.
-    fn close(&mut self, sink: &mut dyn FnMut(Value), rounding: &mut Rounding, is_done: impl Fn(i64) -> bool) {
-        for (epoch, open) in self.open.extract_if(.., |epoch, _| is_done(*epoch)) {
-            let drawn = rounding.whole(self.meter_number, epoch * EPOCH_SECONDS, open.amount);
-            let totals = &mut self.totals;
-            totals.rounded = totals.rounded.saturating_add(drawn);
-            totals.values += 1;
-            totals.estimated += u64::from(open.estimated);
-            totals.drawn |= drawn > 0;
-            totals.fed_in |= drawn < 0;
-            sink(Value {
-                meter: Arc::clone(&self.meter),
-                label: Arc::clone(&self.label),
-                epoch: epoch.unsigned_abs(),
-                drawn,
-                estimated: open.estimated,
-                line: open.line,
-            });
+    fn close(
+        &mut self,
+        sink: &mut dyn FnMut(&Value),
+        rounding: &mut Rounding,
+        is_done: impl Fn(i64) -> bool,
+    ) {
+        let mut open = std::mem::take(&mut self.open);
+        for done in open.extract_if(.., |open| is_done(open.epoch)) {
+            self.deliver(done, sink, rounding);
         }
+        // A reading of years must not keep its memory.
+        open.shrink_to(100);
+        self.open = open;
+    }
+
+    #[inline(always)]
+    fn deliver(&mut self, open: Open, sink: &mut dyn FnMut(&Value), rounding: &mut Rounding) {
+        let drawn = rounding.whole(self.meter_number, open.epoch * EPOCH_SECONDS, open.amount);
+        let totals = &mut self.totals;
+        totals.rounded = totals.rounded.saturating_add(drawn);
+        totals.values += 1;
+        totals.estimated += u64::from(open.estimated);
+        totals.drawn |= drawn > 0;
+        totals.fed_in |= drawn < 0;
+        let value = &mut self.value;
+        (value.epoch, value.drawn) = (open.epoch.unsigned_abs(), drawn);
+        (value.estimated, value.line) = (open.estimated, open.line);
+        sink(value);
     }
 }

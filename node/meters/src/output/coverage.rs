@@ -13,44 +13,83 @@ use crate::base::energy::EPOCH_SECONDS;
 /// Gaps that are named one by one.
 const NAMED: usize = 3;
 
-/// Epochs, a bit each.
+/// Epochs, a bit each, in words of 64.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Epochs {
-    words: BTreeMap<i64, u64>,
+    /// Most files are in order of time, and touch only this word.
+    latest: Option<(i64, u64)>,
+    /// The words that were the latest before, in order.
+    passed: Vec<(i64, u64)>,
+    /// The words that came out of order.
+    others: BTreeMap<i64, u64>,
 }
 
 impl Epochs {
     /// Marks one; `false` if it was marked before.
+    #[inline]
     pub(crate) fn mark(&mut self, epoch: i64) -> bool {
         let bit = 1 << epoch.rem_euclid(64);
-        let word = match self.words.last_entry() {
-            // Most files are in order of time.
-            Some(last) if *last.key() == epoch.div_euclid(64) => last.into_mut(),
-            _ => self.words.entry(epoch.div_euclid(64)).or_default(),
+        let word = match &mut self.latest {
+            Some((place, word)) if *place == epoch.div_euclid(64) => word,
+            _ => self.word_mut(epoch.div_euclid(64)),
         };
         let is_new = *word & bit == 0;
         *word |= bit;
         is_new
     }
 
+    #[inline(never)]
+    fn word_mut(&mut self, place: i64) -> &mut u64 {
+        if self.latest.is_some_and(|(latest, _)| place < latest) {
+            return match self.find_passed(place) {
+                Some(at) => &mut self.passed[at].1,
+                None => self.others.entry(place).or_default(),
+            };
+        }
+        self.passed
+            .extend(self.latest.take_if(|(latest, _)| *latest < place));
+        &mut self.latest.get_or_insert((place, 0)).1
+    }
+
+    #[inline]
+    fn word(&self, place: i64) -> u64 {
+        match self.latest {
+            Some((latest, word)) if place == latest => word,
+            Some((latest, _)) if place < latest => match self.find_passed(place) {
+                Some(at) => self.passed[at].1,
+                None => self.others.get(&place).copied().unwrap_or(0),
+            },
+            _ => 0,
+        }
+    }
+
+    fn find_passed(&self, place: i64) -> Option<usize> {
+        self.passed.binary_search_by_key(&place, |(place, _)| *place).ok()
+    }
+
+    /// All words, in order.
+    fn words(&self) -> impl Iterator<Item = (i64, u64)> {
+        let mut passed = self.passed.iter().copied().chain(self.latest).peekable();
+        let mut others = self.others.iter().map(|(place, word)| (*place, *word)).peekable();
+        std::iter::from_fn(move || {
+            others
+                .next_if(|other| Some(other) < passed.peek())
+                .or_else(|| passed.next())
+        })
+    }
+
+    #[inline]
     pub(crate) fn has(&self, epoch: i64) -> bool {
-        let word = match self.words.last_key_value() {
-            Some((last, word)) if *last == epoch.div_euclid(64) => Some(word),
-            _ => self.words.get(&epoch.div_euclid(64)),
-        };
-        word.is_some_and(|word| word >> epoch.rem_euclid(64) & 1 == 1)
+        self.word(epoch.div_euclid(64)) >> epoch.rem_euclid(64) & 1 == 1
     }
 
     pub(crate) fn overlaps(&self, other: &Self) -> bool {
-        let shares =
-            |(place, word): (&i64, &u64)| other.words.get(place).is_some_and(|other| other & word != 0);
-        self.words.iter().any(shares)
+        self.words().any(|(place, word)| other.word(place) & word != 0)
     }
 
     /// The first and the last.
     pub(crate) fn range(&self) -> Option<(i64, i64)> {
-        let (first, low) = self.words.first_key_value()?;
-        let (last, high) = self.words.last_key_value()?;
+        let ((first, low), (last, high)) = (self.words().next()?, self.latest?);
         Some((
             first * 64 + i64::from(low.trailing_zeros()),
             last * 64 + 63 - i64::from(high.leading_zeros()),
@@ -58,15 +97,24 @@ impl Epochs {
     }
 
     fn join(&mut self, other: &Self) {
-        for (place, word) in &other.words {
-            *self.words.entry(*place).or_default() |= word;
+        if self.latest.is_none() {
+            return self.clone_from(other);
+        }
+        for (place, word) in other.words() {
+            *self.word_mut(place) |= word;
         }
     }
 
-    fn iter(&self) -> impl Iterator<Item = u64> {
-        self.words.iter().flat_map(|(place, word)| {
-            let bits = (0..64).filter(move |bit| word >> bit & 1 == 1);
-            bits.map(move |bit| (place * 64 + bit).max(0).unsigned_abs())
+    /// Runs of consecutive epochs, in order. A run may begin where the one before ends. Epochs before 1970 count as 0.
+    fn runs(&self) -> impl Iterator<Item = Range<u64>> {
+        self.words().flat_map(|(place, mut word)| {
+            std::iter::from_fn(move || {
+                let start = (word != 0).then(|| word.trailing_zeros())?;
+                let end = start + (word >> start).trailing_ones();
+                word &= u64::MAX.checked_shl(end).unwrap_or(0);
+                let epoch = |bit: u32| (place * 64 + i64::from(bit)).max(0).unsigned_abs();
+                Some(epoch(start)..epoch(end - 1) + 1)
+            })
         })
     }
 }
@@ -139,11 +187,14 @@ impl Coverage {
 fn gaps(known: &Epochs, time: &Range<u64>) -> Vec<Range<u64>> {
     let mut gaps = Vec::new();
     let mut next = time.start;
-    for epoch in known.iter().filter(|epoch| time.contains(epoch)) {
-        if epoch > next {
-            gaps.push(next..epoch);
+    for run in known
+        .runs()
+        .filter(|run| run.start.max(time.start) < run.end.min(time.end))
+    {
+        if run.start > next {
+            gaps.push(next..run.start);
         }
-        next = epoch + 1;
+        next = run.end;
     }
     if time.end > next {
         gaps.push(next..time.end);
@@ -237,6 +288,34 @@ mod tests {
             words,
             "Anna: 28 quarter-hours missing, 2 January 01:45–02:00, 2 January 02:45–09:30"
         );
+    }
+
+    #[test]
+    fn epochs_in_any_order_are_the_same_set() {
+        use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
+        let mut random = StdRng::seed_from_u64(1);
+        for _ in 0..200 {
+            let (mut parts, mut all) = ([Epochs::default(), Epochs::default()], [false; 1_000]);
+            for part in 0..10 {
+                let start = random.random_range(0..850);
+                for epoch in start..start + random.random_range(1..150) {
+                    let was_marked = parts[part % 2].has(epoch);
+                    assert_eq!(parts[part % 2].mark(epoch), !was_marked);
+                    all[epoch.unsigned_abs() as usize] = true;
+                }
+            }
+            let [mut joined, other] = parts;
+            joined.join(&other);
+            assert!(
+                (0..)
+                    .zip(all)
+                    .all(|(epoch, is_marked)| joined.has(epoch) == is_marked)
+            );
+            let marked = || (0..1_000).filter(|epoch| joined.has(*epoch));
+            assert_eq!(joined.range(), marked().min().zip(marked().max()));
+            let missing = (100..900).filter(|epoch| !all[*epoch as usize]);
+            assert!(gaps(&joined, &(100..900)).into_iter().flatten().eq(missing));
+        }
     }
 
     #[test]

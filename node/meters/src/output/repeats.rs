@@ -6,6 +6,59 @@ use crate::base::energy::Energy;
 
 /// Seconds covered by one block of readings.
 const BLOCK: i64 = 86_400;
+/// Readings kept for all series of a file together, at 16 bytes each. A repetition of a forgotten one is a bad row.
+const MOST: usize = 1 << 20;
+/// Readings that are stored at once.
+const BATCH: usize = 512;
+
+/// The recent readings of all series.
+#[derive(Default)]
+pub(crate) struct Repeats {
+    series: Vec<Recent>,
+    stored: usize,
+    /// Series, day and reading. In a wide table each store misses the cache, and a tight loop waits for many misses at once.
+    pending: Vec<(usize, i64, Entry)>,
+}
+
+impl Repeats {
+    pub(crate) fn add_series(&mut self) {
+        self.series.push(Recent::default());
+    }
+
+    #[inline]
+    pub(crate) fn remember(&mut self, series: usize, span: (i64, i64), amount: Energy) {
+        self.pending
+            .push((series, span.0.div_euclid(BLOCK), entry(span, amount)));
+        if self.pending.len() == BATCH {
+            self.store();
+        }
+    }
+
+    #[inline(never)]
+    fn store(&mut self) {
+        let mut stored = self.stored;
+        for (series, day, entry) in self.pending.drain(..) {
+            let recent = &mut self.series[series];
+            recent.remember(day, entry);
+            stored += 1;
+            if stored > MOST {
+                stored -= recent.forget(day);
+            }
+        }
+        self.stored = stored;
+    }
+
+    pub(crate) fn contains(&mut self, series: usize, span: (i64, i64), amount: Energy) -> bool {
+        self.store();
+        self.series[series].contains(span, amount)
+    }
+
+    /// The number and the watt-hours of the readings that start within a span; `None` unless they fill it.
+    pub(crate) fn count(&mut self, series: usize, span: (i64, i64)) -> Option<(usize, f64)> {
+        self.store();
+        self.series[series].count(span)
+    }
+}
 
 #[derive(Clone, Copy, PartialEq)]
 struct Entry {
@@ -15,12 +68,16 @@ struct Entry {
     watt_hours: f64,
 }
 
-/// Readings in blocks of a day.
+/// One series' readings, in blocks of a day.
 #[derive(Default)]
-pub(crate) struct Recent {
+struct Recent {
+    /// All blocks but the current one.
     blocks: BTreeMap<i64, Vec<Entry>>,
+    /// The block of the last reading.
+    current: Option<(i64, Vec<Entry>)>,
 }
 
+#[inline]
 fn entry((start, end): (i64, i64), amount: Energy) -> Entry {
     Entry {
         offset: i32::try_from(start.rem_euclid(BLOCK)).unwrap_or_default(),
@@ -30,21 +87,36 @@ fn entry((start, end): (i64, i64), amount: Energy) -> Entry {
 }
 
 impl Recent {
-    /// Readings kept for all series of a file together, at 16 bytes each. A repetition of a forgotten one is a bad row.
-    pub(crate) const MOST: usize = 1 << 20;
-
-    pub(crate) fn remember(&mut self, span: (i64, i64), amount: Energy) {
-        let day = span.0.div_euclid(BLOCK);
-        let block = match self.blocks.last_entry() {
-            Some(last) if *last.key() == day => last.into_mut(),
-            _ => self.blocks.entry(day).or_default(),
+    #[inline]
+    fn remember(&mut self, day: i64, entry: Entry) {
+        let block = match &mut self.current {
+            Some((current, block)) if *current == day => block,
+            _ => self.turn_to(day),
         };
-        block.push(entry(span, amount));
+        block.push(entry);
     }
 
-    /// Drops the block farthest from `now`, and returns how many readings it had.
-    pub(crate) fn forget(&mut self, now: i64) -> usize {
-        let distance = |block: Option<(&i64, _)>| block.map(|(day, _)| day.abs_diff(now.div_euclid(BLOCK)));
+    #[inline(never)]
+    fn turn_to(&mut self, day: i64) -> &mut Vec<Entry> {
+        // A day probably has as many readings as the one before, but a long block must not make many short ones large.
+        let before = self
+            .current
+            .as_ref()
+            .filter(|(current, _)| current.abs_diff(day) == 1);
+        let expected = before.map_or(0, |(_, block)| block.len().min(96));
+        self.blocks.extend(self.current.take());
+        let block = self
+            .blocks
+            .remove(&day)
+            .unwrap_or_else(|| Vec::with_capacity(expected));
+        &mut self.current.insert((day, block)).1
+    }
+
+    /// Drops the block farthest from `today`, and returns how many readings it had.
+    #[inline(never)]
+    fn forget(&mut self, today: i64) -> usize {
+        self.blocks.extend(self.current.take());
+        let distance = |block: Option<(&i64, _)>| block.map(|(day, _)| day.abs_diff(today));
         let block = match distance(self.blocks.first_key_value()) >= distance(self.blocks.last_key_value()) {
             true => self.blocks.pop_first(),
             false => self.blocks.pop_last(),
@@ -52,18 +124,24 @@ impl Recent {
         block.map_or(0, |(_, entries)| entries.len())
     }
 
-    pub(crate) fn contains(&self, span: (i64, i64), amount: Energy) -> bool {
-        let block = self.blocks.get(&span.0.div_euclid(BLOCK));
-        block.is_some_and(|entries| entries.contains(&entry(span, amount)))
+    fn block(&self, day: i64) -> &[Entry] {
+        match &self.current {
+            Some((current, block)) if *current == day => block,
+            _ => self.blocks.get(&day).map_or(&[], Vec::as_slice),
+        }
     }
 
-    /// The number and the watt-hours of the readings that start within a span; `None` unless they fill it.
-    pub(crate) fn count(&self, (start, end): (i64, i64)) -> Option<(usize, f64)> {
+    fn contains(&self, span: (i64, i64), amount: Energy) -> bool {
+        self.block(span.0.div_euclid(BLOCK))
+            .contains(&entry(span, amount))
+    }
+
+    fn count(&self, (start, end): (i64, i64)) -> Option<(usize, f64)> {
         let (mut count, mut seconds, mut sum) = (0, 0, 0.0);
-        for (block, entries) in self.blocks.range(start.div_euclid(BLOCK)..=end.div_euclid(BLOCK)) {
+        for block in start.div_euclid(BLOCK)..=end.div_euclid(BLOCK) {
             let is_within =
                 |entry: &&Entry| (start..end).contains(&(block * BLOCK + i64::from(entry.offset)));
-            for entry in entries.iter().filter(is_within) {
+            for entry in self.block(block).iter().filter(is_within) {
                 count += 1;
                 seconds += i64::from(entry.seconds);
                 sum += entry.watt_hours;

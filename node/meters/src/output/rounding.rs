@@ -17,6 +17,8 @@ pub(crate) struct Rounding {
     day: Range<i64>,
     /// By meter, start of the day, and whether energy was fed in.
     remainders: BTreeMap<(usize, i64, bool), Energy>,
+    /// By meter and whether energy was fed in: the day that was rounded last, whose remainder is here instead.
+    current: Vec<[Option<(i64, Energy)>; 2]>,
     /// Whether any amount was changed.
     pub(crate) has_rounded: bool,
 }
@@ -27,6 +29,7 @@ impl Rounding {
             zone: TimeZone::UTC,
             day: 0..0,
             remainders: BTreeMap::new(),
+            current: Vec::new(),
             has_rounded: false,
         }
     }
@@ -37,17 +40,39 @@ impl Rounding {
     }
 
     /// Rounds an amount of a meter that begins at `start`.
+    #[inline]
     pub(crate) fn whole(&mut self, meter: usize, start: i64, amount: Energy) -> i64 {
-        if amount.is_whole() {
-            return amount.rounded();
-        }
+        amount.whole().unwrap_or_else(|| self.round(meter, start, amount))
+    }
+
+    #[inline(never)]
+    fn round(&mut self, meter: usize, start: i64, amount: Energy) -> i64 {
         self.has_rounded = true;
-        let key = (meter, self.midnight(start), amount.0 < 0);
-        let remainder = self.remainders.entry(key).or_default();
+        let day = self.midnight(start);
+        let remainder = self.remainder(meter, day, amount.0 < 0);
         let exact = Energy(amount.0.abs() + remainder.0);
         let whole = exact.nearest();
         *remainder = Energy(exact.0 - Energy::watt_hours(whole).0);
         if amount.0 < 0 { -whole } else { whole }
+    }
+
+    fn remainder(&mut self, meter: usize, day: i64, is_fed_in: bool) -> &mut Energy {
+        if self.current.len() <= meter {
+            self.current.resize(meter + 1, [None; 2]);
+        }
+        let current = &mut self.current[meter][usize::from(is_fed_in)];
+        if let Some((other, remainder)) = current.take_if(|(other, _)| *other != day) {
+            self.remainders.insert((meter, other, is_fed_in), remainder);
+        }
+        let stored = || {
+            (
+                day,
+                self.remainders
+                    .remove(&(meter, day, is_fed_in))
+                    .unwrap_or_default(),
+            )
+        };
+        &mut current.get_or_insert_with(stored).1
     }
 
     fn midnight(&mut self, at: i64) -> i64 {

@@ -86,19 +86,25 @@ pub struct Channels {
 
 impl Channels {
     /// Returns the number of the value's channel. Numbers count from 0, in the order of first appearance.
+    #[inline]
     pub fn record(&mut self, value: &Value) -> usize {
         // Files go through their channels in turn, or finish one before the next, so the map is rarely needed.
         let is_same =
             |seen: &Seen| Arc::ptr_eq(&seen.meter, &value.meter) && Arc::ptr_eq(&seen.label, &value.label);
-        let mut likely = [self.last, self.last + 1, 0].into_iter();
-        let likely = likely.find(|place| self.seen.get(*place).is_some_and(is_same));
-        self.last = likely.unwrap_or_else(|| self.place(value));
+        let is_at = |place: usize| self.seen.get(place).is_some_and(is_same);
+        self.last = match self.last {
+            last if is_at(last + 1) => last + 1,
+            last if is_at(last) => last,
+            _ if is_at(0) => 0,
+            _ => self.place(value),
+        };
         let seen = &mut self.seen[self.last];
         seen.drawn |= value.drawn > 0;
         seen.fed_in |= value.drawn < 0;
         self.last
     }
 
+    #[inline(never)]
     fn place(&mut self, value: &Value) -> usize {
         let (meter, label) = (Arc::clone(&value.meter), Arc::clone(&value.label));
         let entry = self.places.entry((Arc::clone(&meter), Arc::clone(&label)));

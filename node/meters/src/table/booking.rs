@@ -8,7 +8,7 @@ use crate::base::energy::{EPOCH_SECONDS, Energy, Flow, epoch_of};
 use crate::base::error::Error;
 use crate::base::limits;
 use crate::heading::rank::Rank;
-use crate::output::collector::Collector;
+use crate::output::collector::{Collector, Conflict};
 use crate::output::coverage::Epochs;
 use crate::output::report::Report;
 
@@ -53,7 +53,7 @@ impl Amount {
     }
 
     fn epochs(&self) -> impl Iterator<Item = i64> + use<> {
-        epoch_of(self.span.0)..=epoch_of(self.span.1 - 1)
+        epoch_of(self.span.0)..epoch_of(self.span.1 - 1) + 1
     }
 }
 
@@ -74,7 +74,7 @@ pub(crate) struct Booking<'a, 'b> {
     groups: Vec<Vec<usize>>,
     group_of: BTreeMap<(String, bool), usize>,
     /// The best rank in each group.
-    best: BTreeMap<usize, Rank>,
+    best: Vec<Rank>,
     /// The sources by group, label, name and rank.
     numbers: BTreeMap<(usize, String, String, Rank), usize>,
     held: Vec<(usize, Amount)>,
@@ -92,7 +92,7 @@ impl<'a, 'b> Booking<'a, 'b> {
             entries: Vec::new(),
             groups: Vec::new(),
             group_of: BTreeMap::new(),
-            best: BTreeMap::new(),
+            best: Vec::new(),
             numbers: BTreeMap::new(),
             held: Vec::new(),
             has_intervals: false,
@@ -106,6 +106,7 @@ impl<'a, 'b> Booking<'a, 'b> {
         let key = (source.meter.clone(), source.flow == Flow::Drawn);
         let group = *self.group_of.entry(key).or_insert_with(|| {
             self.groups.push(Vec::new());
+            self.best.push(source.rank);
             self.groups.len() - 1
         });
         // A report repeats its table on every page.
@@ -114,8 +115,7 @@ impl<'a, 'b> Booking<'a, 'b> {
         if number < self.entries.len() {
             return number;
         }
-        let best = self.best.entry(group).or_insert(source.rank);
-        *best = source.rank.min(*best);
+        self.best[group] = source.rank.min(self.best[group]);
         self.groups[group].push(self.entries.len());
         self.has_intervals |= !source.rank.is_daily;
         self.entries.push(Entry {
@@ -133,6 +133,7 @@ impl<'a, 'b> Booking<'a, 'b> {
         self.exceeded.take().map_or(Ok(()), Err)
     }
 
+    #[inline]
     pub(crate) fn add(&mut self, source: usize, amount: Amount, report: &mut Report) {
         let seconds = amount.span.1 - amount.span.0;
         if seconds > 3_600 {
@@ -151,6 +152,7 @@ impl<'a, 'b> Booking<'a, 'b> {
         }
     }
 
+    #[inline(always)]
     fn book(&mut self, source: usize, amount: &Amount, report: &mut Report) {
         let entry = &mut self.entries[source];
         let Amount {
@@ -159,9 +161,20 @@ impl<'a, 'b> Booking<'a, 'b> {
             estimated,
             line,
         } = *amount;
-        let Err(twice) = self.into.add(entry.series, span, energy, estimated, line) else {
-            return amount.epochs().for_each(|epoch| _ = entry.booked.mark(epoch));
-        };
+        match self.into.add(entry.series, span, energy, estimated, line) {
+            Ok(()) => amount.epochs().for_each(|epoch| _ = entry.booked.mark(epoch)),
+            Err(twice) => self.report_conflict(source, amount, &twice, report),
+        }
+    }
+
+    #[cold]
+    fn report_conflict(&mut self, source: usize, amount: &Amount, twice: &Conflict, report: &mut Report) {
+        let (
+            entry,
+            Amount {
+                span, energy, line, ..
+            },
+        ) = (&self.entries[source], *amount);
         // Portals round an hour and its quarters separately.
         let agrees = |sum: f64| (sum - energy.lossy()).abs() <= 10.0 + sum.abs() / 50.0;
         if amount.coarseness() > 0
@@ -178,8 +191,9 @@ impl<'a, 'b> Booking<'a, 'b> {
     }
 
     /// Books the held readings, best first, except about the last `keep`, whose rows may not be complete yet.
+    #[inline(never)]
     fn settle(&mut self, keep: usize, report: &mut Report) {
-        let held = std::mem::take(&mut self.held);
+        let mut held = std::mem::take(&mut self.held);
         let mut levels = BTreeMap::<_, Vec<usize>>::new();
         for (at, (source, amount)) in held.iter().enumerate() {
             let level = (self.entries[*source].source.rank, amount.coarseness());
@@ -206,13 +220,17 @@ impl<'a, 'b> Booking<'a, 'b> {
             }
         }
         kept.sort_unstable();
-        self.held = kept.into_iter().map(|at| held[at]).collect();
+        for (to, from) in kept.iter().enumerate() {
+            held[to] = held[*from];
+        }
+        held.truncate(kept.len());
+        self.held = held;
     }
 
     /// A source of a better rank that has the same energy.
     fn better(&self, source: usize, amount: &Amount) -> Option<usize> {
         let own = &self.entries[source];
-        if own.source.rank == self.best[&own.group] {
+        if own.source.rank == self.best[own.group] {
             return None;
         }
         self.groups[own.group].iter().copied().find(|other| {

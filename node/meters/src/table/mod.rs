@@ -8,6 +8,7 @@ mod lookahead;
 pub(crate) mod register;
 pub(crate) mod row;
 mod sheet_meters;
+mod stamp;
 mod survey;
 
 use std::ops::Range;

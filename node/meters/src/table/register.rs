@@ -12,21 +12,15 @@ use crate::layout::shape::{Daily, Trend};
 use crate::layout::{Layout, SHORTEST_DAY};
 use crate::output::report::Report;
 use crate::table::booking::{Amount, Booking};
-
-/// When a value was, as its row says.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Stamp {
-    Between(Moment, Moment),
-    One(Moment, IntervalLabel),
-    /// The start, already known.
-    From(i64),
-}
+use crate::table::stamp::{Stamp, aligned, by_clock, length, seconds_of};
 
 /// A value as its row gives it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Reading {
     pub(crate) line: u64,
     pub(crate) stamp: Stamp,
+    /// See [`Stamp::usual_span`].
+    pub(crate) usual_span: Option<(i64, i64)>,
     pub(crate) number: Decimal,
     pub(crate) unit: Unit,
     pub(crate) estimated: bool,
@@ -98,37 +92,73 @@ impl Register {
         }
     }
 
-    /// Takes the next value, or `None` at the end, and books the one before.
-    pub(crate) fn push(&mut self, next: Option<Reading>, out: &mut Output<'_, '_, '_>) {
-        if let Some(reading) = std::mem::replace(&mut self.waiting, next) {
-            let number = reading.number.lossy();
-            self.trend
-                .add(if out.layout.descending { -number } else { number });
-            let booked = match self.meaning.is_counter {
-                true if next.is_none() => self
-                    .count(&reading, None, out)
-                    .and_then(|()| self.accept_zeros(out)),
-                true => self.count(&reading, next.as_ref(), out),
-                false => self.book(&reading, next.as_ref(), out),
-            };
-            self.previous = Some(reading.stamp);
-            if let Err(reason) = booked {
-                out.report.problem(Problem {
-                    line: reading.line,
-                    reason: reason.to_owned(),
-                });
-            }
-        }
-        if next.is_none() {
-            // Steps shorter than a quarter-hour have given it a value already.
-            let zeros = std::mem::take(&mut self.fillers).into_values().flatten();
-            for zero in zeros.filter(|zero| zero.span.1 - zero.span.0 >= 900) {
-                self.add(zero, out);
-            }
+    /// Takes the next value, and books the one before.
+    #[inline]
+    pub(crate) fn push(&mut self, next: &Reading, out: &mut Output<'_, '_, '_>) {
+        self.book_waiting(Some(next), out);
+        self.waiting = Some(*next);
+    }
+
+    /// Books the last value.
+    pub(crate) fn finish(&mut self, out: &mut Output<'_, '_, '_>) {
+        self.book_waiting(None, out);
+        self.waiting = None;
+        // Steps shorter than a quarter-hour have given it a value already.
+        let zeros = std::mem::take(&mut self.fillers).into_values().flatten();
+        for zero in zeros.filter(|zero| zero.span.1 - zero.span.0 >= 900) {
+            self.add(zero, out);
         }
     }
 
+    #[inline(always)]
+    fn book_waiting(&mut self, next: Option<&Reading>, out: &mut Output<'_, '_, '_>) {
+        let Some(reading) = self.waiting else { return };
+        let number = reading.number.lossy();
+        self.trend
+            .add(if out.layout.descending { -number } else { number });
+        let booked = match self.meaning.is_counter {
+            true if next.is_none() => self
+                .count(&reading, None, out)
+                .and_then(|()| self.accept_zeros(out)),
+            true => self.count(&reading, next, out),
+            false => self.book(&reading, next, out),
+        };
+        self.previous = Some(reading.stamp);
+        if let Err(reason) = booked {
+            out.report.problem(Problem {
+                line: reading.line,
+                reason: reason.to_owned(),
+            });
+        }
+    }
+
+    #[inline]
     fn book(
+        &mut self,
+        reading: &Reading,
+        next: Option<&Reading>,
+        out: &mut Output<'_, '_, '_>,
+    ) -> Result<(), &'static str> {
+        let Some((start, end)) = reading.usual_span else {
+            return self.book_by_clock(reading, next, out);
+        };
+        let span = match reading.stamp {
+            Stamp::One(_, IntervalLabel::Start) => {
+                let length = self.jittered(reading, next, out.layout);
+                (start, length.map_or(end, |length| start + length))
+            }
+            Stamp::One(_, IntervalLabel::End) => (end - self.step(end, reading, next, out.layout), end),
+            Stamp::Between(..) | Stamp::From(_) => (start, end),
+        };
+        if let Some(amount) = self.amount(reading, span, out)? {
+            self.add(amount, out);
+        }
+        Ok(())
+    }
+
+    /// Books a reading that may be at a clock change.
+    #[inline(never)]
+    fn book_by_clock(
         &mut self,
         reading: &Reading,
         next: Option<&Reading>,
@@ -168,11 +198,7 @@ impl Register {
                 let start = self
                     .seconds(moment, &layout.clock, layout.descending)
                     .ok_or(NEVER)?;
-                let start = if layout.step == 3_600 {
-                    start - start.rem_euclid(900)
-                } else {
-                    start
-                };
+                let start = aligned(start, layout);
                 (
                     start,
                     start + self.jittered(reading, next, layout).unwrap_or(layout.step),
@@ -183,13 +209,35 @@ impl Register {
                 (end - self.step(end, reading, next, layout), end)
             }
         };
+        let Some(amount) = self.amount(reading, span, out)? else {
+            return Ok(());
+        };
+        // 02:00 and 03:00 are the same moment in that night, and either may be the filler.
+        if ends_at_change && is_zero {
+            self.fillers.entry(span.1).or_insert(Some(amount));
+            return Ok(());
+        } else if ends_at_change {
+            self.fillers.insert(span.1, None);
+        }
+        self.add(amount, out);
+        Ok(())
+    }
+
+    /// The energy of a reading over a span; `None` if it is skipped.
+    #[inline(always)]
+    fn amount(
+        &mut self,
+        reading: &Reading,
+        span: (i64, i64),
+        out: &mut Output<'_, '_, '_>,
+    ) -> Result<Option<Amount>, &'static str> {
         if span.1 <= span.0 {
             return Err("it ends before it begins");
         }
-        if layout.step <= LONGEST_STEP && span.1 - span.0 >= SHORTEST_DAY {
+        if out.layout.step <= LONGEST_STEP && span.1 - span.0 >= SHORTEST_DAY {
             out.report
                 .skip("rows of a day or longer", "sums among shorter intervals");
-            return Ok(());
+            return Ok(None);
         }
         let energy = reading
             .unit
@@ -202,17 +250,10 @@ impl Register {
             line: reading.line,
         };
         self.last = Some((span.1, span.1 - span.0));
-        // 02:00 and 03:00 are the same moment in that night, and either may be the filler.
-        if ends_at_change && is_zero {
-            self.fillers.entry(span.1).or_insert(Some(amount));
-            return Ok(());
-        } else if ends_at_change {
-            self.fillers.insert(span.1, None);
-        }
-        self.add(amount, out);
-        Ok(())
+        Ok(Some(amount))
     }
 
+    #[inline(always)]
     fn add(&mut self, amount: Amount, out: &mut Output<'_, '_, '_>) {
         let (start, end) = amount.span;
         let offset = *self.offset.get_or_insert_with(|| out.layout.clock.offset(start));
@@ -255,6 +296,7 @@ impl Register {
     }
 
     /// Seconds to the stamp of the row at the value's other end.
+    #[inline]
     fn to_neighbour(&self, reading: &Reading, next: Option<&Reading>, layout: &Layout) -> Option<i64> {
         let Stamp::One(own, names) = reading.stamp else {
             return None;
@@ -265,13 +307,14 @@ impl Register {
         };
         let seconds = match (own, neighbour) {
             (Moment::Exact(own), Stamp::One(Moment::Exact(other), _)) => other - own,
-            (Moment::Local(own), Stamp::One(Moment::Local(other), _)) => own.duration_until(other).as_secs(),
+            (Moment::Local(own), Stamp::One(Moment::Local(other), _)) => by_clock(own, other),
             _ => return None,
         };
         Some(seconds.abs())
     }
 
     /// That time, if it is within a tenth of the step: loggers write a few seconds early or late.
+    #[inline]
     fn jittered(&self, reading: &Reading, next: Option<&Reading>, layout: &Layout) -> Option<i64> {
         let seconds = self.to_neighbour(reading, next, layout)?;
         // An amount stays the same if it ends early; power would lose energy.
@@ -302,6 +345,7 @@ impl Register {
     }
 
     /// Books what a counter has added since its last reading.
+    #[inline(never)]
     fn count(
         &mut self,
         reading: &Reading,
@@ -394,39 +438,4 @@ impl Register {
         self.add(amount, out);
         Ok(())
     }
-}
-
-fn seconds_of(local: DateTime) -> i64 {
-    i64::from(local.hour()) * 3_600 + i64::from(local.minute()) * 60 + i64::from(local.second())
-}
-
-/// Seconds between the two ends of a value. In the nights when clocks change one of them may be an hour off: the usual step
-/// decides.
-fn length(start: i64, from: Moment, until: Moment, layout: &Layout) -> Option<i64> {
-    let (exact, by_clock) = match (from, until) {
-        (_, Moment::Exact(end)) => (end - start, end - start),
-        (Moment::Local(from), Moment::Local(until)) => (
-            layout.clock.seconds(until, false)? - start,
-            from.duration_until(until).as_secs(),
-        ),
-        (Moment::Exact(_), Moment::Local(until)) => {
-            let length = layout.clock.seconds(until, false)? - start;
-            (length, length)
-        }
-    };
-    // Some name the last minute or second: 00:00 to 00:14.
-    let is_inclusive = |length: i64| matches!(length % 900, 840 | 899);
-    let whole = |length: i64| {
-        if is_inclusive(length) {
-            length + 900 - length % 900
-        } else {
-            length
-        }
-    };
-    let (exact, by_clock) = (whole(exact), whole(by_clock));
-    Some(match (exact, by_clock) {
-        _ if exact == layout.step || by_clock == layout.step => layout.step,
-        (1.., _) => exact,
-        _ => layout.step,
-    })
 }

@@ -31,7 +31,7 @@ impl Seen {
         let mut others = cell.bytes().filter(|byte| !byte.is_ascii_digit());
         self.texts.len() >= TEXTS
             && match (others.next(), others.next()) {
-                (None, _) => cell.len() != 2,
+                (None, _) => cell.len() != 2 || self.kinds & STARTS_ABOVE_12 != 0,
                 _ if cell.len() == 2 => false,
                 (Some(b','), None) => self.kinds & PROVES_COMMA != 0,
                 (Some(b'.'), None) => self.kinds & PROVES_POINT != 0,
@@ -40,9 +40,10 @@ impl Seen {
     }
 }
 
-/// Two of the bits of [`kinds`].
+/// Three of the bits of [`kinds`].
 const PROVES_COMMA: u8 = 1 << 5;
 const PROVES_POINT: u8 = 1 << 4;
+const STARTS_ABOVE_12: u8 = 1 << 1;
 
 /// One bit for each property of a cell that settles a question about its column.
 fn kinds(cell: &str) -> u8 {

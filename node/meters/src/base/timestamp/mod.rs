@@ -1,12 +1,15 @@
 //! Parses dates and times, and converts local times to Unix seconds.
 
-use std::cell::Cell;
-
 use jiff::civil::{Date, DateTime, Time};
-use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
+use jiff::tz::Offset;
 use jiff::{Span, Timestamp};
 
+use crate::base::fast_path;
+
+mod fixed_width;
+mod local_time;
 mod verbose;
+pub(crate) use local_time::LocalTime;
 pub(crate) use verbose::month;
 
 /// Which end of its interval a timestamp labels.
@@ -90,6 +93,11 @@ impl Scanner<'_> {
 impl ParsedTime {
     /// Reads a date, a time, or both; or where a span of time begins.
     pub(crate) fn parse(text: &str, order: Option<DateOrder>) -> Option<Self> {
+        if fast_path::is_enabled()
+            && let Some(time) = fixed_width::parse(text, order)
+        {
+            return Some(time);
+        }
         Self::plain(text, order).or_else(|| Self::plain(&verbose::plain(text)?, order))
     }
 
@@ -261,6 +269,11 @@ fn date(year: i64, month: i64, day: i64) -> Option<Date> {
 
 /// `seconds` after midnight by the local clock.
 pub(crate) fn at(date: Date, seconds: i64) -> Option<DateTime> {
+    if (0..86_400).contains(&seconds) && fast_path::is_enabled() {
+        let [hour, minute, second] =
+            [seconds / 3_600, seconds / 60 % 60, seconds % 60].map(|part| part as i8);
+        return Some(date.to_datetime(Time::new(hour, minute, second, 0).ok()?));
+    }
     date.to_datetime(Time::midnight())
         .checked_add(Span::new().try_seconds(seconds).ok()?)
         .ok()
@@ -352,79 +365,6 @@ fn offset(scan: &mut Scanner<'_>) -> Option<Option<Offset>> {
     };
     scan.rest = "";
     Offset::from_seconds(minutes * 60).ok().map(Some)
-}
-
-/// Converts local times, including those that a clock change repeats or skips.
-pub(crate) struct LocalTime {
-    zone: TimeZone,
-    /// The last lookup: all values of a row have the same time.
-    last: Cell<Option<Lookup>>,
-}
-
-#[derive(Clone, Copy)]
-struct Lookup {
-    local: DateTime,
-    offset: AmbiguousOffset,
-    /// Unix seconds of its first occurrence.
-    seconds: Option<i64>,
-}
-
-impl LocalTime {
-    pub(crate) fn new(zone: TimeZone) -> Self {
-        Self {
-            zone,
-            last: Cell::new(None),
-        }
-    }
-
-    pub(crate) fn zone(&self) -> &TimeZone {
-        &self.zone
-    }
-
-    /// Seconds that it is ahead of UTC at a moment.
-    pub(crate) fn offset(&self, seconds: i64) -> i64 {
-        let at = Timestamp::from_second(seconds).unwrap_or_default();
-        self.zone.to_offset(at).seconds().into()
-    }
-
-    fn look_up(&self, local: DateTime) -> Lookup {
-        self.last
-            .get()
-            .filter(|last| last.local == local)
-            .unwrap_or_else(|| {
-                let ambiguous = self.zone.to_ambiguous_timestamp(local);
-                let lookup = Lookup {
-                    local,
-                    offset: ambiguous.offset(),
-                    seconds: ambiguous.compatible().ok().map(Timestamp::as_second),
-                };
-                self.last.set(Some(lookup));
-                lookup
-            })
-    }
-
-    /// Whether the clock shows this time twice.
-    pub(crate) fn is_twice(&self, local: DateTime) -> bool {
-        matches!(self.look_up(local).offset, AmbiguousOffset::Fold { .. })
-    }
-
-    /// Whether the clock never shows this time, because it was put forward.
-    pub(crate) fn is_skipped(&self, local: DateTime) -> bool {
-        matches!(self.look_up(local).offset, AmbiguousOffset::Gap { .. })
-    }
-
-    /// Unix seconds of a local time, of its second coming if so.
-    pub(crate) fn seconds(&self, local: DateTime, second: bool) -> Option<i64> {
-        let first = self.look_up(local);
-        if !second || matches!(first.offset, AmbiguousOffset::Unambiguous { .. }) {
-            return first.seconds;
-        }
-        self.zone
-            .to_ambiguous_timestamp(local)
-            .later()
-            .ok()
-            .map(Timestamp::as_second)
-    }
 }
 
 #[cfg(test)]

@@ -44,7 +44,7 @@ pub(crate) fn read(
 ) -> Result<(), Error> {
     let merge = RefCell::new(Merge::new(sink));
     // The standard formats share one collector, because a later file may revise an earlier one.
-    let mut standard = |value| merge.borrow_mut().add(Merge::STANDARD, value);
+    let mut standard = |value: &Value| merge.borrow_mut().add(Merge::STANDARD, value.clone());
     let mut reader = Reader {
         channels: Channels::new(options, Collector::new(&mut standard), report),
         merge: &merge,
@@ -119,7 +119,7 @@ impl Reader<'_, '_> {
                 let source = self.merge.borrow_mut().source(path);
                 let report = &mut *self.channels.report;
                 let earlier = report.problems.len();
-                let mut sink = |value| self.merge.borrow_mut().add(source, value);
+                let mut sink = |value: &Value| self.merge.borrow_mut().add(source, value.clone());
                 detect::read_table(rows, name, options, &mut sink, report)?;
                 for problem in &mut report.problems[earlier..] {
                     problem.reason.insert_str(0, &format!("{path}: "));

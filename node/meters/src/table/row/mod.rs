@@ -16,7 +16,8 @@ use crate::layout::{Fill, Layout, Series, TimeColumns, Title};
 use crate::options::Options;
 use crate::output::report::Report;
 use crate::table::booking::Booking;
-use crate::table::register::{Output, Reading, Stamp};
+use crate::table::register::{Output, Reading};
+use crate::table::stamp::Stamp;
 use place::Places;
 use time::Times;
 
@@ -192,11 +193,12 @@ impl Cells {
                 let stamp = local.map_or(Stamp::From(midnight + seconds), |local| {
                     Stamp::One(Moment::Local(local), IntervalLabel::Start)
                 });
-                self.value(&row, (*column, 0), stamp, out)?;
+                self.value(&row, (*column, 0), (stamp, stamp.usual_span(layout)), out)?;
             }
             return Ok(());
         }
         let stamp = self.times.stamp(layout, cells)?;
+        let time = (stamp, stamp.usual_span(layout));
         let is_shared = || {
             layout
                 .shares
@@ -211,26 +213,79 @@ impl Cells {
                     let reason = format!("taken only where nothing is shared and {whole} has no value");
                     out.report.skip(cell(&self.headings, series.column), reason);
                 }
-            } else if is_present(cell(cells, series.column)) {
-                self.value(&row, (series.column, number), stamp, out)?;
+            } else {
+                self.value(&row, (series.column, number), time, out)?;
             }
         }
         Ok(())
     }
 
+    /// Takes the value in a cell, if there is one.
+    #[inline(always)]
     fn value(
         &mut self,
         row: &Line<'_>,
         (column, number): (usize, usize),
-        stamp: Stamp,
+        (stamp, usual_span): (Stamp, Option<(i64, i64)>),
         out: &mut Output<'_, '_, '_>,
     ) -> Result<(), String> {
         let (layout, series) = (out.layout, &out.layout.series[number]);
+        let text = cell(row.cells, column);
+        let read = match (Decimal::parse_simple(text, series.mark), row.unit.or(series.unit)) {
+            (Some(amount), Some(unit)) if series.unit_column.is_none() => Some((amount, unit)),
+            _ => self.number_and_unit(row, column, series, out.report)?,
+        };
+        let Some((amount, unit)) = read else {
+            return Ok(());
+        };
+        let heading = cell(&self.headings, column);
+        let amount = match layout.peak {
+            Some(peak) => amount.by(peak).ok_or("too many digits")?,
+            None => amount,
+        };
+        out.report.unit = out.report.unit.or(Some(unit));
+        let quality = series
+            .quality_column
+            .map(|column| cell(row.cells, column))
+            .unwrap_or_default();
+        let estimated = !quality.is_empty()
+            && (self.estimates.of(quality, is_estimate) || !heading.is_empty() && quality.contains(heading));
+        let reading = Reading {
+            line: row.line,
+            stamp,
+            usual_span,
+            number: amount,
+            unit,
+            estimated,
+        };
+        let heading = if matches!(layout.when, TimeColumns::Day { .. }) {
+            ""
+        } else {
+            heading
+        };
+        self.places
+            .register((row.kind, number), unit, heading, out)
+            .push(&reading, out);
+        Ok(())
+    }
+
+    /// Reads any cell; `None` if it has no value, or none of active energy.
+    #[inline(never)]
+    fn number_and_unit(
+        &mut self,
+        row: &Line<'_>,
+        column: usize,
+        series: &Series,
+        report: &mut Report,
+    ) -> Result<Option<(Decimal, Unit)>, String> {
+        if !is_present(cell(row.cells, column)) {
+            return Ok(None);
+        }
         let (text, own_unit) = split_unit(cell(row.cells, column));
         let Some(unit) =
-            own_unit.map_or_else(|| self.unit(row, series, text, out.report), |unit| Ok(Some(unit)))?
+            own_unit.map_or_else(|| self.unit(row, series, text, report), |unit| Ok(Some(unit)))?
         else {
-            return Ok(());
+            return Ok(None);
         };
         let heading = cell(&self.headings, column);
         let mark = series.mark.or_else(|| DecimalMark::proved_by(text));
@@ -247,33 +302,7 @@ impl Cells {
             };
             format!("{text:?} in {heading} is not a number like {example}")
         })?;
-        let amount = match layout.peak {
-            Some(peak) => amount.by(peak).ok_or("too many digits")?,
-            None => amount,
-        };
-        out.report.unit = out.report.unit.or(Some(unit));
-        let quality = series
-            .quality_column
-            .map(|column| cell(row.cells, column))
-            .unwrap_or_default();
-        let estimated = !quality.is_empty()
-            && (self.estimates.of(quality, is_estimate) || !heading.is_empty() && quality.contains(heading));
-        let reading = Reading {
-            line: row.line,
-            stamp,
-            number: amount,
-            unit,
-            estimated,
-        };
-        let heading = if matches!(layout.when, TimeColumns::Day { .. }) {
-            ""
-        } else {
-            heading
-        };
-        self.places
-            .register((row.kind, number), unit, heading, out)
-            .push(Some(reading), out);
-        Ok(())
+        Ok(Some((amount, unit)))
     }
 
     /// The unit of a value; `None` if it is not one of active energy.

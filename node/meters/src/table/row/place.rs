@@ -36,6 +36,10 @@ struct Place {
 
 /// What is known of one type of row.
 pub(super) struct Kind {
+    /// Its entry in [`Places::keys`].
+    key: String,
+    /// The type of the row that followed it last time. Files go through their types in turn, or finish one before the next.
+    successor: usize,
     row: RowType,
     counts: Result<RowMeaning, String>,
     /// For each series the places of its energy and of its power.
@@ -67,6 +71,8 @@ pub(super) struct Places {
     /// By the cells that tell rows apart.
     keys: BTreeMap<String, usize>,
     key: String,
+    /// The type of the last row.
+    last: usize,
     pub(super) kinds: Vec<Kind>,
     places: Vec<Place>,
     /// Rows that differ only in what the label leaves out share a place.
@@ -81,6 +87,7 @@ impl Places {
             is_after_file: meter.is_none(),
             keys: BTreeMap::new(),
             key: String::new(),
+            last: 0,
             kinds: Vec::new(),
             places: Vec::new(),
             shared: BTreeMap::new(),
@@ -92,6 +99,16 @@ impl Places {
         self.key.clear();
         self.key
             .extend(RowType::cells(&layout.descriptors, cells).flat_map(|cell| [cell, "\0"]));
+        let likely = self.kinds.get(self.last).map(|last| last.successor);
+        let kind = likely
+            .filter(|likely| self.kinds[*likely].key == self.key)
+            .unwrap_or_else(|| self.look_up_kind(layout, cells, report));
+        self.kinds[self.last].successor = kind;
+        self.last = kind;
+        kind
+    }
+
+    fn look_up_kind(&mut self, layout: &Layout, cells: &[String], report: &mut Report) -> usize {
         if let Some(kind) = self.keys.get(&self.key) {
             return *kind;
         }
@@ -102,6 +119,8 @@ impl Places {
         }
         self.keys.insert(self.key.clone(), self.kinds.len());
         self.kinds.push(Kind {
+            key: self.key.clone(),
+            successor: self.kinds.len(),
             row,
             counts,
             places: vec![[None; 2]; layout.series.len()],
@@ -110,6 +129,7 @@ impl Places {
     }
 
     /// The register of a type of row in a series. `heading` is that of its column.
+    #[inline]
     pub(super) fn register(
         &mut self,
         (kind, series): (usize, usize),
@@ -126,12 +146,13 @@ impl Places {
                 .entry((place.register.meaning.source, series))
                 .or_insert(next);
             self.places.extend((at == next).then_some(place));
+            self.kinds[kind].places[series][form] = Some(at);
             at
         });
-        self.kinds[kind].places[series][form] = Some(place);
         &mut self.places[place].register
     }
 
+    #[cold]
     fn open(
         &self,
         kind: usize,
@@ -275,7 +296,7 @@ impl Places {
         };
         self.places
             .iter_mut()
-            .for_each(|place| place.register.push(None, &mut out));
+            .for_each(|place| place.register.finish(&mut out));
         let is_alone = self.places.len() == 1;
         self.places.iter().try_for_each(|place| {
             place

@@ -5,7 +5,7 @@ use jiff::civil::Date;
 use super::cell;
 use crate::base::timestamp::{IntervalLabel, Moment, ParsedTime, at};
 use crate::layout::{Layout, TimeCell, TimeColumns, number_of_hour};
-use crate::table::register::Stamp;
+use crate::table::stamp::Stamp;
 
 /// What is remembered from row to row.
 pub(super) struct Times {

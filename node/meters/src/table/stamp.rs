@@ -1,0 +1,95 @@
+//! The time of a value, and the interval that it stands for.
+
+use jiff::civil::DateTime;
+
+use crate::base::fast_path;
+use crate::base::timestamp::{IntervalLabel, Moment};
+use crate::layout::Layout;
+
+/// When a value was, as its row says.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Stamp {
+    Between(Moment, Moment),
+    One(Moment, IntervalLabel),
+    /// The start, already known.
+    From(i64),
+}
+
+impl Stamp {
+    /// The interval in Unix seconds, if the neighbouring rows are a step away. It is the same for all values of a row, which spares
+    /// each of them the time zone. `None` near a clock change, where it depends on the register's other values.
+    pub(crate) fn usual_span(self, layout: &Layout) -> Option<(i64, i64)> {
+        let seconds = |moment| match moment {
+            Moment::Exact(seconds) => Some(seconds),
+            Moment::Local(local) => layout.clock.steady_seconds(local),
+        };
+        Some(match self {
+            _ if !fast_path::is_enabled() => return None,
+            Self::From(start) => (start, start + layout.step),
+            Self::Between(from, until) => {
+                let start = seconds(from)?;
+                (start, start + length(start, from, until, layout)?)
+            }
+            Self::One(moment, IntervalLabel::Start) => {
+                let start = aligned(seconds(moment)?, layout);
+                (start, start + layout.step)
+            }
+            Self::One(moment, IntervalLabel::End) => {
+                let end = seconds(moment)?;
+                (end - layout.step, end)
+            }
+        })
+    }
+}
+
+/// Moves the start of an hour's value back to a quarter-hour.
+pub(super) fn aligned(start: i64, layout: &Layout) -> i64 {
+    if layout.step == 3_600 {
+        start - start.rem_euclid(900)
+    } else {
+        start
+    }
+}
+
+/// Seconds from one time on the clock to another.
+#[inline]
+pub(super) fn by_clock(from: DateTime, until: DateTime) -> i64 {
+    if from.date() == until.date() && fast_path::is_enabled() {
+        return seconds_of(until) - seconds_of(from);
+    }
+    from.duration_until(until).as_secs()
+}
+
+pub(super) fn seconds_of(local: DateTime) -> i64 {
+    i64::from(local.hour()) * 3_600 + i64::from(local.minute()) * 60 + i64::from(local.second())
+}
+
+/// Seconds between the two ends of a value. In the nights when clocks change one of them may be an hour off: the usual step
+/// decides.
+pub(super) fn length(start: i64, from: Moment, until: Moment, layout: &Layout) -> Option<i64> {
+    let (exact, by_clock) = match (from, until) {
+        (_, Moment::Exact(end)) => (end - start, end - start),
+        (Moment::Local(from), Moment::Local(until)) => {
+            (layout.clock.seconds(until, false)? - start, by_clock(from, until))
+        }
+        (Moment::Exact(_), Moment::Local(until)) => {
+            let length = layout.clock.seconds(until, false)? - start;
+            (length, length)
+        }
+    };
+    // Some name the last minute or second: 00:00 to 00:14.
+    let is_inclusive = |length: i64| matches!(length % 900, 840 | 899);
+    let whole = |length: i64| {
+        if is_inclusive(length) {
+            length + 900 - length % 900
+        } else {
+            length
+        }
+    };
+    let (exact, by_clock) = (whole(exact), whole(by_clock));
+    Some(match (exact, by_clock) {
+        _ if exact == layout.step || by_clock == layout.step => layout.step,
+        (1.., _) => exact,
+        _ => layout.step,
+    })
+}
