@@ -12,11 +12,26 @@ const MISSING: i32 = i32::MIN;
 const LARGEST: i64 = 2_000_000_000;
 /// Quarter-hours in a page of a series.
 const PAGE: usize = 64;
+/// Values that are stored at once.
+const BATCH: usize = 512;
 
 /// Watt-hours a quarter-hour, negative if fed in. Stored in pages, so that a stray date costs no memory.
-#[derive(Default)]
 struct Series {
-    pages: BTreeMap<u64, Box<[i32; PAGE]>>,
+    /// With their numbers, in order.
+    pages: Vec<(u64, Box<Page>)>,
+}
+
+type Page = [i32; PAGE];
+
+/// A series that is being read.
+#[derive(Default)]
+struct SeriesWriter {
+    /// Most files are in order of time, and touch only this page.
+    latest: Option<(u64, Box<Page>)>,
+    /// The pages that were the latest before, in order.
+    passed: Vec<(u64, Box<Page>)>,
+    /// The pages that came out of order.
+    others: BTreeMap<u64, Box<Page>>,
 }
 
 /// Two files with different values for the same meter and epoch.
@@ -32,16 +47,49 @@ pub(crate) struct Conflict {
 impl Series {
     /// The quarter-hours that have a value.
     fn values(&self) -> impl DoubleEndedIterator<Item = (u64, i32)> {
-        let values = self.pages.iter().flat_map(|(number, page)| {
-            let epoch = move |(index, value): (usize, &i32)| (number * PAGE as u64 + index as u64, *value);
-            page.iter().enumerate().map(epoch)
-        });
-        values.filter(|(_, value)| *value != MISSING)
+        self.pages
+            .iter()
+            .flat_map(|(number, page)| values_of(*number, page))
+    }
+}
+
+fn values_of(number: u64, page: &Page) -> impl DoubleEndedIterator<Item = (u64, i32)> {
+    let epoch = move |(index, value): (usize, &i32)| (number * PAGE as u64 + index as u64, *value);
+    page.iter()
+        .enumerate()
+        .map(epoch)
+        .filter(|(_, value)| *value != MISSING)
+}
+
+impl SeriesWriter {
+    #[inline(never)]
+    fn page(&mut self, number: u64) -> &mut Page {
+        let empty = || Box::new([MISSING; PAGE]);
+        if self.latest.as_ref().is_some_and(|(latest, _)| number < *latest) {
+            return match self.passed.binary_search_by_key(&number, |(number, _)| *number) {
+                Ok(at) => &mut self.passed[at].1,
+                Err(_) => self.others.entry(number).or_insert_with(empty),
+            };
+        }
+        self.passed
+            .extend(self.latest.take_if(|(latest, _)| *latest < number));
+        &mut self.latest.get_or_insert_with(|| (number, empty())).1
+    }
+
+    fn finish(self) -> Series {
+        let mut pages = self.passed;
+        pages.extend(self.latest.into_iter().chain(self.others));
+        pages.sort_by_key(|(number, _)| *number);
+        Series { pages }
     }
 
     fn add(&mut self, epoch: u64, drawn: i32) {
-        let page = self.pages.entry(epoch / PAGE as u64);
-        let value = &mut page.or_insert_with(|| Box::new([MISSING; PAGE]))[(epoch % PAGE as u64) as usize];
+        let number = epoch / PAGE as u64;
+        let page = match &mut self.latest {
+            Some((latest, page)) if *latest == number => page,
+            _ => self.page(number),
+        };
+        let value = &mut page[(epoch % PAGE as u64) as usize];
         *value = if *value == MISSING {
             drawn
         } else {
@@ -54,7 +102,9 @@ impl Series {
 #[derive(Default)]
 pub(crate) struct FileValues {
     channels: Channels,
-    series: Vec<Option<Series>>,
+    series: Vec<Option<SeriesWriter>>,
+    /// Channel, epoch and value. In a wide table each store misses the cache, and a tight loop waits for many misses at once.
+    pending: Vec<(usize, u64, i32)>,
     /// The first value above [`LARGEST`].
     pub(crate) too_large: Option<meters::Value>,
 }
@@ -63,15 +113,28 @@ impl FileValues {
     pub(crate) fn add(&mut self, value: &meters::Value, is_wanted: impl Fn(&str) -> bool) {
         let channel = self.channels.record(value);
         if channel == self.series.len() {
-            self.series.push(is_wanted(&value.meter).then(Series::default));
+            self.series
+                .push(is_wanted(&value.meter).then(SeriesWriter::default));
         }
-        if let Some(series) = &mut self.series[channel] {
+        if self.series[channel].is_some() {
             match i32::try_from(value.drawn)
                 .ok()
                 .filter(|_| value.drawn.abs() <= LARGEST)
             {
-                Some(drawn) => series.add(value.epoch, drawn),
+                Some(drawn) => self.pending.push((channel, value.epoch, drawn)),
                 None => drop(self.too_large.get_or_insert_with(|| value.clone())),
+            }
+        }
+        if self.pending.len() == BATCH {
+            self.store();
+        }
+    }
+
+    #[inline(never)]
+    fn store(&mut self) {
+        for (channel, epoch, drawn) in self.pending.drain(..) {
+            if let Some(series) = &mut self.series[channel] {
+                series.add(epoch, drawn);
             }
         }
     }
@@ -91,7 +154,8 @@ pub(crate) struct Deduplicator {
 }
 
 impl Deduplicator {
-    pub(crate) fn add_file(&mut self, file: FileValues, index: usize) {
+    pub(crate) fn add_file(&mut self, mut file: FileValues, index: usize) {
+        file.store();
         // Files begin at different moments and round from there, and portals round before they export.
         for (channel, series) in file.channels.finish(true).into_iter().zip(file.series) {
             if let Some(series) = series {
@@ -99,7 +163,7 @@ impl Deduplicator {
                 sources.push(Source {
                     file: index,
                     channel,
-                    series,
+                    series: series.finish(),
                 });
             }
         }
@@ -124,40 +188,63 @@ impl Deduplicator {
         let mut sources = self.meters.remove(meter).unwrap_or_default();
         // A column of nothing but zeros is a direction that wasn't used, and contradicts nothing.
         sources.retain(|source| source.series.values().any(|(_, value)| value != 0));
-        let mut values: Vec<(u64, &Source, i32)> = Vec::new();
+        let mut pages: Vec<(u64, &Source, &Page)> = Vec::new();
         for source in &sources {
-            values.extend(
+            pages.extend(
                 source
                     .series
-                    .values()
-                    .map(|(epoch, value)| (epoch, source, value)),
+                    .pages
+                    .iter()
+                    .map(|(number, page)| (*number, source, &**page)),
             );
         }
-        values.sort_by_key(|(epoch, ..)| *epoch);
-        let (mut known, mut files, mut new) = (Vec::new(), Vec::new(), Vec::new());
-        for quarter in values.chunk_by(|one, other| one.0 == other.0) {
-            let epoch = quarter[0].0;
-            known.clear();
-            files.clear();
-            for values in quarter.chunk_by(|one, other| one.1.file == other.1.file) {
-                new.clear();
-                new.extend(values.iter().map(|(_, source, value)| Amount {
-                    channel: &source.channel,
-                    drawn: i64::from(*value),
-                }));
-                let file = values[0].1.file;
-                join(&mut known, &new).map_err(|(index, values)| Conflict {
-                    meter: meter.into(),
-                    epoch,
-                    files: [files[index], file],
-                    values,
-                })?;
-                files.resize(known.len(), file);
+        pages.sort_by_key(|(number, ..)| *number);
+        for pages in pages.chunk_by(|one, other| one.0 == other.0) {
+            if pages.iter().any(|(_, source, _)| source.file != pages[0].1.file) {
+                merge(meter, pages, &mut count)?;
+                continue;
             }
-            known.iter().for_each(|amount| count(epoch, amount.drawn));
+            // The channels of one file add up.
+            for (number, _, page) in pages {
+                values_of(*number, page).for_each(|(epoch, value)| count(epoch, value.into()));
+            }
         }
         Ok(())
     }
+}
+
+/// Passes each amount to `count` once. `pages` have the same number, and are in the order of their files.
+fn merge(
+    meter: &str,
+    pages: &[(u64, &Source, &Page)],
+    count: &mut impl FnMut(u64, i64),
+) -> Result<(), Conflict> {
+    let (mut known, mut files, mut new) = (Vec::new(), Vec::new(), Vec::new());
+    for (index, epoch) in (0..PAGE).zip(pages[0].0 * PAGE as u64..) {
+        known.clear();
+        files.clear();
+        for pages in pages.chunk_by(|one, other| one.1.file == other.1.file) {
+            let present = pages.iter().filter(|(.., page)| page[index] != MISSING);
+            new.clear();
+            new.extend(present.map(|(_, source, page)| Amount {
+                channel: &source.channel,
+                drawn: page[index].into(),
+            }));
+            if new.is_empty() {
+                continue;
+            }
+            let file = pages[0].1.file;
+            join(&mut known, &new).map_err(|(index, values)| Conflict {
+                meter: meter.into(),
+                epoch,
+                files: [files[index], file],
+                values,
+            })?;
+            files.resize(known.len(), file);
+        }
+        known.iter().for_each(|amount| count(epoch, amount.drawn));
+    }
+    Ok(())
 }
 
 /// Appends a file's new amounts. On a conflict, returns the index of the known amount and both values.
@@ -200,4 +287,22 @@ fn join<'a>(known: &mut Vec<Amount<'a>>, new: &[Amount<'a>]) -> Result<(), (usiz
     }
     known.extend(with(Verdict::New));
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_in_any_order_are_stored_in_order_of_time() {
+        let (mut writer, mut expected) = (SeriesWriter::default(), BTreeMap::<u64, i32>::new());
+        for index in 0..2_000 {
+            // The range grows, so that pages come both in and out of order.
+            let epoch = allocation::splitmix64(index) % (1 + 5 * index);
+            writer.add(epoch, 3);
+            *expected.entry(epoch).or_default() += 3;
+        }
+        assert!(!writer.passed.is_empty() && !writer.others.is_empty());
+        assert!(writer.finish().values().eq(expected));
+    }
 }

@@ -12,11 +12,13 @@ use crate::input::deduplication::{Conflict, Deduplicator, FileValues};
 use crate::input::market_files::MarketFiles;
 use crate::input::schedule::Schedules;
 use crate::input::series::Series;
-use crate::input::{common_period, layout_syntax, limits};
+use crate::input::{common_period, layout_syntax, limits, parallel};
 use crate::{CommunityError, Error};
 
 /// The most meter ids, or members with gaps, that a message lists.
 const NAMED: usize = 20;
+/// Files that are read at once. A workbook takes much memory meanwhile.
+const MOST_OPEN_FILES: usize = 4;
 
 /// Watt-hours of one member, a pair a quarter-hour.
 #[derive(Clone, Debug, Default)]
@@ -87,13 +89,18 @@ impl MeterValues {
         }
         let names = names(paths.iter().map(|(path, _)| path.as_path()), folder);
         let (mut readings, mut covered) = (Deduplicator::default(), Coverage::default());
-        for (index, ((path, layout), name)) in paths.iter().zip(&names).enumerate() {
+        let files = parallel::try_map(paths.len(), MOST_OPEN_FILES, |index| {
+            let ((path, layout), name) = (&paths[index], &names[index]);
             let mut layout = (*layout).clone();
             layout.usual_zone.clone_from(&community.time_zone);
-            readings.add_file(
-                values.read_file((path, name), &layout, &wanted, &mut covered)?,
-                index,
-            );
+            let (mut part, mut covered) = (Self::default(), Coverage::default());
+            let file = part.read_file((path, name), &layout, &wanted, &mut covered);
+            file.map(|file| (file, covered, part.notes))
+        })?;
+        for (index, (file, own, notes)) in files.into_iter().enumerate() {
+            readings.add_file(file, index);
+            covered.join(&own);
+            values.notes.extend(notes);
         }
         let ids: BTreeSet<Arc<str>> = covered.meters().cloned().collect();
         let (mut times, mut taken) = (Vec::new(), BTreeSet::new());
@@ -218,8 +225,8 @@ impl MeterValues {
     ) -> Result<FileValues, Error> {
         let input = std::fs::File::open(path).map_err(|error| Error::File(path.to_owned(), error.into()))?;
         let mut file = FileValues::default();
-        let mut take = |value: meters::Value| file.add(&value, |meter| wanted.contains(meter));
-        let summary = meters::read_report(&name_of(path), input, layout, &mut take)
+        let mut take = |value: &meters::Value| file.add(value, |meter| wanted.contains(meter));
+        let summary = meters::read_borrowed(&name_of(path), input, layout, &mut take)
             .map_err(|error| Error::File(path.to_owned(), error))?;
         if let Some(problem) = summary.problems.first() {
             return Err(Error::Rows {

@@ -9,6 +9,7 @@ pub(crate) mod layout_syntax;
 pub(crate) mod limits;
 pub(crate) mod market_files;
 pub(crate) mod meter_values;
+mod parallel;
 pub(crate) mod price_rule;
 pub(crate) mod quantity;
 mod random_ppa;
