@@ -212,13 +212,17 @@ impl PriceTable {
 }
 
 /// Millionths of the currency for an amount, as the ledger rounds a contract's value: halves away from zero.
+#[inline]
 pub(crate) fn cost(watt_hours: i64, price: i64) -> i64 {
-    if let Some(product) = watt_hours
-        .checked_mul(price)
-        .filter(|product| product.abs() < i64::MAX / 2)
-    {
-        return (product.abs() + 500) / 1_000 * product.signum();
+    match watt_hours.checked_mul(price) {
+        Some(product @ 0..) => ((product.unsigned_abs() + 500) / 1_000).cast_signed(),
+        Some(product) => -((product.unsigned_abs() + 500) / 1_000).cast_signed(),
+        None => large_cost(watt_hours, price),
     }
+}
+
+#[cold]
+fn large_cost(watt_hours: i64, price: i64) -> i64 {
     let product = i128::from(watt_hours) * i128::from(price);
     let rounded = (product.abs() + 500) / 1_000 * product.signum();
     i64::try_from(rounded).unwrap_or(i64::MAX)

@@ -56,19 +56,21 @@ impl Coverage {
 
     /// Adds a quarter-hour.
     pub(super) fn record(&mut self, members: &[Position]) {
-        let mut sum = 0;
-        for ((member, covered), supplied) in members.iter().zip(&mut self.covered).zip(&mut self.supplied) {
+        let (mut sum, mut all) = (0, [0; 2]);
+        let own = self
+            .covered
+            .iter_mut()
+            .zip(&mut self.supplied)
+            .zip(&mut self.remainders);
+        for (member, ((covered, supplied), remainders)) in members.iter().zip(own) {
             *covered += member.covered;
             *supplied += member.supplied;
             sum += member.covered;
-        }
-        self.quarters.push(sum);
-        let mut all = [0; 2];
-        for (member, own) in members.iter().zip(&mut self.remainders) {
             let remainder = [member.needs - member.covered, member.offers - member.supplied];
-            add_pair(own, remainder);
+            add_pair(remainders, remainder);
             add_pair(&mut all, remainder);
         }
+        self.quarters.push(sum);
         self.quarter_remainders.push(all);
     }
 

@@ -144,5 +144,10 @@ fn part_of(co2: i64, part: i64, energy: i64) -> i64 {
     if part == energy {
         return co2;
     }
+    if let Some(product @ 0..) = co2.checked_mul(part)
+        && energy > 0
+    {
+        return product / energy + i64::from(product % energy >= energy - energy / 2);
+    }
     i64::try_from(EnergyCo2::new(energy, co2).of(part.into())).unwrap_or(i64::MAX)
 }
