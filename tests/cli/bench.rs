@@ -80,3 +80,42 @@ fn a_workload_that_does_not_exist_is_said() {
     assert_eq!(code, 2, "{error}");
     assert!(error.contains("--list"), "{error}");
 }
+
+#[test]
+fn the_study_experiment_runs_every_job_at_two_sizes_and_keeps_its_files() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (place, kept) = (dir.path().display().to_string(), dir.path().join("kept"));
+    let keep = kept.display().to_string();
+    let arguments = [
+        "bench",
+        "--study",
+        "20",
+        "--study-days",
+        "2",
+        "--dir",
+        &place,
+        "--keep",
+        &keep,
+        "--json",
+    ];
+    let (code, out, error) = gridseal(&arguments);
+    assert_eq!(code, 0, "{error}");
+    let report: Value = serde_json::from_str(&out).expect("JSON and nothing else");
+    let rows = report["experiments"]["study"].as_array().expect("a list");
+    let timed = rows.iter().filter(|row| row["seconds"].is_f64());
+    let jobs: Vec<_> = timed.filter_map(|row| row["job"].as_str()).collect();
+    let each = [
+        "read-wide",
+        "sharing",
+        "batteries",
+        "auction",
+        "read-long",
+        "read-small",
+    ];
+    assert_eq!(jobs, [each, each].concat(), "{report}");
+    let wide = std::fs::metadata(kept.join("20-wide/meters.csv")).expect("it is kept");
+    assert_eq!(
+        (&rows[6]["values"], &rows[6]["bytes"]),
+        (&(25 * 192).into(), &wide.len().into())
+    );
+}

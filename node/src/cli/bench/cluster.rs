@@ -40,7 +40,7 @@ pub(super) struct Cluster {
 }
 
 /// A directory that is removed on drop.
-struct TempDir(PathBuf);
+pub(super) struct TempDir(pub(super) PathBuf);
 
 impl Drop for TempDir {
     fn drop(&mut self) {

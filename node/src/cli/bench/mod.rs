@@ -52,6 +52,9 @@ pub(super) struct Bench {
     /// The directory for the nodes' data; it must be on a disk, not on tmpfs.
     #[arg(long, value_name = "DIR", default_value_os_t = std::env::temp_dir())]
     dir: PathBuf,
+    /// Measure this build of gridseal instead of the running one, to compare releases.
+    #[arg(long, value_name = "PATH")]
+    program: Option<PathBuf>,
     /// Print JSON: {machine, floor, workloads: [...]}, and {experiments: {...}} if there were any.
     #[arg(long)]
     json: bool,
@@ -109,7 +112,10 @@ impl Bench {
             eprintln!("{}", row.note());
             rows.push(row);
         }
-        let found = self.experiments.run(&self.dir).await?;
+        let program = self.program.clone().map_or_else(std::env::current_exe, Ok);
+        let program =
+            program.map_err(|error| Failure::Broken(format!("the path of this program: {error}")))?;
+        let found = self.experiments.run(&self.dir, &program).await?;
         if self.json {
             let workloads: Vec<Value> = rows.iter().map(report::Row::json).collect();
             let mut all =

@@ -5,6 +5,7 @@ mod failover;
 mod history;
 mod memory;
 mod sealing;
+mod study;
 
 use std::path::Path;
 
@@ -32,6 +33,8 @@ pub(super) struct Experiments {
     /// Measure a node's memory per settlement of an open epoch.
     #[arg(long)]
     memory: bool,
+    #[command(flatten)]
+    study: study::StudyOptions,
     /// Settle, seal and archive this many settlements; measure memory, disk use, restart time, latency, and reads of old epochs.
     #[arg(long, value_name = "SETTLEMENTS")]
     history: Option<u64>,
@@ -47,14 +50,19 @@ struct Finding {
 impl Experiments {
     /// Whether any is asked for.
     pub(super) fn any(&self) -> bool {
-        self.failover || self.catch_up || self.seal_cost || self.memory || self.history.is_some()
+        self.failover
+            || self.catch_up
+            || self.seal_cost
+            || self.memory
+            || self.study.homes.is_some()
+            || self.history.is_some()
     }
 
     /// Runs those that are asked for; says each answer as it comes.
     ///
     /// # Errors
     /// If the cluster can't be started, refuses, or loses anything.
-    pub(super) async fn run(&self, dir: &Path) -> Result<Map<String, Value>, Failure> {
+    pub(super) async fn run(&self, dir: &Path, program: &Path) -> Result<Map<String, Value>, Failure> {
         let mut found = Map::new();
         let mut take = |name: &str, outcome: Result<Finding, Failure>| {
             let finding = outcome.map_err(|failure| in_workload(name, failure))?;
@@ -62,6 +70,9 @@ impl Experiments {
             found.insert(name.to_owned(), finding.json);
             Ok::<_, Failure>(())
         };
+        if let Some(homes) = self.study.homes {
+            take("study", study::run(dir, program, homes, &self.study).await)?;
+        }
         if self.failover {
             take("failover", failover::run(dir).await)?;
         }

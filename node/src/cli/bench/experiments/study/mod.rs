@@ -1,0 +1,199 @@
+//! Times `gridseal study` as a child process on generated files, at two sizes, and checks the energy in its results.
+
+mod files;
+
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+
+use clap::Args;
+use serde_json::{Value, json};
+use tokio::process::Command;
+use tokio::time::{Instant, sleep};
+
+use super::super::super::{Failure, call};
+use super::super::cluster::TempDir;
+use super::super::procfs;
+use super::Finding;
+use files::{Shape, Town};
+
+/// The ratio of the two sizes, and of the homes in a wide file to those in the other shapes, which take ten times the bytes.
+const RATIO: u32 = 10;
+/// Between two samples of the child's memory.
+const PAUSE: Duration = Duration::from_millis(10);
+const BATTERIES: &str = "[[battery]]\nname = 'home'\nmembers = ['House*']\ncapacity = '6.4 kWh'\npower = '5 kW'\n\
+                         efficiency = '95 %'\ncontrol = 'own-bill'\n";
+const AUCTION: &str = "[market]\nkind = 'uniform'\nbids = { random = 7 }\n";
+
+/// The options of this experiment.
+#[derive(Debug, Clone, Args)]
+pub(super) struct StudyOptions {
+    /// Time studies of this many homes (by default 1 000) and of a tenth: reading three shapes of files, sharing, batteries, an auction.
+    #[arg(long = "study", value_name = "HOMES", num_args = 0..=1, default_missing_value = "1000", value_parser = clap::value_parser!(u32).range(10..=10_000))]
+    pub(super) homes: Option<u32>,
+    /// The days that those studies cover.
+    #[arg(long, value_name = "DAYS", default_value_t = 365, requires = "homes", value_parser = clap::value_parser!(u32).range(1..=3_660))]
+    study_days: u32,
+    /// Write their files into this new directory, and keep them.
+    #[arg(long, value_name = "DIR", requires = "homes")]
+    keep: Option<PathBuf>,
+}
+
+/// One study.
+struct Job {
+    name: &'static str,
+    community: String,
+    /// An older program may refuse it.
+    is_optional: bool,
+}
+
+/// What a child process took.
+struct Cost {
+    seconds: f64,
+    peak_rss: u64,
+}
+
+pub(super) async fn run(
+    dir: &Path,
+    program: &Path,
+    homes: u32,
+    options: &StudyOptions,
+) -> Result<Finding, Failure> {
+    let own = dir.join(format!("study-{}", call::random_key()?));
+    let root = options.keep.as_ref().unwrap_or(&own);
+    std::fs::create_dir(root).map_err(|error| {
+        Failure::Usage(format!(
+            "{}: {error}; expected a new directory in an existing one",
+            root.display()
+        ))
+    })?;
+    let _temp = options.keep.is_none().then(|| TempDir(own.clone()));
+    let (mut rows, mut lines) = (Vec::new(), vec!["seconds, and peak memory".to_owned()]);
+    for size in [homes / RATIO, homes] {
+        for (shape, name, homes) in [
+            (Shape::Wide, "wide", size),
+            (Shape::Long, "long", size.div_ceil(RATIO)),
+            (Shape::Small, "small", size.div_ceil(RATIO)),
+        ] {
+            let quarters = options.study_days * 96;
+            let (town, folder) = (Town { homes, quarters }, root.join(format!("{size}-{name}")));
+            let (bytes, totals) = generate(town, shape, folder.clone()).await?;
+            for job in jobs(town, shape) {
+                let label = format!(
+                    "{:<10} {homes:>5} homes, {:>6.1} MB",
+                    job.name,
+                    bytes as f64 / 1e6
+                );
+                let mut row =
+                    json!({"job": job.name, "homes": homes, "values": town.values(), "bytes": bytes});
+                match measure(program, &folder, &job, totals).await {
+                    Ok(Cost { seconds, peak_rss }) => {
+                        lines.push(format!("{label}: {seconds:6.2} s, {:>4} MiB", peak_rss >> 20));
+                        (row["seconds"], row["peak_rss_bytes"]) = (seconds.into(), peak_rss.into());
+                    }
+                    Err(Failure::Refused(message)) if job.is_optional => {
+                        lines.push(format!("{label}: refused by this program"));
+                        row["refused"] = message.into();
+                    }
+                    Err(failure) => return Err(failure),
+                }
+                rows.push(row);
+            }
+        }
+    }
+    Ok(Finding {
+        json: Value::Array(rows),
+        text: lines.join("\n    "),
+    })
+}
+
+fn jobs(town: Town, shape: Shape) -> Vec<Job> {
+    let job = |name, community, is_optional| Job {
+        name,
+        community,
+        is_optional,
+    };
+    let read = |name| job(name, town.single_member(), false);
+    match shape {
+        Shape::Wide => vec![
+            read("read-wide"),
+            job("sharing", town.community(""), false),
+            job("batteries", town.community(BATTERIES), true),
+            job("auction", town.community(AUCTION), true),
+        ],
+        Shape::Long => vec![read("read-long")],
+        Shape::Small => vec![read("read-small")],
+    }
+}
+
+fn broken(path: &Path, error: &dyn std::fmt::Display) -> Failure {
+    Failure::Broken(format!("{}: {error}", path.display()))
+}
+
+/// Writes the meter files. Returns their bytes, and the watt-hours used and produced.
+async fn generate(town: Town, shape: Shape, folder: PathBuf) -> Result<(u64, [u64; 2]), Failure> {
+    let write = move || {
+        let bytes = std::fs::create_dir(&folder).and_then(|()| town.write(shape, &folder));
+        Ok((bytes.map_err(|error| broken(&folder, &error))?, town.totals()))
+    };
+    let written = tokio::task::spawn_blocking(write).await;
+    written.map_err(|error| Failure::Broken(format!("generating meter files: {error}")))?
+}
+
+/// Runs a study, whose results must have the `totals` of its files.
+async fn measure(program: &Path, folder: &Path, job: &Job, totals: [u64; 2]) -> Result<Cost, Failure> {
+    let (file, results) = (
+        folder.join(job.name).with_extension("toml"),
+        folder.join(job.name),
+    );
+    std::fs::write(&file, &job.community).map_err(|error| broken(&file, &error))?;
+    let mut command = Command::new(program);
+    command.arg("study").arg(&file).arg("--out").arg(&results);
+    let cost = time(&mut command, program).await?;
+    let members = results.join("members.csv");
+    let table = std::fs::read_to_string(&members).map_err(|error| broken(&members, &error))?;
+    let found = ["used_wh", "produced_wh"].map(|column| baseline_sum(&table, column));
+    if found != totals.map(Some) {
+        let message = format!("{found:?} Wh used and produced, but the meter files have {totals:?}");
+        return Err(broken(&members, &message));
+    }
+    Ok(cost)
+}
+
+/// Fails with [`Failure::Refused`] if the program finds its input invalid.
+async fn time(command: &mut Command, program: &Path) -> Result<Cost, Failure> {
+    command
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped());
+    let start = Instant::now();
+    let child = command
+        .kill_on_drop(true)
+        .spawn()
+        .map_err(|error| broken(program, &error))?;
+    let (pid, mut peak_rss) = (child.id(), 0);
+    let mut ended = std::pin::pin!(child.wait_with_output());
+    let output = loop {
+        tokio::select! {
+            output = &mut ended => break output.map_err(|error| broken(program, &error))?,
+            () = sleep(PAUSE) => peak_rss = pid.and_then(|pid| procfs::peak_rss(pid).ok()).unwrap_or(peak_rss),
+        }
+    };
+    let seconds = start.elapsed().as_secs_f64();
+    let message = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+    match output.status.code() {
+        Some(0) => Ok(Cost { seconds, peak_rss }),
+        Some(2) => Err(Failure::Refused(message)),
+        _ => Err(broken(program, &format!("{}: {message}", output.status))),
+    }
+}
+
+/// Adds up a column of `members.csv` over the baseline's rows. The generated names need no quotes.
+fn baseline_sum(table: &str, column: &str) -> Option<u64> {
+    let mut lines = table.lines();
+    let index = lines.next()?.split(',').position(|name| name == column)?;
+    let baseline = lines.filter(|line| line.split(',').next() == Some(study::BASELINE));
+    baseline
+        .map(|line| line.split(',').nth(index)?.parse::<u64>().ok())
+        .sum()
+}
