@@ -27,6 +27,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use ledger::state::rules_version::NEWEST;
 use serde_json::{Value, json};
 
 use super::{Failure, call};
@@ -56,6 +57,9 @@ pub(super) struct Bench {
     /// Measure this build of gridseal instead of the running one, to compare releases.
     #[arg(long, value_name = "PATH")]
     program: Option<PathBuf>,
+    /// The version of the rules that the clusters follow.
+    #[arg(long, value_name = "N", default_value_t = NEWEST, value_parser = clap::value_parser!(u32).range(1..=i64::from(NEWEST)))]
+    rules: u32,
     /// Print JSON: {machine, floor, workloads: [...]}, and {experiments: {...}} if there were any.
     #[arg(long)]
     json: bool,
@@ -100,7 +104,7 @@ impl Bench {
     async fn measure(&self, plan: &[plan::Workload]) -> Result<(), Failure> {
         std::fs::create_dir_all(&self.dir)
             .map_err(|error| Failure::Usage(format!("{}: {error}", self.dir.display())))?;
-        let setup = cluster::Setup::new(&self.dir, self.program.as_deref())?;
+        let setup = cluster::Setup::new(&self.dir, self.program.as_deref(), self.rules)?;
         let machine = Machine::inspect(&self.dir)?;
         eprintln!("{}", machine.line());
         let baseline = measure_baseline(self.dir.clone()).await?;

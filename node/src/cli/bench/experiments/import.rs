@@ -42,7 +42,7 @@ fn drawn(epoch: u64, meter: u64) -> u64 {
 }
 
 pub(super) async fn run(setup: &Setup, days: u64) -> Result<Finding, Failure> {
-    let mut cluster = Cluster::start_with_rules(setup, Some(2)).await?;
+    let mut cluster = Cluster::start(setup).await?;
     let (epochs, file) = (days * EPOCHS_A_DAY, cluster.path("meters.csv"));
     write(&file, epochs).map_err(|error| Failure::Broken(format!("{}: {error}", file.display())))?;
     let values = epochs * METERS;

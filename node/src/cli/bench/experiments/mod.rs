@@ -7,6 +7,7 @@ mod history;
 mod import;
 mod memory;
 mod sealing;
+mod study;
 
 use clap::Args;
 use serde_json::{Map, Value};
@@ -36,6 +37,8 @@ pub(super) struct Experiments {
     /// Measure a node's memory per settlement of an open epoch.
     #[arg(long)]
     memory: bool,
+    #[command(flatten)]
+    study: study::StudyOptions,
     /// Settle, seal and archive this many settlements; measure memory, disk use, restart time, latency, and reads of old epochs.
     #[arg(long, value_name = "SETTLEMENTS")]
     history: Option<u64>,
@@ -61,6 +64,7 @@ impl Experiments {
             || self.memory
             || self.history.is_some()
             || self.import.is_some()
+            || self.study.homes.is_some()
     }
 
     /// Runs those that are asked for; says each answer as it comes.
@@ -75,6 +79,9 @@ impl Experiments {
             found.insert(name.to_owned(), finding.json);
             Ok::<_, Failure>(())
         };
+        if let Some(homes) = self.study.homes {
+            take("study", study::run(&setup.dir, &setup.program, homes, &self.study).await)?;
+        }
         if self.failover {
             take("failover", failover::run(setup).await)?;
         }
