@@ -1,4 +1,4 @@
-//! Expresses a variant as ledger contracts and predicts each epoch's quantities, for `gridseal study --certify`.
+//! Expresses a variant as ledger contracts and predicts each epoch's quantities. `certify` builds on it for further terms.
 //!
 //! A member's consumption and feed-in are separate assets, as on a smart meter. Feed-in that agreements leave goes to a group,
 //! which shares it. The ledger sees neither tariffs nor price rules, so variants that differ only in those share one setup.
@@ -83,8 +83,17 @@ pub struct EpochAllocation {
 }
 
 impl LedgerSetup {
+    /// Returns the setup of the variant with this index.
+    pub(crate) fn of(variant: usize, community: &Community) -> Self {
+        Self {
+            variants: vec![variant],
+            contracts: Self::contracts(community),
+            co2: community.grid_co2.unwrap_or_default().0,
+        }
+    }
+
     /// Returns the ledger contracts of a community.
-    fn contracts(community: &Community) -> Vec<Contract> {
+    pub(crate) fn contracts(community: &Community) -> Vec<Contract> {
         let index = |name: &str| community.member_index(name).expect("checked");
         let agreements = community.ppa.iter().filter_map(|ppa| {
             Some(Contract {
@@ -130,7 +139,7 @@ impl LedgerSetup {
     }
 
     /// Merges `other` into this setup if their deliveries are the same, and returns whether it did.
-    fn try_merge(&mut self, other: &Self) -> bool {
+    pub(crate) fn try_merge(&mut self, other: &Self) -> bool {
         let mut pairs = self.contracts.iter().zip(&other.contracts);
         let is_equivalent = self.contracts.len() == other.contracts.len()
             && self.co2 == other.co2
@@ -145,8 +154,8 @@ impl LedgerSetup {
     }
 }
 
-/// Returns a term that changes quantities and that a setup can't express.
-fn inexpressible(community: &Community) -> Option<String> {
+/// Returns a term that changes quantities and that a setup alone can't express.
+pub(crate) fn inexpressible(community: &Community) -> Option<String> {
     let member = community.members().find_map(|(member, terms)| {
         let is_partial = terms
             .participation
@@ -186,26 +195,21 @@ fn inexpressible(community: &Community) -> Option<String> {
             .first()
             .map(|block| format!("the battery {:?}", block.name)))
         .or(co2.map(|_| "a series as `grid_co2`".to_owned()))
+        .or(community.terms.market.as_ref().map(|_| "an auction".to_owned()))
 }
 
 impl Study {
-    /// Returns why the study can't be certified, if a variant in which members trade has terms that change quantities in a way
-    /// that its [`LedgerSetup`] does not express. Call this before writing to a cluster.
-    pub fn check_certifiable(&self) -> Result<(), Error> {
-        for (variant, _) in &self.variants {
-            let community = &variant.community;
-            let auction = community
-                .terms
-                .market
-                .as_ref()
-                .map(|_| "an auction ([market])".to_owned());
-            let term = inexpressible(community).filter(|_| !LedgerSetup::contracts(community).is_empty());
-            if let Some(term) = auction.or(term) {
-                let message = format!(
-                    "the variant {:?} can't be certified: the ledger's contracts don't express {term}. Remove that, or run the study \
-                     without --certify",
-                    variant.name
-                );
+    /// Fails if a variant in which members trade has terms that change quantities in a way that its setup does not express.
+    fn check_expressible(&self) -> Result<(), Error> {
+        for (variant, _) in self
+            .variants
+            .iter()
+            .filter(|(variant, _)| variant.community.has_trades())
+        {
+            if let Some(term) = inexpressible(&variant.community) {
+                let name = &variant.name;
+                let message =
+                    format!("the setup of the variant {name:?} does not express {term}; use `Certification`");
                 return Err(CommunityError::new(message).into());
             }
         }
@@ -216,11 +220,7 @@ impl Study {
     pub fn ledger_setups(&self) -> Vec<LedgerSetup> {
         let mut all: Vec<LedgerSetup> = Vec::new();
         for (index, (variant, _)) in self.variants.iter().enumerate() {
-            let setup = LedgerSetup {
-                variants: vec![index],
-                contracts: LedgerSetup::contracts(&variant.community),
-                co2: variant.community.grid_co2.unwrap_or_default().0,
-            };
+            let setup = LedgerSetup::of(index, &variant.community);
             if !setup.contracts.is_empty() && !all.iter_mut().any(|other| other.try_merge(&setup)) {
                 all.push(setup);
             }
@@ -229,14 +229,14 @@ impl Study {
     }
 
     /// Returns the expected quantities of each epoch. `ages` are the agreements' ages in the ledger, which break ties between
-    /// sellers. Fails if [`Self::check_certifiable`] does.
+    /// sellers. Fails if a variant has terms that only a [`crate::Certification`] expresses.
     pub fn allocations(
         &self,
         setup: &LedgerSetup,
         epochs: Range<u64>,
         ages: &[u64],
     ) -> Result<Vec<EpochAllocation>, Error> {
-        self.check_certifiable()?;
+        self.check_expressible()?;
         let community = &self.variants[setup.variants[0]].0.community;
         let outcomes = trade::each(community, &self.values, epochs, ages)?;
         let allocation = |outcome: crate::Outcome| {

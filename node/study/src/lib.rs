@@ -1,26 +1,33 @@
 //! Studies: what an energy community shares, pays and saves under several ways of trading (docs/studies.md).
 //!
 //! `input` reads the community file and the meter files, `trade` simulates each variant, `assessment` and [`indicators`] compare
-//! the variants, and `output` writes the tables and the report. `ledger_setup` describes a variant for certification.
+//! the variants, and `output` writes the tables, the report and the manifest. `ledger_setup` and `certify` express the variants in a
+//! ledger, and `verify` checks a folder of results.
 //!
 //! Energy and money are integers, and what one member pays another receives. The deliveries equal the ledger's, because
 //! agreements use the same allocation ([`allocation`]). HTTP, Raft and the layouts of meter files are outside this crate.
 
 mod assessment;
 mod calendar;
+mod certify;
 mod compat;
 mod details;
+mod digest;
 pub mod indicators;
 mod input;
 mod ledger_setup;
 mod output;
 mod table;
 mod trade;
+mod verify;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use output::manifest::{self, Manifest};
+
 pub use assessment::{Assessment, Indicators};
+pub use certify::{Certification, Comparison, Group, ManifestEntry, SealFigures, Seals};
 #[doc(hidden)]
 pub use compat::*;
 pub use input::community::{
@@ -34,6 +41,7 @@ pub use input::quantity::{Intensity, Price, Share, WattHours};
 pub use input::variant::{BASELINE, Variant};
 pub use ledger_setup::{Contract, EpochAllocation, LedgerSetup, MemberQuantities};
 pub use trade::outcome::{Account, Outcome, QuarterHour, Traded};
+pub use verify::{InputsFound, Results};
 
 /// Why a study failed.
 #[derive(Debug, thiserror::Error)]
@@ -82,12 +90,19 @@ pub struct Study {
 }
 
 impl Assessment<'_> {
-    /// Writes the tables and the report into a folder, which is created if necessary.
+    /// Writes the tables, the report and the manifest into a folder, which is created if necessary.
     pub fn write(&self, folder: &Path) -> Result<(), Error> {
         std::fs::create_dir_all(folder).map_err(|error| Error::File(folder.to_owned(), error.into()))?;
-        output::tables::write(self, folder)?;
-        output::member_quarters::write(self.study, folder)?;
-        output::report::write(self, folder)
+        manifest::remove(folder)?;
+        let meter_values = std::thread::scope(|scope| {
+            let digest = scope.spawn(|| manifest::meter_values_digest(self.study));
+            output::tables::write(self, folder)?;
+            output::member_quarters::write(self.study, folder)?;
+            output::report::write(self, folder)?;
+            Ok::<_, Error>(digest.join().expect("a hashing thread panicked"))
+        })?;
+        let text = Manifest::new(self.study, folder, meter_values)?.text();
+        manifest::write(folder, manifest::FILE, &text)
     }
 }
 
@@ -104,8 +119,10 @@ impl Study {
         // Editors on Windows write a byte order mark.
         let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
         let folder = file.parent().unwrap_or(Path::new(""));
-        Self::simulate(text, |community| MeterValues::read(community, folder), progress)
-            .map_err(|error| error.in_file(file, text))
+        let mut study = Self::simulate(text, |community| MeterValues::read(community, folder), progress)
+            .map_err(|error| error.in_file(file, text))?;
+        study.values.sources.terms_file = file.file_name().map(|name| name.to_string_lossy().into_owned());
+        Ok(study)
     }
 
     /// Like [`Self::run`], for the text of a community file and meter values supplied by the caller.
@@ -134,6 +151,8 @@ impl Study {
             values.market_files.read(&variant.community, &timeline)?;
             values.schedules.read(&variant.community, &epochs)?;
         }
+        let communities = variants.iter().map(|variant| &variant.community);
+        (values.sources).add_terms(text, &values.market_files.folder, communities);
         let inputs = trade::Inputs::new(described, &values)?;
         let sellers = values.sellers();
         for variant in &mut variants {
@@ -161,6 +180,8 @@ impl Study {
             .enumerate()
             .map(run)
             .collect::<Result<_, Error>>()?;
+        // From here on, the caller may change the files.
+        values.sources.files()?;
         Ok(Self { variants, values })
     }
 
@@ -174,7 +195,7 @@ impl Study {
             .collect()
     }
 
-    /// Assesses the study and writes the tables and the report into a folder, which is created if necessary.
+    /// Assesses the study and writes the tables, the report and the manifest into a folder, which is created if necessary.
     pub fn write(&self, folder: &Path) -> Result<(), Error> {
         self.assess()?.write(folder)
     }

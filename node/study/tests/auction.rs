@@ -52,8 +52,6 @@ fn k_places_the_price_between_offers_and_bids() {
         ["", "0.060000", "0.130000"]
     );
     assert_eq!(column(&study, "quarters", "auction_wh"), ["", "1000", "1000"]);
-    let error = study.check_certifiable().expect_err("refused").to_string();
-    assert!(error.contains("an auction"), "{error}");
 }
 
 #[test]

@@ -93,8 +93,6 @@ fn a_sweep_separates_the_saving_by_batteries_from_that_by_trading() {
             .concat()
             .contains("future")
     );
-    let error = study.check_certifiable().expect_err("refused").to_string();
-    assert!(error.contains("the battery \"home\""), "{error}");
 }
 
 #[test]

@@ -183,7 +183,7 @@ fn the_marginal_price_is_buy_in_a_shortage_and_sell_otherwise() {
 }
 
 #[test]
-fn terms_that_change_quantities_are_not_certified() {
+fn a_setup_alone_refuses_terms_that_change_quantities() {
     let allocations =
         |study: &Study| study.allocations(&study.ledger_setups()[0], study.values.epochs(), &[0]);
     for (ben, rest, key) in [
@@ -199,7 +199,7 @@ fn terms_that_change_quantities_are_not_certified() {
     ] {
         let error = allocations(&run("", ben, rest)).expect_err("refused").to_string();
         assert!(
-            error.contains("can't be certified") && error.contains(key),
+            error.contains("does not express") && error.contains(key),
             "{error}"
         );
     }

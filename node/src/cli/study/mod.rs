@@ -17,8 +17,9 @@ use server::outln;
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
 ///
-/// The community's file defines its members, energy prices and sharing. Tables (CSV, Parquet) and an HTML report are written beside
-/// it. Nothing is sent anywhere and no node is needed, except with --certify, where a running cluster reproduces the figures and
+/// The community's file defines its members, energy prices and sharing. Tables (CSV, Parquet), an HTML report and a manifest
+/// of digests are written beside it.
+/// Nothing is sent anywhere and no node is needed, except with --certify, where a running cluster reproduces the figures and
 /// signs them.
 #[derive(Debug, Args)]
 pub(super) struct Command {

@@ -1,6 +1,7 @@
-//! `gridseal verify`: checks the proof of a seal offline, against trusted keys.
+//! `gridseal verify`: checks proofs of seals, or the results of a study, offline, against trusted keys.
 
 mod conflicts;
+pub(super) mod results;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -14,12 +15,12 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::json;
 
-use super::Failure;
 use super::support::client;
+use super::{Failure, text};
 use server::keys::{identity, jwks};
 use server::outln;
 
-/// Verify proofs offline, from `gridseal call balancing.proof assetId=… epoch=…` or `gridseal study --certify`.
+/// Verify offline the proofs from `gridseal call balancing.proof assetId=… epoch=…`, or a study's folder of results.
 ///
 /// Trust comes from your own lists of node keys only: a JWK set (--keys, as `gridseal keys voters` prints it for someone you
 /// trust) or a genesis.json that you hold (--genesis). One of the lists must be that of the voters when the proof was signed, which
@@ -28,25 +29,50 @@ use server::outln;
 /// Several proofs are also checked against each other: two different seals of one asset, epoch and version are a contradiction, and a
 /// proof from after the cut of a recovery is abandoned.
 ///
-/// Exit codes: 0 all proofs are valid, 1 one is invalid (the error names the failing part), 2 a file is missing, empty or not JSON.
+/// A folder of results is checked against its manifest. If it is certified, all its seals must be there, and the bills are recomputed
+/// from them. Without keys the signers are not checked; with keys, results that are not certified fail.
+///
+/// Exit codes: 0 all is valid, 1 something is invalid (the error names the failing part), 2 a file is missing, empty or not JSON.
 #[derive(Debug, Args)]
 pub(super) struct Verify {
-    /// Files with one or more concatenated proofs, as returned by balancing.proof; - is standard input.
+    /// Files with one or more concatenated proofs, as returned by balancing.proof; - is standard input. Or one folder of results.
     #[arg(required = true)]
     file: Vec<PathBuf>,
     /// The node keys you trust, as a JWK set. Repeat it for proofs from before and after a change of members or keys.
-    #[arg(long, value_name = "FILE", required_unless_present = "genesis")]
+    #[arg(long, value_name = "FILE")]
     keys: Vec<PathBuf>,
     /// The genesis whose node keys you trust; the proofs must belong to its cluster.
     #[arg(long, value_name = "FILE")]
     genesis: Option<PathBuf>,
-    /// Print {"valid": …, "verdict" or "error": …}.
+    /// For a folder of results: the folder of the community file. It and all input files must be there, unchanged.
+    #[arg(long, value_name = "DIR")]
+    inputs: Option<PathBuf>,
+    /// Print {"valid": …, "verdict" or "error": …}; for valid results also "certified".
     #[arg(long)]
     json: bool,
 }
 
 impl Verify {
     pub(super) fn run(self) -> Result<(), Failure> {
+        let has_keys = self.genesis.is_some() || !self.keys.is_empty();
+        let folder = self.file.iter().find(|file| file.is_dir());
+        let mistake = match folder {
+            Some(_) if self.file.len() > 1 => {
+                Some("a folder of results is verified by itself; name nothing else")
+            }
+            Some(_) => None,
+            None if self.inputs.is_some() => Some("--inputs goes with a folder of results, and this is none"),
+            None if !has_keys => Some(
+                "this is no folder of results, and proofs need the keys that you trust: add --genesis FILE or --keys FILE",
+            ),
+            None => None,
+        };
+        if let Some(mistake) = mistake {
+            return Err(Failure::Usage(format!(
+                "{}: {mistake}",
+                folder.unwrap_or(&self.file[0]).display()
+            )));
+        }
         let mut trusted = match &self.genesis {
             Some(file) => TrustedKeys::by_genesis(file)?,
             None => TrustedKeys::default(),
@@ -56,6 +82,17 @@ impl Verify {
             trusted
                 .lists
                 .push(keys.map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?);
+        }
+        if let Some(folder) = folder {
+            let verdict = results::check(folder, self.inputs.as_deref(), has_keys.then_some(&trusted));
+            let is_certified = verdict.as_ref().is_ok_and(|(_, is_certified)| *is_certified);
+            let printable = |(words, _): (String, bool)| {
+                words.lines().map(text::printable).collect::<Vec<_>>().join("\n")
+            };
+            return self.print(
+                verdict.map(printable).map_err(text::printable_failure),
+                Some(is_certified),
+            );
         }
         let texts = self.file.iter().map(|file| read(file));
         let texts = texts.collect::<Result<Vec<_>, _>>()?;
@@ -69,10 +106,17 @@ impl Verify {
             [(_, proof)] => check(proof, &trusted),
             proofs => check_all(proofs, &trusted),
         };
+        self.print(verdict, None)
+    }
+
+    fn print(&self, verdict: Result<String, Failure>, is_certified: Option<bool>) -> Result<(), Failure> {
         if self.json {
-            let report = match &verdict {
-                Ok(words) => json!({"valid": true, "verdict": words}),
-                Err(failure) => json!({"valid": false, "error": failure.to_string()}),
+            let report = match (&verdict, is_certified) {
+                (Ok(words), None) => json!({"valid": true, "verdict": words}),
+                (Ok(words), Some(is_certified)) => {
+                    json!({"valid": true, "certified": is_certified, "verdict": words})
+                }
+                (Err(failure), _) => json!({"valid": false, "error": failure.to_string()}),
             };
             client::print(&report, false)?;
         } else if let Ok(words) = &verdict {
@@ -101,6 +145,21 @@ pub(super) struct TrustedKeys {
 }
 
 impl TrustedKeys {
+    /// The keys that a proof names itself. They show that it is intact, not who signed it.
+    fn named_in(proof: &str) -> Result<Self, Failure> {
+        let proof = read_proof(proof)?;
+        let voters = proof.voters.0.iter();
+        let lists = voters.map(|list| {
+            list.iter()
+                .filter_map(|voter| Some((voter.node, voter.key?)))
+                .collect()
+        });
+        Ok(Self {
+            lists: lists.collect(),
+            cluster: None,
+        })
+    }
+
     /// The node keys of a genesis, and its cluster.
     pub(super) fn by_genesis(file: &Path) -> Result<Self, Failure> {
         let genesis = identity::read_genesis(file)?;
@@ -168,7 +227,8 @@ fn check_all(proofs: &[(String, &str)], trusted: &TrustedKeys) -> Result<String,
     }
     Ok(format!(
         "VALID: all {} seals are final, of {} assets in {} epochs.\n\
-         Proved: enough nodes with keys on your list computed exactly these seals from the same log. Not proved: that the meters told the truth.",
+         Proved: enough nodes with keys on your list computed exactly these seals from the same log. Not proved: that the meters told the truth.\n\
+         Only the given seals were checked. To check that none of a study's is missing, verify its folder of results.",
         proofs.len(),
         assets.len(),
         epochs.len()

@@ -31,10 +31,11 @@ struct Column {
 pub struct MeterValues {
     columns: Vec<Column>,
     /// The price and CO2 series, by name.
-    series: BTreeMap<String, Series>,
+    pub(crate) series: BTreeMap<String, Series>,
     /// The batteries' schedule files.
     pub(crate) schedules: Schedules,
     pub(crate) market_files: MarketFiles,
+    pub(crate) sources: super::sources::Sources,
     /// The first epoch.
     pub first: u64,
     /// The epoch after the last.
@@ -85,6 +86,7 @@ impl MeterValues {
                     .map(|path| (path, &files.layout)),
             );
         }
+        (values.sources).add_meter_files(folder, paths.iter().map(|(path, _)| path));
         let names = names(paths.iter().map(|(path, _)| path.as_path()), folder);
         let (mut readings, mut covered) = (Deduplicator::default(), Coverage::default());
         for (index, ((path, layout), name)) in paths.iter().zip(&names).enumerate() {

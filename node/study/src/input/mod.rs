@@ -14,6 +14,7 @@ pub(crate) mod quantity;
 mod random_ppa;
 pub(crate) mod schedule;
 pub(crate) mod series;
+pub(crate) mod sources;
 mod sweep;
 pub(crate) mod tariff;
 pub(crate) mod timeline;

@@ -24,6 +24,15 @@ pub(crate) struct Series {
 }
 
 impl Series {
+    pub(crate) fn new(first: u64, values: Arc<[i64]>) -> Self {
+        let largest = values.iter().map(|value| value.abs()).max().unwrap_or(0);
+        Self {
+            first,
+            values,
+            largest,
+        }
+    }
+
     /// Returns the value of an epoch; 0 outside the study.
     pub(crate) fn at(&self, epoch: u64) -> i64 {
         let index = usize::try_from(epoch.wrapping_sub(self.first)).unwrap_or(usize::MAX);
@@ -119,15 +128,7 @@ impl Series {
         // The other columns are not meant to be read.
         report.skipped.clear();
         note.extend(layout_syntax::notes(&report));
-        let largest = values.iter().map(|value| value.abs()).max().unwrap_or(0);
-        Ok((
-            Self {
-                first: epochs.start,
-                values,
-                largest,
-            },
-            note.join("; "),
-        ))
+        Ok((Self::new(epochs.start, values), note.join("; ")))
     }
 }
 

@@ -1,6 +1,8 @@
-//! A study's output: the result tables and the HTML report.
+//! A study's output: the result tables, the HTML report and the manifest.
 
+pub(crate) mod manifest;
 pub(crate) mod member_quarters;
 pub(crate) mod report;
 mod report_periods;
 pub(crate) mod tables;
+pub(crate) mod used_series;

@@ -55,6 +55,10 @@ impl Market {
         })
     }
 
+    pub(super) fn auction(&self) -> Option<&Auction> {
+        self.auction.as_ref()
+    }
+
     pub(crate) fn prices(&self) -> &PriceTable {
         &self.quarter.table
     }

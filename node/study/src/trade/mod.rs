@@ -14,6 +14,7 @@ mod magnitude;
 mod market;
 mod matching;
 mod metering;
+pub(crate) mod observation;
 pub(crate) mod outcome;
 mod pool;
 mod quarter;

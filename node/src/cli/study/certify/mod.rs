@@ -1,7 +1,8 @@
 //! `gridseal study --certify`: repeats part of a study in a running cluster, whose nodes compute, seal and sign it.
 //!
 //! Each trading variant gets its own group of assets and contracts, named after the community and its terms. Nothing else is modified,
-//! existing records are checked instead of recreated, and the study is compared with what the nodes have signed.
+//! existing records are checked instead of recreated, and the study is compared with what the nodes have signed. Last, the digest of the
+//! manifest is sealed.
 
 mod group;
 mod proofs;
@@ -13,14 +14,14 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use jiff::civil::Date;
 use serde_json::json;
-use study::Study;
+use study::{Certification, Study};
 
 use super::super::progress::Progress;
 use super::super::support::client;
 use super::super::support::program_name::{as_called, quoted};
 use super::super::table::thousands;
+use super::super::verify::results::CERTIFICATES;
 use super::super::{Failure, rules, totals};
-use group::Group;
 use proofs::Compared;
 use server::client::{ApiRequest, Client};
 use server::keys::identity;
@@ -40,6 +41,9 @@ pub(super) struct Certify {
     /// Certify seven days, starting on this date.
     #[arg(long, value_name = "DATE", requires = "certify", conflicts_with = "day")]
     week: Option<Date>,
+    /// Certify the whole study.
+    #[arg(long, requires = "certify", conflicts_with_all = ["day", "week"])]
+    all: bool,
 }
 
 impl Certify {
@@ -48,71 +52,99 @@ impl Certify {
         let Some(cluster) = &self.certify else {
             return Ok(());
         };
-        study.check_certifiable()?;
-        let all = study.ledger_setups();
-        let Some(first) = all.first() else {
-            return Err(Failure::Usage(
-                "there is nothing to certify: the members neither share nor have agreements".to_owned(),
-            ));
-        };
-        let (day, count) = match (self.week, self.day) {
-            (Some(first), _) => (first, 7),
-            (None, Some(day)) => (day, 1),
-            (None, None) => (study.busiest_day(first.variants[0]), 1),
-        };
-        let epochs = study.days(day, count).map_err(study::Error::from)?;
+        let epochs = self.epochs(study)?;
+        let mut plan = Certification::new(study, epochs.clone())?;
         let client = connect(cluster).await?;
-        let file = out.join("certificates.ndjson");
-        let failed = |error: std::io::Error| Failure::Usage(format!("{}: {error}", file.display()));
-        let mut certificates = std::io::BufWriter::new(std::fs::File::create(&file).map_err(failed)?);
-        let (mut compared, mut turns) = (Compared::default(), 0);
-        let progress = Progress::new("quarter-hours", (epochs.end - epochs.start) * all.len() as u64);
-        for books in &all {
-            let group = Group::open(&client, study, books).await?;
-            let ages: Vec<u64> = group.agreements.iter().map(|agreement| agreement.age).collect();
-            let dealt = study.allocations(books, epochs.clone(), &ages)?;
-            let own: Vec<u64> = (0..).take(ages.len()).collect();
-            let in_tables = study.allocations(books, epochs.clone(), &own)?;
-            turns += dealt
-                .iter()
-                .zip(&in_tables)
-                .filter(|(one, other)| one != other)
-                .count();
-            for (epoch, dealt) in epochs.clone().zip(&dealt) {
-                group.book(&client, epoch, dealt).await?;
-                for line in group.compare(&client, epoch, dealt, &mut compared).await? {
-                    writeln!(certificates, "{line}").map_err(failed)?;
-                }
-                progress.add(1);
+        let mut has_turns = false;
+        for index in 0..plan.groups().len() {
+            let ages = group::open(&client, &plan.groups()[index]).await?;
+            if plan.adapt_to_ages(index, &ages)? {
+                has_turns = true;
+                group::open(&client, &plan.groups()[index]).await?;
             }
         }
-        progress.finish();
-        certificates.flush().map_err(failed)?;
+        // The certificates of an earlier run stay until the new ones are complete.
+        let partial = out.join(CERTIFICATES).with_extension("partial");
         let time = said(study, &epochs);
-        let count = thousands(compared.count.into());
-        if !compared.differences.is_empty() {
-            return Err(Failure::Refused(format!(
-                "{time}: {} of {count} quantities differ from the study's:\n  {}",
-                compared.different,
-                compared.differences.join("\n  ")
-            )));
-        }
+        let certified = certify(&client, &plan, (epochs, &time), out, &partial).await;
+        let (compared, digest) = certified.inspect_err(|_| drop(std::fs::remove_file(&partial)))?;
         outln!(
-            "\nCertified: {time}. The cluster reproduced the study's figures in all {count} quantities: what each member drew and fed in, what \
-             agreements delivered, what was shared, and the CO2."
+            "\nCertified: {time}. The cluster reproduced the study's figures in all {} quantities: what members drew and fed in, and \
+             what they delivered to each other. It has also sealed the digest of the manifest, {digest}.",
+            thousands(compared.count.into())
         );
-        if turns > 0 {
+        if has_turns {
             outln!(
-                "In {turns} quarter-hours a different seller was served than in the tables: sellers with equal claims take turns by the age of \
-                 their agreements, which are younger in the cluster."
+                "Some agreements were booked as firm deliveries of the study's quantities: in this cluster, sellers with equal claims \
+                 would have taken other turns than in the tables."
             );
         }
         outln!(
-            "To check the certificates without the cluster: {}",
-            check(cluster, &file, &compared)
+            "To check the results without the cluster: {}",
+            check(cluster, out, &compared)
         );
         Ok(())
     }
+
+    /// Returns the period to certify.
+    fn epochs(&self, study: &Study) -> Result<Range<u64>, Failure> {
+        let trades =
+            |(_, outcome): &(_, study::Outcome)| outcome.quarters.iter().any(|quarter| quarter.traded > 0);
+        let (day, count) = match (self.week, self.day) {
+            _ if self.all => return Ok(study.values.epochs()),
+            (Some(first), _) => (first, 7),
+            (None, Some(day)) => (day, 1),
+            (None, None) => (
+                study.busiest_day(study.variants.iter().position(trades).unwrap_or(0)),
+                1,
+            ),
+        };
+        Ok(study.days(day, count).map_err(study::Error::from)?)
+    }
+}
+
+/// Books and compares every quarter-hour, and then enters the manifest's digest, which it returns. The proofs are collected in `partial`.
+async fn certify(
+    client: &Client,
+    plan: &Certification<'_>,
+    (epochs, time): (Range<u64>, &str),
+    out: &Path,
+    partial: &Path,
+) -> Result<(Compared, String), Failure> {
+    let failed = |error: std::io::Error| Failure::Usage(format!("{}: {error}", partial.display()));
+    let mut certificates = std::io::BufWriter::new(std::fs::File::create(partial).map_err(failed)?);
+    let mut compared = Compared::default();
+    let progress = Progress::new(
+        "quarter-hours",
+        (epochs.end - epochs.start) * plan.groups().len() as u64,
+    );
+    for group in plan.groups() {
+        for epoch in epochs.clone() {
+            group::book(client, group, epoch).await?;
+            for line in compared.add(client, group, epoch).await? {
+                writeln!(certificates, "{line}").map_err(failed)?;
+            }
+            progress.add(1);
+        }
+    }
+    progress.finish();
+    if compared.different > 0 {
+        return Err(Failure::Refused(format!(
+            "{time}: {} of {} quantities differ from the study's, so the results are not certified:\n  {}",
+            compared.different,
+            thousands(compared.count.into()),
+            compared.differences.join("\n  ")
+        )));
+    }
+    let entry = plan.write(out, &compared.cluster.unwrap_or_default().to_string())?;
+    group::enter(client, &entry).await?;
+    let ((asset, epoch), digest) = (entry.seal(), entry.digest());
+    let (line, _) = proofs::proof(client, &asset, epoch).await?;
+    writeln!(certificates, "{line}").map_err(failed)?;
+    certificates.flush().map_err(failed)?;
+    std::fs::rename(partial, out.join(CERTIFICATES)).map_err(failed)?;
+    entry.finish()?;
+    Ok((compared, digest))
 }
 
 /// `12 June 2016 00:00 to 13 June 2016 00:00`
@@ -144,8 +176,8 @@ async fn connect(named: &str) -> Result<Client, Failure> {
     Ok(client)
 }
 
-/// The command that checks the certificates, by the genesis that is here or beside the cluster's file, if it is the cluster's.
-fn check(cluster: &str, file: &Path, compared: &Compared) -> String {
+/// The command that checks the results, by the genesis that is here or beside the cluster's file, if it is the cluster's.
+fn check(cluster: &str, out: &Path, compared: &Compared) -> String {
     let places = [
         Path::new("data").to_owned(),
         Path::new(cluster).with_file_name("data"),
@@ -161,7 +193,7 @@ fn check(cluster: &str, file: &Path, compared: &Compared) -> String {
     let path = |path: &Path| quoted(&path.display().to_string());
     as_called(&format!(
         "gridseal verify {} --genesis {}",
-        path(file),
+        path(out),
         path(&genesis)
     ))
 }

@@ -88,6 +88,11 @@ impl Auction {
         (energy, curves.map(Curve::largest).fold(price, i64::max))
     }
 
+    /// Returns the orders and the members' deviations in the quarter-hour that was cleared last.
+    pub(super) fn last_book(&self) -> (&[Order], &[i64]) {
+        (&self.book, &self.deviations)
+    }
+
     /// Returns the epochs that must be traded before `epoch`, for the forecast to know them.
     pub(super) fn history(&self, epoch: u64) -> Range<u64> {
         self.bidding.history(epoch)

@@ -1,0 +1,172 @@
+//! Verifies the folder of a study's results.
+
+use std::collections::BTreeMap;
+use std::io::{BufRead as _, BufReader};
+use std::path::Path;
+
+use ledger::model::seal::Seal;
+use ledger::query::consistency::History;
+use study::{InputsFound, Results, SealFigures, Seals};
+
+use super::super::Failure;
+use super::super::table::thousands;
+use super::{TrustedKeys, verify_one};
+
+/// The file in a folder of results that has the proofs, one a line.
+pub(in crate::cli) const CERTIFICATES: &str = "certificates.ndjson";
+
+/// Returns the figures of a seal that a study needs.
+pub(in crate::cli) fn figures(seal: &Seal) -> SealFigures {
+    let served = seal.contracts.iter();
+    SealFigures {
+        net: seal.energy_in.get() - seal.energy_out.get(),
+        co2: seal.co2_in.get() - seal.co2_out.get(),
+        standing: seal.standing.unwrap_or_default().get(),
+        contracts: served
+            .map(|served| {
+                (
+                    served.contract.as_str().to_owned(),
+                    served.total.unwrap_or_default().get(),
+                )
+            })
+            .collect(),
+    }
+}
+
+/// Returns the verdict in words, and whether trusted keys certify the results.
+pub(super) fn check(
+    folder: &Path,
+    inputs: Option<&Path>,
+    trusted: Option<&TrustedKeys>,
+) -> Result<(String, bool), Failure> {
+    let results = Results::open(folder).map_err(Failure::Usage)?;
+    let (Some(cluster), Some((period, is_whole))) = (results.cluster(), results.period()) else {
+        return check_uncertified(&results, folder, inputs, trusted.is_some()).map(|words| (words, false));
+    };
+    let seals = read_seals(&folder.join(CERTIFICATES), cluster, trusted)?;
+    // First, because a changed manifest also makes the report look changed.
+    results.check_entry(&seals).map_err(Failure::Refused)?;
+    let files = results.check_files().map_err(Failure::Refused)?;
+    let bills = results.check_seals(&seals).map_err(Failure::Refused)?;
+    let found = results.check_inputs(inputs).map_err(Failure::Refused)?;
+    let count = thousands(seals.values().map(|seals| seals.len() as i128).sum());
+    let (verdict, proved) = match trusted {
+        Some(_) => (
+            "VALID: the results are certified",
+            "Not proved: that the meters told the truth.",
+        ),
+        None => (
+            "CONSISTENT, SIGNERS NOT CHECKED: the results agree with their certificates",
+            "Not proved: who signed. Anyone can make certificates with keys of their own; give the cluster's with --genesis or --keys.",
+        ),
+    };
+    let scope = match is_whole {
+        true => "equal those in members.csv",
+        false => {
+            "equal those in certified_bills.csv. The rest of the study is unchanged since certification, but not recomputed"
+        }
+    };
+    let lines = [
+        format!("{verdict}."),
+        format!(
+            "All {files} files match the manifest, whose digest {} is sealed in cluster {cluster}.",
+            results.digest()
+        ),
+        format!("All {count} seals that the study should have are present and final."),
+        format!("The {bills} bills from {period}, recomputed from the sealed energy and the terms, {scope}."),
+        inputs_line(found),
+        proved.to_owned(),
+    ];
+    Ok((lines.join("\n"), trusted.is_some()))
+}
+
+fn check_uncertified(
+    results: &Results,
+    folder: &Path,
+    inputs: Option<&Path>,
+    has_keys: bool,
+) -> Result<String, Failure> {
+    let files = results.check_files().map_err(Failure::Refused)?;
+    let found = results.check_inputs(inputs).map_err(Failure::Refused)?;
+    let mut lines = vec![
+        "NOT CERTIFIED: nothing in these results is certified, and no bill was recomputed.".to_owned(),
+        format!("All {files} files match the manifest, and the tables add up."),
+        inputs_line(found),
+        format!(
+            "Whoever changes a file can change the manifest too. Compare its digest with one that you trust: {}",
+            results.digest()
+        ),
+    ];
+    if folder.join(CERTIFICATES).exists() {
+        lines.push(format!(
+            "The manifest doesn't mention {CERTIFICATES}, which may be from an earlier run."
+        ));
+    }
+    // Whoever names keys expects a certificate, and removing it must not make a changed study pass.
+    match has_keys {
+        true => Err(Failure::Refused(lines.join("\n"))),
+        false => Ok(lines.join("\n")),
+    }
+}
+
+fn inputs_line(InputsFound { compared, listed }: InputsFound) -> String {
+    match compared {
+        0 if listed == 0 => "The study had no input files.".to_owned(),
+        0 => "The input files were not compared: the study's community file is not beside the results, or was changed. --inputs names its folder."
+            .to_owned(),
+        _ if compared == listed => format!("All {listed} input files are unchanged."),
+        _ => format!("{compared} of {listed} input files are unchanged; the others were not found."),
+    }
+}
+
+/// Verifies each proof, by the keys that it names itself if none are trusted, and returns the seals by epoch.
+fn read_seals(
+    path: &Path,
+    cluster: &str,
+    trusted: Option<&TrustedKeys>,
+) -> Result<BTreeMap<u64, Seals>, Failure> {
+    let failed = |why: &dyn std::fmt::Display| Failure::Refused(format!("{}: {why}", path.display()));
+    if !path.is_file() {
+        return Err(failed(
+            &"the file is missing, though the manifest says that the results are certified",
+        ));
+    }
+    let file = std::fs::File::open(path).map_err(|error| failed(&error))?;
+    let (mut seals, mut history) = (BTreeMap::<u64, Seals>::new(), History::default());
+    for (number, line) in (1_u64..).zip(BufReader::new(file).lines()) {
+        let invalid = |why: &dyn std::fmt::Display| failed(&format!("line {number}: {why}"));
+        let line = line.map_err(|error| invalid(&error))?;
+        if line.trim().is_empty() {
+            continue;
+        }
+        let verified = match trusted {
+            Some(trusted) => verify_one(&line, trusted),
+            None => TrustedKeys::named_in(&line).and_then(|named| verify_one(&line, &named)),
+        };
+        let (proof, verdict, lineage) = verified.map_err(|failure| invalid(&failure))?;
+        history.add(&proof, &verdict, &lineage);
+        let seal = &proof.seal;
+        if seal.cluster.to_string() != cluster {
+            return Err(invalid(&format!(
+                "the seal is of cluster {}, the results of {cluster}",
+                seal.cluster
+            )));
+        }
+        let of_epoch = seals.entry(seal.epoch.get()).or_default();
+        if of_epoch
+            .insert(seal.asset.as_str().to_owned(), figures(seal))
+            .is_some()
+        {
+            return Err(invalid(&format!(
+                "a second seal of {} for epoch {}",
+                seal.asset, seal.epoch
+            )));
+        }
+    }
+    match history.conflicts().is_empty() {
+        true => Ok(seals),
+        false => Err(failed(
+            &"the proofs conflict; verify this file by itself for the details",
+        )),
+    }
+}

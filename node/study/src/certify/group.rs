@@ -1,0 +1,222 @@
+//! A group of assets that certifies one variant, or several with the same quantities.
+
+use std::ops::Range;
+
+use serde_json::{Value, json};
+
+use super::layout::{self, Layout, Seals};
+use crate::digest::{self, Hasher};
+use crate::input::community::{Community, Delivery};
+use crate::input::timeline::Timeline;
+use crate::ledger_setup::{self, LedgerSetup};
+use crate::output::manifest::GroupRecord;
+use crate::trade::observation::Energy;
+
+/// The assets, contracts and values of one or more variants, as parameters of the ledger's actions.
+pub struct Group<'a> {
+    pub(super) community: &'a Community,
+    pub(super) record: GroupRecord,
+    pub(super) setup: LedgerSetup,
+    pub(super) layout: Layout,
+    /// By epoch.
+    pub(super) energy: Vec<Energy>,
+    first: u64,
+    /// By agreement that delivers energy: the certified epochs in which it applies, unless it has no dates.
+    validity: Vec<Option<Range<u64>>>,
+}
+
+/// How an epoch's seals compare with the study.
+#[derive(Debug, Default)]
+pub struct Comparison {
+    /// The number of quantities compared.
+    pub count: u64,
+    /// Those that differ, in words.
+    pub differences: Vec<String>,
+}
+
+impl<'a> Group<'a> {
+    /// `produces` says by member whether it produces anything in the study. The group has no id until [`Self::name`].
+    pub(super) fn new(
+        (variant, community): (usize, &'a Community),
+        produces: impl Fn(usize) -> bool,
+        (timeline, epochs): (&Timeline, &Range<u64>),
+        energy: Vec<Energy>,
+    ) -> Self {
+        let setup = LedgerSetup::of(variant, community);
+        let physical = || (community.agreements()).filter(|(ppa, _)| ppa.delivery != Delivery::Cfd);
+        let validity = physical().zip(&setup.contracts).map(|((_, terms), contract)| {
+            let [seller, buyer] = [contract.seller.unwrap_or_default(), contract.buyer];
+            let members = &community.terms.members;
+            let periods = [terms.period, members[seller].period, members[buyer].period];
+            let applies = |epoch: &u64| {
+                periods
+                    .iter()
+                    .all(|period| period.contains(timeline.day(*epoch).date))
+            };
+            let start = epochs.clone().find(applies).unwrap_or(epochs.start);
+            let end = epochs.clone().rfind(applies).map_or(start, |last| last + 1);
+            (!periods.iter().all(|period| period.is_unlimited())).then_some(start..end)
+        });
+        let validity: Vec<_> = validity.collect();
+        // In the ledger, a contract that has ended no longer counts when sellers take turns.
+        let is_contested =
+            || physical().any(|(a, _)| physical().any(|(b, _)| a.buyer == b.buyer && a.seller != b.seller));
+        let feeds_in = |member: &usize| {
+            let name = &community.member[*member].name;
+            produces(*member)
+                || (setup.contracts.iter()).any(|contract| contract.seller == Some(*member))
+                || (community.terms.batteries.iter()).any(|block| block.belongs_to(name))
+        };
+        let record = GroupRecord {
+            id: String::new(),
+            variants: vec![variant],
+            feeding: (0..community.member.len()).filter(feeds_in).collect(),
+            firm_agreements: physical().any(|(_, terms)| terms.share.is_some())
+                || (validity.iter().any(Option::is_some) && is_contested()),
+            energy_sha256: String::new(),
+        };
+        Self {
+            layout: Layout::new(community, &record),
+            first: epochs.start,
+            community,
+            record,
+            setup,
+            energy,
+            validity,
+        }
+    }
+
+    /// Takes over the variant of `other` if this group's seals serve it too, and returns whether it did.
+    pub(super) fn try_merge(&mut self, other: &Self) -> bool {
+        let meters = |group: &Self| {
+            let members = group.energy.iter().flat_map(|energy| &energy.members);
+            members
+                .map(|member| [member.drawn, member.fed_in, member.battery])
+                .collect::<Vec<_>>()
+        };
+        let fits = match other.community.has_trades() {
+            true => {
+                (&self.layout.shape, &self.validity, &self.energy)
+                    == (&other.layout.shape, &other.validity, &other.energy)
+                    && self.setup.try_merge(&other.setup)
+            }
+            false => meters(self) == meters(other),
+        };
+        if fits {
+            self.record.variants.extend(&other.record.variants);
+        }
+        fits
+    }
+
+    /// Derives the id. With simple terms it depends on them alone, so new meter values correct the earlier seals. Otherwise it depends
+    /// on the quantities too, because a firm delivery can't be changed, and equal contracts don't imply equal meter values.
+    pub(super) fn name(&mut self) {
+        let community = self.community;
+        let layout = Layout::new(community, &self.record);
+        let mut hasher = Hasher::default();
+        for energy in &self.energy {
+            layout.quantities(energy, |_, _, amount| hasher.add(&amount.to_le_bytes()));
+        }
+        self.record.energy_sha256 = hasher.finish();
+        let names: Vec<&String> = community.member.iter().map(|member| &member.name).collect();
+        let mut terms = json!([names, self.setup.contracts, self.setup.co2]);
+        if self.record.firm_agreements
+            || ledger_setup::inexpressible(community).is_some()
+            || community.ppa.iter().any(|ppa| ppa.delivery == Delivery::Cfd)
+        {
+            let totals = self
+                .energy
+                .iter()
+                .map(|energy| layout.totals(energy).into_values());
+            let mut booked = Hasher::default();
+            for (drawn, co2) in totals.flatten() {
+                booked.add([drawn.to_le_bytes(), co2.to_le_bytes()].as_flattened());
+            }
+            let quantities = [booked.finish(), self.record.energy_sha256.clone()];
+            terms = json!([terms, layout.assets(), self.first, self.validity, quantities]);
+        }
+        let mark = digest::of_bytes(format!("gridseal/study/v1\0{terms}").as_bytes());
+        self.record.id = format!("{} {}", layout::short(&community.name, 40, 0), &mark[..8]);
+        self.layout = Layout::new(community, &self.record);
+        self.layout.contracts.clone_from(&self.setup.contracts);
+    }
+
+    fn at(&self, epoch: u64) -> &Energy {
+        &self.energy[usize::try_from(epoch - self.first).unwrap_or(usize::MAX)]
+    }
+
+    /// Returns the id of the asset above all others.
+    pub fn id(&self) -> &str {
+        &self.record.id
+    }
+
+    /// Returns the parameters of `asset.upsert`, each asset after its upstreams.
+    pub fn assets(&self) -> Vec<Value> {
+        self.layout.assets()
+    }
+
+    /// Returns the parameters of `contract.add` for the agreements that the ledger computes. Their order matters.
+    pub fn agreements(&self) -> Vec<Value> {
+        let mut contracts = self.layout.agreement_contracts();
+        for (contract, validity) in contracts.iter_mut().zip(&self.validity) {
+            match validity {
+                Some(epochs) if epochs.is_empty() => contract["energy"] = 0.into(),
+                Some(epochs) => {
+                    contract["valid_from"] = epochs.start.into();
+                    contract["valid_until"] = (epochs.end - 1).into();
+                }
+                None => {}
+            }
+        }
+        contracts
+    }
+
+    /// Returns the parameters of `contract.add` for sharing. Their order matters.
+    pub fn shared_contracts(&self) -> Vec<Value> {
+        self.layout.shared_contracts()
+    }
+
+    /// Returns the parameters of `contract.add` for the quantities of a certified epoch that the ledger can't compute.
+    pub fn firm_deliveries(&self, epoch: u64) -> Vec<Value> {
+        self.layout.firm_deliveries(epoch, self.at(epoch))
+    }
+
+    /// Returns the parameters of `balancing.setSettlements` for a certified epoch.
+    pub fn totals(&self, epoch: u64) -> Vec<Value> {
+        let totals = self.layout.totals(self.at(epoch)).into_iter();
+        totals
+            .map(|(id, (drawn, co2))| layout::total(&id, epoch, drawn, co2))
+            .collect()
+    }
+
+    /// Returns the assets whose seals are needed, in every epoch.
+    pub fn sealed_assets(&self) -> Vec<String> {
+        self.layout.sealed_assets()
+    }
+
+    /// Compares the seals of a certified epoch with the study.
+    pub fn compare(&self, epoch: u64, seals: &Seals) -> Comparison {
+        let mut comparison = Comparison::default();
+        let sealed = match self.layout.read(epoch, seals) {
+            Ok(sealed) => sealed,
+            Err(reason) => {
+                comparison.differences.push(reason);
+                return comparison;
+            }
+        };
+        let mut amounts = std::collections::BTreeMap::new();
+        self.layout.quantities(&sealed, |whose, what, amount| {
+            amounts.insert(format!("{whose} {what}"), amount);
+        });
+        self.layout.quantities(self.at(epoch), |whose, what, amount| {
+            let name = format!("{whose} {what}");
+            comparison.count += 1;
+            if amounts.get(&name) != Some(&amount) {
+                let sealed = amounts.get(&name).map_or("nothing".to_owned(), i64::to_string);
+                let words = format!("epoch {epoch}, {name}: {amount} in the study, {sealed} in the cluster");
+                comparison.differences.push(words);
+            }
+        });
+        comparison
+    }
+}

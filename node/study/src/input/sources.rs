@@ -1,0 +1,107 @@
+//! Records what a study was computed from, for the manifest. Files are hashed in the background.
+
+use std::collections::BTreeSet;
+use std::path::{Component, Path, PathBuf};
+use std::sync::{Arc, LazyLock};
+
+use serde::{Deserialize, Serialize};
+
+use crate::input::community::Community;
+use crate::input::community::battery::Control;
+use crate::input::community::market::{Bids, Forecast};
+use crate::{Error, digest};
+
+/// A file that a study has read.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct InputFile {
+    /// `meters`, `series`, `schedule`, `bids` or `forecast`.
+    pub(crate) kind: String,
+    /// Relative to the community file, unless that names it by an absolute path.
+    pub(crate) path: String,
+    /// `None` for what can be read only once, such as a pipe.
+    pub(crate) sha256: Option<String>,
+}
+
+type Hashed = Result<Vec<InputFile>, (PathBuf, String)>;
+/// Waits for a thread when it is first used.
+type Pending = LazyLock<Hashed, Box<dyn FnOnce() -> Hashed + Send>>;
+
+/// The terms and the input files of a study.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Sources {
+    /// The text of the community file; `None` if the caller has assembled the study.
+    pub(crate) terms: Option<String>,
+    /// The name of the community file, if the terms came from one.
+    pub(crate) terms_file: Option<String>,
+    files: Vec<Arc<Pending>>,
+}
+
+impl Sources {
+    /// Starts hashing meter files. Their paths include `folder`.
+    pub(crate) fn add_meter_files<'a>(&mut self, folder: &Path, paths: impl Iterator<Item = &'a PathBuf>) {
+        self.start(folder, paths.map(|path| ("meters", path.clone())).collect());
+    }
+
+    /// Records the terms, and starts hashing the other files that the variants name.
+    pub(crate) fn add_terms<'a>(
+        &mut self,
+        text: &str,
+        folder: &Path,
+        variants: impl Iterator<Item = &'a Community>,
+    ) {
+        self.terms = Some(text.to_owned());
+        let mut files = BTreeSet::new();
+        for terms in variants.map(|community| &community.terms) {
+            files.extend(terms.series.iter().map(|block| ("series", &block.path)));
+            for block in &terms.batteries {
+                if let Control::Schedule(path) = &block.control {
+                    files.insert(("schedule", path));
+                }
+            }
+            if let Some(market) = &terms.market {
+                if let Bids::File(path) = &market.bids {
+                    files.insert(("bids", path));
+                }
+                if let Forecast::File(path) = &market.forecast {
+                    files.insert(("forecast", path));
+                }
+            }
+        }
+        let files = files.into_iter().map(|(kind, path)| (kind, folder.join(path)));
+        self.start(folder, files.collect());
+    }
+
+    fn start(&mut self, folder: &Path, files: Vec<(&'static str, PathBuf)>) {
+        if files.is_empty() {
+            return;
+        }
+        let folder = without_dots(folder);
+        let hash = move |(kind, path): (&str, PathBuf)| {
+            let sha256 = path.is_file().then(|| digest::of_file(&path)).transpose();
+            let full = without_dots(&path);
+            Ok(InputFile {
+                kind: kind.to_owned(),
+                path: full.strip_prefix(&folder).unwrap_or(&full).display().to_string(),
+                sha256: sha256.map_err(|error| (path, error.to_string()))?,
+            })
+        };
+        let thread = std::thread::spawn(move || files.into_iter().map(hash).collect::<Hashed>());
+        let wait = move || thread.join().expect("a hashing thread panicked");
+        self.files.push(Arc::new(Pending::new(Box::new(wait))));
+    }
+
+    /// Waits until all files are hashed, and returns them.
+    pub(crate) fn files(&self) -> Result<Vec<InputFile>, Error> {
+        let mut all = Vec::new();
+        for pending in &self.files {
+            let files = Pending::force(pending).clone();
+            all.extend(files.map_err(|(path, why)| Error::File(path, std::io::Error::other(why).into()))?);
+        }
+        Ok(all)
+    }
+}
+
+fn without_dots(path: &Path) -> PathBuf {
+    let parts = path.components();
+    parts.filter(|part| *part != Component::CurDir).collect()
+}

@@ -1,0 +1,330 @@
+//! Computes bills from sealed energy and the terms.
+//!
+//! This is a second implementation of the money in `trade`: it shares the prices and the auction's clearing with it, and decides no
+//! quantity except the sellers' parts of shared energy.
+
+use std::sync::Arc;
+
+use allocation::apportion;
+use market::auction::{Auction, Order, Side};
+
+use crate::CommunityError;
+use crate::input::community::terms::AgreementTerms;
+use crate::input::community::{Agreement, Community, Delivery, SharingKey, SharingPrice};
+use crate::input::limits::LARGEST_SUM;
+use crate::input::meter_values::MeterValues;
+use crate::input::price_rule::PriceRule;
+use crate::input::quantity::{Price, WHOLE};
+use crate::input::series::Series;
+use crate::input::tariff::{Curve, PriceTable, cost};
+use crate::input::timeline::Timeline;
+use crate::trade::observation::{Energy, MemberEnergy};
+
+const TOO_LARGE: &str = "the amounts are too large to add up";
+
+/// A member's watt-hours, and its bill in millionths of the currency.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Bill {
+    pub(super) bought: i128,
+    pub(super) sold: i128,
+    pub(super) from_grid: i128,
+    pub(super) to_grid: i128,
+    pub(super) amount: i128,
+}
+
+/// A member's trades in one quarter-hour.
+#[derive(Clone, Copy, Default)]
+struct Trades {
+    bought: i64,
+    sold: i64,
+    /// The part of `bought` that has its own grid fee.
+    fee_paid: i64,
+    /// The part of `sold` that was shared.
+    given: i64,
+    amount: i128,
+}
+
+struct Deal<'a> {
+    seller: usize,
+    buyer: usize,
+    ppa: &'a Agreement,
+    terms: &'a AgreementTerms,
+    /// Of a contract for difference.
+    index: Option<Series>,
+}
+
+/// The bills of one variant.
+pub(super) struct Billing<'a> {
+    community: &'a Community,
+    prices: PriceTable,
+    deals: Vec<Deal<'a>>,
+    /// By tariff: `imbalance_buy` and `imbalance_sell`.
+    imbalance: Vec<[Option<Curve>; 2]>,
+    auction: Auction,
+    /// For `bill-sharing-period`: each member's energy and money in the pool, of purchases and of sales.
+    pooled: [Vec<(i128, i128)>; 2],
+    bills: Vec<Bill>,
+}
+
+/// Returns `amount × part / whole`, rounded down.
+fn part_of(amount: i64, part: i64, whole: i64) -> i64 {
+    i64::try_from(i128::from(amount) * i128::from(part) / i128::from(whole)).unwrap_or(i64::MAX)
+}
+
+fn value(energy: i64, price: i64) -> i128 {
+    cost(energy, price).into()
+}
+
+impl<'a> Billing<'a> {
+    /// `series` has no meter values, only the series.
+    pub(super) fn new(
+        community: &'a Community,
+        series: &MeterValues,
+        timeline: &Arc<Timeline>,
+    ) -> Result<Self, CommunityError> {
+        let mut deals = Vec::new();
+        for (ppa, terms) in community.agreements() {
+            let index = terms.index.as_ref().filter(|_| ppa.delivery == Delivery::Cfd);
+            deals.push(Deal {
+                seller: community.member_index(&ppa.seller).expect("checked"),
+                buyer: community.member_index(&ppa.buyer).expect("checked"),
+                index: index.map(|name| series.series(name)).transpose()?,
+                ppa,
+                terms,
+            });
+        }
+        let mut imbalance = Vec::new();
+        for tariff in &community.terms.tariffs {
+            let [buy, sell] = [&tariff.imbalance_buy, &tariff.imbalance_sell].map(|rate| {
+                rate.as_ref()
+                    .map(|rate| Curve::new(rate, |price| price.0, series))
+            });
+            imbalance.push([buy.transpose()?, sell.transpose()?]);
+        }
+        let count = community.member.len();
+        Ok(Self {
+            community,
+            prices: PriceTable::new(community, series, timeline)?,
+            deals,
+            imbalance,
+            auction: Auction::default(),
+            pooled: [vec![(0, 0); count], vec![(0, 0); count]],
+            bills: vec![Bill::default(); count],
+        })
+    }
+
+    fn is_member(&self, member: usize, epoch: u64) -> bool {
+        let date = self.prices.timeline.day(epoch).date;
+        self.community.terms.members[member].period.contains(date)
+    }
+
+    /// Bills a quarter-hour, and returns the energy traded, drawn from the grid and fed into it. A variant ignores the deliveries that
+    /// its terms don't have, so one without trading can use the seals of any other.
+    pub(super) fn add(&mut self, epoch: u64, energy: &Energy, book: &[Order]) -> Result<[i128; 3], String> {
+        let mut trades = vec![Trades::default(); self.bills.len()];
+        self.agreements(epoch, energy, &mut trades);
+        self.auction(epoch, &energy.members, book, &mut trades)?;
+        self.sharing(epoch, &energy.members, &mut trades)?;
+        let mut sums = [0; 3];
+        for (index, (member, trades)) in energy.members.iter().zip(&trades).enumerate() {
+            let need = member.drawn - member.fed_in - trades.bought + trades.sold;
+            let (from_grid, to_grid) = (need.max(0), (-need).max(0));
+            let prices = self.prices.of_member(index, epoch);
+            let amount = trades.amount + value(from_grid, prices.buy) - value(to_grid, prices.sell)
+                + value(trades.bought - trades.fee_paid, prices.within)
+                + self.imbalance(epoch, index, member.imbalance)
+                + self.monthly_fees(epoch, index);
+            let bill = &mut self.bills[index];
+            bill.amount += amount;
+            bill.bought += i128::from(trades.bought);
+            bill.sold += i128::from(trades.sold);
+            bill.from_grid += i128::from(from_grid);
+            bill.to_grid += i128::from(to_grid);
+            for (sum, part) in sums.iter_mut().zip([trades.bought, from_grid, to_grid]) {
+                *sum += i128::from(part);
+            }
+            let sides = [
+                (
+                    from_grid.min(member.pool.max(0) - member.shared),
+                    member.shared,
+                    prices.energy,
+                ),
+                (
+                    to_grid.min((-member.pool).max(0) - trades.given),
+                    trades.given,
+                    prices.sell,
+                ),
+            ];
+            for (pooled, (supplier, members, price)) in self.pooled.iter_mut().zip(sides) {
+                pooled[index].0 += i128::from(supplier + members);
+                pooled[index].1 += value(supplier, price);
+            }
+        }
+        Ok(sums)
+    }
+
+    fn agreements(&self, epoch: u64, energy: &Energy, trades: &mut [Trades]) {
+        let mut deliveries = energy.agreements.iter();
+        for deal in &self.deals {
+            let (ppa, terms, gross) = (deal.ppa, deal.terms, self.prices.gross(deal.buyer));
+            if let Some(index) = &deal.index {
+                if terms.period.contains(self.prices.timeline.day(epoch).date)
+                    && self.is_member(deal.seller, epoch)
+                    && self.is_member(deal.buyer, epoch)
+                {
+                    let share = terms.share.map_or(WHOLE, |share| share.0.into());
+                    let covered = part_of(energy.members[deal.seller].produced, share, WHOLE);
+                    let difference = value(covered.min(ppa.cap()), ppa.price.0 - index.at(epoch));
+                    trades[deal.buyer].amount += difference;
+                    trades[deal.seller].amount -= difference;
+                }
+                continue;
+            }
+            let delivered = deliveries.next().copied().unwrap_or(0);
+            let net = cost(delivered, ppa.price.0);
+            trades[deal.seller].sold += delivered;
+            trades[deal.seller].amount -= i128::from(net);
+            let buyer = &mut trades[deal.buyer];
+            buyer.bought += delivered;
+            buyer.amount += i128::from(if terms.vat { gross.of(net) } else { net });
+            if let Some(fee) = terms.grid_community {
+                buyer.fee_paid += delivered;
+                buyer.amount += value(delivered, gross.of(fee.0));
+            }
+        }
+    }
+
+    /// Clears the book for its prices. Its fills must be the sealed ones.
+    fn auction(
+        &mut self,
+        epoch: u64,
+        members: &[MemberEnergy],
+        book: &[Order],
+        trades: &mut [Trades],
+    ) -> Result<(), String> {
+        let Some(market) = &self.community.terms.market else {
+            return Ok(());
+        };
+        let clearing = self.auction.clear(book, market.pricing(), epoch);
+        let clearing = clearing.map_err(|error| format!("the orders are invalid: {error}"))?;
+        let mut fills = vec![0; members.len()];
+        for ((order, fill), payment) in book.iter().zip(clearing.fills).zip(clearing.payments) {
+            let member = order.member as usize;
+            *fills.get_mut(member).ok_or("an order names an unknown member")? +=
+                if order.side == Side::Bid { *fill } else { -fill };
+            trades[member].amount += i128::from(*payment);
+        }
+        for (index, (member, fill)) in members.iter().zip(fills).enumerate() {
+            if member.fill != fill {
+                let name = &self.community.member[index].name;
+                return Err(format!(
+                    "the orders give {name} {fill} Wh, but {} Wh are sealed",
+                    member.fill
+                ));
+            }
+            trades[index].bought += fill.max(0);
+            trades[index].sold -= fill.min(0);
+        }
+        Ok(())
+    }
+
+    fn sharing(&self, epoch: u64, members: &[MemberEnergy], trades: &mut [Trades]) -> Result<(), String> {
+        let shared: i64 = members.iter().map(|member| member.shared).sum();
+        let Some(sharing) = self.community.sharing.as_ref().filter(|_| shared > 0) else {
+            return Ok(());
+        };
+        let offered: i64 = members.iter().map(|member| (-member.pool).max(0)).sum();
+        if offered < shared {
+            return Err(format!("{shared} Wh are shared, but only {offered} Wh offered"));
+        }
+        let (mut supply, mut demand) = (0, 0);
+        for (index, (member, terms)) in members.iter().zip(&self.community.terms.members).enumerate() {
+            if self.is_member(index, epoch) {
+                let factor = terms.participation.map_or(WHOLE, |share| share.0.into());
+                supply += part_of(member.fed_in, factor, WHOLE);
+                demand += part_of(member.drawn, factor, WHOLE);
+            }
+        }
+        if i128::from(demand) * i128::from(self.prices.largest()) / 1_000 > LARGEST_SUM {
+            return Err(TOO_LARGE.to_owned());
+        }
+        let (has_vat, mut paid) = (self.community.terms.sharing_vat, 0_i64);
+        for (index, member) in members.iter().enumerate().filter(|(_, member)| member.shared > 0) {
+            let prices = self.prices.of_member(index, epoch);
+            let buy = if has_vat { prices.net_energy } else { prices.energy };
+            let price = match sharing.price {
+                SharingPrice::Agreed(price) => price,
+                SharingPrice::Rule(rule) => rule.price(supply, demand, Price(buy), Price(prices.sell)),
+            };
+            let net = cost(member.shared, price.0);
+            paid = paid.checked_add(net).ok_or(TOO_LARGE)?;
+            trades[index].bought += member.shared;
+            trades[index].amount += i128::from(if has_vat {
+                self.prices.gross(index).of(net)
+            } else {
+                net
+            });
+        }
+        // Each seller gets the difference of two running totals, so that nothing is lost to rounding.
+        let mut before = 0;
+        for (member, trades) in members.iter().zip(trades) {
+            let after = before + (-member.pool).max(0);
+            let part = |total: i64| part_of(total, after, offered) - part_of(total, before, offered);
+            trades.given = part(shared);
+            trades.sold += trades.given;
+            trades.amount -= i128::from(part(paid));
+            before = after;
+        }
+        Ok(())
+    }
+
+    /// Returns what imbalance costs beyond the supplier's usual prices.
+    fn imbalance(&self, epoch: u64, member: usize, energy: i64) -> i128 {
+        let prices = self.prices.of_member(member, epoch);
+        match &self.imbalance[self.prices.tariff_of[member]] {
+            _ if self.community.terms.market.is_none() => 0,
+            [Some(buy), _] if energy > 0 => value(
+                energy,
+                self.prices.gross(member).of(buy.at(epoch)) - prices.energy,
+            ),
+            [_, Some(sell)] if energy < 0 => value(energy, sell.at(epoch) - prices.sell),
+            _ => 0,
+        }
+    }
+
+    fn monthly_fees(&self, epoch: u64, member: usize) -> i128 {
+        let fees = self.prices.tariffs[self.prices.tariff_of[member]].monthly;
+        let day = self.prices.timeline.day(epoch);
+        let [always, community] = fees.map(|fee| i128::from(day.part_of_month(fee, epoch)));
+        let takes_part = self.community.has_trades() && self.is_member(member, epoch);
+        always + if takes_part { community } else { 0 }
+    }
+
+    /// Returns each member's bill, after the balancing payments of `bill-sharing-period`.
+    pub(super) fn finish(mut self) -> Result<Vec<Bill>, String> {
+        let sharing = self.community.sharing.as_ref();
+        let rule = SharingPrice::Rule(PriceRule::BillSharingPeriod);
+        let Some(sharing) = sharing.filter(|sharing| sharing.price == rule) else {
+            return Ok(self.bills);
+        };
+        for (member, purchases) in self.community.member.iter().zip(&mut self.pooled[0]) {
+            if sharing.key == SharingKey::Fixed && !sharing.shares.contains_key(&member.name) {
+                *purchases = (0, 0);
+            }
+        }
+        for (side, sign) in self.pooled.iter().zip([1, -1]) {
+            let total: i128 = side.iter().map(|(_, money)| money).sum();
+            let energy: i128 = side.iter().map(|(energy, _)| energy.abs()).sum();
+            if total.abs().max(energy) > LARGEST_SUM {
+                return Err(TOO_LARGE.to_owned());
+            }
+            let weights: Vec<i64> = side.iter().map(|(energy, _)| (*energy).max(0) as i64).collect();
+            let mut parts = Vec::new();
+            apportion(total.abs() as i64, &weights, 0, &mut parts);
+            for ((bill, part), (_, own)) in self.bills.iter_mut().zip(parts).zip(side) {
+                bill.amount += sign * (i128::from(part) * total.signum() - own);
+            }
+        }
+        Ok(self.bills)
+    }
+}
