@@ -2,6 +2,7 @@
 
 use crate::common::{Plan, gridseal};
 use serde_json::json;
+use sha2_010::Digest as _;
 
 /// Two roofs with the same claim to Anna, whose turns go by the age of their agreements; and Ben, who gets a part of what is left.
 const NEIGHBOURS: &str = r#"
@@ -133,7 +134,8 @@ fn a_cluster_comes_to_the_same_figures_and_signs_them() {
     }
     let (code, out, said) = certify(&["--day", "2026-06-01"]);
     assert_eq!(code, 0, "{said}");
-    // Two sets of books, for scarcity changes prices only: 8 times 4 members' draw and CO2, 2 roofs, 2 agreements, and 4 or 3 shares.
+    assert!(out.contains("would have taken other turns"), "{out}");
+    // Two groups, for scarcity changes prices only: 8 times 4 members' draw and need of sharing, 2 roofs, 2 agreements, and 4 or 3 shares.
     let agreed = "Certified: 1 June 2026 12:00 to 1 June 2026 14:00. The cluster reproduced the study's figures in all 248 quantities";
     assert!(out.contains(agreed), "{out}");
     let command = out
@@ -146,7 +148,7 @@ fn a_cluster_comes_to_the_same_figures_and_signs_them() {
     let verify: Vec<&str> = ["verify"].into_iter().chain(command.split(' ')).collect();
     let (code, valid, said) = gridseal(&verify);
     assert!(
-        code == 0 && valid.contains("all 112 seals are final, of 14 assets in 8 epochs"),
+        code == 0 && valid.contains("All 225 seals") && valid.contains("The 16 bills"),
         "{valid}{said}"
     );
 
@@ -157,7 +159,8 @@ fn a_cluster_comes_to_the_same_figures_and_signs_them() {
     let (code, better, said) = certify(&[]);
     assert!(code == 0 && better.contains(agreed), "{better}{said}");
     let proofs = std::fs::read_to_string(place("results/certificates.ndjson")).expect("the certificates");
-    assert!(proofs.contains("\"version\":1"), "a seal was corrected");
+    let (code, valid, said) = gridseal(&verify);
+    assert_eq!(code, 0, "{valid}{said}");
 
     let forged = proofs.replacen("\"energy_in\":", "\"energy_in\":1", 1);
     std::fs::write(place("results/certificates.ndjson"), forged).expect("written");
@@ -182,6 +185,149 @@ fn a_cluster_comes_to_the_same_figures_and_signs_them() {
     assert!(
         code == 2 && said.contains("cover 1 June 2026 12:00 to 1 June 2026 14:00"),
         "{said}"
+    );
+}
+
+/// The neighbours without agreements, at prices from a file; one variant has a battery and an auction.
+fn with_battery_and_auction() -> String {
+    let start = NEIGHBOURS.split("[[ppa]]").next().expect("the members");
+    let rest = r#"
+[[series]]
+name = "spot"
+path = "prices.csv"
+column = "price"
+unit = "ct/kWh"
+
+[sharing]
+key = "dynamic"
+price = "12 ct"
+
+[[variant]]
+name = "market"
+battery = [{ name = "home", members = ["East"], capacity = "1 kWh", power = "1 kW", efficiency = "95 %", control = "own-use" }]
+market = { kind = "uniform", bids = { random = 7 } }
+"#;
+    start.replace("buy = \"20 ct\"", "buy = { series = \"spot\" }") + rest
+}
+
+#[test]
+fn results_are_verified_as_a_whole() {
+    let cluster = Plan::nodes(1).newest_rules().start();
+    let place = |name: &str| cluster.path(name).display().to_string();
+    let read = |name: &str| std::fs::read_to_string(place(name)).expect("it is there");
+    let write = |name: &str, text: &str| std::fs::write(place(name), text).expect("written");
+    let price = |quarter: u64| format!("{},{}\n", (1_978_120 + quarter) * 900, 20 + quarter);
+    write(
+        "prices.csv",
+        &("start,price\n".to_owned() + &(0..8).map(price).collect::<String>()),
+    );
+    write("neighbours.toml", &with_battery_and_auction());
+    write("meters.csv", &neighbours());
+    let (file, genesis) = (
+        place("neighbours.toml"),
+        format!("{}/genesis.json", cluster.data()),
+    );
+    let expect = |arguments: &[&str], code: i32, words: &str| {
+        let (got, out, error) = gridseal(arguments);
+        assert!(
+            got == code && (out.contains(words) || error.contains(words)),
+            "{arguments:?}: {got}\n{out}{error}"
+        );
+    };
+    let results = place("results");
+    let verify = |code: i32, words: &str| expect(&["verify", &results, "--genesis", &genesis], code, words);
+
+    expect(&["study", &file], 0, "has the tables");
+    expect(&["verify", &results], 0, "NOT CERTIFIED");
+    verify(1, "NOT CERTIFIED");
+
+    let certify = || {
+        expect(
+            &["study", &file, "--certify", &cluster.file(), "--all"],
+            0,
+            "Certified: ",
+        )
+    };
+    certify();
+    let earlier = read("results/certificates.ndjson");
+    write("meters.csv", &neighbours().replace(",500,900", ",480,950"));
+    certify();
+    verify(0, "equal those in members.csv");
+    expect(&["verify", &results], 0, "SIGNERS NOT CHECKED");
+    let proofs = read("results/certificates.ndjson");
+    let digest = proofs.split("study manifest ").nth(1).expect("the entry");
+    assert!(read("results/report.html").contains(&format!("<code>{}</code>", &digest[..64])));
+
+    let changed = |name: &str, text: &str, words: &str| {
+        let before = read(name);
+        assert_ne!(before, text);
+        write(name, text);
+        verify(1, words);
+        write(name, &before);
+    };
+    let is_corrected = |line: &str| {
+        let seal = &serde_json::from_str::<serde_json::Value>(line).expect("a proof")["seal"];
+        seal["version"] == 1
+            && seal["asset"]
+                .as_str()
+                .is_some_and(|asset| asset.ends_with("Anna / drawn"))
+    };
+    let corrected = proofs.lines().position(is_corrected);
+    let lines: Vec<&str> = proofs.lines().collect();
+    let with_line = |index: usize, line: &str| proofs.replacen(lines[index], line, 1);
+    let certificates = "results/certificates.ndjson";
+    let corrected = corrected.expect("a seal was corrected");
+    changed(
+        certificates,
+        &with_line(
+            corrected,
+            earlier.lines().nth(corrected).expect("its first version"),
+        ),
+        "but the seals",
+    );
+    changed(certificates, &with_line(9, ""), "seals are missing: 1 of");
+    changed(certificates, &with_line(9, lines[10]), "a second seal");
+    changed(certificates, &earlier, "manifest.json is not the certified one");
+    changed(
+        "prices.csv",
+        &read("prices.csv").replace(",21\n", ",12\n"),
+        "prices.csv was changed",
+    );
+    let (table, manifest) = (read("results/flows.csv"), read("results/manifest.json"));
+    let forged = table.replace("Anna", "Ben");
+    changed("results/flows.csv", &forged, "flows.csv was changed");
+    let [old, new] = [&table, &forged].map(|text| hex::encode(sha2_010::Sha256::digest(text)));
+    write("results/flows.csv", &forged);
+    changed(
+        "results/manifest.json",
+        &manifest.replace(&old, &new),
+        "manifest.json is not the certified one",
+    );
+    write("results/flows.csv", &table);
+
+    // The folder needs nothing beside it.
+    let elsewhere = tempfile::tempdir().expect("a folder");
+    for file in std::fs::read_dir(&results)
+        .expect("the results")
+        .map(|file| file.expect("a file"))
+    {
+        std::fs::copy(file.path(), elsewhere.path().join(file.file_name())).expect("copied");
+    }
+    let copy = elsewhere.path().to_str().expect("a name");
+    expect(
+        &["verify", copy, "--genesis", &genesis, "--json"],
+        0,
+        "input files were not compared",
+    );
+    expect(
+        &["verify", copy, "--genesis", &genesis, "--inputs", &place("")],
+        0,
+        "All 3 input files are unchanged",
+    );
+    expect(
+        &["verify", &place(certificates), "--genesis", &genesis],
+        0,
+        "Only the given seals",
     );
 }
 

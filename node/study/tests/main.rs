@@ -4,6 +4,7 @@
 
 mod auction;
 mod batteries;
+mod certified;
 mod conservation;
 mod corporate;
 mod fairness;

@@ -9,7 +9,7 @@ use crate::random::{EPOCH, traded};
 
 #[allow(dead_code, unused_imports, reason = "the ledger's tests use all of it")]
 #[path = "../../ledger/tests/common/mod.rs"]
-mod common;
+pub mod common;
 
 use common::{Cluster, script};
 

@@ -1,0 +1,492 @@
+//! Random studies are booked in a ledger, whose seals must equal the study and give its bills.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::ops::Range;
+use std::path::Path;
+
+use ledger::{Body, Event, Outcome};
+use loggen::Rng;
+use serde_json::Value;
+use study::{Certification, MeterValues, Results, SealFigures, Seals, Study};
+
+use crate::folder::{community, meters, study};
+use crate::seals::common::{Cluster, script};
+
+/// The first epoch of [`meters`], and the midnight after it.
+const FIRST: u64 = 1_978_120;
+const MIDNIGHT: u64 = FIRST + 56;
+/// Long enough for the forecast `yesterday` to begin.
+const LENGTH: u64 = 100;
+const NAMES: [&str; 4] = ["A", "B", "C", "D"];
+
+/// A ledger in memory, with its newest seals.
+struct Ledger {
+    cluster: Cluster,
+    seals: BTreeMap<u64, Seals>,
+}
+
+/// Scripts have no spaces in ids.
+fn word(value: &Value) -> String {
+    value.as_str().expect("text").replace(' ', "~")
+}
+
+impl Ledger {
+    fn act(&mut self, line: &str) {
+        let envelopes = vec![self.cluster.envelope(script::parse(line).expect("an action"))];
+        let applied = self.cluster.apply(Body::Envelopes { envelopes });
+        let outcome = &applied.answers[0].outcome;
+        assert!(!matches!(outcome, Outcome::Refused { .. }), "{line}: {outcome:?}");
+        for event in &applied.events {
+            let Event::Sealed(sealed) = event else { continue };
+            let (seal, id) = (&sealed.seal, |id: &str| id.replace('~', " "));
+            let contracts = seal.contracts.iter();
+            let figures = SealFigures {
+                net: seal.energy_in.get() - seal.energy_out.get(),
+                co2: seal.co2_in.get() - seal.co2_out.get(),
+                standing: seal.standing.expect("rules 2").get(),
+                contracts: contracts
+                    .map(|served| (id(served.contract.as_str()), served.total.expect("rules 2").get()))
+                    .collect(),
+            };
+            self.seals
+                .entry(seal.epoch.get())
+                .or_default()
+                .insert(id(seal.asset.as_str()), figures);
+        }
+    }
+
+    fn asset(&mut self, asset: &Value) {
+        let [id, from, to] = [
+            &asset["assetId"],
+            &asset["balancerule"]["from"],
+            &asset["balancerule"]["to"],
+        ]
+        .map(word);
+        self.act(&format!("rule {id} from={from} to={to}"));
+    }
+
+    fn contract(&mut self, terms: &Value) {
+        let [id, owner, partner, delivery] =
+            ["contractId", "assetId", "partnerId", "delivery"].map(|key| word(&terms[key]));
+        let arrow = if terms["direction"] == "to" { "->" } else { "<-" };
+        let mut line = format!(
+            "contract {id} {owner}{arrow}{partner} {} {delivery}",
+            terms["energy"]
+        );
+        for (name, key) in [
+            ("prio", "priority"),
+            ("price", "price"),
+            ("from", "valid_from"),
+            ("until", "valid_until"),
+        ] {
+            line.extend(terms.get(key).map(|value| format!(" {name}={value}")));
+        }
+        line.extend(
+            terms["share"]
+                .as_f64()
+                .map(|share| format!(" share={}", (share * 1e6).round())),
+        );
+        self.act(&line);
+    }
+
+    fn seal(&mut self, totals: &[Value], epoch: u64, under: &str) {
+        let row = |total: &Value| {
+            format!(
+                "{} {epoch} {} co2={}",
+                word(&total["meterId"]),
+                total["drawn"],
+                total["co2eq"]
+            )
+        };
+        self.act(&format!(
+            "total {}",
+            totals.iter().map(row).collect::<Vec<_>>().join(",")
+        ));
+        self.act(&format!("epoch {epoch} under={}", word(&under.into())));
+    }
+}
+
+/// Does what `gridseal study --certify` does, and returns the seals that go with the results.
+fn certify(study: &Study, epochs: Range<u64>, out: &Path) -> Result<BTreeMap<u64, Seals>, String> {
+    study.write(out).expect("written");
+    let mut plan = Certification::new(study, epochs.clone()).expect("planned");
+    let mut kept = BTreeMap::<u64, Seals>::new();
+    let new_ledger = || Ledger {
+        cluster: Cluster::with_rules(2),
+        seals: BTreeMap::new(),
+    };
+    for index in 0..plan.groups().len() {
+        // Three contracts of somebody else change the turns of sellers.
+        let ages: Vec<u64> = (3..).take(plan.groups()[index].agreements().len()).collect();
+        plan.adapt_to_ages(index, &ages).expect("adapted");
+        let (group, mut ledger) = (&plan.groups()[index], new_ledger());
+        (0..3).for_each(|number| ledger.act(&format!("contract other{number} x->y 5")));
+        group.assets().iter().for_each(|asset| ledger.asset(asset));
+        for contract in group.agreements().iter().chain(&group.shared_contracts()) {
+            ledger.contract(contract);
+        }
+        for epoch in epochs.clone() {
+            group
+                .firm_deliveries(epoch)
+                .iter()
+                .for_each(|contract| ledger.contract(contract));
+            ledger.seal(&group.totals(epoch), epoch, group.id());
+            let seals = &ledger.seals[&epoch];
+            if let Some(difference) = group.compare(epoch, seals).differences.pop() {
+                return Err(difference);
+            }
+            let needed = group
+                .sealed_assets()
+                .into_iter()
+                .map(|asset| (asset.clone(), seals[&asset].clone()));
+            kept.entry(epoch).or_default().extend(needed);
+        }
+    }
+    let (entry, mut ledger) = (plan.write(out, "cluster").expect("written"), new_ledger());
+    let ([asset, total], (id, epoch)) = (entry.bookings(), entry.seal());
+    ledger.asset(&asset);
+    ledger.seal(&[total], epoch, &id);
+    kept.entry(epoch)
+        .or_default()
+        .append(&mut ledger.seals.remove(&epoch).expect("sealed"));
+    entry.finish().expect("written");
+    Ok(kept)
+}
+
+fn verify(out: &Path, seals: &BTreeMap<u64, Seals>) -> Result<usize, String> {
+    let results = Results::open(out)?;
+    results.check_files()?;
+    results.check_inputs(None)?;
+    results.check_seals(seals)
+}
+
+/// Returns random terms, and the files that they may name.
+fn draw(rng: &mut Rng, length: u64) -> (String, [(&'static str, String); 3]) {
+    let maybe = |rng: &mut Rng, percent: u64, texts: &[&str]| match rng.chance(percent) {
+        true => format!("{}\n", rng.pick(texts)),
+        false => String::new(),
+    };
+    let mut tariff =
+        "buy = { series = 'spot', plus = '9 ct' }\nsell = '6 ct'\ngrid = '11 ct'\ngrid_community = '4 ct'\n"
+            .to_owned();
+    for term in [
+        "vat = '19 %'",
+        "monthly = '9 EUR'\nmonthly_community = '2 EUR'",
+        "imbalance_buy = '45 ct'\nimbalance_sell = '1 ct'",
+    ] {
+        tariff += &maybe(rng, 60, &[term]);
+    }
+    let mut text = maybe(
+        rng,
+        80,
+        &["grid_co2 = '380 g/kWh'", "grid_co2 = { series = 'mix' }"],
+    ) + &community(&[], &tariff);
+    for (name, column, unit) in [("spot", "price", "ct/kWh"), ("mix", "mix", "g/kWh")] {
+        let _ = writeln!(
+            text,
+            "[[series]]\nname = '{name}'\npath = 'prices.csv'\ncolumn = '{column}'\nunit = '{unit}'"
+        );
+    }
+    let terms = [
+        "from = '2026-06-02'",
+        "until = '2026-06-01'",
+        "participation = '37 %'",
+        "scale_production = '150 %'",
+    ];
+    let mut has_dates = false;
+    for name in NAMES {
+        let terms = maybe(rng, 15, &terms);
+        has_dates |= terms.contains("2026");
+        let _ = write!(text, "[[member]]\nname = '{name}'\n{terms}");
+    }
+    for _ in 0..rng.below(4) {
+        let seller = usize::try_from(rng.below(4)).expect("few");
+        let buyer = (seller + 1 + usize::try_from(rng.below(3)).expect("few")) % 4;
+        let _ = writeln!(
+            text,
+            "[[ppa]]\nseller = '{}'\nbuyer = '{}'\nprice = '13 ct'\nat_most = '700 Wh'",
+            NAMES[seller], NAMES[buyer]
+        );
+        text += &maybe(
+            rng,
+            60,
+            &[
+                "delivery = 'firm'\nvat = true",
+                "delivery = 'as_available'\ngrid_community = '1 ct'",
+                "delivery = 'cfd'\nindex = 'spot'",
+            ],
+        );
+        text += &maybe(
+            rng,
+            35,
+            &[
+                "share = '30 %'",
+                "valid_from = '2026-06-02'",
+                "valid_until = '2026-06-01'",
+            ],
+        );
+    }
+    text += &maybe(
+        rng,
+        10,
+        &["[random_ppa]\ncount = 2\nprice = '10 ct'\nprice_to = '15 ct'"],
+    );
+    if rng.chance(80) {
+        let price = rng.pick(&[
+            "12 ct",
+            "mid-market",
+            "supply-demand",
+            "marginal",
+            "bill-sharing",
+            "bill-sharing-period",
+        ]);
+        let key = rng.pick(&[
+            "'dynamic'",
+            "'dynamic'\nfirst = [['B']]",
+            "'fixed'\nshares = { A = '1/3', C = '45 %' }",
+        ]);
+        let _ = writeln!(
+            text,
+            "[sharing]\nprice = '{price}'\nkey = {key}\nvat = {}",
+            rng.chance(30)
+        );
+    }
+    if rng.chance(45) {
+        let control = rng.pick(&[
+            "'own-use'",
+            "'own-bill'",
+            "'community'",
+            "'on-arrival'\ntrips = [{ from = '07:00', until = '09:00', energy = '1 kWh' }]",
+        ]);
+        let _ = writeln!(
+            text,
+            "[[battery]]\nname = 'b'\nmembers = ['A', 'D']\ncapacity = '4 kWh'\npower = '3 kW'\nefficiency = '93 %'\ncontrol = {control}"
+        );
+    }
+    if rng.chance(50) {
+        let _ = writeln!(
+            text,
+            "[market]\nkind = '{}'",
+            rng.pick(&["uniform", "pay-as-bid"])
+        );
+        let orders = [
+            "bids = { random = 7 }",
+            "forecast = 'yesterday'",
+            "bids = { file = 'bids.csv' }",
+        ];
+        text += &maybe(rng, 90, &orders[..if has_dates { 2 } else { 3 }]);
+    }
+    let mut amount = || (rng.below(3).min(1) * rng.below(1_500)).cast_signed();
+    let values = NAMES.map(|_| (0..length).map(|_| (amount(), amount())).collect::<Vec<_>>());
+    let members: Vec<(&str, &[(i64, i64)])> =
+        NAMES.into_iter().zip(values.iter().map(Vec::as_slice)).collect();
+    let (mut prices, mut bids) = (
+        "start,price,mix\n".to_owned(),
+        "epoch,member,side,energy_wh,price\n".to_owned(),
+    );
+    for epoch in FIRST..FIRST + length {
+        let start = jiff::Timestamp::from_second(epoch.cast_signed() * 900).expect("a time");
+        let _ = writeln!(
+            prices,
+            "{start},{},{}",
+            rng.below(30).cast_signed() - 4,
+            rng.below(600)
+        );
+        for name in NAMES {
+            let _ = writeln!(
+                bids,
+                "{epoch},{name},{},{},0.{}",
+                rng.pick(&["bid", "offer"]),
+                rng.below(900),
+                10 + rng.below(9)
+            );
+        }
+    }
+    (
+        text,
+        [
+            ("m.csv", meters(&members)),
+            ("prices.csv", prices),
+            ("bids.csv", bids),
+        ],
+    )
+}
+
+fn run(text: &str, files: &[(&str, String)]) -> (Study, tempfile::TempDir) {
+    let files: Vec<(&str, &str)> = files.iter().map(|(name, text)| (*name, &**text)).collect();
+    study(text, &files).unwrap_or_else(|error| panic!("{error}\n{text}"))
+}
+
+#[test]
+fn any_terms_are_sealed_exactly_and_the_bills_follow_from_the_seals() {
+    let seeds = std::env::var("GRIDSEAL_SEEDS").map_or(40, |seeds| seeds.parse().expect("a number"));
+    for seed in 0..seeds {
+        let (text, files) = draw(&mut Rng(seed), LENGTH);
+        let (study, folder) = run(&text, &files);
+        let out = folder.path().join("results");
+        let start = if text.contains("yesterday") {
+            FIRST + 94
+        } else {
+            MIDNIGHT - 3
+        };
+        let bills = certify(&study, start..start + 6, &out).and_then(|seals| verify(&out, &seals));
+        assert_eq!(bills, Ok(4 * study.variants.len()), "seed {seed}:\n{text}");
+    }
+}
+
+/// Batteries, an auction and sharing, at prices from a file.
+fn small_study() -> (Study, tempfile::TempDir) {
+    let terms = "[[series]]\nname = 'spot'\npath = 'prices.csv'\ncolumn = 'price'\nunit = 'ct/kWh'\n\
+                 [[battery]]\nname = 'b'\nmembers = ['A']\ncapacity = '1 kWh'\npower = '1 kW'\nefficiency = '93 %'\ncontrol = 'own-use'\n\
+                 [market]\nkind = 'uniform'\nbids = { file = 'bids.csv' }\n[sharing]\nkey = 'dynamic'\nprice = 'mid-market'";
+    let text = community(&NAMES, "buy = { series = 'spot', plus = '20 ct' }\nsell = '5 ct'") + terms;
+    run(&text, &draw(&mut Rng(1), 4).1)
+}
+
+#[test]
+fn changed_seals_and_files_are_noticed() {
+    let (study, folder) = small_study();
+    let out = folder.path().join("results");
+    let seals = certify(&study, study.values.epochs(), &out).expect("certified");
+    assert_eq!(verify(&out, &seals), Ok(8));
+    let with_seals = |change: &dyn Fn(&mut Seals)| {
+        let mut seals = seals.clone();
+        change(seals.get_mut(&(FIRST + 1)).expect("sealed"));
+        verify(&out, &seals).expect_err("noticed")
+    };
+    let of = |seals: &Seals, end: &str| {
+        seals
+            .keys()
+            .find(|asset| asset.ends_with(end))
+            .expect("an asset")
+            .clone()
+    };
+    let error = with_seals(&|seals| drop(seals.remove(&of(seals, "auction"))));
+    assert!(error.contains("seals are missing: 1 of"), "{error}");
+    let error = with_seals(&|seals| drop(seals.insert("stranger".to_owned(), SealFigures::default())));
+    assert!(error.contains("does not belong"), "{error}");
+    let error = with_seals(&|seals| seals.get_mut(&of(seals, "house")).expect("sealed").standing -= 1);
+    assert!(
+        error.contains("quarters.csv: line 7") && error.contains("but the seals"),
+        "{error}"
+    );
+    // It changes no bill.
+    let error = with_seals(&|seals| seals.get_mut(&of(seals, "battery")).expect("sealed").net += 1);
+    assert!(error.contains("other quantities"), "{error}");
+
+    for name in [
+        "members.parquet",
+        "report.html",
+        "used_series.csv",
+        "used_terms.toml",
+        "certified_orders.csv",
+        "../prices.csv",
+        "../bids.csv",
+    ] {
+        let (path, plain) = (out.join(name), name.trim_start_matches("../"));
+        let before = std::fs::read(&path).expect("it is there");
+        std::fs::write(&path, [&before[..], b"\n"].concat()).expect("written");
+        let error = verify(&out, &seals).expect_err("noticed");
+        assert!(error.contains(&format!("{plain} was changed")), "{error}");
+        std::fs::write(&path, before).expect("written");
+    }
+}
+
+#[test]
+fn a_wrong_bill_is_noticed_even_if_its_manifest_was_sealed() {
+    let (mut study, folder) = small_study();
+    let out = folder.path().join("results");
+    study.variants[1].1.accounts[2].bill += 1;
+    let seals = certify(&study, study.values.epochs(), &out).expect("certified");
+    let error = verify(&out, &seals).expect_err("noticed");
+    assert!(error.contains("members.csv: line 8: `bill` is"), "{error}");
+}
+
+#[test]
+fn damaged_files_cause_no_panic() {
+    let (study, folder) = small_study();
+    let (out, mut rng) = (folder.path().join("results"), Rng(7));
+    let seals = certify(&study, study.values.epochs(), &out).expect("certified");
+    let mut refused = 0;
+    for _ in 0..200 {
+        let path = out.join(rng.pick(&[
+            "manifest.json",
+            "used_series.csv",
+            "certified_orders.csv",
+            "certified_bills.csv",
+            "quarters.csv",
+        ]));
+        let before = std::fs::read_to_string(&path).expect("it is there");
+        let digits: Vec<usize> = before
+            .match_indices(|c: char| c.is_ascii_digit() || c == ',')
+            .map(|(at, _)| at)
+            .collect();
+        let (mut damaged, at) = (before.clone(), rng.pick(&digits));
+        damaged.replace_range(
+            at..=at,
+            rng.pick(&["", "7", "-1", ",", "\n", "99999999999", "9223372036854775807"]),
+        );
+        std::fs::write(&path, damaged).expect("written");
+        // As if a dishonest cluster had sealed the damaged results.
+        let checked = Results::open(&out).and_then(|results| {
+            let mut seals = seals.clone();
+            let first = seals.get_mut(&FIRST).expect("sealed");
+            first.retain(|asset, _| !asset.starts_with("study manifest"));
+            first.insert(
+                format!("study manifest {}", results.digest()),
+                SealFigures::default(),
+            );
+            results.check_seals(&seals)
+        });
+        refused += usize::from(checked.is_err());
+        std::fs::write(&path, before).expect("written");
+    }
+    assert!(refused > 50, "{refused}");
+}
+
+fn manifest(study: &Study) -> String {
+    let out = tempfile::tempdir().expect("a folder");
+    study.write(out.path()).expect("written");
+    std::fs::read_to_string(out.path().join("manifest.json")).expect("the manifest")
+}
+
+#[test]
+fn the_manifest_is_the_same_in_any_folder_and_lists_the_inputs() {
+    let text = manifest(&small_study().0);
+    assert_eq!(text, manifest(&small_study().0));
+    let inputs = serde_json::from_str::<Value>(&text).expect("JSON")["inputs"].clone();
+    let listed = |index: usize| {
+        format!(
+            "{} {}",
+            word(&inputs[index]["kind"]),
+            word(&inputs[index]["path"])
+        )
+    };
+    assert_eq!(
+        [0, 1, 2].map(listed),
+        ["meters m.csv", "bids bids.csv", "series prices.csv"]
+    );
+}
+
+#[test]
+fn meter_values_have_one_digest_from_files_and_from_memory() {
+    let text = community(&["A"], "buy = '30 ct'");
+    let digest = |study: &Study| {
+        serde_json::from_str::<Value>(&manifest(study)).expect("JSON")["meter_values_sha256"].clone()
+    };
+    let from_memory = |made: u32| {
+        Study::compare(&text, |_| {
+            Ok(MeterValues::new(FIRST, vec![vec![(5, 0), (1, made)]]))
+        })
+        .expect("it runs")
+    };
+    let (from_file, _folder) = run(&text, &[("m.csv", meters(&[("A", &[(5, 0), (1, 2)])]))]);
+    assert_eq!(digest(&from_file), digest(&from_memory(2)));
+    assert_ne!(digest(&from_file), digest(&from_memory(3)));
+    // Computed with Python's `struct` and `hashlib`.
+    assert_eq!(
+        digest(&from_file),
+        "ad85bbd6165ce73a921d4d0139a0082e705aae1783b48423bd0b838d38cb9da9"
+    );
+}
