@@ -33,23 +33,25 @@ pub(crate) struct Sources {
     pub(crate) terms: Option<String>,
     /// The name of the community file, if the terms came from one.
     pub(crate) terms_file: Option<String>,
-    files: Vec<Arc<Pending>>,
+    meter_files: Option<Arc<Pending>>,
+    other_files: Option<Arc<Pending>>,
 }
 
 impl Sources {
     /// Starts hashing meter files. Their paths include `folder`.
     pub(crate) fn add_meter_files<'a>(&mut self, folder: &Path, paths: impl Iterator<Item = &'a PathBuf>) {
-        self.start(folder, paths.map(|path| ("meters", path.clone())).collect());
+        self.meter_files = Self::start(folder, paths.map(|path| ("meters", path.clone())).collect());
     }
 
-    /// Records the terms, and starts hashing the other files that the variants name.
+    /// Records the terms, and starts hashing the other files that the variants name. Both replace those of an earlier study of the
+    /// same meter values.
     pub(crate) fn add_terms<'a>(
         &mut self,
         text: &str,
         folder: &Path,
         variants: impl Iterator<Item = &'a Community>,
     ) {
-        self.terms = Some(text.to_owned());
+        (self.terms, self.terms_file) = (Some(text.to_owned()), None);
         let mut files = BTreeSet::new();
         for terms in variants.map(|community| &community.terms) {
             files.extend(terms.series.iter().map(|block| ("series", &block.path)));
@@ -68,12 +70,12 @@ impl Sources {
             }
         }
         let files = files.into_iter().map(|(kind, path)| (kind, folder.join(path)));
-        self.start(folder, files.collect());
+        self.other_files = Self::start(folder, files.collect());
     }
 
-    fn start(&mut self, folder: &Path, files: Vec<(&'static str, PathBuf)>) {
+    fn start(folder: &Path, files: Vec<(&'static str, PathBuf)>) -> Option<Arc<Pending>> {
         if files.is_empty() {
-            return;
+            return None;
         }
         let folder = without_dots(folder);
         let hash = move |(kind, path): (&str, PathBuf)| {
@@ -87,13 +89,13 @@ impl Sources {
         };
         let thread = std::thread::spawn(move || files.into_iter().map(hash).collect::<Hashed>());
         let wait = move || thread.join().expect("a hashing thread panicked");
-        self.files.push(Arc::new(Pending::new(Box::new(wait))));
+        Some(Arc::new(Pending::new(Box::new(wait))))
     }
 
     /// Waits until all files are hashed, and returns them.
     pub(crate) fn files(&self) -> Result<Vec<InputFile>, Error> {
         let mut all = Vec::new();
-        for pending in &self.files {
+        for pending in self.meter_files.iter().chain(&self.other_files) {
             let files = Pending::force(pending).clone();
             all.extend(files.map_err(|(path, why)| Error::File(path, std::io::Error::other(why).into()))?);
         }

@@ -136,7 +136,9 @@ fn check_complete(
         let all = assets.len() as u64 * (epochs.end - epochs.start);
         let missing = all - given().filter(|(epoch, asset)| is_needed(*epoch, asset)).count() as u64;
         return Err(format!(
-            "seals are missing: {missing} of the {all} that the study should have. The first is that of {asset} for epoch {epoch}"
+            "seals are missing: {missing} of the {} that the study should have. The first is that of {asset} for epoch {epoch}",
+            // With that of the manifest.
+            all + 1
         ));
     }
     match given()
