@@ -246,7 +246,10 @@ fn a_schedule_is_read_from_parquet_with_nullable_columns() {
         numbers(&study, "quarters", "stored_wh"),
         [700.0, 700.0, 300.0, 300.0]
     );
-    for (last, words) in [(Some(-301), "s.parquet: row 4"), (None, "missing values")] {
+    for (last, words) in [
+        (Some(-301), "s.parquet: row 4"),
+        (None, "row 4: an empty cell is invalid"),
+    ] {
         let error = run([Some(700), Some(0), Some(-400), last])
             .err()
             .expect("refused");

@@ -17,6 +17,7 @@ mod prices;
 mod random;
 mod ratios;
 mod report;
+mod rows;
 mod seals;
 mod series;
 mod street;

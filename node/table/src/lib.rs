@@ -192,33 +192,6 @@ impl Table {
         self.column::<Int64Type>(name, None)
     }
 
-    /// The number of rows, as the row groups state it.
-    pub fn rows(&self) -> u64 {
-        let groups = self.file.metadata().row_groups().iter();
-        groups.fold(0, |rows, group| {
-            rows.saturating_add(group.num_rows().unsigned_abs())
-        })
-    }
-
-    /// A column without missing values, even if its schema allows them, as that of pandas does.
-    fn complete<T: DataType>(&self, name: &str) -> io::Result<Vec<T::T>> {
-        let values = self.column::<T>(name, Some(&mut Vec::new()))?;
-        match values.len() as u64 == self.rows() {
-            true => Ok(values),
-            false => Err(io::Error::other(format!("column `{name}` has empty cells"))),
-        }
-    }
-
-    /// Like [`Self::longs`], but the column may be nullable.
-    pub fn complete_longs(&self, name: &str) -> io::Result<Vec<i64>> {
-        self.complete::<Int64Type>(name)
-    }
-
-    /// Like [`Self::texts`], but the column may be nullable.
-    pub fn complete_texts(&self, name: &str) -> io::Result<Vec<Text>> {
-        self.complete::<ByteArrayType>(name)
-    }
-
     /// A column of unsigned 32-bit integers.
     pub fn numbers(&self, name: &str) -> io::Result<Vec<u32>> {
         let values = self.column::<Int32Type>(name, None)?;

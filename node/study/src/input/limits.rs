@@ -26,7 +26,7 @@ const BATTERY_STEPS: u64 = 100_000_000;
 const JOINT_BATTERY_STEPS: u64 = 4_000_000;
 /// Entries of a car's `trips`.
 pub(crate) const TRIPS: usize = 100;
-/// Members × quarter-hours of all schedule files, and the rows of one Parquet file.
+/// Members × quarter-hours of all schedule files.
 pub(crate) const SCHEDULE_ROWS: usize = 40_000_000;
 /// No sum of watt-hours or of millionths of the currency may exceed this, which leaves room for differences of sums.
 pub(crate) const LARGEST_SUM: i128 = 1 << 61;

@@ -12,6 +12,7 @@ pub(crate) mod meter_values;
 pub(crate) mod price_rule;
 pub(crate) mod quantity;
 mod random_ppa;
+mod rows;
 pub(crate) mod schedule;
 pub(crate) mod series;
 mod sweep;

@@ -1,7 +1,5 @@
 //! Reads the auction's files of bids and forecasts. Each is read once, however many variants name it.
 
-mod rows;
-
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -12,12 +10,12 @@ use meters::Clock;
 
 use crate::input::community::Community;
 use crate::input::community::market::{Bids, Forecast};
+use crate::input::rows::{self, Cell, Line, invalid};
 use crate::input::timeline::Timeline;
 use crate::{CommunityError, Error};
-use rows::{Line, invalid};
 
 /// Orders in all files: 40 bytes each.
-const MAX_ORDERS: usize = 20_000_000;
+pub(crate) const MAX_ORDERS: usize = 20_000_000;
 /// Forecast values in all files: 4 bytes each.
 const MAX_FORECASTS: usize = 250_000_000;
 /// Marks a forecast that has not been read.
@@ -94,21 +92,6 @@ fn unread(name: &Path) -> CommunityError {
     ))
 }
 
-/// Parses whole watt-hours. Data frames often write them as `500.0`.
-fn watt_hours(text: &str, least: i64, most: i64) -> Result<i64, String> {
-    let number = text.strip_suffix(".0").unwrap_or(text).parse().ok();
-    number
-        .filter(|number| (least..=most).contains(number))
-        .ok_or_else(|| format!("{text:?} is invalid; expected whole watt-hours from {least} to {most}"))
-}
-
-fn price(text: &str) -> Result<i64, String> {
-    let number = text.parse::<f64>().ok().filter(|number| number.abs() <= 1e6);
-    number.map(|number| (number * 1e6).round() as i64).ok_or_else(|| {
-        format!("{text:?} is invalid; expected a price in the currency per kWh, such as 0.18, of at most a million")
-    })
-}
-
 impl Orders {
     fn read(path: &Path, community: &Community, epochs: &Range<u64>, room: usize) -> Result<Self, Error> {
         let mut rows = Vec::new();
@@ -116,12 +99,12 @@ impl Orders {
             let order = Order {
                 member: row.member,
                 side: match row.cells[0] {
-                    "bid" => Side::Bid,
-                    "offer" => Side::Offer,
-                    other => return Err(format!("{other:?} is no side; expected bid or offer")),
+                    Cell::Text("bid") => Side::Bid,
+                    Cell::Text("offer") => Side::Offer,
+                    other => return Err(format!("{other} is no side; expected bid or offer")),
                 },
-                energy: watt_hours(row.cells[1], 0, MAX_ENERGY)?,
-                price: price(row.cells[2])?,
+                energy: row.cells[1].watt_hours(0, MAX_ENERGY)?,
+                price: row.cells[2].price()?,
             };
             if epochs.contains(&row.epoch) {
                 rows.push((row.epoch, row.line, order));
@@ -160,8 +143,9 @@ impl Orders {
                 Ok(_) => {}
                 Err(auction::Error::SelfCrossing { bid, offer }) => {
                     let reason = format!(
-                        "{}'s bid crosses its own offer in line {}; a member's bids must be below all its offers",
-                        community.member[book[bid].member as usize].name, rows[offer].1
+                        "{}'s bid crosses its own offer in {}; a member's bids must be below all its offers",
+                        community.member[book[bid].member as usize].name,
+                        rows::place(path, rows[offer].1)
                     );
                     return Err(invalid(path, rows[bid].1, reason));
                 }
@@ -206,7 +190,7 @@ impl Forecasts {
         };
         let (mut net, mut last) = (vec![MISSING; count], 1);
         rows::read(path, community, ["net_wh"], |row| {
-            let value = watt_hours(row.cells[0], -2_000_000_000, 2_000_000_000)?;
+            let value = row.cells[0].watt_hours(-2_000_000_000, 2_000_000_000)?;
             last = row.line;
             if epochs.contains(&row.epoch) {
                 let index = (row.epoch - epochs.start) as usize * members + row.member as usize;

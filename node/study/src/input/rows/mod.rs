@@ -1,0 +1,147 @@
+//! Reads a CSV or Parquet file with rows for a quarter-hour and a member: schedules, bids and forecasts.
+
+mod cell;
+mod parquet_file;
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::Path;
+
+use meters::Problem;
+
+use crate::Error;
+use crate::input::community::Community;
+pub(crate) use cell::Cell;
+
+/// The largest file, which also bounds the length of a line.
+const MAX_BYTES: u64 = 1 << 30;
+
+/// A row's place in its file: the line of a CSV file, or the number of a Parquet row.
+pub(crate) type Line = u64;
+
+/// A row with the cells of the wanted columns.
+pub(crate) struct Row<'a, const N: usize> {
+    pub(crate) line: Line,
+    pub(crate) epoch: u64,
+    pub(crate) member: u32,
+    pub(crate) cells: [Cell<'a>; N],
+}
+
+fn is_parquet(path: &Path) -> bool {
+    path.extension()
+        .is_some_and(|extension| extension.eq_ignore_ascii_case("parquet"))
+}
+
+/// Returns `line 7`, or `row 7` for a Parquet file.
+pub(crate) fn place(path: &Path, line: Line) -> String {
+    format!("{} {line}", if is_parquet(path) { "row" } else { "line" })
+}
+
+/// Returns an error about a row.
+pub(crate) fn invalid(path: &Path, line: Line, reason: String) -> Error {
+    match is_parquet(path) {
+        true => unreadable(path, format!("{}: {reason}", place(path, line))),
+        false => Error::Rows {
+            path: path.to_owned(),
+            rows: 1,
+            first: Problem { line, reason },
+        },
+    }
+}
+
+fn unreadable(path: &Path, reason: String) -> Error {
+    Error::File(path.to_owned(), meters::Error::Unreadable(reason))
+}
+
+/// Where a file has the time, the member and the wanted columns.
+struct Layout {
+    has_epochs: bool,
+    places: Vec<usize>,
+}
+
+impl Layout {
+    fn find(headings: &[&str], columns: &[&str]) -> Result<Self, String> {
+        let has_epochs = headings.contains(&"epoch");
+        let place = |name: &&str| {
+            let mut found = (0..headings.len()).filter(|place| headings[*place] == *name);
+            match (found.next(), found.next()) {
+                (Some(place), None) => Ok(place),
+                (Some(_), Some(_)) => Err(format!("two columns are called `{name}`; remove one")),
+                (None, _) => Err(format!(
+                    "no column `{name}`; expected time (or epoch),member,{}",
+                    columns.join(",")
+                )),
+            }
+        };
+        let keys = [if has_epochs { "epoch" } else { "time" }, "member"];
+        let places = keys.iter().chain(columns).map(place).collect::<Result<_, _>>()?;
+        Ok(Self { has_epochs, places })
+    }
+}
+
+/// Takes a row, whose cells are fetched by their index in [`Layout::places`].
+type Record<'r> = dyn for<'a> FnMut(Line, &Layout, &dyn Fn(usize) -> Cell<'a>) -> Result<(), String> + 'r;
+
+/// Passes each row to `take`, which may refuse it with a reason. `columns` are those besides the time and `member`; others are
+/// ignored.
+pub(crate) fn read<const N: usize>(
+    path: &Path,
+    community: &Community,
+    columns: [&str; N],
+    mut take: impl FnMut(Row<N>) -> Result<(), String>,
+) -> Result<(), Error> {
+    let names = community.member.iter().map(|member| member.name.as_str());
+    let members: BTreeMap<&str, u32> = names.zip(0..).collect();
+    let record: &mut Record = &mut |line, layout, cell| {
+        let member = match cell(1) {
+            Cell::Text(name) => members.get(name),
+            Cell::Whole(number) => members.get(number.to_string().as_str()),
+            _ => None,
+        };
+        let unknown = || format!("unknown member {}; expected the name of a [[member]]", cell(1));
+        take(Row {
+            line,
+            epoch: if layout.has_epochs {
+                cell(0).epoch()?
+            } else {
+                cell(0).time()?
+            },
+            member: *member.ok_or_else(unknown)?,
+            cells: std::array::from_fn(|index| cell(index + 2)),
+        })
+    };
+    let failed = |error: io::Error| Error::File(path.to_owned(), error.into());
+    let file = File::open(path).map_err(failed)?;
+    if file.metadata().map_err(failed)?.len() > MAX_BYTES {
+        let reason = "the file is larger than 1 GiB; use Parquet, or study a shorter period";
+        return Err(unreadable(path, reason.to_owned()));
+    }
+    match is_parquet(path) {
+        true => parquet_file::read(path, file, &columns, record),
+        false => read_csv(path, file, &columns, record),
+    }
+}
+
+fn read_csv(path: &Path, file: File, columns: &[&str], record: &mut Record) -> Result<(), Error> {
+    let mut reader = csv::ReaderBuilder::new()
+        .trim(csv::Trim::All)
+        .from_reader(file.take(MAX_BYTES));
+    let line = |position: Option<&csv::Position>| position.map_or(1, csv::Position::line);
+    let failed = |error: csv::Error| {
+        let reason = format!("{error}; expected UTF-8 text with commas between cells and a point in numbers");
+        invalid(path, line(error.position()), reason)
+    };
+    let headings: Vec<&str> = reader.headers().map_err(failed)?.iter().collect();
+    let layout = Layout::find(&headings, columns).map_err(|reason| invalid(path, 1, reason))?;
+    let mut cells = csv::StringRecord::new();
+    while reader.read_record(&mut cells).map_err(failed)? {
+        let cell = |index: usize| match cells.get(layout.places[index]) {
+            None | Some("") => Cell::Missing,
+            Some(text) => Cell::Text(text),
+        };
+        let line = line(cells.position());
+        record(line, &layout, &cell).map_err(|reason| invalid(path, line, reason))?;
+    }
+    Ok(())
+}
