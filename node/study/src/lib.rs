@@ -14,6 +14,7 @@ pub mod indicators;
 mod input;
 mod ledger_setup;
 mod output;
+mod source;
 mod table;
 mod trade;
 
@@ -28,12 +29,16 @@ pub use input::community::{
     Tariff, TimeOfUse,
 };
 pub use input::error::CommunityError;
+pub use input::meter_table::{MeterReading, MeterTable};
 pub use input::meter_values::MeterValues;
 pub use input::price_rule::PriceRule;
 pub use input::quantity::{Intensity, Price, Share, WattHours};
 pub use input::variant::{BASELINE, Variant};
 pub use ledger_setup::{Contract, EpochAllocation, LedgerSetup, MemberQuantities};
+pub use output::frames::{Frame, FrameColumn};
+pub use source::Source;
 pub use trade::outcome::{Account, Outcome, QuarterHour, Traded};
+pub use trade::stepping::{Action, Agent, Observation, Settlement, SteppedMarket};
 
 /// Why a study failed.
 #[derive(Debug, thiserror::Error)]
@@ -55,6 +60,9 @@ pub enum Error {
         /// The first of them.
         first: meters::Problem,
     },
+    /// The caller stopped the study.
+    #[error("the study was interrupted")]
+    Interrupted,
 }
 
 impl Error {
@@ -98,14 +106,11 @@ impl Study {
     }
 
     /// Like [`Self::run`], and calls `progress` after each variant with the number done and the total.
-    pub fn run_with_progress(file: &Path, progress: impl FnMut(usize, usize)) -> Result<Self, Error> {
-        let text =
-            std::fs::read_to_string(file).map_err(|error| Error::File(file.to_owned(), error.into()))?;
-        // Editors on Windows write a byte order mark.
-        let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
-        let folder = file.parent().unwrap_or(Path::new(""));
-        Self::simulate(text, |community| MeterValues::read(community, folder), progress)
-            .map_err(|error| error.in_file(file, text))
+    pub fn run_with_progress(file: &Path, mut progress: impl FnMut(usize, usize)) -> Result<Self, Error> {
+        Source::read(file)?.run(|done, total| {
+            progress(done, total);
+            Ok(())
+        })
     }
 
     /// Like [`Self::run`], for the text of a community file and meter values supplied by the caller.
@@ -113,13 +118,13 @@ impl Study {
         text: &str,
         values: impl FnOnce(&Community) -> Result<MeterValues, Error>,
     ) -> Result<Self, Error> {
-        Self::simulate(text, values, |_, _| ())
+        Self::simulate(text, values, |_, _| Ok(()))
     }
 
     fn simulate(
         text: &str,
         values: impl FnOnce(&Community) -> Result<MeterValues, Error>,
-        mut progress: impl FnMut(usize, usize),
+        mut progress: impl FnMut(usize, usize) -> Result<(), Error>,
     ) -> Result<Self, Error> {
         let mut variants = input::variant::read(text)?;
         let described = &variants[0].community;
@@ -153,7 +158,7 @@ impl Study {
                 details.notes.push(format!("{}: {note}", variant.name));
             }
             variant.community.details = Some(Arc::new(details));
-            progress(index + 1, count);
+            progress(index + 1, count)?;
             Ok((variant, outcome))
         };
         let variants = variants

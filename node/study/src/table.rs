@@ -24,6 +24,9 @@ pub(crate) enum Column {
 /// Some rows of a table: its columns, by name.
 pub(crate) type Columns = Vec<(&'static str, Column)>;
 
+/// Takes a table: its name, and its rows in parts.
+pub(crate) type Sink<'a> = dyn FnMut(&str, &mut dyn Iterator<Item = Columns>) -> Result<(), Error> + 'a;
+
 impl Column {
     /// Converts millionths of the currency to a column of money.
     pub(crate) fn money(millionths: impl IntoIterator<Item = i64>) -> Self {
@@ -123,6 +126,19 @@ pub(crate) fn write(
     }
     csv.flush().map_err(|error| csv_failed(error.into()))?;
     parquet.finish().map(drop).map_err(parquet_failed)
+}
+
+/// Writes one Parquet file, unless there are no parts.
+pub(crate) fn write_parquet(path: &Path, parts: &mut dyn Iterator<Item = Columns>) -> Result<(), Error> {
+    let Some(first) = parts.next() else { return Ok(()) };
+    let failed = |error: io::Error| Error::File(path.to_owned(), error.into());
+    let mut parquet = create_parquet(path, "table", &first).map_err(failed)?;
+    for columns in std::iter::once(first).chain(parts) {
+        parquet
+            .group(|group| columns.iter().try_for_each(|(_, column)| column.write(group)))
+            .map_err(failed)?;
+    }
+    parquet.finish().map(drop).map_err(failed)
 }
 
 /// Removes the files of a table, if they exist.

@@ -74,6 +74,10 @@ impl MeterValues {
 
     /// Reads the community's meter files and series, whose paths are relative to `folder`.
     pub fn read(community: &Community, folder: &Path) -> Result<Self, Error> {
+        if community.files.is_empty() {
+            let message = "`files` names no meter files; write files = [{ path = \"meters/*.csv\" }]";
+            return Err(CommunityError::about("files", message).into());
+        }
         let clock = Clock::of(community.time_zone.as_deref());
         let wanted: BTreeSet<&str> = community.member.iter().flat_map(meters_of).collect();
         let mut values = Self::default();
@@ -91,7 +95,7 @@ impl MeterValues {
             let mut layout = (*layout).clone();
             layout.usual_zone.clone_from(&community.time_zone);
             readings.add_file(
-                values.read_file((path, name), &layout, &wanted, &mut covered)?,
+                values.read_file((path, name), &layout, Some(&wanted), &mut covered)?,
                 index,
             );
         }
@@ -209,16 +213,18 @@ impl MeterValues {
         }
     }
 
-    fn read_file(
+    /// Keeps the values of the `wanted` meters, or of all.
+    pub(super) fn read_file(
         &mut self,
         (path, name): (&Path, &str),
         layout: &meters::Options,
-        wanted: &BTreeSet<&str>,
+        wanted: Option<&BTreeSet<&str>>,
         covered: &mut Coverage,
     ) -> Result<FileValues, Error> {
         let input = std::fs::File::open(path).map_err(|error| Error::File(path.to_owned(), error.into()))?;
         let mut file = FileValues::default();
-        let mut take = |value: meters::Value| file.add(&value, |meter| wanted.contains(meter));
+        let mut take =
+            |value: meters::Value| file.add(&value, |meter| wanted.is_none_or(|ids| ids.contains(meter)));
         let summary = meters::read_report(&name_of(path), input, layout, &mut take)
             .map_err(|error| Error::File(path.to_owned(), error))?;
         if let Some(problem) = summary.problems.first() {
@@ -302,7 +308,7 @@ impl MeterValues {
 }
 
 /// Returns a member's meter ids, which default to the member's name.
-fn meters_of(member: &Member) -> impl Iterator<Item = &str> {
+pub(super) fn meters_of(member: &Member) -> impl Iterator<Item = &str> {
     let own = std::slice::from_ref(&member.name);
     let meters = if member.meters.is_empty() {
         own
@@ -320,7 +326,7 @@ fn name_of(path: &Path) -> String {
 }
 
 /// Lists the first `most` ids and counts the rest.
-fn abbreviate(ids: &[&str], most: usize) -> String {
+pub(super) fn abbreviate(ids: &[&str], most: usize) -> String {
     let named = ids[..ids.len().min(most)].join(", ");
     match ids.len().saturating_sub(most) {
         0 => named,
@@ -346,7 +352,7 @@ fn unknown_meter(
     CommunityError::about(meter, message)
 }
 
-fn conflict_error(found: &Conflict, names: &[String], clock: &Clock) -> CommunityError {
+pub(super) fn conflict_error(found: &Conflict, names: &[String], clock: &Clock) -> CommunityError {
     let [one, other] = found.files.map(|index| &names[index]);
     let [first, second] = match found.values.iter().any(|value| *value > 0) {
         true => found.values,
@@ -373,7 +379,7 @@ fn conflict_error(found: &Conflict, names: &[String], clock: &Clock) -> Communit
 }
 
 /// What messages call each file: its name, or its path where another file has the same name.
-fn names<'a>(paths: impl Iterator<Item = &'a Path> + Clone, folder: &Path) -> Vec<String> {
+pub(super) fn names<'a>(paths: impl Iterator<Item = &'a Path> + Clone, folder: &Path) -> Vec<String> {
     let mut counts = BTreeMap::<String, usize>::new();
     for path in paths.clone() {
         *counts.entry(name_of(path)).or_default() += 1;
@@ -385,7 +391,7 @@ fn names<'a>(paths: impl Iterator<Item = &'a Path> + Clone, folder: &Path) -> Ve
     paths.map(name).collect()
 }
 
-fn expand_glob(folder: &Path, path: &Path) -> Result<Vec<PathBuf>, Error> {
+pub(super) fn expand_glob(folder: &Path, path: &Path) -> Result<Vec<PathBuf>, Error> {
     let pattern = Path::new(&glob::Pattern::escape(&folder.to_string_lossy())).join(path);
     let invalid = |message: String| CommunityError::about(&path.to_string_lossy(), message);
     let paths = glob::glob(&pattern.to_string_lossy())

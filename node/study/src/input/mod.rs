@@ -8,6 +8,7 @@ pub(crate) mod error;
 pub(crate) mod layout_syntax;
 pub(crate) mod limits;
 pub(crate) mod market_files;
+pub(crate) mod meter_table;
 pub(crate) mod meter_values;
 pub(crate) mod price_rule;
 pub(crate) mod quantity;

@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use crate::input::tariff::Prices;
-use crate::table::{self, Column, Columns};
+use crate::table::{self, Column, Columns, Sink};
 use crate::trade::{Inputs, Market};
 use crate::{Account, Error, Study, Variant};
 
@@ -16,10 +16,15 @@ const PART_ROWS: usize = 65_536;
 
 /// Writes the table if the community asks for it, and otherwise removes that of an earlier run.
 pub(crate) fn write(study: &Study, folder: &Path) -> Result<(), Error> {
-    let described = &study.variants[0].0.community;
-    if !described.terms.results.member_quarters {
+    if !study.variants[0].0.community.terms.results.member_quarters {
         return table::remove(folder, NAME);
     }
+    emit(study, &mut |name, parts| table::write(folder, name, parts))
+}
+
+/// Passes the table to `sink`.
+pub(super) fn emit(study: &Study, sink: &mut Sink) -> Result<(), Error> {
+    let described = &study.variants[0].0.community;
     let inputs = Inputs::new(described, &study.values)?;
     let (epochs, length) = (study.values.epochs(), (PART_ROWS / described.member.len()).max(1));
     let mut failure = Ok(());
@@ -40,7 +45,7 @@ pub(crate) fn write(study: &Study, folder: &Path) -> Result<(), Error> {
             )
         })
     });
-    table::write(folder, NAME, &mut parts)?;
+    sink(NAME, &mut parts)?;
     Ok(failure?)
 }
 

@@ -6,15 +6,20 @@ use std::path::Path;
 use crate::details::Details;
 use crate::indicators::{gini, jain, sum};
 use crate::input::tariff::{PriceTable, Prices};
-use crate::table::{self, Column, Columns};
+use crate::table::{self, Column, Columns, Sink};
 use crate::trade::Inputs;
 use crate::{Account, Assessment, Error, Indicators, Outcome, Study, Variant};
 
 /// Writes all tables.
 pub(crate) fn write(assessment: &Assessment, folder: &Path) -> Result<(), Error> {
+    emit(assessment, &mut |name, parts| table::write(folder, name, parts))
+}
+
+/// Passes all tables to `sink`.
+pub(super) fn emit(assessment: &Assessment, sink: &mut Sink) -> Result<(), Error> {
     let study = assessment.study;
-    table::write(folder, "variants", &mut [variants(assessment)].into_iter())?;
-    table::write(folder, "members", &mut [members(assessment)].into_iter())?;
+    sink("variants", &mut [variants(assessment)].into_iter())?;
+    sink("members", &mut [members(assessment)].into_iter())?;
     // A variant at a time: this table can have tens of millions of rows.
     let inputs = Inputs::new(&study.variants[0].0.community, &study.values)?;
     let further = further_columns(assessment, |details| &details.quarters);
@@ -32,9 +37,9 @@ pub(crate) fn write(assessment: &Assessment, folder: &Path) -> Result<(), Error>
         columns.extend(own);
         Some(columns)
     });
-    table::write(folder, "quarters", &mut parts)?;
+    sink("quarters", &mut parts)?;
     failure?;
-    table::write(folder, "flows", &mut [flows(study)].into_iter())
+    sink("flows", &mut [flows(study)].into_iter())
 }
 
 /// Returns, without rows, the further columns that any variant has for a table.

@@ -24,6 +24,14 @@ impl AuctionResults {
         self.surplus += clearing.surplus;
     }
 
+    /// Returns the volume and the price of the latest auction.
+    pub(super) fn last(&self) -> (i64, Option<f64>) {
+        (
+            self.volumes.last().copied().unwrap_or(0),
+            self.prices.last().copied().flatten(),
+        )
+    }
+
     /// Adds a later period.
     pub(crate) fn add(&mut self, later: Self) {
         self.volumes.extend(later.volumes);

@@ -18,45 +18,81 @@ pub(super) fn check(
     prices: &PriceTable,
     metered: i128,
 ) -> Result<(), CommunityError> {
-    let quarters = i128::from(values.end.saturating_sub(values.first));
-    let scale = community
-        .members()
-        .map(|(_, terms)| terms.scale_production.0)
-        .fold(WHOLE, i64::max);
-    let scaled = metered * i128::from(scale) / i128::from(WHOLE);
-    let (mut energy, mut rate) = (scaled, prices.largest());
-    for (ppa, terms) in community.agreements() {
-        energy += match (ppa.delivery, terms.share) {
-            (Delivery::Firm, None) => i128::from(ppa.cap()) * quarters,
-            (Delivery::Firm | Delivery::Cfd, _) => scaled,
-            _ => 0,
-        };
-        rate = rate
-            .max(ppa.price.0.abs())
-            .max(terms.grid_community.unwrap_or_default().0.abs());
-        if let Some(index) = &terms.index {
-            rate = rate.max(values.series(index)?.largest);
-        }
-    }
-    if let Some(SharingPrice::Agreed(price)) = community.sharing.as_ref().map(|sharing| sharing.price) {
-        rate = rate.max(price.0.abs());
-    }
-    if let Some(auction) = Auction::new(community, values, prices)? {
-        let (imported, price) = auction.magnitude();
-        // A watt-hour may also be ordered in error, and then be settled as imbalance.
-        energy = 4 * (energy + imported);
-        rate = rate.max(price);
-    }
-    let monthly = prices
-        .tariff_of
-        .iter()
-        .flat_map(|tariff| prices.tariffs[*tariff].monthly);
-    let fees = monthly.map(|fee| i128::from(fee.abs())).sum::<i128>() * (quarters / (28 * 96) + 2);
-    let money = energy.saturating_mul(i128::from(rate) * RATES_PER_WATT_HOUR) / 1_000 + fees;
-    if energy.max(money) <= LARGEST_SUM {
+    if Bound::of(community, values, prices, metered)?.fits() {
         return Ok(());
     }
     Err(CommunityError::new(
         "the amounts are too large to add up; check the units of the prices, the monthly fees, `at_most` and `scale_production`",
     ))
+}
+
+/// Upper limits of a variant's watt-hours in all, of any price, and of its fees in all.
+#[derive(Clone, Copy)]
+pub(super) struct Bound {
+    energy: i128,
+    rate: i64,
+    fees: i128,
+}
+
+impl Bound {
+    pub(super) fn of(
+        community: &Community,
+        values: &MeterValues,
+        prices: &PriceTable,
+        metered: i128,
+    ) -> Result<Self, CommunityError> {
+        let quarters = i128::from(values.end.saturating_sub(values.first));
+        let scale = community
+            .members()
+            .map(|(_, terms)| terms.scale_production.0)
+            .fold(WHOLE, i64::max);
+        let scaled = metered * i128::from(scale) / i128::from(WHOLE);
+        let (mut energy, mut rate) = (scaled, prices.largest());
+        for (ppa, terms) in community.agreements() {
+            energy += match (ppa.delivery, terms.share) {
+                (Delivery::Firm, None) => i128::from(ppa.cap()) * quarters,
+                (Delivery::Firm | Delivery::Cfd, _) => scaled,
+                _ => 0,
+            };
+            rate = rate
+                .max(ppa.price.0.abs())
+                .max(terms.grid_community.unwrap_or_default().0.abs());
+            if let Some(index) = &terms.index {
+                rate = rate.max(values.series(index)?.largest);
+            }
+        }
+        if let Some(SharingPrice::Agreed(price)) = community.sharing.as_ref().map(|sharing| sharing.price) {
+            rate = rate.max(price.0.abs());
+        }
+        if let Some(auction) = Auction::new(community, values, prices)? {
+            let (imported, price) = auction.magnitude();
+            // A watt-hour may also be ordered in error, and then be settled as imbalance.
+            energy = 4 * (energy + imported);
+            rate = rate.max(price);
+        }
+        let monthly = prices
+            .tariff_of
+            .iter()
+            .flat_map(|tariff| prices.tariffs[*tariff].monthly);
+        let fees = monthly.map(|fee| i128::from(fee.abs())).sum::<i128>() * (quarters / (28 * 96) + 2);
+        Ok(Self { energy, rate, fees })
+    }
+
+    /// Adds watt-hours that are charged or ordered, and an order's price.
+    pub(super) fn with(self, energy: i64, price: i64) -> Self {
+        Self {
+            energy: self.energy + 4 * i128::from(energy),
+            rate: self.rate.max(price),
+            ..self
+        }
+    }
+
+    pub(super) fn fits(&self) -> bool {
+        let money = self
+            .energy
+            .saturating_mul(i128::from(self.rate) * RATES_PER_WATT_HOUR)
+            / 1_000
+            + self.fees;
+        self.energy.max(money) <= LARGEST_SUM
+    }
 }

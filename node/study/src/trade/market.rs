@@ -25,7 +25,7 @@ pub(crate) struct Market {
     quarter: Quarter,
     pub(crate) batteries: Arc<Plan>,
     agreements: Option<Agreements>,
-    auction: Option<Auction>,
+    pub(super) auction: Option<Auction>,
     sharing: Option<Sharing>,
     coverage: CoverageBuffers,
     has_trades: bool,

@@ -18,6 +18,7 @@ pub(crate) mod outcome;
 mod pool;
 mod quarter;
 mod sharing;
+pub(crate) mod stepping;
 mod supplier;
 mod totals;
 

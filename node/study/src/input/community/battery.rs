@@ -25,7 +25,7 @@ pub(crate) struct BatteryBlock {
     pub(crate) capacity: WattHours,
     /// In watts.
     #[serde(deserialize_with = "watts")]
-    power: i64,
+    pub(crate) power: i64,
     efficiency: Share,
     pub(crate) control: Control,
     /// A battery with this key is a car.

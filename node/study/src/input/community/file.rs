@@ -23,6 +23,8 @@ pub(super) struct CommunityFile {
     time_zone: Option<String>,
     currency: Option<String>,
     grid_co2: Option<Rate<Intensity>>,
+    /// A program may supply the meter values instead.
+    #[serde(default)]
     files: Vec<MeterFiles>,
     #[serde(default)]
     series: Vec<SeriesBlock>,

@@ -23,6 +23,13 @@ pub(super) enum Bidding {
     Imported(Arc<Orders>),
     /// With a seed, prices are random.
     Generated(Forecaster, Option<u64>),
+    /// Some members submit their own orders, which count as imported.
+    Agents {
+        /// Their indexes, sorted.
+        agents: Vec<usize>,
+        submitted: Vec<Order>,
+        others: Box<Bidding>,
+    },
 }
 
 #[derive(Clone)]
@@ -79,7 +86,7 @@ impl Bidding {
     }
 
     pub(super) fn is_imported(&self) -> bool {
-        matches!(self, Self::Imported(_))
+        !matches!(self, Self::Generated(..))
     }
 
     /// Returns the watt-hours and the largest price in the file, if there is one.
@@ -88,6 +95,7 @@ impl Bidding {
             Self::Imported(orders) => (orders.energy, orders.largest),
             Self::Generated(Forecaster::Imported(forecasts), _) => (forecasts.energy, 0),
             Self::Generated(..) => (0, 0),
+            Self::Agents { others, .. } => others.magnitude(),
         }
     }
 
@@ -106,6 +114,17 @@ impl Bidding {
         book.clear();
         let (forecaster, seed) = match self {
             Self::Imported(orders) => return book.extend(orders.at(quarter.epoch)),
+            Self::Agents {
+                agents,
+                submitted,
+                others,
+            } => {
+                others.place(quarter, book, deviations);
+                book.retain(|order| agents.binary_search(&(order.member as usize)).is_err());
+                book.append(submitted);
+                // As in a file: the order of the book decides ties.
+                return book.sort_by_key(|order| order.member);
+            }
             Self::Generated(forecaster, seed) => (
                 forecaster,
                 seed.map(|seed| splitmix64(splitmix64(seed) ^ quarter.epoch)),

@@ -93,6 +93,29 @@ impl Auction {
         self.bidding.history(epoch)
     }
 
+    /// Lets these members [submit](Self::submit) their own orders.
+    pub(super) fn admit_agents(&mut self, members: &[usize]) {
+        let mut agents = members.to_vec();
+        agents.sort_unstable();
+        self.bidding = Bidding::Agents {
+            agents,
+            submitted: Vec::new(),
+            others: Box::new(self.bidding.clone()),
+        };
+    }
+
+    /// Sets the agents' orders for the next quarter-hour: at most one each, within the limits of a file.
+    pub(super) fn submit(&mut self, orders: Vec<Order>) {
+        if let Bidding::Agents { submitted, .. } = &mut self.bidding {
+            *submitted = orders;
+        }
+    }
+
+    /// Returns the book that was cleared last.
+    pub(super) fn book(&self) -> &[Order] {
+        &self.book
+    }
+
     /// Clears the quarter-hour's book, books the payments, and limits what each member brings to sharing.
     pub(super) fn clear(&mut self, quarter: &mut Quarter, totals: &mut Totals) {
         self.bidding.place(quarter, &mut self.book, &mut self.deviations);

@@ -2,6 +2,7 @@
 //!
 //! All schedules are planned before trading begins, so quarter-hours stay independent and can be traded in parallel.
 
+pub(super) mod operated;
 mod planning;
 mod trips;
 
@@ -19,6 +20,7 @@ use crate::input::tariff::{PriceTable, cost};
 use crate::table::{Column, Columns};
 
 /// One member's battery.
+#[derive(Clone)]
 struct Unit {
     /// The index of its `[[battery]]` block.
     block: usize,
@@ -30,7 +32,7 @@ struct Unit {
 }
 
 /// The schedules of all batteries of a variant.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Plan {
     /// The epoch of step 0.
     first: u64,

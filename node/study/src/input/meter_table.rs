@@ -1,0 +1,285 @@
+//! Meter values as a table in memory: read from meter files, or given to a study in their place.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use meters::{Clock, Coverage};
+
+use crate::input::community::Community;
+use crate::input::deduplication::Deduplicator;
+use crate::input::meter_values::{self, MeterValues, meters_of};
+use crate::input::timeline::Timeline;
+use crate::input::{common_period, limits};
+use crate::{CommunityError, Error};
+
+/// The most watt-hours of a meter in a quarter-hour.
+const LARGEST: i64 = 2_000_000_000;
+/// The first epoch of the year 9000.
+const LAST_EPOCH: i64 = 246_494_880;
+/// The most meter ids, or meters with gaps, that are listed.
+const NAMED: usize = 20;
+
+/// A row for each meter and quarter-hour, in any order. The four columns have the same length.
+#[derive(Clone, Debug, Default)]
+pub struct MeterTable {
+    /// The distinct meter ids.
+    pub ids: Vec<String>,
+    /// The index in `ids`.
+    pub meter: Vec<i64>,
+    /// Unix seconds / 900.
+    pub epoch: Vec<i64>,
+    /// Watt-hours drawn or used.
+    pub used: Vec<i64>,
+    /// Watt-hours fed in or produced.
+    pub made: Vec<i64>,
+}
+
+/// What [`MeterTable::read`] found.
+#[derive(Debug, Default)]
+pub struct MeterReading {
+    /// The values, by meter and time.
+    pub table: MeterTable,
+    /// Summaries of the files, with what was skipped or assumed.
+    pub notes: Vec<String>,
+    /// Descriptions of the gaps.
+    pub missing: Vec<String>,
+}
+
+impl MeterTable {
+    /// Reads all meters of some files, as a study reads its members' meters. Paths may have wildcards, `layout` is TOML, and
+    /// `time_zone` is for files that specify none.
+    pub fn read(patterns: &[PathBuf], layout: &str, time_zone: Option<&str>) -> Result<MeterReading, Error> {
+        // Refuses an unknown zone.
+        Timeline::new(time_zone, 0..0)?;
+        let mut layout: meters::Options = toml::from_str(layout)
+            .map_err(|error| CommunityError::new(format!("layout: {}", error.message())))?;
+        layout.usual_zone = time_zone.map(str::to_owned);
+        let (here, clock, mut paths) = (Path::new(""), Clock::of(time_zone), Vec::new());
+        for pattern in patterns {
+            match pattern.is_file() {
+                true => paths.push(pattern.clone()),
+                false => paths.extend(meter_values::expand_glob(here, pattern)?),
+            }
+        }
+        let names = meter_values::names(paths.iter().map(PathBuf::as_path), here);
+        let (mut files, mut readings) = (MeterValues::default(), Deduplicator::default());
+        let mut covered = Coverage::default();
+        for (index, (path, name)) in paths.iter().zip(&names).enumerate() {
+            readings.add_file(files.read_file((path, name), &layout, None, &mut covered)?, index);
+        }
+        let period = covered.time();
+        limits::check_span(&period, covered.meters().count(), &clock)?;
+        let (mut table, mut missing) = (Self::default(), Vec::new());
+        for id in covered.meters() {
+            let step = |epoch: u64| (epoch - period.start) as usize;
+            let mut rows = vec![Some([0, 0]); step(period.end)];
+            for gaps in covered.gaps(id, &period) {
+                missing.push(clock.missing(id, &gaps));
+                for gap in gaps {
+                    rows[step(gap.start)..step(gap.end)].fill(None);
+                }
+            }
+            let add = |epoch: u64, drawn: i64| {
+                rows[step(epoch)].get_or_insert_default()[usize::from(drawn < 0)] += drawn.abs();
+            };
+            let added = readings.drain(id, add);
+            added.map_err(|found| meter_values::conflict_error(&found, &names, &clock))?;
+            table.push(id, period.start, &rows);
+        }
+        Ok(MeterReading {
+            table,
+            notes: files.notes,
+            missing: abbreviated(missing),
+        })
+    }
+
+    fn push(&mut self, id: &str, first: u64, rows: &[Option<[i64; 2]>]) {
+        let meter = self.ids.len().cast_signed() as i64;
+        self.ids.push(id.to_owned());
+        for (epoch, row) in (first.cast_signed()..).zip(rows) {
+            if let Some([used, made]) = row {
+                self.meter.push(meter);
+                self.epoch.push(epoch);
+                self.used.push(*used);
+                self.made.push(*made);
+            }
+        }
+    }
+
+    /// Returns the members' values, and reads the community's series from `folder`.
+    pub(crate) fn values(&self, community: &Community, folder: &Path) -> Result<MeterValues, Error> {
+        let clock = Clock::of(community.time_zone.as_deref());
+        let mut unassigned = self.rows_by_meter(&clock)?;
+        // By member: its meters with their rows.
+        let mut members: Vec<Vec<(&str, Vec<usize>)>> = Vec::new();
+        for member in &community.member {
+            let take = |id| match unassigned.remove(id) {
+                Some(rows) => Ok((id, rows)),
+                None => Err(self.unknown_meter(&member.name, id)),
+            };
+            members.push(meters_of(member).map(take).collect::<Result<_, _>>()?);
+        }
+        let epoch = |row: &usize| self.epoch[*row].unsigned_abs();
+        let period_of = |meters: &Vec<(&str, Vec<usize>)>| {
+            let ends = meters
+                .iter()
+                .flat_map(|(_, rows)| rows.first().into_iter().chain(rows.last()));
+            span(ends.map(epoch))
+        };
+        let names = community.member.iter().map(|member| member.name.as_str());
+        let times: Vec<(&str, Range<u64>)> = names.zip(members.iter().map(period_of)).collect();
+        common_period::check(&times, &clock)?;
+        let period = span(times.iter().flat_map(|(_, time)| [time.start, time.end - 1]));
+        limits::check_span(&period, members.len(), &clock)?;
+
+        let (mut columns, mut missing) = (Vec::new(), Vec::new());
+        for ((name, _), meters) in times.iter().zip(&members) {
+            let mut flows = vec![(0_u32, 0_u32); (period.end - period.start) as usize];
+            for (id, rows) in meters {
+                let gaps = gaps(id, rows.iter().map(epoch), &period, &clock)?;
+                if !gaps.is_empty() {
+                    let whose = if meters.len() > 1 {
+                        &format!("{name} ({id})")
+                    } else {
+                        *name
+                    };
+                    missing.push(clock.missing(whose, &gaps) + ", counted as 0");
+                }
+                for row in rows {
+                    let (used, made) = &mut flows[(epoch(row) - period.start) as usize];
+                    for (sum, amount) in [(used, self.used[*row]), (made, self.made[*row])] {
+                        *sum = u32::try_from(i64::from(*sum) + amount).map_err(|_| {
+                            invalid(format!("the meters of {name} add up to more than 4 GWh in a quarter-hour. Is the unit right?"))
+                        })?;
+                    }
+                }
+            }
+            columns.push(flows);
+        }
+        let mut values = MeterValues::new(period.start, columns);
+        values.missing = abbreviated(missing);
+        if !unassigned.is_empty() {
+            let ids: Vec<&str> = unassigned.into_keys().collect();
+            let ids = meter_values::abbreviate(&ids, 5);
+            values
+                .notes
+                .push(format!("meters that belong to no member: {ids}"));
+        }
+        values.read_series(community, folder)?;
+        Ok(values)
+    }
+
+    /// Checks each row, and returns the rows of each meter that has any, in the order of time.
+    fn rows_by_meter(&self, clock: &Clock) -> Result<BTreeMap<&str, Vec<usize>>, CommunityError> {
+        let count = self.meter.len();
+        if [&self.epoch, &self.used, &self.made]
+            .iter()
+            .any(|column| column.len() != count)
+        {
+            return Err(invalid("the columns differ in length".to_owned()));
+        }
+        let mut rows = vec![Vec::new(); self.ids.len()];
+        for (row, (meter, epoch)) in self.meter.iter().zip(&self.epoch).enumerate() {
+            let meter = usize::try_from(*meter).ok().filter(|meter| *meter < rows.len());
+            let meter = meter.ok_or_else(|| invalid(format!("row {row} has no meter id")))?;
+            let id = &self.ids[meter];
+            if !(0..LAST_EPOCH).contains(epoch) {
+                return Err(invalid(format!(
+                    "row {row}: the time of {id} must be from 1970 to 8999"
+                )));
+            }
+            let amounts = [self.used[row], self.made[row]];
+            if let Some(amount) = amounts.iter().find(|amount| !(0..=LARGEST).contains(*amount)) {
+                return Err(invalid(format!(
+                    "{id} has {amount} Wh at {}; use and production must each be from 0 to 2 GWh",
+                    clock.moment(epoch.unsigned_abs())
+                )));
+            }
+            rows[meter].push(row);
+        }
+        let mut by_id = BTreeMap::new();
+        for (id, mut rows) in self.ids.iter().zip(rows).filter(|(_, rows)| !rows.is_empty()) {
+            rows.sort_by_key(|row| self.epoch[*row]);
+            if by_id.insert(id.as_str(), rows).is_some() {
+                return Err(invalid(format!("two meters have the id {id}")));
+            }
+        }
+        Ok(by_id)
+    }
+
+    fn unknown_meter(&self, member: &str, id: &str) -> CommunityError {
+        let ids: Vec<&str> = self.ids.iter().map(String::as_str).collect();
+        let message = match ids.contains(&id) {
+            true => format!("the meter {id} belongs to two members"),
+            false => format!(
+                "the table of meter values has no rows for {member}'s meter {id}; `meters` must list its ids: {}",
+                meter_values::abbreviate(&ids, NAMED)
+            ),
+        };
+        CommunityError::about(id, message)
+    }
+}
+
+fn invalid(reason: String) -> CommunityError {
+    CommunityError::new(format!("the table of meter values: {reason}"))
+}
+
+/// From the first epoch to the end of the last.
+fn span(epochs: impl Iterator<Item = u64> + Clone) -> Range<u64> {
+    epochs.clone().min().unwrap_or(0)..epochs.max().unwrap_or(0) + 1
+}
+
+/// Returns the parts of `period` without a row. Refuses duplicates, and rows that look like longer intervals.
+fn gaps(
+    id: &str,
+    epochs: impl Iterator<Item = u64>,
+    period: &Range<u64>,
+    clock: &Clock,
+) -> Result<Vec<Range<u64>>, CommunityError> {
+    let (mut gaps, mut next) = (Vec::<Range<u64>>::new(), period.start);
+    // The latest rows that each follow a gap, and all rows.
+    let (mut isolated, mut count) = (0, 0);
+    let too_coarse = |epoch: u64| {
+        invalid(format!(
+            "the rows of {id} up to {} are more than a quarter-hour apart; divide longer intervals into quarter-hours",
+            clock.moment(epoch)
+        ))
+    };
+    for epoch in epochs {
+        if epoch < next {
+            let time = clock.moment(epoch);
+            return Err(invalid(format!(
+                "{id} has two rows for {time}; remove one, or add them up"
+            )));
+        }
+        if epoch > next {
+            gaps.push(next..epoch);
+        }
+        isolated = if epoch > next || count == 0 {
+            isolated + 1
+        } else {
+            0
+        };
+        if isolated == 24 {
+            return Err(too_coarse(epoch));
+        }
+        (next, count) = (epoch + 1, count + 1);
+    }
+    if count > 1 && isolated == count {
+        return Err(too_coarse(next - 1));
+    }
+    if next < period.end {
+        gaps.push(next..period.end);
+    }
+    Ok(gaps)
+}
+
+fn abbreviated(mut missing: Vec<String>) -> Vec<String> {
+    if missing.len() > NAMED {
+        let others = missing.len() - NAMED;
+        missing.truncate(NAMED);
+        missing.push(format!("{others} more meters have gaps"));
+    }
+    missing
+}

@@ -1,0 +1,61 @@
+//! Batteries that agents operate one quarter-hour at a time, in place of their planned schedules.
+
+use market::battery::Operation;
+use meters::Clock;
+
+use super::{Plan, trips};
+use crate::CommunityError;
+use crate::input::community::Community;
+use crate::input::timeline::Timeline;
+
+/// One member's battery in operation.
+#[derive(Clone)]
+pub(in crate::trade) struct Operated {
+    /// Its index in the plan.
+    unit: usize,
+    /// The index of its `[[battery]]` block.
+    pub(in crate::trade) block: usize,
+    pub(in crate::trade) operation: Operation,
+}
+
+impl Plan {
+    /// Returns a member's batteries before the first quarter-hour, in the order of the file.
+    pub(in crate::trade) fn operate(
+        &self,
+        community: &Community,
+        timeline: &Timeline,
+        member: usize,
+    ) -> Result<Vec<Operated>, CommunityError> {
+        let clock = Clock::of(community.time_zone.as_deref());
+        let mut batteries = Vec::new();
+        for (index, unit) in self
+            .units
+            .iter()
+            .enumerate()
+            .filter(|(_, unit)| unit.member == member)
+        {
+            batteries.push(Operated {
+                unit: index,
+                block: unit.block,
+                operation: trips::battery(&community.terms.batteries[unit.block], timeline, &clock)?.start(),
+            });
+        }
+        batteries.sort_by_key(|battery| battery.block);
+        Ok(batteries)
+    }
+
+    /// Takes a battery's next step with `wanted` Wh at the terminals, enters it in the schedule, and returns what was possible.
+    pub(in crate::trade) fn follow(&mut self, battery: &mut Operated, wanted: i64) -> i64 {
+        let (unit, step) = (&mut self.units[battery.unit], battery.operation.step());
+        unit.schedule[step] = battery.operation.apply(wanted);
+        // The largest capacity fits.
+        unit.states[step] = battery.operation.state() as i32;
+        unit.schedule[step].into()
+    }
+
+    /// Returns the owners of a block's batteries, with their schedules.
+    pub(in crate::trade) fn schedules(&self, block: usize) -> impl Iterator<Item = (usize, &[i32])> {
+        let units = self.units.iter().filter(move |unit| unit.block == block);
+        units.map(|unit| (unit.member, unit.schedule.as_slice()))
+    }
+}

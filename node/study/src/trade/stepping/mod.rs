@@ -1,0 +1,332 @@
+//! A market that agents drive one quarter-hour at a time, with their batteries and their orders.
+//!
+//! It calls [`Market::step`] as a study does, and treats the agents' actions like schedules and bids from files. A study of the
+//! saved files therefore gives the same bills.
+
+mod save;
+mod setup;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use market::auction::{Order, Side};
+
+use super::batteries::operated::Operated;
+use super::magnitude::Bound;
+use super::outcome::Account;
+use super::totals::Totals;
+use super::{Inputs, Market};
+use crate::input::community::Community;
+use crate::input::meter_values::MeterValues;
+use crate::{CommunityError, Error};
+
+/// The largest order in watt-hours, and its largest price: the limits of a bid file.
+const LARGEST: u64 = 1_000_000_000_000;
+
+/// A member who acts.
+#[derive(Clone, Debug)]
+pub struct Agent {
+    /// The member's name.
+    pub name: String,
+    /// The name of each battery, and the most watt-hours at its terminals in a quarter-hour.
+    pub batteries: Vec<(String, i64)>,
+    /// The largest need or surplus in any quarter-hour, before batteries, in watt-hours.
+    pub largest_net: i64,
+    member: usize,
+}
+
+/// What an agent does in a quarter-hour.
+#[derive(Clone, Debug, Default)]
+pub struct Action {
+    /// By battery: watt-hours at the terminals, positive for charging. Reduced to what is possible.
+    pub batteries: Vec<i64>,
+    /// Watt-hours to buy at auction, or to sell if negative.
+    pub order: i64,
+    /// The order's limit, in millionths of the currency per kWh.
+    pub price: i64,
+}
+
+/// What an agent knows before a quarter-hour. Energy in watt-hours, prices in millionths of the currency per kWh.
+#[derive(Clone, Debug)]
+pub struct Observation {
+    /// On the local clock, from 0 to 95.
+    pub quarter_of_day: usize,
+    /// 0 is Monday.
+    pub weekday: i8,
+    /// In the coming quarter-hour.
+    pub used: i64,
+    /// In the coming quarter-hour, after any scaling.
+    pub made: i64,
+    /// The supplier's price, with grid fees and VAT.
+    pub buy: i64,
+    /// What the supplier pays.
+    pub sell: i64,
+    /// The volume of the previous auction.
+    pub auction_volume: i64,
+    /// Its price in the currency per kWh, if there was a trade.
+    pub auction_price: Option<f64>,
+    /// By battery: the state of charge, and whether it is plugged in.
+    pub batteries: Vec<(i64, bool)>,
+}
+
+/// What a quarter-hour brought an agent.
+#[derive(Clone, Debug)]
+pub struct Settlement {
+    /// The quarter-hour's account. The last one's bill includes payments that depend on the whole period.
+    pub account: Account,
+    /// By battery: the watt-hours actually charged, or discharged if negative.
+    pub batteries: Vec<i64>,
+}
+
+/// The state of one pass through the period.
+#[derive(Clone)]
+struct Run {
+    market: Market,
+    /// The next epoch to trade.
+    epoch: u64,
+    /// By agent.
+    batteries: Vec<Vec<Operated>>,
+    totals: Totals,
+    /// By member.
+    bills: Vec<i64>,
+    orders: Vec<(u64, Order)>,
+    bound: Bound,
+}
+
+/// A community's market under the control of agents. The other members act as the community file says.
+pub struct SteppedMarket {
+    community: Community,
+    values: MeterValues,
+    agents: Vec<Agent>,
+    start: Run,
+    run: Run,
+}
+
+impl SteppedMarket {
+    pub(crate) fn new(
+        community: Community,
+        values: MeterValues,
+        names: Option<&[String]>,
+    ) -> Result<Self, CommunityError> {
+        let members = setup::choose(&community, names)?;
+        setup::check(&community, values.epochs().count())?;
+        let inputs = Inputs::new(&community, &values)?;
+        let mut market = inputs.market(&community)?;
+        let (mut agents, mut batteries) = (Vec::new(), Vec::new());
+        for &member in &members {
+            let own = market.batteries.operate(&community, &inputs.timeline, member)?;
+            let blocks = own
+                .iter()
+                .map(|battery| &community.terms.batteries[battery.block]);
+            let scale = community.terms.members[member].scale_production;
+            let net = |(used, made): (u32, u32)| (i64::from(used) - scale.of(made.into())).abs();
+            agents.push(Agent {
+                name: community.member[member].name.clone(),
+                batteries: blocks
+                    .map(|block| (block.name.clone(), block.power / 4))
+                    .collect(),
+                largest_net: values.of_member(member).map(net).max().unwrap_or(0),
+                member,
+            });
+            batteries.push(own);
+        }
+        if let Some(auction) = &mut market.auction {
+            auction.admit_agents(&members);
+        }
+        let energy = inputs.energy + market.batteries.throughput();
+        let start = Run {
+            bound: Bound::of(&community, &values, market.prices(), energy)?,
+            totals: market.take(),
+            market,
+            epoch: values.first,
+            batteries,
+            bills: vec![0; community.member.len()],
+            orders: Vec::new(),
+        };
+        Ok(Self {
+            run: start.clone(),
+            start,
+            community,
+            values,
+            agents,
+        })
+    }
+
+    /// Returns the community.
+    pub fn community(&self) -> &Community {
+        &self.community
+    }
+
+    /// Returns the meter values.
+    pub fn values(&self) -> &MeterValues {
+        &self.values
+    }
+
+    /// Returns the agents, in the order of all lists by agent.
+    pub fn agents(&self) -> &[Agent] {
+        &self.agents
+    }
+
+    /// Returns the lowest and the highest price of any supplier, if there is an auction.
+    pub fn auction_prices(&self) -> Option<(i64, i64)> {
+        self.community.terms.market.as_ref()?;
+        let table = self.run.market.prices();
+        let tariffs: BTreeSet<usize> = table.tariff_of.iter().copied().collect();
+        let all = tariffs.into_iter().flat_map(|tariff| {
+            let prices = self
+                .values
+                .epochs()
+                .map(move |epoch| table.of_tariff(tariff, epoch));
+            prices.flat_map(|prices| [prices.buy, prices.sell])
+        });
+        Some(all.fold((i64::MAX, i64::MIN), |(low, high), price| {
+            (low.min(price), high.max(price))
+        }))
+    }
+
+    /// Returns to the first quarter-hour.
+    pub fn reset(&mut self) {
+        self.run = self.start.clone();
+    }
+
+    /// Whether the last quarter-hour has been traded.
+    pub fn is_finished(&self) -> bool {
+        self.run.epoch == self.values.end
+    }
+
+    /// Returns each member's bill so far, in millionths of the currency.
+    pub fn bills(&self) -> &[i64] {
+        &self.run.bills
+    }
+
+    fn row(&self, epoch: u64) -> Vec<(u32, u32)> {
+        let mut row = Vec::new();
+        self.values.block(epoch, 1, &mut row);
+        row
+    }
+
+    /// Returns what each agent knows. After the last quarter-hour, time, loads and tariffs stay those of the last.
+    pub fn observe(&self) -> Vec<Observation> {
+        let (epoch, table) = (self.run.epoch.min(self.values.end - 1), self.run.market.prices());
+        let row = self.row(epoch);
+        let (auction_volume, auction_price) = self.run.totals.auction.last();
+        let observe = |(agent, batteries): (&Agent, &Vec<Operated>)| {
+            let ((used, made), prices) = (row[agent.member], table.of_member(agent.member, epoch));
+            let operations = batteries.iter().map(|battery| &battery.operation);
+            Observation {
+                quarter_of_day: table.timeline.moment(epoch).1,
+                weekday: table.timeline.day(epoch).date.weekday().to_monday_zero_offset(),
+                used: used.into(),
+                made: self.community.terms.members[agent.member]
+                    .scale_production
+                    .of(made.into()),
+                buy: prices.buy,
+                sell: prices.sell,
+                auction_volume,
+                auction_price,
+                batteries: operations
+                    .map(|battery| (battery.state(), battery.is_plugged()))
+                    .collect(),
+            }
+        };
+        self.agents.iter().zip(&self.run.batteries).map(observe).collect()
+    }
+
+    /// Trades the next quarter-hour with an action for each agent. After an error, nothing has changed.
+    pub fn step(&mut self, actions: &[Action]) -> Result<Vec<Settlement>, Error> {
+        self.run.bound = self.check_actions(actions)?;
+        let (epoch, orders) = (self.run.epoch, self.orders(actions));
+        let (row, run) = (self.row(epoch), &mut self.run);
+        let plan = Arc::make_mut(&mut run.market.batteries);
+        let operate = |(batteries, action): (&mut Vec<Operated>, &Action)| {
+            let wishes = batteries.iter_mut().zip(&action.batteries);
+            wishes
+                .map(|(battery, wanted)| plan.follow(battery, *wanted))
+                .collect()
+        };
+        let charged: Vec<Vec<i64>> = run.batteries.iter_mut().zip(actions).map(operate).collect();
+        if let Some(auction) = &mut run.market.auction {
+            auction.submit(orders);
+        }
+        run.market.step(epoch, &row);
+        if let Some(auction) = &run.market.auction {
+            run.orders
+                .extend(auction.book().iter().map(|order| (epoch, *order)));
+        }
+        let totals = run.market.take();
+        let mut accounts = totals.outcome.accounts.clone();
+        run.totals.add(totals);
+        run.epoch += 1;
+        if run.epoch == self.values.end {
+            let (outcome, _) = run.totals.clone().finish(run.market.prices());
+            for ((account, total), before) in accounts.iter_mut().zip(outcome.accounts).zip(&run.bills) {
+                account.bill = total.bill - before;
+            }
+        }
+        for (bill, account) in run.bills.iter_mut().zip(&accounts) {
+            *bill += account.bill;
+        }
+        let settle = |(agent, batteries): (&Agent, Vec<i64>)| Settlement {
+            account: accounts[agent.member].clone(),
+            batteries,
+        };
+        Ok(self.agents.iter().zip(charged).map(settle).collect())
+    }
+
+    /// Returns the bound on all sums with these actions.
+    fn check_actions(&self, actions: &[Action]) -> Result<Bound, CommunityError> {
+        if self.is_finished() {
+            return Err(CommunityError::new(
+                "the last quarter-hour has been traded; call `reset`",
+            ));
+        }
+        if actions.len() != self.agents.len() {
+            let message = format!("expected an action for each of the {} agents", self.agents.len());
+            return Err(CommunityError::new(message));
+        }
+        let mut bound = self.run.bound;
+        for (agent, action) in self.agents.iter().zip(actions) {
+            let invalid =
+                |reason: &str| CommunityError::new(format!("the action of {}: {reason}", agent.name));
+            if action.batteries.len() != agent.batteries.len() {
+                return Err(invalid("expected one amount for each battery"));
+            }
+            if action.order != 0 && self.run.market.auction.is_none() {
+                return Err(invalid("an order needs a [market]"));
+            }
+            if action.order.unsigned_abs().max(action.price.unsigned_abs()) > LARGEST {
+                return Err(invalid(
+                    "an order takes at most 1 TWh, at a price of at most a million per kWh",
+                ));
+            }
+            let power: i64 = agent.batteries.iter().map(|(_, power)| power).sum();
+            bound = bound.with(power + action.order.abs(), action.price.abs());
+            if !bound.fits() {
+                return Err(invalid(
+                    "the amounts are too large to add up; check the units of energy and price",
+                ));
+            }
+        }
+        Ok(bound)
+    }
+
+    /// Returns the orders of the agents who are members in the next quarter-hour.
+    fn orders(&self, actions: &[Action]) -> Vec<Order> {
+        let date = self.run.market.prices().timeline.day(self.run.epoch).date;
+        let is_placed = |(agent, action): &(&Agent, &Action)| {
+            action.order != 0 && self.community.terms.members[agent.member].period.contains(date)
+        };
+        let order = |(agent, action): (&Agent, &Action)| Order {
+            member: agent.member as u32,
+            side: if action.order > 0 { Side::Bid } else { Side::Offer },
+            energy: action.order.abs(),
+            price: action.price,
+        };
+        self.agents
+            .iter()
+            .zip(actions)
+            .filter(is_placed)
+            .map(order)
+            .collect()
+    }
+}

@@ -1,0 +1,70 @@
+//! Checks a community, and chooses its agents.
+
+use crate::CommunityError;
+use crate::input::community::Community;
+use crate::input::community::market::Forecast;
+use crate::input::limits::SCHEDULE_ROWS;
+use crate::input::market_files::MAX_ORDERS;
+
+/// Returns the indexes of the members who act.
+pub(super) fn choose(community: &Community, names: Option<&[String]>) -> Result<Vec<usize>, CommunityError> {
+    let can_act = |member: &usize| {
+        let mut blocks = community.terms.batteries.iter();
+        community.terms.market.is_some()
+            || blocks.any(|block| block.belongs_to(&community.member[*member].name))
+    };
+    let mut members = Vec::new();
+    for name in names.unwrap_or_default() {
+        let reason = match community.member_index(name) {
+            None => "is unknown; expected the name of a [[member]]",
+            Some(member) if members.contains(&member) => "is named twice",
+            Some(member) if !can_act(&member) => {
+                "has nothing to decide; add a [[battery]] for it, or a [market]"
+            }
+            Some(member) => {
+                members.push(member);
+                continue;
+            }
+        };
+        return Err(CommunityError::new(format!("the agent {name:?} {reason}")));
+    }
+    if names.is_none() {
+        members.extend((0..community.member.len()).filter(can_act));
+    }
+    match members.is_empty() {
+        true => Err(CommunityError::new(
+            "there are no agents; they need a [[battery]] or a [market] outside the variants",
+        )),
+        false => Ok(members),
+    }
+}
+
+/// Refuses what a study could not replay from files.
+pub(super) fn check(community: &Community, steps: usize) -> Result<(), CommunityError> {
+    let too_long = |what: &str, limit: usize| {
+        let limit = limit / 1_000_000;
+        CommunityError::new(format!(
+            "{what} × quarter-hours exceed the limit of {limit} million; use a shorter period"
+        ))
+    };
+    if let Some(market) = &community.terms.market {
+        if market.forecast != Forecast::Exact {
+            let message = "agents' orders have their own energy, so a forecast has no effect; write forecast = \"exact\" or leave it out";
+            return Err(CommunityError::about("forecast", message));
+        }
+        if community.member.len().saturating_mul(steps) > MAX_ORDERS {
+            return Err(too_long("members", MAX_ORDERS));
+        }
+    }
+    let blocks = community.terms.batteries.iter();
+    let owners = blocks.flat_map(|block| {
+        community
+            .member
+            .iter()
+            .filter(|member| block.belongs_to(&member.name))
+    });
+    match owners.count().saturating_mul(steps) > SCHEDULE_ROWS {
+        true => Err(too_long("batteries", SCHEDULE_ROWS)),
+        false => Ok(()),
+    }
+}
