@@ -18,6 +18,7 @@ mod prices;
 mod random;
 mod ratios;
 mod report;
+mod rows;
 mod seals;
 mod series;
 mod street;

@@ -111,7 +111,13 @@ impl Cluster {
         std::fs::write(&file, cluster_file(900_000, true, &nodes) + &layout.options).map_err(broken)?;
         let cluster = File::read(&file)?;
         let data = temp.0.join("data");
-        identity::init_with_rules(&data, &cluster, SystemClock.now(), Some(layout.rules), &mut os_entropy)?;
+        identity::init_with_rules(
+            &data,
+            &cluster,
+            SystemClock.now(),
+            Some(layout.rules),
+            &mut os_entropy,
+        )?;
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
         let mut specs = recipes(&cluster, Some(&file), &data)?;
         for spec in &mut specs {

@@ -1,5 +1,6 @@
 //! A study's output: the result tables, the HTML report and the manifest.
 
+pub(crate) mod frames;
 pub(crate) mod manifest;
 pub(crate) mod member_quarters;
 pub(crate) mod report;

@@ -80,7 +80,10 @@ impl Experiments {
             Ok::<_, Failure>(())
         };
         if let Some(homes) = self.study.homes {
-            take("study", study::run(&setup.dir, &setup.program, homes, &self.study).await)?;
+            take(
+                "study",
+                study::run(&setup.dir, &setup.program, homes, &self.study).await,
+            )?;
         }
         if self.failover {
             take("failover", failover::run(setup).await)?;
