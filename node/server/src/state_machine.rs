@@ -26,7 +26,7 @@ use crate::runtime::status::StatusCell;
 /// Blocks of which contradicting signatures are counted.
 const CONTRADICTED: usize = 1024;
 
-/// Replaying a seal takes about as long as replaying this many bytes of settlements.
+/// A seal is about as much work as this many bytes of settlements, both to replay and for the actors.
 const SEAL_BYTES: u64 = 200;
 
 /// The machine of one node.
@@ -115,13 +115,14 @@ impl Machine {
             });
         }
         let certified = !applied.certified.is_empty();
-        self.seals_made += applied.block.as_ref().map_or(0, |header| u64::from(header.count));
+        let seals = applied.block.as_ref().map_or(0, |header| u64::from(header.count));
+        self.seals_made += seals;
         let applied = Arc::new(applied);
         self.events.put_entry(Arc::clone(&applied), ledger.state());
         self.feed(ApplyEvent::Applied {
             entry: Arc::new(entry),
             applied,
-            bytes: bytes.len() as u64,
+            bytes: bytes.len() as u64 + seals * SEAL_BYTES,
         });
         certified
     }
@@ -486,6 +487,21 @@ mod tests {
             machine.apply(vec![attested(index, node, &other)]);
             assert_eq!(machine.alarms.raised(), alarmed, "{:?}", machine.alarms.list());
         }
+    }
+
+    #[test]
+    fn seals_count_as_work_and_as_uncertified_until_a_quorum_signs() {
+        let (mut machine, _feed) = machine(genesis().cluster());
+        machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
+        let first = seal(&mut machine, 1, 1);
+        seal(&mut machine, 2, 2);
+        assert_eq!([(); 2].map(|()| machine.take_extra_work()), [2 * SEAL_BYTES, 0]);
+        let waiting = |machine: &Machine| {
+            [1, 2, 3].map(|most| crate::runtime::status::has_uncertified(&machine.ledger.read(), most))
+        };
+        assert_eq!(waiting(&machine), [true, true, false]);
+        machine.apply(vec![attested(3, 1, &first), attested(4, 2, &first)]);
+        assert_eq!(waiting(&machine), [true, false, false]);
     }
 
     #[test]

@@ -114,6 +114,7 @@ impl Gateway {
         self.prober()
             .await_readable(&envelope.action, until.first)
             .await?;
+        self.pace_sealing(&envelope.action, until).await;
         let _room = self.room_for_archived(&envelope.action, until).await?;
         let bytes = Bytes::from(envelope.to_bytes());
         let mut waiter = inner.waiters.register(envelope, bytes.clone());

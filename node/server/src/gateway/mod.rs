@@ -24,6 +24,7 @@ mod peer_prober;
 mod peer_protocol;
 mod peer_service;
 mod read_barrier;
+mod seal_pacing;
 mod signature_buffer;
 mod timestamp;
 

@@ -22,7 +22,7 @@ pub(crate) enum ApplyEvent {
     Applied {
         entry: Arc<Entry>,
         applied: Arc<Applied>,
-        /// How many bytes the entry has in the log.
+        /// How many bytes the entry has in the log, plus an allowance for each of its seals.
         bytes: u64,
     },
     /// The ledger was replaced by a snapshot's.

@@ -78,6 +78,16 @@ impl BlockSummary {
     }
 }
 
+/// Whether at least `most` seals await their certificates.
+pub(crate) fn has_uncertified(ledger: &Ledger, most: u64) -> bool {
+    let first = ledger.certified().map_or(0, |index| index.saturating_add(1));
+    let mut seals = 0;
+    ledger.blocks(first, usize::MAX).any(|block| {
+        seals += u64::from(block.header.count);
+        seals >= most
+    })
+}
+
 /// Shared handle to the latest ledger status.
 #[derive(Clone, Debug)]
 pub(crate) struct StatusCell(Arc<RwLock<LedgerStatus>>);

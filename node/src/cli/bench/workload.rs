@@ -19,8 +19,8 @@ use super::report::{CpuShares, Row, Seals};
 use super::sealer::Sealer;
 use super::throttle::Throttle;
 use super::{check, procfs};
-use server::client::Client;
 use server::client::stream::StreamClient;
+use server::client::{ApiRequest, Client};
 
 /// Streams that the clients of a load share.
 const STREAMS: usize = 8;

@@ -204,9 +204,9 @@ impl Default for Archiving {
     fn default() -> Self {
         Self {
             after_epochs: 96,
-            keep_seals: 250_000,
+            keep_seals: 150_000,
             keep_statements: 1_000_000,
-            most_seals: 750_000,
+            most_seals: 450_000,
             most_statements: 3_000_000,
             cache_statements: 300_000,
         }

@@ -20,7 +20,7 @@ use server::client::{ApiRequest, Client};
 /// Meters, each with a contract.
 const METERS: usize = 20_000;
 /// Epochs per cluster. Together they stay below the default of `archive.keep_seals`, so that archiving takes no core.
-const EPOCHS: u64 = 9;
+const EPOCHS: u64 = 7;
 /// Settlements a request.
 const BATCH: usize = 8_000;
 /// Between two polls.

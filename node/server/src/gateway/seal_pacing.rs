@@ -1,0 +1,41 @@
+//! Holds back a request to seal an epoch while many earlier seals await their certificates.
+//!
+//! The ledger seals faster than the actors recompute. Without this, a client that seals large epochs back to back would fill the
+//! nodes' memory with unchecked seals, and settlements would wait behind each of them. The request waits here, outside the log.
+
+use std::time::Duration;
+
+use ledger::Action;
+use tokio::time::Instant;
+
+use super::{Deadlines, Gateway};
+use crate::runtime::status;
+
+/// Uncertified seals at which the next epoch waits.
+const MOST_UNCERTIFIED: u64 = 50_000;
+/// The longest wait. A cluster that can't certify, for lack of signers, must still be able to seal.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+impl Gateway {
+    /// Waits, if the action seals an epoch, until earlier seals are certified, for at most half of the request's time.
+    pub(super) async fn pace_sealing(&self, action: &Action, until: Deadlines) {
+        if !matches!(action, Action::SealEpoch { .. }) {
+            return;
+        }
+        let now = Instant::now();
+        let deadline = now + PATIENCE.min(until.first.saturating_duration_since(now) / 2);
+        loop {
+            let applied = {
+                let ledger = self.read_ledger().await;
+                if !status::has_uncertified(&ledger, MOST_UNCERTIFIED) {
+                    return;
+                }
+                ledger.applied().unwrap_or(0)
+            };
+            let left = deadline.saturating_duration_since(Instant::now());
+            if left.is_zero() || self.inner.replica.wait_applied(applied + 1, left).await.is_err() {
+                return;
+            }
+        }
+    }
+}
