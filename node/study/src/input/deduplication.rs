@@ -183,6 +183,16 @@ impl Deduplicator {
         Some(first..last + 1)
     }
 
+    /// Moves these meters into a deduplicator of their own, for another thread to drain.
+    pub(crate) fn split_off<'a>(&mut self, meters: impl IntoIterator<Item = &'a str>) -> Self {
+        let moved = meters
+            .into_iter()
+            .filter_map(|meter| self.meters.remove_entry(meter));
+        Self {
+            meters: moved.collect(),
+        }
+    }
+
     /// Passes each amount of a meter to `count` once, however many files have it, and frees the meter's values.
     pub(crate) fn drain(&mut self, meter: &str, mut count: impl FnMut(u64, i64)) -> Result<(), Conflict> {
         let mut sources = self.meters.remove(meter).unwrap_or_default();

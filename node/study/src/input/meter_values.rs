@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use meters::{Clock, Coverage};
 
@@ -133,15 +133,19 @@ impl MeterValues {
         values.first = times.iter().map(|(_, time)| time.start).min().unwrap_or(0);
         values.end = times.iter().map(|(_, time)| time.end).max().unwrap_or(0);
         limits::check_span(&values.epochs(), times.len(), &clock)?;
-        for (member, (_, time)) in community.member.iter().zip(&times) {
-            let mut column = Column::zeroed(time);
+        let readings = Mutex::new(readings);
+        values.columns = parallel::try_map(times.len(), usize::MAX, |index| {
+            let member = &community.member[index];
+            let mut readings =
+                (readings.lock().unwrap_or_else(PoisonError::into_inner)).split_off(meters_of(member));
+            let mut column = Column::zeroed(&times[index].1);
             for meter in meters_of(member) {
                 readings
                     .drain(meter, |epoch, drawn| column.add(epoch, drawn))
                     .map_err(|found| conflict_error(&found, &names, &clock))?;
             }
-            values.columns.push(column);
-        }
+            Ok::<_, Error>(column)
+        })?;
         let unassigned: Vec<&str> = ids
             .iter()
             .map(|id| &**id)
