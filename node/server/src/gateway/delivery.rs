@@ -156,7 +156,8 @@ impl Gateway {
                 () = tokio::time::sleep_until(if uncertain { until.last } else { until.first }) => {
                     return Err(if uncertain { RequestError::Unknown } else { RequestError::NoLeader });
                 }
-                _ = status.wait_for(|status| status.leader != leader) => {}
+                // Once the replica has stopped this fails at once, and only the pause keeps the loop from spinning.
+                Ok(_) = status.wait_for(|status| status.leader != leader) => {}
                 () = tokio::time::sleep(pause) => {}
             }
             pause = (pause * 2).min(Duration::from_millis(500));
