@@ -98,7 +98,7 @@ async fn seal(
     let took = begun.elapsed();
     call.abort();
     let status = cluster.status(leader).await?;
-    let block = status["newestBlock"]["index"].as_u64();
+    let block = status["newest_block"]["index"].as_u64();
     let block = block.ok_or_else(|| Failure::Broken(format!("the leader reports no block: {status}")))?;
     certified_everywhere(client, block).await?;
     Ok(took)
