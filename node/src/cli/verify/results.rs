@@ -93,7 +93,7 @@ fn check_uncertified(
         format!("All {files} files match the manifest, and the tables add up."),
         inputs_line(found),
         format!(
-            "Whoever changes a file can change the manifest too. Compare its digest with one that you trust: {}",
+            "An uncertified manifest can be edited along with the files. Compare its digest with a trusted copy: {}",
             results.digest()
         ),
     ];
@@ -102,7 +102,7 @@ fn check_uncertified(
             "The manifest doesn't mention {CERTIFICATES}, which may be from an earlier run."
         ));
     }
-    // Whoever names keys expects a certificate, and removing it must not make a changed study pass.
+    // With keys, a certificate is required; otherwise deleting it would let a changed study pass.
     match has_keys {
         true => Err(Failure::Refused(lines.join("\n"))),
         false => Ok(lines.join("\n")),

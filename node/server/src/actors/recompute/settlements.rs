@@ -53,7 +53,7 @@ impl ShadowLedger {
         let meters = self.meters(batch)?;
         let wanted = (cursor.next().position, batch.rows.len(), sums_of(batch));
         match cursor.claimed.next() {
-            // Before anything is signed: what stands in the journals shows only when they are sealed.
+            // Checked now, because a difference between the journals would otherwise appear only when they are sealed.
             Some(Event::RosterBooked {
                 first, count, sums, ..
             }) if (*first, *count as usize, *sums) == wanted => {}
