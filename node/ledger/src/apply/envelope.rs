@@ -25,7 +25,7 @@ impl Ledger {
         // Whoever may no longer ask still learns what became of what he asked.
         let remembered = self.nonces.entries().contains_key(&envelope.id());
         if !remembered && !self.knows(&envelope.signer, &envelope.action) {
-            return Err(Refusal::UnknownSigner {});
+            return Err(self.refuse_stranger(envelope));
         }
         self.check_rules(&envelope.action)?;
         if !envelope.verify(self.cluster) {
@@ -41,11 +41,18 @@ impl Ledger {
         Ok(())
     }
 
-    /// Whether the envelope is no retry and its signer may take its action. Its signature and time are not checked.
+    /// Whether the cluster knows the envelope's signer, for its action.
+    pub fn knows_signer(&self, envelope: &Envelope) -> bool {
+        self.knows(&envelope.signer, &envelope.action)
+    }
+
+    /// Whether the envelope is no retry and its signer may sign its action, which may still lack other signatures. Its signature and
+    /// time are not checked.
     pub fn is_new_and_authorized(&self, envelope: &Envelope) -> bool {
+        let (signer, action) = (&envelope.signer, &envelope.action);
         self.remembered(&envelope.id()).is_none()
-            && self.knows(&envelope.signer, &envelope.action)
-            && self.authorize(&envelope.signer, &envelope.action).is_ok()
+            && self.knows(signer, action)
+            && self.authorize(signer, action, &action.digest()).is_ok()
     }
 
     /// Lets an envelope in: `None` to execute it, the first outcome if it is a retry.

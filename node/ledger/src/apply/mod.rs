@@ -3,6 +3,8 @@
 //! [`Ledger::apply`] takes entries in log order. It is total and deterministic, and never panics: a refusal is an ordinary
 //! outcome, and so is an undecodable entry ([`Ledger::apply_raw`]).
 
+mod access;
+mod agreement;
 mod asset;
 mod audit;
 pub(crate) mod authorization;
@@ -10,6 +12,7 @@ mod batch;
 mod block;
 mod contract;
 mod envelope;
+mod pending;
 mod reading;
 mod recovery;
 pub(crate) mod restore;
@@ -20,7 +23,7 @@ mod terms;
 
 use crate::base::canonical::Canonical;
 use crate::base::units::Timestamp;
-use crate::crypto::digest::{finish, hasher};
+use crate::crypto::digest::{Digest, finish, hasher};
 use crate::log::action::Action;
 use crate::log::entry::{Body, Entry};
 use crate::log::envelope::Envelope;
@@ -29,8 +32,10 @@ use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
 use crate::log::voters::NodeId;
 use crate::model::audit::AuditRule;
+use crate::state::access::Access;
 use crate::state::ledger::{Applied, ApplyContext, EnvelopeResult, Ledger};
 use crate::state::nonce::NonceEntry;
+use authorization::Decision;
 use sha2::Digest as _;
 use std::collections::BTreeSet;
 
@@ -133,6 +138,7 @@ impl Ledger {
         }
         self.cluster = genesis.cluster();
         self.membership.begin(&genesis.nodes);
+        self.access = Access::of(genesis);
         self.genesis = Some(genesis.clone());
         Ok(Outcome::Began {
             cluster: self.cluster,
@@ -148,7 +154,7 @@ impl Ledger {
             Err(refusal) => (refusal.into(), false, false),
             Ok(Some(first)) => (first, true, true),
             Ok(None) => {
-                let outcome = self.execute(work, envelope).unwrap_or_else(Outcome::from);
+                let outcome = self.perform(work, envelope, action).unwrap_or_else(Outcome::from);
                 let remembered = NonceEntry {
                     not_after: envelope.not_after,
                     action,
@@ -173,10 +179,55 @@ impl Ledger {
         });
     }
 
-    fn execute(&mut self, work: &mut ApplyContext, envelope: &Envelope) -> Result<Outcome, Refusal> {
-        self.authorize(&envelope.signer, &envelope.action)?;
+    /// Executes an admitted envelope's action, or records its signature if the action needs more.
+    fn perform(
+        &mut self,
+        work: &mut ApplyContext,
+        envelope: &Envelope,
+        digest: Digest,
+    ) -> Result<Outcome, Refusal> {
+        let (author, dated) = match self.authorize(&envelope.signer, &envelope.action, &digest)? {
+            Decision::Wait(missing) => return self.add_signature(work.index, envelope, digest, missing),
+            Decision::Execute { author, dated } => (author, dated),
+        };
+        let pending = self
+            .access
+            .pending(&digest, self.now)
+            .filter(|_| author != envelope.signer);
+        let authors = pending.and_then(|pending| pending.envelope(&author));
+        let envelope = authors.as_ref().unwrap_or(envelope);
+        let outcome = self.execute(work, envelope, dated.as_deref().unwrap_or(&envelope.action))?;
+        self.access.pending.remove(&digest);
+        Ok(outcome)
+    }
+
+    /// Executes an action on behalf of the signer of `envelope`.
+    fn execute(
+        &mut self,
+        work: &mut ApplyContext,
+        envelope: &Envelope,
+        action: &Action,
+    ) -> Result<Outcome, Refusal> {
         let index = work.index;
-        match &envelope.action {
+        let changed = |()| Outcome::Access { index };
+        match action {
+            Action::ProposeContract {
+                terms,
+                priority,
+                notice,
+            } => self.propose_contract(work, envelope, terms, *priority, *notice),
+            Action::ConfirmContract { contract, terms } => {
+                self.confirm_contract(work, envelope, contract, terms)
+            }
+            Action::Grant { grant } => self.grant(grant).map(changed),
+            Action::Revoke { grant } => self.revoke(grant).map(changed),
+            Action::SetAdmins { admins } => self.set_admins(admins).map(changed),
+            Action::ReplaceKey { old, new } => self.replace_key(old, new.as_ref()).map(changed),
+            Action::SetSealPolicy { policy } => {
+                self.access.policy = Some(*policy);
+                Ok(Outcome::Access { index })
+            }
+            Action::Withdraw { action } => self.withdraw(&envelope.signer, action).map(changed),
             Action::UpsertAsset {
                 asset,
                 kind,

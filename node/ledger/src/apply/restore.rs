@@ -11,13 +11,14 @@ use crate::model::asset::{Asset, Assets, Handle};
 use crate::model::contract::{Contract, Contracts, Record, TermsHistory};
 use crate::model::roster::{Roster, roster_id};
 use crate::model::statement::Label;
+use crate::state::access::Access;
 use crate::state::archive::{Archive, Groups};
 use crate::state::journal::{Book, SealRecord};
 use crate::state::ledger::Ledger;
 use crate::state::nonce::NonceEntry;
 use crate::state::snapshot::{
-    BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RULES, Bounds, Captured, OLDEST,
-    SnapshotError, VERSION, decode_stored, inconsistent, restore_seals,
+    BEFORE_ACCESS, BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RULES, Bounds, Captured,
+    OLDEST, SnapshotError, VERSION, decode_stored, inconsistent, restore_seals,
 };
 use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +36,8 @@ impl Ledger {
     pub fn capture(&self) -> Captured {
         let mut out = Encoder::new();
         let version = match (self.in_force.is_old(), self.readings.is_empty()) {
-            _ if !self.archive.groups.files.is_empty() => VERSION,
+            _ if self.access.joint || self.access != first_rights(self.genesis.as_ref()) => VERSION,
+            _ if !self.archive.groups.files.is_empty() => BEFORE_ACCESS,
             _ if !self.generations.recoveries.is_empty() => BEFORE_GROUPS,
             (true, _) => BEFORE_RULES,
             (false, true) => BEFORE_READINGS,
@@ -68,6 +70,9 @@ impl Ledger {
         }
         if version > BEFORE_GROUPS {
             self.archive.groups.encode(&mut behind);
+        }
+        if version > BEFORE_ACCESS {
+            self.access.encode(&mut behind);
         }
         Captured {
             out,
@@ -162,10 +167,18 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
     if version > BEFORE_GROUPS {
         ledger.archive.groups = Groups::decode(from)?;
     }
+    ledger.access = match version > BEFORE_ACCESS {
+        true => Access::decode(from)?,
+        false => first_rights(ledger.genesis.as_ref()),
+    };
     if ledger.epochs.keys().any(|epoch| ledger.archive.contains(*epoch)) {
         return Err(inconsistent("archived epochs"));
     }
     Ok(ledger)
+}
+
+fn first_rights(genesis: Option<&Genesis>) -> Access {
+    genesis.map(Access::of).unwrap_or_default()
 }
 
 fn decode_assets(assets: &mut Assets, from: &mut Decoder<'_>) -> Result<(), SnapshotError> {

@@ -1,6 +1,6 @@
 //! Determines the epoch from which a change of terms takes effect.
 
-use crate::base::units::Epoch;
+use crate::base::units::{EPOCHS, Epoch};
 use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Rules;
@@ -20,6 +20,12 @@ impl Ledger {
             Rules::One => None,
             Rules::Two => Some(given.unwrap_or_else(|| usual(self))),
         }
+    }
+
+    /// The next epoch, or the one this many epochs after it.
+    pub(crate) fn epoch_after(&self, notice: u64) -> Epoch {
+        let epoch = self.epoch_now().get().saturating_add(notice).saturating_add(1);
+        Epoch::new(epoch.min(EPOCHS - 1)).unwrap_or_default()
     }
 
     /// From when on something new of an asset holds: after the newest epoch that it has sealed.

@@ -1,14 +1,17 @@
 //! Actions: the operations that a client can submit in an envelope.
 
-use crate::base::canonical::canonical_enum;
+use crate::base::canonical::{Canonical, canonical_enum};
 use crate::base::units::{Epoch, Timestamp, Wh};
+use crate::crypto::digest::{Digest, digest};
 use crate::crypto::key::PublicKey;
 use crate::log::batch::{AssetUpsert, NewContract};
 use crate::log::voters::NodeId;
 use crate::model::asset::AssetId;
 use crate::model::balancing_rule::Rule;
 use crate::model::contract::{Change, ContractId, Delivery, Status, Terms};
+use crate::model::role::Grant;
 use crate::model::roster::RosterBatch;
+use crate::model::seal_policy::SealPolicy;
 use crate::model::settlement::Settlement;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -153,10 +156,42 @@ pub enum Action {
     UpsertAssets { assets: Vec<AssetUpsert> },
     /// Creates contracts in this order, all or none.
     AddContracts { contracts: Vec<NewContract> },
+    /// Creates a contract that awaits the other side's [`Action::ConfirmContract`].
+    ProposeContract {
+        terms: Terms,
+        /// Its place in the owner's merit order.
+        priority: i64,
+        /// One side alone can suspend or cancel it only this many epochs after the next one.
+        notice: u64,
+    },
+    /// The other side accepts a proposed contract.
+    ConfirmContract {
+        contract: ContractId,
+        /// [`Terms::digest`] of what it accepts.
+        terms: Digest,
+    },
+    /// Gives a key a role.
+    Grant { grant: Grant },
+    /// Takes back exactly this grant.
+    Revoke { grant: Grant },
+    /// Replaces the set of admins.
+    SetAdmins { admins: BTreeSet<PublicKey> },
+    /// Revokes a key for good. Its grants and its place as an admin or gateway go to the new key, if there is one.
+    ReplaceKey { old: PublicKey, new: Option<PublicKey> },
+    /// Replaces the sealing policy.
+    SetSealPolicy { policy: SealPolicy },
+    /// Takes the signer's signature off a pending action.
+    Withdraw {
+        /// [`Action::digest`] of that action.
+        action: Digest,
+    },
 }
 
 /// The entry version of asset and contract batches. A node must not propose one until all members read that version.
 pub const BATCH_VERSION: u8 = 3;
+
+/// The entry version of roles, proposals and jointly founded clusters, with the same condition.
+pub const ACCESS_VERSION: u8 = 4;
 
 impl From<AssetUpsert> for Action {
     fn from(item: AssetUpsert) -> Action {
@@ -201,6 +236,27 @@ impl Action {
         assets.chain(contracts.iter().cloned().map(Action::from))
     }
 
+    /// For a proposal or a confirmation, the action that changes the contract in the same way.
+    pub fn contract_effect(&self) -> Option<Action> {
+        match self {
+            Action::ProposeContract { terms, priority, .. } => Some(Action::AddContract {
+                terms: terms.clone(),
+                status: Status::Proposed,
+                priority: *priority,
+            }),
+            Action::ConfirmContract { contract, .. } => Some(Action::ChangeContract {
+                contract: contract.clone(),
+                change: Change::Confirm,
+            }),
+            _ => None,
+        }
+    }
+
+    /// The digest of its canonical bytes. It identifies a pending action.
+    pub fn digest(&self) -> Digest {
+        digest("action", &self.to_bytes())
+    }
+
     /// Whether it is refused under rules 1.
     pub(crate) fn needs_rules_2(&self) -> bool {
         match self {
@@ -216,6 +272,14 @@ impl Action {
     pub fn version(&self) -> u8 {
         match self {
             Action::UpsertAssets { .. } | Action::AddContracts { .. } => BATCH_VERSION,
+            Action::ProposeContract { .. }
+            | Action::ConfirmContract { .. }
+            | Action::Grant { .. }
+            | Action::Revoke { .. }
+            | Action::SetAdmins { .. }
+            | Action::ReplaceKey { .. }
+            | Action::SetSealPolicy { .. }
+            | Action::Withdraw { .. } => ACCESS_VERSION,
             Action::UpsertAssetFrom { .. }
             | Action::ChangeContractFrom { .. }
             | Action::SetMeritOrderFrom { .. }
@@ -256,4 +320,12 @@ canonical_enum!(Action {
     22 => UpdateReading { meter, time, reading, stage },
     23 => UpsertAssets { assets },
     24 => AddContracts { contracts },
+    25 => ProposeContract { terms, priority, notice },
+    26 => ConfirmContract { contract, terms },
+    27 => Grant { grant },
+    28 => Revoke { grant },
+    29 => SetAdmins { admins },
+    30 => ReplaceKey { old, new },
+    31 => SetSealPolicy { policy },
+    32 => Withdraw { action },
 });

@@ -3,6 +3,7 @@
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_enum};
 use crate::base::units::Timestamp;
 use crate::crypto::key::PublicKey;
+use crate::log::action::ACCESS_VERSION;
 use crate::log::block::Attestation;
 use crate::log::envelope::{Envelope, Nonce};
 use crate::log::genesis::Genesis;
@@ -11,7 +12,7 @@ use crate::log::genesis::Genesis;
 pub const VERSION: u8 = 1;
 /// The highest version that this build knows. Version 2 came with rules 2; every node that speaks version 4 of the peers' protocol reads it,
 /// so it may be written at any time. A higher one may be written only to found a cluster, or once all members' builds read it.
-pub const NEWEST: u8 = 3;
+pub const NEWEST: u8 = 4;
 /// The version of [`Body::Jump`].
 pub const JUMP_VERSION: u8 = 3;
 
@@ -110,6 +111,7 @@ impl Entry {
                 let versions = envelopes.iter().map(|envelope| envelope.action.version());
                 versions.fold(VERSION, u8::max)
             }
+            Body::GenesisWithRules { genesis, .. } if genesis.is_joint() => ACCESS_VERSION,
             Body::GenesisWithRules { .. } => 3,
             Body::Jump {} => JUMP_VERSION,
             _ => VERSION,

@@ -2,7 +2,7 @@
 
 use crate::base::canonical::{Canonical, Encoder, canonical_struct};
 use crate::base::units::Timestamp;
-use crate::crypto::digest::{ClusterId, Digest, digest};
+use crate::crypto::digest::{ClusterId, Digest};
 use crate::crypto::key::{PublicKey, Signature};
 use crate::log::action::Action;
 
@@ -74,7 +74,7 @@ impl Envelope {
     /// What tells two actions under one nonce apart: the digest of the action alone, so that a retry may carry a
     /// later `not_after`.
     pub fn action_digest(&self) -> Digest {
-        digest("action", &self.action.to_bytes())
+        self.action.digest()
     }
 }
 

@@ -12,6 +12,9 @@ use serde::{Deserialize, Serialize};
 /// Begins a salt that names the cluster's first rules; their number follows in four bytes, big-endian.
 const RULES_TAG: &[u8; 8] = b"gs:rules";
 
+/// Follows the rules in the salt of a jointly founded cluster.
+const JOINT_TAG: &[u8; 8] = b"gs:joint";
+
 /// What a cluster begins with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Genesis {
@@ -23,7 +26,7 @@ pub struct Genesis {
     pub epoch_ms: u64,
     /// The first nodes and the keys they sign with; they are the voters until Raft says otherwise.
     pub nodes: Vec<(NodeId, PublicKey)>,
-    /// Who may change membership, keys and audit rules (and, until roles come, everything).
+    /// The first admins. Each may do everything, unless the cluster is [jointly founded](Genesis::is_joint).
     pub admins: Vec<PublicKey>,
     /// Whose envelopes stand for unsigned development requests.
     pub gateways: Vec<PublicKey>,
@@ -65,6 +68,20 @@ impl Genesis {
         Some(u32::from_be_bytes(*number))
     }
 
+    /// Returns the genesis of a cluster that several parties found together under these rules. The last 12 bytes of the salt remain.
+    #[must_use]
+    pub fn jointly(self, rules: u32) -> Genesis {
+        let mut genesis = self.with_rules(rules);
+        genesis.salt[12..20].copy_from_slice(JOINT_TAG);
+        genesis
+    }
+
+    /// Whether several parties founded the cluster together. Then its admins act by majority and book nothing, reads need a token,
+    /// peers use TLS, and the sealing policy is in the log.
+    pub fn is_joint(&self) -> bool {
+        self.salt.starts_with(RULES_TAG) && self.salt[12..20] == *JOINT_TAG
+    }
+
     /// What is wrong with it, if anything.
     pub fn fault(&self) -> Option<&'static str> {
         let ids: std::collections::BTreeSet<_> = self.nodes.iter().map(|(node, _)| node).collect();
@@ -77,6 +94,10 @@ impl Genesis {
             Some("a node is named twice")
         } else if keys.len() != self.nodes.len() {
             Some("two nodes share a key")
+        } else if self.is_joint() && (self.development || !self.gateways.is_empty()) {
+            Some("a jointly founded cluster has no gateway key and is no development cluster")
+        } else if self.is_joint() && (self.admins.is_empty() || self.rules() < Some(2)) {
+            Some("a jointly founded cluster needs an admin and rules 2")
         } else {
             None
         }

@@ -3,7 +3,7 @@
 
 use crate::base::canonical::{canonical_enum, canonical_struct};
 use crate::base::units::Epoch;
-use crate::crypto::digest::ClusterId;
+use crate::crypto::digest::{ClusterId, Digest};
 use crate::log::refusal::Refusal;
 use crate::model::asset::AssetId;
 use crate::model::contract::Contract;
@@ -136,6 +136,15 @@ pub enum Outcome {
         /// How many items it had.
         count: u32,
     },
+    /// Roles, keys or the sealing policy were changed, or a signature was withdrawn.
+    Access { index: u64 },
+    /// The signature was recorded, and the action takes effect once others have signed it too.
+    Pending {
+        index: u64,
+        /// The action's digest.
+        action: Digest,
+        missing: Missing,
+    },
 }
 
 canonical_enum!(Outcome {
@@ -158,6 +167,8 @@ canonical_enum!(Outcome {
     16 => Rules { index, rules },
     17 => Reading { index, meter, reading, processed },
     18 => Batch { index, count },
+    19 => Access { index },
+    20 => Pending { index, action, missing },
 });
 
 impl Outcome {
@@ -184,6 +195,8 @@ impl Outcome {
             | Outcome::Approved { index, .. }
             | Outcome::Node { index }
             | Outcome::Batch { index, .. }
+            | Outcome::Access { index }
+            | Outcome::Pending { index, .. }
             | Outcome::Roster { index, .. }
             | Outcome::AssetFrom { index, .. }
             | Outcome::ContractFrom { index, .. }
@@ -199,6 +212,22 @@ impl From<Refusal> for Outcome {
     fn from(refusal: Refusal) -> Outcome {
         Outcome::Refused { refusal }
     }
+}
+
+/// The signatures that a pending action lacks.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Missing {
+    /// Assets whose operators have yet to sign, in id order; an outcome lists at most [`Missing::LISTED`].
+    pub parties: Vec<AssetId>,
+    /// This many more admins would suffice instead; 0 if admins can't complete the action.
+    pub admins: u32,
+}
+
+canonical_struct!(Missing { parties, admins });
+
+impl Missing {
+    /// How many parties an outcome lists.
+    pub const LISTED: usize = 16;
 }
 
 /// An asset that a whole-epoch sealing left open.

@@ -6,6 +6,7 @@ use crate::base::units::{Epoch, Timestamp};
 use crate::crypto::digest::Digest;
 use crate::model::asset::{AssetId, Assets, Handle};
 use crate::model::contract::{ContractId, Contracts, Status};
+use crate::model::role::{Role, Scope};
 use crate::model::roster::RosterId;
 use crate::model::seal::SealRef;
 use std::sync::Arc;
@@ -120,7 +121,7 @@ pub enum Refusal {
     #[error("the key can't be used: it is or was registered to another party, or was revoked")]
     KeyTaken {},
     /// Only an admin may do this.
-    #[error("only an admin may do this")]
+    #[error("only an admin may do this; the admins appoint admins with `access.setAdmins`")]
     NotAdmin {},
     /// Nobody knows the signer.
     #[error("the signer is unknown to this cluster")]
@@ -228,6 +229,57 @@ pub enum Refusal {
         item: u32,
         refusal: Arc<Refusal>,
     },
+    /// The signer lacks a role.
+    #[error(
+        "this needs the role `{role}` on `{scope}`; {} can grant it with `access.grant`",
+        role.grantors()
+    )]
+    MissingRole { role: Role, scope: Scope },
+    /// The signer operates neither side of a contract. It doesn't name the sides, which are not the signer's business.
+    #[error(
+        "this needs the role `operator` on a party of contract `{contract}`; the admins can grant it with `access.grant`"
+    )]
+    NotAParty { contract: ContractId },
+    /// One side tried to make or confirm a contract alone.
+    #[error(
+        "contract `{contract}` needs both sides: one sends `contract.propose`, and the `operator` of `{other}` confirms its terms"
+    )]
+    NeedsBothSides {
+        contract: ContractId,
+        /// The side that the signer doesn't operate.
+        other: AssetId,
+    },
+    /// A confirmation names other terms than the contract's.
+    #[error("these are not the terms of contract `{contract}`; read them again with `contract.get`")]
+    TermsDiffer { contract: ContractId },
+    /// The signer's key was revoked.
+    #[error("the signer's key was revoked; the admins can grant roles to a new key with `access.grant`")]
+    SignerRevoked {},
+    /// An operator tried to seal an epoch before its end.
+    #[error("epoch {epoch} has not ended; the current epoch is {now}")]
+    EpochNotEnded { epoch: Epoch, now: Epoch },
+    /// A node tried to seal an epoch that the policy doesn't let it seal.
+    #[error("epoch {epoch} is not due under the sealing policy")]
+    NotDue { epoch: Epoch },
+    /// There is no such grant to revoke.
+    #[error("the key has no grant of `{role}` on exactly `{scope}`; `access.list` shows the grants")]
+    UnknownGrant { role: Role, scope: Scope },
+    /// The key to be replaced has no rights.
+    #[error(
+        "the key is no admin or gateway and has no grant; a node's key is replaced with `gridseal member key`"
+    )]
+    UnknownKey {},
+    /// Nobody would be left to administer the cluster.
+    #[error("the cluster would have no admin left")]
+    LastAdmin {},
+    /// There is no signature to withdraw.
+    #[error("the signer has not signed a pending action {action}")]
+    UnknownPending { action: Digest },
+    /// The signer has too many pending actions.
+    #[error(
+        "a key may have 256 pending actions with 16 MiB in all; withdraw some, or wait for the other signatures"
+    )]
+    TooManyPending {},
 }
 
 canonical_enum!(Refusal {
@@ -278,6 +330,18 @@ canonical_enum!(Refusal {
     44 => RulesTooOld { needed },
     45 => DealFailed { epoch, fault },
     46 => InBatch { item, refusal },
+    47 => MissingRole { role, scope },
+    48 => NotAParty { contract },
+    49 => NeedsBothSides { contract, other },
+    50 => TermsDiffer { contract },
+    51 => SignerRevoked {},
+    52 => EpochNotEnded { epoch, now },
+    53 => NotDue { epoch },
+    54 => UnknownGrant { role, scope },
+    55 => UnknownKey {},
+    56 => LastAdmin {},
+    57 => UnknownPending { action },
+    58 => TooManyPending {},
 });
 
 impl Refusal {
@@ -331,6 +395,17 @@ impl Refusal {
             Refusal::RulesTooOld { .. } => "rules_too_old",
             Refusal::DealFailed { .. } => "deal_failed",
             Refusal::InBatch { refusal, .. } => refusal.code(),
+            Refusal::MissingRole { .. } | Refusal::NotAParty { .. } => "missing_role",
+            Refusal::NeedsBothSides { .. } => "needs_both_sides",
+            Refusal::TermsDiffer { .. } => "terms_differ",
+            Refusal::SignerRevoked {} => "signer_revoked",
+            Refusal::EpochNotEnded { .. } => "epoch_not_ended",
+            Refusal::NotDue { .. } => "not_due",
+            Refusal::UnknownGrant { .. } => "unknown_grant",
+            Refusal::UnknownKey {} => "unknown_key",
+            Refusal::LastAdmin {} => "last_admin",
+            Refusal::UnknownPending { .. } => "unknown_pending",
+            Refusal::TooManyPending {} => "too_many_pending",
         }
     }
 

@@ -6,6 +6,7 @@ use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical
 use crate::base::chunks::Chunks;
 use crate::base::id::name;
 use crate::base::units::{EPOCHS, Epoch, MicroCurrency, Wh};
+use crate::crypto::digest::{Digest, digest_of};
 use crate::model::asset::{AssetId, Handle};
 use crate::model::by_epoch::ByEpoch;
 use std::collections::BTreeMap;
@@ -162,6 +163,14 @@ impl Terms {
             && self.valid_until.is_none_or(|last| epoch <= last)
     }
 
+    /// What a confirmation names: the digest of these terms and their notice period in epochs.
+    pub fn digest(&self, notice: u64) -> Digest {
+        digest_of("terms", |out| {
+            self.encode(out);
+            notice.encode(out);
+        })
+    }
+
     /// The name of a quantity that is negative, if one is.
     pub fn negative(&self) -> Option<&'static str> {
         let negative = |figure: Option<Wh>| figure.is_some_and(|f| f.get() < 0);
@@ -299,6 +308,21 @@ impl Record {
     /// Whether it is served in an epoch at all: active and valid.
     pub(crate) fn served_in(&self, epoch: Epoch) -> bool {
         self.status_in(epoch) == Status::Active && self.contract.terms.valid_in(epoch)
+    }
+
+    /// Whether it is served in this epoch or any later one.
+    pub(crate) fn served_since(&self, epoch: Epoch) -> bool {
+        let terms = &self.contract.terms;
+        let first = epoch.max(terms.valid_from.unwrap_or_default()).get();
+        let end = terms.valid_until.map_or(EPOCHS, |last| last.get() + 1);
+        match &self.history {
+            None => first < end && self.contract.status == Status::Active,
+            Some(history) => {
+                let end = history.end.map_or(end, |cancelled| end.min(cancelled.get()));
+                let mut statuses = history.status.within((first, end));
+                statuses.any(|(status, _)| *status == Status::Active)
+            }
+        }
     }
 
     /// The contract as it is in an epoch.

@@ -1,5 +1,6 @@
 //! The state of the ledger, in memory, in snapshots and in the archive.
 
+pub mod access;
 pub(crate) mod allocation_cache;
 pub mod archive;
 pub(crate) mod archive_row;

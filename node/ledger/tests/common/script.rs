@@ -415,7 +415,7 @@ pub fn line(action: &Action) -> String {
         Action::PromoteNode { node } => write!(out, "promote {node}"),
         Action::RevokeNode { node } => write!(out, "revoke {node}"),
         // Scripts have no word for batches.
-        Action::UpsertAssets { .. } | Action::AddContracts { .. } => write!(out, "# {action:?}"),
+        _ => write!(out, "# {action:?}"),
     };
     written.expect("writing to a string");
     out

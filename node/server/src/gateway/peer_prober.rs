@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use ledger::log::action::BATCH_VERSION;
+use ledger::log::action::{ACCESS_VERSION, BATCH_VERSION};
 use ledger::log::entry::{JUMP_VERSION, NEWEST};
 use ledger::{Action, Ledger, NodeId, Timestamp};
 use parking_lot::{Mutex, RwLock};
@@ -63,6 +63,8 @@ struct State {
     unreachable: BTreeMap<NodeId, String>,
     /// See [`UPGRADED`].
     upgraded: bool,
+    /// Whether the cluster was founded jointly.
+    joint: bool,
     /// Once true it stays so: an id is never used again.
     removed: bool,
 }
@@ -77,6 +79,20 @@ impl State {
     fn fresh(&self, node: NodeId) -> Option<&Answer> {
         let answer = self.answers.get(&node)?;
         (answer.received.elapsed() <= VALID).then_some(answer)
+    }
+
+    /// The members other than `own` that have not reported, since this node started, that they read entries of this version.
+    fn not_seen_to_read(&self, version: u8, own: NodeId) -> impl Iterator<Item = NodeId> {
+        let reads = move |node: &NodeId| {
+            self.answers
+                .get(node)?
+                .report
+                .map(|report| report.entry_version >= version)
+        };
+        self.members
+            .iter()
+            .copied()
+            .filter(move |node| *node != own && reads(node) != Some(true))
     }
 
     /// The members other than `own` that may not read entries of version 3: jumps and batches.
@@ -114,8 +130,17 @@ impl PeerProber {
     }
 
     /// Probes until the replica is gone. `founded_upgraded`: older builds can't even read the log's first entry.
-    pub(crate) async fn run(self: Arc<Self>, replica: Replica, disk: Arc<dyn Disk>, founded_upgraded: bool) {
-        self.state.lock().upgraded = founded_upgraded;
+    pub(crate) async fn run(
+        self: Arc<Self>,
+        replica: Replica,
+        disk: Arc<dyn Disk>,
+        founded_upgraded: bool,
+        joint: bool,
+    ) {
+        {
+            let mut state = self.state.lock();
+            (state.upgraded, state.joint) = (founded_upgraded, joint);
+        }
         if let Err(error) = self.probe_members(&replica, &*disk).await {
             replica.disk_failed(&error);
         }
@@ -228,8 +253,14 @@ impl PeerProber {
             return Ok(());
         }
         let state = self.state.lock();
-        let blockers = state.jump_blockers(self.node);
-        let (old, unknown): (Vec<_>, Vec<_>) = blockers.partition(|node| state.answers.contains_key(node));
+        let blockers: Vec<NodeId> = match action.version() {
+            BATCH_VERSION => state.jump_blockers(self.node).collect(),
+            // A build that doesn't read the version can't read the genesis either.
+            ACCESS_VERSION if state.joint => Vec::new(),
+            version => state.not_seen_to_read(version, self.node).collect(),
+        };
+        let (old, unknown): (Vec<_>, Vec<_>) =
+            blockers.iter().partition(|node| state.answers.contains_key(node));
         if state.members.is_empty() {
             Err(RequestError::NoLeader)
         } else if !old.is_empty() {

@@ -66,7 +66,7 @@ impl PeerService {
             return None;
         }
         // The asking node would have let in neither, and may know less than this one. Of all else the log decides, and says so.
-        let stranger = matches!(refusal, Some(Refusal::UnknownSigner {}));
+        let stranger = refusal.is_some() && !ledger.knows_signer(&envelope);
         let taken =
             archive_budget::needed(&ledger, &envelope.action).is_ok_and(|shares| shares == 0 || !stranger);
         if !taken {

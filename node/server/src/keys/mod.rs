@@ -4,3 +4,4 @@ pub mod identity;
 pub mod jwks;
 pub mod jwt;
 pub(crate) mod last_signed;
+pub mod reader_token;

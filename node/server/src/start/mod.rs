@@ -435,6 +435,7 @@ async fn finish(
         replica.clone(),
         Arc::clone(&seams.disk),
         genesis.rules() > Some(1) || gateway.lineage().number() > 0,
+        genesis.is_joint(),
     );
     supervisor.spawn("peer prober", probing);
     let batcher = Batcher {

@@ -261,6 +261,14 @@ impl Ledger {
             | Action::ChangeContractFrom { .. }
             | Action::SetMeritOrderFrom { .. }
             | Action::KnowRules { .. }
+            | Action::ProposeContract { .. }
+            | Action::ConfirmContract { .. }
+            | Action::Grant { .. }
+            | Action::Revoke { .. }
+            | Action::SetAdmins { .. }
+            | Action::ReplaceKey { .. }
+            | Action::SetSealPolicy { .. }
+            | Action::Withdraw { .. }
             | Action::AdoptRules { .. } => {}
         }
     }

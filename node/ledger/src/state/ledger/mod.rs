@@ -43,6 +43,7 @@ use crate::model::contract::Contracts;
 use crate::model::reading::Reading;
 use crate::model::roster::{RosterId, Rosters};
 use crate::model::statement::StatementId;
+use crate::state::access::Access;
 use crate::state::allocation_cache::AllocationCache;
 use crate::state::archive::Archive;
 use crate::state::archive_row::Bounds;
@@ -69,6 +70,7 @@ pub struct Ledger {
     pub(crate) archive: Archive,
     pub(crate) nonces: NonceTable,
     pub(crate) membership: Membership,
+    pub(crate) access: Access,
     pub(crate) chain: Chain,
     pub(crate) generations: Generations,
     pub(crate) in_force: InForce,
@@ -149,6 +151,7 @@ impl Ledger {
             archive: Archive::default(),
             nonces: NonceTable::default(),
             membership: Membership::default(),
+            access: Access::default(),
             chain: Chain::default(),
             generations: Generations::default(),
             in_force: InForce::default(),
@@ -201,6 +204,11 @@ impl Ledger {
     /// Keys that were taken away from nodes. They are nobody's any more.
     pub fn revoked_keys(&self) -> &BTreeSet<PublicKey> {
         self.membership.revoked()
+    }
+
+    /// Admins, grants and the sealing policy.
+    pub fn access(&self) -> &Access {
+        &self.access
     }
 
     /// Who should be a member and vote: see [`Members`].

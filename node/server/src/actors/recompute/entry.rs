@@ -142,6 +142,11 @@ impl ShadowLedger {
                     self.act(cursor, &item, signer)?;
                 }
             }
+            Action::ProposeContract { .. } | Action::ConfirmContract { .. } => {
+                if let Some(effect) = action.contract_effect() {
+                    self.act(cursor, &effect, signer)?;
+                }
+            }
             Action::SettleRoster { batch } => self.batch(cursor, batch)?,
             Action::SetTotals { totals } => {
                 for total in totals {

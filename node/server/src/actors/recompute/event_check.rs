@@ -17,8 +17,8 @@ pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> 
         ));
     }
     for (action, signer, _) in accepted(entry, applied) {
-        // A batch emits the events of its items, and none of its own.
-        let items: Vec<Action> = action.items().collect();
+        // A batch emits the events of its items, and none of its own. So do a proposal and a confirmation.
+        let items: Vec<Action> = action.items().chain(action.contract_effect()).collect();
         let actions = items.iter().chain([action]);
         for (action, place) in actions.flat_map(|action| (0..event_count(action)).map(move |n| (action, n))) {
             let matches = claimed
@@ -45,7 +45,7 @@ pub(super) fn first_rules(entry: &Entry, applied: &Applied) -> Option<u32> {
     }
 }
 
-/// The actions of an entry that were neither refused nor taken for repeated, who signed them, and their outcomes.
+/// The actions of an entry that were neither refused, pending nor retries, who signed them, and their outcomes.
 pub(super) fn accepted<'a>(
     entry: &'a Entry,
     applied: &'a Applied,
@@ -57,7 +57,9 @@ pub(super) fn accepted<'a>(
     envelopes
         .iter()
         .zip(&applied.answers)
-        .filter(|(_, answer)| !answer.duplicate && !matches!(answer.outcome, Outcome::Refused { .. }))
+        .filter(|(_, answer)| {
+            !answer.duplicate && !matches!(answer.outcome, Outcome::Refused { .. } | Outcome::Pending { .. })
+        })
         .map(|(envelope, answer)| (&envelope.action, &envelope.signer, &answer.outcome))
 }
 

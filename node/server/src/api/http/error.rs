@@ -404,11 +404,21 @@ fn refused(refusal: &Refusal) -> StatusCode {
         | Refusal::UnknownContract { .. }
         | Refusal::UnknownNode { .. }
         | Refusal::UnknownRoster { .. }
+        | Refusal::UnknownGrant { .. }
+        | Refusal::UnknownKey {}
+        | Refusal::UnknownPending { .. }
         | Refusal::UnknownBlock { .. } => StatusCode::NOT_FOUND,
         Refusal::NotAdmin {}
         | Refusal::NotAuditor { .. }
         | Refusal::UnknownSigner {}
+        | Refusal::MissingRole { .. }
+        | Refusal::NotAParty { .. }
+        | Refusal::NeedsBothSides { .. }
+        | Refusal::SignerRevoked {}
         | Refusal::BadSignature {} => StatusCode::FORBIDDEN,
+        Refusal::InBatch { refusal, .. } if refused(refusal) == StatusCode::FORBIDDEN => {
+            StatusCode::FORBIDDEN
+        }
         _ => StatusCode::CONFLICT,
     }
 }
@@ -416,6 +426,7 @@ fn refused(refusal: &Refusal) -> StatusCode {
 /// The fields that identify a refusal's subject.
 fn refusal_data(refusal: &Refusal) -> Value {
     match refusal {
+        Refusal::MissingRole { role, scope } => json!({ "role": role.as_str(), "scope": scope.to_string() }),
         Refusal::UnknownAsset { asset } | Refusal::SameParty { asset } | Refusal::NotAuditor { asset } => {
             json!({ "assetId": asset })
         }

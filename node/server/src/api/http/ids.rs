@@ -141,9 +141,11 @@ fn first_unnormalized(
                 .or_else(|| asset(rule.as_ref()?.from.as_ref()?, "balancerule.from"))
                 .or_else(|| asset(rule.as_ref()?.to.as_ref()?, "balancerule.to"))
         }
-        Action::AddContract { terms, .. } => check(Kind::Contract, terms.id.as_str(), &|| name("contractId"))
-            .or_else(|| asset(&terms.asset, "assetId"))
-            .or_else(|| asset(&terms.partner, "partnerId")),
+        Action::AddContract { terms, .. } | Action::ProposeContract { terms, .. } => {
+            check(Kind::Contract, terms.id.as_str(), &|| name("contractId"))
+                .or_else(|| asset(&terms.asset, "assetId"))
+                .or_else(|| asset(&terms.partner, "partnerId"))
+        }
         Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
             settlements.iter().enumerate().find_map(|(row, settlement)| {
                 let field = || format!("[{row}].meterId");

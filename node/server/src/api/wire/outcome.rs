@@ -32,6 +32,32 @@ pub(crate) struct Approved {
     approvals: u32,
 }
 
+/// The signature was recorded, but the action has not taken effect.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Pending<'a> {
+    index: u64,
+    /// The action's digest.
+    pending: Hex,
+    missing: Missing<'a>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Missing<'a> {
+    /// The assets whose operators have yet to sign.
+    parties: Vec<&'a str>,
+    /// This many more admins would suffice instead; 0 if admins can't complete the action.
+    admins: u32,
+}
+
+impl<'a> From<&'a ledger::log::outcome::Missing> for Missing<'a> {
+    fn from(missing: &'a ledger::log::outcome::Missing) -> Self {
+        Missing {
+            parties: missing.parties.iter().map(|party| party.as_str()).collect(),
+            admins: missing.admins,
+        }
+    }
+}
+
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Rules {
     index: u64,
@@ -163,6 +189,7 @@ pub(crate) enum AnyWritten<'a> {
     SetMany(SetMany),
     Reading(CounterReading<'a>),
     Rules(Rules),
+    Pending(Pending<'a>),
 }
 
 /// Which settlements were submitted; their outcome doesn't record it.
@@ -233,6 +260,7 @@ pub(crate) async fn settlement_response(
         Outcome::Asset { .. }
         | Outcome::AssetFrom { .. }
         | Outcome::AuditRule { .. }
+        | Outcome::Access { .. }
         | Outcome::Node { .. } => {
             let valid_from = valid_from.map(Epoch::get);
             ApiResponse::json(Written { index, valid_from })
@@ -287,6 +315,11 @@ pub(crate) async fn settlement_response(
             body.index = Some(index);
             ApiResponse::json(body)
         }
+        Outcome::Pending { action, missing, .. } => ApiResponse::json(Pending {
+            index,
+            pending: Hex(*action),
+            missing: missing.into(),
+        }),
         &Outcome::Batch { count: accepted, .. } => ApiResponse::json(AcceptedItems { index, accepted }),
         &Outcome::Rules { rules, .. } => ApiResponse::json(Rules { index, rules }),
         &Outcome::Roster { roster, .. } => ApiResponse::json(Roster {

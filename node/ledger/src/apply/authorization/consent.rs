@@ -1,0 +1,269 @@
+//! Whose consent an action needs besides its author's role: nobody changes a contract or the past alone.
+//!
+//! The decision goes by who has contracts, never by allocating old epochs again.
+
+use crate::base::units::{EPOCHS, Epoch};
+use crate::crypto::key::PublicKey;
+use crate::log::action::Action;
+use crate::log::batch::{AssetUpsert, NewContract};
+use crate::log::refusal::Refusal;
+use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
+use crate::model::balancing_rule::Rule;
+use crate::model::contract::{Change, ContractId, Delivery, Status, Terms};
+use crate::model::role::Role;
+use crate::model::seal_policy::SealPolicy;
+use crate::state::ledger::Ledger;
+use std::collections::BTreeSet;
+
+/// What an action needs.
+#[derive(Debug, Default)]
+pub(super) struct Consent {
+    /// The sides of a contract, whose operators must sign.
+    pub(super) sides: BTreeSet<AssetId>,
+    /// Assets whose past it may change. Their operators must sign, or the admins.
+    pub(super) counterparties: BTreeSet<AssetId>,
+    /// The action with `valid_from` filled in, where the usual default would reach into the past.
+    pub(super) dated: Option<Action>,
+}
+
+impl Ledger {
+    /// What an action needs that its author's role allows.
+    pub(super) fn consent(&self, author: &PublicKey, action: &Action) -> Result<Consent, Refusal> {
+        Ok(match action {
+            Action::UpsertAssets { .. } | Action::AddContracts { .. } => {
+                self.terms_consent(author, action, &action.items().collect::<Vec<_>>())
+            }
+            Action::UpsertAsset { .. }
+            | Action::UpsertAssetFrom { .. }
+            | Action::AddContract { .. }
+            | Action::SetMeritOrder { .. }
+            | Action::SetMeritOrderFrom { .. } => {
+                self.terms_consent(author, action, std::slice::from_ref(action))
+            }
+            Action::ConfirmContract { contract, terms } => {
+                let (terms, valid_from) = self.check_confirmation(contract, terms)?;
+                Consent {
+                    counterparties: self.if_begun([&terms.asset, &terms.partner], valid_from),
+                    ..Consent::default()
+                }
+            }
+            Action::ChangeContract { contract, change } => self.change_consent(contract, *change, None)?,
+            Action::ChangeContractFrom {
+                contract,
+                change,
+                valid_from,
+            } => self.change_consent(contract, *change, Some(*valid_from))?,
+            Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
+                self.values_consent(settlements.iter().map(|value| (&value.meter, value.epoch)))
+            }
+            Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
+                self.values_consent(self.meters_of(batch).map(|meter| (meter, batch.epoch)))
+            }
+            Action::UpdateReading { meter, .. } => {
+                let since = self
+                    .last_reading(meter)
+                    .map(|last| last.time.get() / self.epoch_ms().unwrap_or(1));
+                self.values_consent(since.map(|epoch| (meter, Epoch::new(epoch).unwrap_or_default())))
+            }
+            _ => Consent::default(),
+        })
+    }
+
+    /// For rules, merit orders and contracts within one operator's assets.
+    fn terms_consent(&self, author: &PublicKey, action: &Action, items: &[Action]) -> Consent {
+        let (mut backdated, mut undated) = (Vec::new(), Vec::new());
+        for (assets, valid_from) in items.iter().filter_map(changed_terms) {
+            match valid_from {
+                None => undated.extend(assets),
+                Some(epoch) if epoch <= self.epoch_now() => {
+                    backdated.extend(assets.into_iter().map(|asset| (asset, epoch)))
+                }
+                Some(_) => {}
+            }
+        }
+        let foreign = |party: &AssetId| !self.access.holds(author, Role::Operator, party);
+        let bound = self.counterparties(undated, Epoch::default()).iter().any(foreign);
+        Consent {
+            counterparties: self.counterparties_since_first(&backdated),
+            dated: bound.then(|| dated(action, self.epoch_after(0))),
+            ..Consent::default()
+        }
+    }
+
+    fn change_consent(
+        &self,
+        id: &ContractId,
+        change: Change,
+        given: Option<Epoch>,
+    ) -> Result<Consent, Refusal> {
+        let record = self.contracts.get(self.contracts.known(id)?);
+        let (terms, status) = (&record.contract.terms, record.contract.status);
+        let ends = matches!(change, Change::Suspend | Change::Cancel);
+        let notice = self
+            .access
+            .agreement(id)
+            .filter(|_| ends)
+            .map_or(0, |agreement| agreement.notice);
+        // Either side may drop a proposal, which never bound anybody.
+        let drops =
+            change == Change::Cancel && status == Status::Proposed && !record.served_since(Epoch::default());
+        let earliest = if drops {
+            Epoch::default()
+        } else {
+            self.epoch_after(notice)
+        };
+        let valid_from = given.unwrap_or(earliest);
+        let then = record.status_in(valid_from);
+        change.from(then).ok_or_else(|| Refusal::ContractStatus {
+            contract: id.clone(),
+            status: then,
+        })?;
+        let mut consent = Consent {
+            dated: Some(Action::ChangeContractFrom {
+                contract: id.clone(),
+                change,
+                valid_from,
+            }),
+            ..Consent::default()
+        };
+        if drops {
+            return Ok(consent);
+        }
+        let cuts_firm =
+            terms.delivery == Delivery::Firm && terms.valid_until.is_some_and(|last| valid_from <= last);
+        // A second cancellation moves the end, which can revive the contract.
+        if !ends || valid_from < earliest || cuts_firm || status == Status::Cancelled {
+            consent.sides = [terms.asset.clone(), terms.partner.clone()].into();
+        }
+        consent.counterparties = self.if_begun([&terms.asset, &terms.partner], valid_from);
+        Ok(consent)
+    }
+
+    /// For values: those older than the correction window change the past.
+    fn values_consent<'a>(&self, values: impl IntoIterator<Item = (&'a AssetId, Epoch)>) -> Consent {
+        let initial = || SealPolicy::initial(self.epoch_ms().unwrap_or(1));
+        let (policy, now) = (self.access.policy.unwrap_or_else(initial), self.epoch_now());
+        let old = values
+            .into_iter()
+            .filter(|(_, epoch)| !policy.is_correctable(*epoch, now));
+        Consent {
+            counterparties: self.counterparties_since_first(&old.collect::<Vec<_>>()),
+            ..Consent::default()
+        }
+    }
+
+    fn if_begun(&self, assets: [&AssetId; 2], epoch: Epoch) -> BTreeSet<AssetId> {
+        match epoch <= self.epoch_now() {
+            true => self.counterparties(assets, epoch),
+            false => BTreeSet::new(),
+        }
+    }
+
+    fn counterparties_since_first(&self, changes: &[(&AssetId, Epoch)]) -> BTreeSet<AssetId> {
+        let first = changes.iter().map(|(_, epoch)| *epoch).min().unwrap_or_default();
+        self.counterparties(changes.iter().map(|(asset, _)| *asset), first)
+    }
+
+    /// Both sides of every contract that is served from an epoch on, and has one of these assets or an upstream of theirs as a side.
+    /// Upstreams count because a roof that leaves its seller's group drains that seller's deliveries.
+    fn counterparties<'a>(
+        &self,
+        assets: impl IntoIterator<Item = &'a AssetId>,
+        since: Epoch,
+    ) -> BTreeSet<AssetId> {
+        let mut open: Vec<Handle> = assets
+            .into_iter()
+            .filter_map(|id| self.assets.handle(id.as_str()))
+            .collect();
+        let mut affected = BTreeSet::new();
+        while let Some(asset) = open.pop() {
+            if asset != ROOT_HANDLE && affected.insert(asset) {
+                let links = self.assets.links_within(asset, (since.get(), EPOCHS));
+                open.extend(links.into_iter().flat_map(|(links, _)| links.upstreams()));
+            }
+        }
+        if affected.is_empty() {
+            return BTreeSet::new();
+        }
+        let records = self.contracts.records().iter();
+        records
+            .filter(|record| affected.contains(&record.owner) || affected.contains(&record.partner))
+            .filter(|record| record.served_since(since))
+            .flat_map(|record| [&record.contract.terms.asset, &record.contract.terms.partner])
+            .cloned()
+            .collect()
+    }
+}
+
+/// The assets whose terms a single action changes, and its `valid_from`.
+fn changed_terms(action: &Action) -> Option<(Vec<&AssetId>, Option<Epoch>)> {
+    fn ruled<'a>(asset: &'a AssetId, rule: &'a Rule) -> Vec<&'a AssetId> {
+        rule.from.iter().chain(&rule.to).chain([asset]).collect()
+    }
+    Some(match action {
+        Action::UpsertAsset { asset, rule, .. } => (ruled(asset, rule.as_ref()?), None),
+        Action::UpsertAssetFrom {
+            asset,
+            rule,
+            valid_from,
+            ..
+        } => (ruled(asset, rule.as_ref()?), Some(*valid_from)),
+        Action::AddContract { terms, .. } => (vec![&terms.asset, &terms.partner], terms.valid_from),
+        Action::SetMeritOrder { asset, .. } => (vec![asset], None),
+        Action::SetMeritOrderFrom {
+            asset, valid_from, ..
+        } => (vec![asset], Some(*valid_from)),
+        _ => return None,
+    })
+}
+
+/// The same action with this `valid_from` wherever it has none.
+fn dated(action: &Action, valid_from: Epoch) -> Action {
+    let asset = |item: AssetUpsert| AssetUpsert {
+        valid_from: item.valid_from.or(Some(valid_from)),
+        ..item
+    };
+    let contract = |item: NewContract| NewContract {
+        terms: Terms {
+            valid_from: item.terms.valid_from.or(Some(valid_from)),
+            ..item.terms
+        },
+        ..item
+    };
+    match action.clone() {
+        Action::UpsertAssets { assets } => Action::UpsertAssets {
+            assets: assets.into_iter().map(asset).collect(),
+        },
+        Action::AddContracts { contracts } => Action::AddContracts {
+            contracts: contracts.into_iter().map(contract).collect(),
+        },
+        Action::UpsertAsset {
+            asset,
+            kind,
+            rule,
+            metadata,
+        } => Action::UpsertAssetFrom {
+            asset,
+            kind,
+            rule,
+            metadata,
+            valid_from,
+        },
+        Action::AddContract {
+            terms,
+            status,
+            priority,
+        } => contract(NewContract {
+            terms,
+            status,
+            priority,
+        })
+        .into(),
+        Action::SetMeritOrder { asset, contracts } => Action::SetMeritOrderFrom {
+            asset,
+            contracts,
+            valid_from,
+        },
+        other => other,
+    }
+}

@@ -1,0 +1,205 @@
+//! Authorization: the only place that decides whether a signed action takes effect, waits for more signatures, or is refused.
+//!
+//! In a cluster that one party founded, admins and gateways may do everything alone, except that a gateway may take admin actions
+//! only in a development cluster. Every other key needs a role (`roles`), and for some actions the consent of others (`consent`).
+
+mod consent;
+mod roles;
+
+use crate::crypto::digest::Digest;
+use crate::crypto::key::PublicKey;
+use crate::log::action::Action;
+use crate::log::envelope::Envelope;
+use crate::log::outcome::Missing;
+use crate::log::refusal::Refusal;
+use crate::model::asset::AssetId;
+use crate::model::role::Role;
+use crate::state::access::Pending;
+use crate::state::ledger::Ledger;
+use std::collections::BTreeSet;
+
+/// What becomes of an action that isn't refused.
+#[derive(Debug)]
+pub(crate) enum Decision {
+    /// It takes effect.
+    Execute {
+        /// The signer whose role allows it. The others only consent.
+        author: PublicKey,
+        /// The action to execute instead: the same with `valid_from` filled in.
+        dated: Option<Box<Action>>,
+    },
+    /// It waits.
+    Wait(Missing),
+}
+
+impl Ledger {
+    /// Whether the cluster knows this signer at all, for this action. Others' envelopes don't reach the log.
+    pub(crate) fn knows(&self, signer: &PublicKey, action: &Action) -> bool {
+        let access = &self.access;
+        let listed = || access.admins.contains(signer) || access.gateways.contains(signer);
+        let for_action = || match action {
+            Action::KnowRules { node, .. } => self.membership.keys().get(node) == Some(signer),
+            Action::SealEpoch { under: None, .. } => access.policy.is_some() && self.is_node(signer),
+            Action::Approve { asset, .. } => self.audits(signer, asset),
+            _ => false,
+        };
+        !access.revoked.contains(signer) && (listed() || access.has_grants(signer) || for_action())
+    }
+
+    /// The refusal of a signer that the cluster doesn't know.
+    pub(crate) fn refuse_stranger(&self, envelope: &Envelope) -> Refusal {
+        if self.access.revoked.contains(&envelope.signer) {
+            Refusal::SignerRevoked {}
+        } else if !self.access.joint {
+            Refusal::UnknownSigner {}
+        } else if !envelope.verify(self.cluster) {
+            Refusal::BadSignature {}
+        } else {
+            let missing = self.check_role(&envelope.signer, &envelope.action);
+            missing.err().unwrap_or(Refusal::UnknownSigner {})
+        }
+    }
+
+    /// Decides on an action with this digest, given the earlier signatures of the same action.
+    pub(crate) fn authorize(
+        &self,
+        signer: &PublicKey,
+        action: &Action,
+        digest: &Digest,
+    ) -> Result<Decision, Refusal> {
+        let Some(genesis) = &self.genesis else {
+            return Err(Refusal::NoGenesis {});
+        };
+        let alone = Decision::Execute {
+            author: *signer,
+            dated: None,
+        };
+        let is_admin = self.access.admins.contains(signer);
+        if self.access.is_unrestricted(signer) {
+            return match is_admin_action(action) && !genesis.development && !is_admin {
+                true => Err(Refusal::NotAdmin {}),
+                false => Ok(alone),
+            };
+        }
+        let earlier = self
+            .access
+            .pending(digest, self.now)
+            .into_iter()
+            .flat_map(Pending::signers);
+        let signers: BTreeSet<PublicKey> = earlier.chain([signer]).copied().collect();
+        let refusal = match self.check_role(signer, action) {
+            Ok(()) => return self.decide(signer, action, &signers),
+            Err(refusal) => refusal,
+        };
+        if is_admin_action(action) {
+            return match (is_admin, self.missing_admins(&signers)) {
+                (false, _) => Err(refusal),
+                (true, 0) => Ok(alone),
+                (true, admins) => Ok(Decision::Wait(Missing {
+                    parties: Vec::new(),
+                    admins,
+                })),
+            };
+        }
+        // Without the role, a signer can only consent to somebody else's action.
+        let Some(author) = self.author(action, &signers) else {
+            return Err(refusal);
+        };
+        let needs = self.consent(&author, action)?;
+        let concerned = |party: &AssetId| self.access.holds(signer, Role::Operator, party);
+        match is_admin || needs.sides.iter().chain(&needs.counterparties).any(concerned) {
+            true => self.decide(&author, action, &signers),
+            false => Err(refusal),
+        }
+    }
+
+    /// The pending actions that have not expired, each with its digest and the signatures that it lacks. If it lacks none, because
+    /// roles or contracts have changed since, it takes effect when one of its signers signs it again.
+    pub fn pending_actions(&self) -> impl Iterator<Item = (Digest, &Pending, Missing)> {
+        let open = self
+            .access
+            .pending
+            .iter()
+            .filter(|(_, pending)| pending.expires >= self.now);
+        open.map(|(digest, pending)| {
+            let (action, signers) = (pending.action(), pending.signers().copied().collect());
+            let decision = self
+                .author(action, &signers)
+                .map(|author| self.decide(&author, action, &signers));
+            let missing = match decision {
+                Some(Ok(Decision::Wait(missing))) => missing,
+                None if is_admin_action(action) => Missing {
+                    parties: Vec::new(),
+                    admins: self.missing_admins(&signers),
+                },
+                _ => Missing::default(),
+            };
+            (*digest, pending, missing)
+        })
+    }
+
+    /// The first of the signers whose role allows the action.
+    fn author(&self, action: &Action, signers: &BTreeSet<PublicKey>) -> Option<PublicKey> {
+        signers
+            .iter()
+            .copied()
+            .find(|key| self.check_role(key, action).is_ok())
+    }
+
+    /// Decides on an action that the author's role allows.
+    fn decide(
+        &self,
+        author: &PublicKey,
+        action: &Action,
+        signers: &BTreeSet<PublicKey>,
+    ) -> Result<Decision, Refusal> {
+        let needs = self.consent(author, action)?;
+        let unsigned = |parties: BTreeSet<AssetId>| -> BTreeSet<AssetId> {
+            let signed = |party: &AssetId| {
+                signers
+                    .iter()
+                    .any(|key| self.access.holds(key, Role::Operator, party))
+            };
+            parties.into_iter().filter(|party| !signed(party)).collect()
+        };
+        let (mut parties, admins) = (unsigned(needs.sides), self.missing_admins(signers));
+        // The admins can stand in for counterparties, but never for a side of the contract itself.
+        let admins_suffice = parties.is_empty();
+        if admins > 0 {
+            parties.extend(unsigned(needs.counterparties));
+        }
+        Ok(match parties.is_empty() {
+            true => Decision::Execute {
+                author: *author,
+                dated: needs.dated.map(Box::new),
+            },
+            false => Decision::Wait(Missing {
+                parties: parties.into_iter().collect(),
+                admins: if admins_suffice { admins } else { 0 },
+            }),
+        })
+    }
+
+    /// How many more admins would have to sign.
+    fn missing_admins(&self, signers: &BTreeSet<PublicKey>) -> u32 {
+        let signed = self.access.admins.intersection(signers).count();
+        u32::try_from(self.access.threshold().saturating_sub(signed)).unwrap_or(u32::MAX)
+    }
+}
+
+/// Whether it is the admins' business. An operator may also grant and revoke some roles.
+fn is_admin_action(action: &Action) -> bool {
+    matches!(
+        action,
+        Action::SetAuditRule { .. }
+            | Action::AdoptRules { .. }
+            | Action::RegisterNode { .. }
+            | Action::PromoteNode { .. }
+            | Action::RevokeNode { .. }
+            | Action::Grant { .. }
+            | Action::Revoke { .. }
+            | Action::SetAdmins { .. }
+            | Action::ReplaceKey { .. }
+            | Action::SetSealPolicy { .. }
+    )
+}

@@ -1,0 +1,76 @@
+//! Collects the signatures of actions that need several.
+
+use crate::crypto::digest::Digest;
+use crate::crypto::key::PublicKey;
+use crate::log::envelope::Envelope;
+use crate::log::outcome::{Missing, Outcome};
+use crate::log::refusal::Refusal;
+use crate::state::access::Pending;
+use crate::state::ledger::Ledger;
+
+/// A key may start a pending action while it has signed fewer than this many.
+const MOST_ACTIONS: usize = 256;
+/// Their canonical bytes, with those of the new one.
+const MOST_BYTES: u64 = 16 << 20;
+
+impl Ledger {
+    /// Records a signature of the action with this digest.
+    pub(crate) fn add_signature(
+        &mut self,
+        index: u64,
+        envelope: &Envelope,
+        action: Digest,
+        mut missing: Missing,
+    ) -> Result<Outcome, Refusal> {
+        let now = self.now;
+        let mut pending = match self.access.pending(&action, now) {
+            Some(pending) => pending.clone(),
+            None => self.start_pending(envelope)?,
+        };
+        let rest = ((envelope.nonce, envelope.not_after), envelope.signature);
+        pending.signatures.insert(envelope.signer, rest);
+        self.access.pending.retain(|_, pending| pending.expires >= now);
+        self.access.pending.insert(action, pending);
+        missing.parties.truncate(Missing::LISTED);
+        Ok(Outcome::Pending {
+            index,
+            action,
+            missing,
+        })
+    }
+
+    fn start_pending(&self, envelope: &Envelope) -> Result<Pending, Refusal> {
+        let new = Pending::new(&envelope.action, self.now);
+        let all = self.access.pending.values();
+        let own = all.filter(|pending| {
+            pending.expires >= self.now && pending.signatures.contains_key(&envelope.signer)
+        });
+        let (count, bytes) = own.fold((0, new.bytes), |(count, bytes), pending| {
+            (count + 1, bytes + pending.bytes)
+        });
+        match count < MOST_ACTIONS && bytes <= MOST_BYTES {
+            true => Ok(new),
+            false => Err(Refusal::TooManyPending {}),
+        }
+    }
+
+    /// Takes a signature off a pending action, which ends with its last one.
+    pub(crate) fn withdraw(&mut self, signer: &PublicKey, action: &Digest) -> Result<(), Refusal> {
+        let now = self.now;
+        let pending = self
+            .access
+            .pending
+            .get_mut(action)
+            .filter(|pending| pending.expires >= now);
+        let left = pending.and_then(|pending| {
+            pending
+                .signatures
+                .remove(signer)
+                .map(|_| pending.signatures.len())
+        });
+        if left.ok_or(Refusal::UnknownPending { action: *action })? == 0 {
+            self.access.pending.remove(action);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,146 @@
+//! Reader tokens: short-lived JWTs with which a key's holder reads a jointly founded cluster.
+//!
+//! The holder signs the token itself. It only identifies the key; the key's grants at the time of each request decide what it reads.
+
+use ed25519_dalek::{Signer as _, SigningKey};
+use ledger::crypto::jws::{base64url, base64url_decode};
+use ledger::{ClusterId, PublicKey, Signature, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use super::identity::{key_x, parse_key_x, public};
+
+/// How far a token's expiry may be ahead of the ledger's time, in milliseconds.
+pub const LONGEST_MS: u64 = 24 * 60 * 60 * 1000;
+/// No token of ours is nearly this long.
+const MOST_BYTES: usize = 1024;
+const TYPE: &str = "gridseal-read+jwt";
+
+#[derive(Serialize, Deserialize)]
+struct Header {
+    alg: String,
+    typ: String,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Claims {
+    /// The cluster's id, in hexadecimal.
+    aud: String,
+    /// The public key, in base64url.
+    sub: String,
+    /// In seconds since 1970.
+    exp: u64,
+}
+
+/// Why a token is refused.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum TokenError {
+    /// It isn't a reader token.
+    #[error(
+        "the token is malformed: expected an EdDSA JWT of type {TYPE} with aud, sub and exp, as `gridseal token` prints it"
+    )]
+    Malformed,
+    /// Its key didn't sign it, or it was altered.
+    #[error("the token's signature is invalid")]
+    BadSignature,
+    /// It was made for another cluster.
+    #[error("the token is for another cluster")]
+    ForeignCluster,
+    /// Its time is over.
+    #[error("the token has expired; make a new one with `gridseal token`")]
+    Expired,
+    /// It would be valid for too long.
+    #[error(
+        "the token expires more than 24 hours after the ledger's time; check your clock, or make a shorter one"
+    )]
+    TooLong,
+}
+
+/// Signs a token that is valid until `expires`, rounded down to a second.
+#[must_use]
+pub fn issue(key: &SigningKey, cluster: ClusterId, expires: Timestamp) -> String {
+    let header = Header {
+        alg: "EdDSA".to_owned(),
+        typ: TYPE.to_owned(),
+    };
+    let claims = Claims {
+        aud: cluster.to_string(),
+        sub: key_x(&public(key)),
+        exp: expires.get() / 1000,
+    };
+    let input = format!("{}.{}", encode(&header), encode(&claims));
+    format!("{input}.{}", base64url(&key.sign(input.as_bytes()).to_bytes()))
+}
+
+/// Returns the key that signed a token, and when the token expires.
+///
+/// # Errors
+/// [`TokenError`] unless it is valid in this cluster at `now`.
+pub fn verify(token: &str, cluster: ClusterId, now: Timestamp) -> Result<(PublicKey, Timestamp), TokenError> {
+    let (input, signature, claims) = parse(token).ok_or(TokenError::Malformed)?;
+    let key = parse_key_x(&claims.sub).map_err(|_| TokenError::Malformed)?;
+    let expires = Timestamp::ZERO.plus(claims.exp.saturating_mul(1000));
+    if !key.verify(input.as_bytes(), &signature) {
+        Err(TokenError::BadSignature)
+    } else if claims.aud != cluster.to_string() {
+        Err(TokenError::ForeignCluster)
+    } else if expires < now {
+        Err(TokenError::Expired)
+    } else if expires > now.plus(LONGEST_MS) {
+        Err(TokenError::TooLong)
+    } else {
+        Ok((key, expires))
+    }
+}
+
+fn parse(token: &str) -> Option<(&str, Signature, Claims)> {
+    let (input, signature) = token.rsplit_once('.').filter(|_| token.len() <= MOST_BYTES)?;
+    let (header, claims) = input.split_once('.')?;
+    let header: Header = serde_json::from_slice(&base64url_decode(header)?).ok()?;
+    let claims = serde_json::from_slice(&base64url_decode(claims)?).ok()?;
+    let signature = Signature(base64url_decode(signature)?.try_into().ok()?);
+    (header.alg == "EdDSA" && header.typ == TYPE).then_some((input, signature, claims))
+}
+
+fn encode(part: &impl Serialize) -> String {
+    base64url(&serde_json::to_vec(part).unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ledger::Digest;
+
+    const CLUSTER: ClusterId = Digest([1; 32]);
+
+    fn at(ms: u64) -> Timestamp {
+        Timestamp::ZERO.plus(ms)
+    }
+
+    #[test]
+    fn a_token_is_valid_in_its_cluster_until_it_expires() {
+        let key = SigningKey::from_bytes(&[7; 32]);
+        let end = 2 * LONGEST_MS;
+        let token = issue(&key, CLUSTER, at(end));
+        assert_eq!(verify(&token, CLUSTER, at(end)), Ok((public(&key), at(end))));
+        assert_eq!(verify(&token, CLUSTER, at(end + 1)), Err(TokenError::Expired));
+        assert_eq!(
+            verify(&token, CLUSTER, at(LONGEST_MS - 1)),
+            Err(TokenError::TooLong)
+        );
+        assert_eq!(
+            verify(&token, Digest([2; 32]), at(end)),
+            Err(TokenError::ForeignCluster)
+        );
+    }
+
+    #[test]
+    fn no_altered_or_truncated_token_is_valid() {
+        let token = issue(&SigningKey::from_bytes(&[7; 32]), CLUSTER, at(5000));
+        for place in 0..token.len() {
+            assert!(verify(&token[..place], CLUSTER, at(0)).is_err(), "cut at {place}");
+            let other = if &token[place..=place] == "A" { "Q" } else { "A" };
+            let altered = format!("{}{other}{}", &token[..place], &token[place + 1..]);
+            assert!(verify(&altered, CLUSTER, at(0)).is_err(), "altered at {place}");
+        }
+    }
+}
