@@ -19,12 +19,11 @@
 //! - Interpreting payloads. Clients, retries and signatures are the caller's concern.
 //! - Lease reads, which assume that all clocks run at the same speed. [`Replica::read_barrier`] confirms leadership with a
 //!   majority instead, and shares one round among concurrent readers, so it costs little more.
-//! - Encryption between peers. It belongs in an implementation of [`Network`], which sees plain streams.
 //! - Byzantine leaders. Raft assumes honest members; the seals built on top of it don't.
 //!
 //! # Where to look
 //!
-//! [`Config`] for the settings, `wal` for the disk format, `transport` for the wire format, `replica` for how the components
+//! [`Config`] for the settings, `wal` for the disk format, `transport` for the wire format, [`PeerTls`] for encryption, `replica` for how the components
 //! are connected.
 
 mod applier;
@@ -40,6 +39,7 @@ mod group;
 mod log_store;
 mod network;
 pub mod offline;
+mod port_guard;
 mod replica;
 mod runtime;
 mod service;
@@ -49,6 +49,7 @@ mod status;
 #[cfg(test)]
 mod testing;
 mod threads;
+mod tls;
 mod transport;
 mod types;
 mod wal;
@@ -64,10 +65,11 @@ pub use error::{
 pub use futures::future::BoxFuture;
 pub use group::{generation_of, group_id};
 pub use network::{BoxStream, Listener, Network, Stream, TcpNetwork};
-pub use replica::Replica;
+pub use replica::{Replica, StartOptions};
 pub use service::{NoService, Service};
 pub use state_machine::{Capture, Committed, Encode, Payload, RestoreError, StateMachine};
 pub use status::{Role, Status};
 pub use threads::{Priority, block_in_place, block_in_place_if, spawn_background};
+pub use tls::{KeyRegistry, NodeKey, PeerTls};
 pub use transport::{Quarantine, Rejection};
 pub use types::PeerAddr;

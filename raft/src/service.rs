@@ -5,7 +5,7 @@ use futures::future::BoxFuture;
 
 /// Answers the [`crate::Replica::call`]s of peers.
 pub trait Service: Send + Sync + 'static {
-    /// Serves one request of node `from` (which knows the peers' secret, no more: authenticate what
+    /// Serves one request of node `from` (which without TLS has only shown the peers' secret: authenticate what
     /// matters in the request itself). Runs in a task of its own that is dropped when the connection
     /// breaks; many run at once.
     fn serve(&self, from: u64, request: Bytes) -> BoxFuture<'_, Bytes>;

@@ -49,14 +49,16 @@ use crate::error::{
 use crate::fatal::FatalReporter;
 use crate::log_store::LogStore;
 use crate::network::Network;
+use crate::port_guard::PortGuard;
 use crate::runtime::SeededSpawner;
 use crate::service::Service;
 use crate::snapshot::SnapshotStore;
 use crate::state_machine::StateMachine;
 use crate::status::{Role, Status};
+use crate::tls::PeerTls;
 use crate::transport::{
-    self, Acknowledged, CallClient, ClientFactory, Context, Quarantine, Reachability, RegisteredAddresses,
-    Rejections, Server, Stage,
+    self, Acknowledged, CallClient, ClientFactory, Context, PreVoteConnections, Quarantine, Reachability,
+    RegisteredAddresses, Rejections, Server, Stage,
 };
 use crate::types::{AppData, PeerAddr, TypeConfig};
 
@@ -66,6 +68,15 @@ use crate::types::{AppData, PeerAddr, TypeConfig};
 /// as in a crash, which the log is made to bear.
 #[derive(Clone)]
 pub struct Replica(Arc<Inner>);
+
+/// Settings of a replica besides its [`Config`].
+#[derive(Default)]
+pub struct StartOptions {
+    /// See [`Replica::start_in`].
+    pub quarantine: Option<Quarantine>,
+    /// Encrypts the connections to peers, and authenticates them by their keys.
+    pub tls: Option<PeerTls>,
+}
 
 struct Inner {
     config: Config,
@@ -104,6 +115,22 @@ impl Replica {
     /// part in Raft until a leader confirms its leadership without it, or at least half of the voters turn out to be copies.
     pub fn start_in(
         quarantine: Option<Quarantine>,
+        config: Config,
+        disk: Arc<dyn Disk>,
+        network: Arc<dyn Network>,
+        machine: Box<dyn StateMachine>,
+        service: Arc<dyn Service>,
+    ) -> BoxFuture<'static, Result<Replica, StartError>> {
+        let options = StartOptions {
+            quarantine,
+            tls: None,
+        };
+        Self::start_with(options, config, disk, network, machine, service)
+    }
+
+    /// [`Replica::start`], with options.
+    pub fn start_with(
+        StartOptions { quarantine, tls }: StartOptions,
         config: Config,
         disk: Arc<dyn Disk>,
         network: Arc<dyn Network>,
@@ -162,6 +189,8 @@ impl Replica {
                 config: config.clone(),
                 identity: *log.identity(),
                 network,
+                tls: tls.clone(),
+                pre_voted: PreVoteConnections::default(),
                 seeds: seeds.clone(),
                 pins,
                 reachability: Reachability::default(),
@@ -208,6 +237,7 @@ impl Replica {
                 store,
                 service,
                 acknowledged: Acknowledged::default(),
+                guard: PortGuard::default(),
             };
             seeds.spawn(transport::serve(listener, Arc::new(server)));
             let check_quorum = CheckQuorum::watch(&seeds, raft.clone(), config.timing.election_max);
@@ -236,6 +266,14 @@ impl Replica {
                 &config.snapshots,
             );
             seeds.spawn(transport::greet_members(Arc::clone(&context), status_rx.clone()));
+            if let Some(tls) = tls {
+                seeds.spawn(transport::follow_members(tls.clone(), status_rx.clone()));
+                seeds.spawn(transport::look_up_keys(
+                    Arc::clone(&context),
+                    tls,
+                    status_rx.clone(),
+                ));
+            }
             if let Some(quarantine) = quarantine {
                 seeds.spawn(transport::quarantine(
                     Arc::clone(&context),

@@ -7,6 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 use tracing::Level;
+use tracing::subscriber::DefaultGuard;
 
 use super::replica_faults::{founded, write};
 use super::{Journal, Links};
@@ -14,7 +15,7 @@ use crate::Replica;
 
 /// What was written.
 #[derive(Clone, Default)]
-struct Lines(Arc<Mutex<Vec<u8>>>);
+pub(super) struct Lines(Arc<Mutex<Vec<u8>>>);
 
 impl io::Write for Lines {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
@@ -28,8 +29,20 @@ impl io::Write for Lines {
 }
 
 impl Lines {
+    /// Collects this thread's lines until the guard is dropped.
+    pub(super) fn capture() -> (Lines, DefaultGuard) {
+        let lines = Lines::default();
+        let writer = lines.clone();
+        let subscriber = tracing_subscriber::fmt()
+            .with_ansi(false)
+            .with_max_level(Level::INFO)
+            .with_writer(move || writer.clone())
+            .finish();
+        (lines, tracing::subscriber::set_default(subscriber))
+    }
+
     /// Those of this crate that have come since the last look.
-    fn take(&self) -> Vec<String> {
+    pub(super) fn take(&self) -> Vec<String> {
         let text = String::from_utf8(std::mem::take(&mut *self.0.lock())).expect("UTF-8");
         let own = text.lines().filter(|line| line.contains(" raft::"));
         own.map(str::to_owned).collect()
@@ -38,14 +51,7 @@ impl Lines {
 
 #[tokio::test(start_paused = true)]
 async fn a_leader_that_nobody_answers_says_so_once() {
-    let lines = Lines::default();
-    let writer = lines.clone();
-    let subscriber = tracing_subscriber::fmt()
-        .with_ansi(false)
-        .with_max_level(Level::INFO)
-        .with_writer(move || writer.clone())
-        .finish();
-    let _guard = tracing::subscriber::set_default(subscriber);
+    let (lines, _guard) = Lines::capture();
     let links = Links::default();
     let replicas = founded(&links, 3, &Journal::default()).await;
     let (leader, _) = write(&replicas.iter().collect::<Vec<_>>(), "all are well").await;

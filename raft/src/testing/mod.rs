@@ -10,6 +10,7 @@ mod network;
 mod peer_port;
 mod replica_faults;
 mod snapshots;
+mod tls;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 use super::dial::dial;
 use super::frame::Frames;
-use super::handshake::Lane;
+use super::hello::Lane;
 use super::transfer::{CHUNK, END, FILE, answer, ask, refuse};
 use super::{Context, wire, within};
 use crate::attachments::{Attachment, AttachmentGuard, Attachments, OutgoingFile, Requester};

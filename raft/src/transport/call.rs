@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Context;
 use super::dial::dial;
 use super::frame::Frames;
-use super::handshake::Lane;
+use super::hello::Lane;
 use crate::codec::Reader;
 use crate::error::CallError;
 use crate::service::Service;

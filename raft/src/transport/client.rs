@@ -1,5 +1,6 @@
 //! Implements openraft's network traits: the client side of appends, votes, leadership transfers and snapshots.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,10 +18,12 @@ use openraft::raft::{
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokio::time::Instant;
 
 use super::append::{AppendLane, Session};
 use super::dial::dial_with;
-use super::handshake::Lane;
+use super::frame::Frames;
+use super::hello::Lane;
 use super::{Context, Stage, snapshot, wire, within};
 use crate::applier::SnapshotData;
 use crate::codec;
@@ -35,6 +38,17 @@ pub(super) const TRANSFER: u8 = 3;
 const LOG_RETENTION: Duration = Duration::from_secs(1);
 
 type RpcError = RPCError<TypeConfig>;
+
+/// The TLS connections of recent pre-votes. The vote reuses them, so an election takes no more round trips than in plain text.
+#[derive(Default)]
+pub(crate) struct PreVoteConnections(Mutex<BTreeMap<u64, (Instant, Frames)>>);
+
+impl PreVoteConnections {
+    fn take(&self, peer: u64) -> Option<Frames> {
+        let (until, frames) = self.0.lock().remove(&peer)?;
+        (Instant::now() < until).then_some(frames)
+    }
+}
 
 /// Creates a [`PeerClient`] for each of openraft's tasks.
 pub(crate) struct ClientFactory(pub(crate) Arc<Context>);
@@ -80,13 +94,15 @@ impl PeerClient {
         let mut body = BytesMut::new();
         body.put_u8(kind);
         body.put_slice(&codec::encode_postcard(request));
-        let dialing = dial_with(
-            &self.context,
-            self.target,
-            &self.addr.0,
-            Lane::Control,
-            body.freeze(),
-        );
+        let dialing = async {
+            let (context, body) = (&self.context, body.freeze());
+            let Some(mut frames) = context.pre_voted.take(self.target) else {
+                return dial_with(context, self.target, &self.addr.0, Lane::Control, body).await;
+            };
+            frames.queue([body])?;
+            frames.flush().await?;
+            Ok(frames)
+        };
         let mut frames = within(deadline, "dialing", dialing)
             .await
             .map_err(|e| RPCError::Unreachable(Unreachable::new(&e)))?;
@@ -104,6 +120,15 @@ impl PeerClient {
                     RPCError::Network(NetworkError::new(&e))
                 }
             })?;
+        if kind == PRE_VOTE && frames.peer_key.is_some() {
+            // The peer waits twice as long for another request.
+            let until = Instant::now() + self.context.config.timing.connect / 2;
+            self.context
+                .pre_voted
+                .0
+                .lock()
+                .insert(self.target, (until, frames));
+        }
         let content =
             wire::open(answer).map_err(|why| RPCError::Unreachable(Unreachable::from_string(why)))?;
         postcard::from_bytes(&content).map_err(|e| RPCError::Network(NetworkError::new(&e)))

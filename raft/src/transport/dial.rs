@@ -13,7 +13,8 @@ use parking_lot::Mutex;
 
 use super::Context;
 use super::frame::Frames;
-use super::handshake::{self, Lane};
+use super::handshake;
+use super::hello::Lane;
 
 /// The addresses that the application has registered.
 #[derive(Default)]

@@ -10,6 +10,7 @@ use crc32c::crc32c_append;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadHalf, WriteHalf};
 
 use crate::network::BoxStream;
+use crate::tls::NodeKey;
 
 const HEAD_BYTES: usize = 8;
 /// Room made for one read.
@@ -26,7 +27,11 @@ pub(super) struct Frames<S = BoxStream> {
     outbox: VecDeque<Bytes>,
     /// Bytes that the stream has taken.
     written: u64,
+    /// Whether the stream may still hold back some of them, as TLS does while the network takes no more.
+    unflushed: bool,
     max_frame: usize,
+    /// The key that the peer authenticated with, if the connection is encrypted.
+    pub(super) peer_key: Option<NodeKey>,
 }
 
 impl Frames {
@@ -36,8 +41,15 @@ impl Frames {
             inbox: BytesMut::new(),
             outbox: VecDeque::new(),
             written: 0,
+            unflushed: false,
             max_frame,
+            peer_key: None,
         }
+    }
+
+    /// The stream, and what has arrived after the last frame.
+    pub(super) fn into_parts(self) -> (BoxStream, BytesMut) {
+        (self.stream, self.inbox)
     }
 
     /// From now on frames may be this large.
@@ -53,14 +65,18 @@ impl Frames {
             inbox: self.inbox,
             outbox: VecDeque::new(),
             written: 0,
+            unflushed: false,
             max_frame: self.max_frame,
+            peer_key: self.peer_key,
         };
         let writing = Frames {
             stream: writing,
             inbox: BytesMut::new(),
             outbox: self.outbox,
             written: self.written,
+            unflushed: self.unflushed,
             max_frame: self.max_frame,
+            peer_key: self.peer_key,
         };
         (reading, writing)
     }
@@ -99,7 +115,7 @@ impl<S: AsyncWrite + Unpin> Frames<S> {
 
     /// Whether everything queued was handed to the stream.
     pub(super) fn is_flushed(&self) -> bool {
-        self.outbox.is_empty()
+        self.outbox.is_empty() && !self.unflushed
     }
 
     /// Bytes that the stream has taken so far.
@@ -114,7 +130,6 @@ impl<S: AsyncWrite + Unpin> Frames<S> {
 
     /// Writes what is queued.
     pub(super) fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let mut wrote = false;
         while !self.outbox.is_empty() {
             let slices: Vec<IoSlice<'_>> = self
                 .outbox
@@ -126,7 +141,7 @@ impl<S: AsyncWrite + Unpin> Frames<S> {
             if written == 0 {
                 return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
             }
-            wrote = true;
+            self.unflushed = true;
             self.written += written as u64;
             while let Some(piece) = self.outbox.front_mut()
                 && written >= piece.len()
@@ -138,11 +153,11 @@ impl<S: AsyncWrite + Unpin> Frames<S> {
                 piece.advance(written);
             }
         }
-        if wrote {
-            Pin::new(&mut self.stream).poll_flush(cx)
-        } else {
-            Poll::Ready(Ok(()))
+        if self.unflushed {
+            ready!(Pin::new(&mut self.stream).poll_flush(cx))?;
+            self.unflushed = false;
         }
+        Poll::Ready(Ok(()))
     }
 
     /// [`Frames::poll_flush`], awaited.

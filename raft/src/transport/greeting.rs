@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::Context;
 use super::dial::dial;
-use super::handshake::Lane;
+use super::hello::Lane;
 use crate::status::Status;
 
 /// Until those who could not be reached are tried again.

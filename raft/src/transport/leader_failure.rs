@@ -17,7 +17,7 @@ use openraft::raft::TransferLeaderRequest;
 
 use super::Context;
 use super::dial::dial;
-use super::handshake::Lane;
+use super::hello::Lane;
 use crate::applier::Applier;
 use crate::types::{LeaderId, TypeConfig, Vote};
 

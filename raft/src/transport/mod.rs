@@ -20,7 +20,7 @@
 //! append    vote · optional prev log id · optional committed log id · count u32 ·
 //!           count × (entry head · payload length u32 · payload)
 //!   answer  0 · optional matching log id   or   1 · conflicting log id   or   2 · higher vote
-//! control   1 vote, 2 pre-vote or 3 transfer · postcard; 4 probe   answer: 0 · postcard, or 1 · error text
+//! control   1 vote, 2 pre-vote or 3 transfer · postcard; 4 probe; 5 keys   answer: 0 · postcard, or 1 · error text
 //!           (sent right behind the hello)
 //! snapshot  1 begin · vote · body length u64 · body crc u32 · postcard meta
 //!           4 list · postcard attachments                      answer: 0 · postcard indexes of those wanted, or 1 · …
@@ -37,9 +37,15 @@
 //! Frames have a CRC because TCP's checksum is weak, and an entry corrupted in transit would be synced, checksummed and applied in
 //! its corrupt form.
 //!
-//! # Out of scope
+//! # TLS, version 5
 //!
-//! Encryption: an eavesdropper can replay a hello (see [`crate::Network`]).
+//! ```text
+//! hello     as above, with newest version 5 · hints · TLS ClientHello     (if TLS is required: oldest 5, disk and HMAC zero)
+//! welcome   0 · 5 u16 · hints                                             TLS records follow, with version 4 inside
+//! hints     count u8 · count × the first 8 bytes of a key that is accepted for the other side
+//! ```
+//!
+//! Without TLS an eavesdropper can read everything and replay a hello.
 
 mod append;
 mod attachment;
@@ -52,6 +58,8 @@ mod frame;
 mod greeting;
 mod handshake;
 mod heartbeat;
+mod hello;
+mod key_lookup;
 mod leader_failure;
 mod quarantine;
 mod reachability;
@@ -74,14 +82,16 @@ use crate::disk_pins::DiskPins;
 use crate::fatal::FatalReporter;
 use crate::network::Network;
 use crate::runtime::SeededSpawner;
+use crate::tls::PeerTls;
 use crate::wal::Identity;
 
 pub(crate) use attachment_repair::run as repair_attachments;
 pub(crate) use call::CallClient;
-pub(crate) use client::ClientFactory;
+pub(crate) use client::{ClientFactory, PreVoteConnections};
 pub(crate) use dial::RegisteredAddresses;
 pub(crate) use greeting::{greet, run as greet_members};
 pub(crate) use heartbeat::Acknowledged;
+pub(crate) use key_lookup::{follow_members, look_up as look_up_keys};
 pub use quarantine::Quarantine;
 pub(crate) use quarantine::run as quarantine;
 pub(crate) use reachability::Reachability;
@@ -109,6 +119,8 @@ pub(crate) struct Context {
     pub(crate) config: Config,
     pub(crate) identity: Identity,
     pub(crate) network: Arc<dyn Network>,
+    pub(crate) tls: Option<PeerTls>,
+    pub(crate) pre_voted: PreVoteConnections,
     pub(crate) seeds: SeededSpawner,
     pub(crate) pins: DiskPins,
     pub(crate) reachability: Reachability,

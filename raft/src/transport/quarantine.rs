@@ -20,7 +20,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::dial::dial_with;
-use super::handshake::Lane;
+use super::hello::Lane;
 use super::{Context, Stage, wire, within};
 use crate::applier::Applier;
 use crate::status::Status;

@@ -17,6 +17,8 @@ pub enum Rejection {
     },
     /// The peer is in a later generation of the cluster.
     Superseded,
+    /// The peer has applied this node's removal. Only a peer that authenticated with TLS can say so.
+    Removed,
 }
 
 /// Separates a reason from the MAC that authenticates it.
@@ -50,6 +52,12 @@ impl Rejections {
     pub(super) fn accepted(&self, peer: u64) {
         self.accepted.lock().insert(peer);
         self.current.send_if_modified(|all| all.remove(&peer).is_some());
+    }
+
+    /// An authenticated peer has said that this node was removed.
+    pub(super) fn removed(&self, peer: u64) {
+        self.current
+            .send_if_modified(|all| all.insert(peer, Rejection::Removed) != Some(Rejection::Removed));
     }
 
     /// A peer has refused a hello. `mac` is what it must show to supersede this node.

@@ -11,14 +11,17 @@ use serde::Serialize;
 
 use super::client::{PRE_VOTE, TRANSFER, VOTE, split_control};
 use super::frame::Frames;
-use super::handshake::{self, Lane};
+use super::handshake;
 use super::heartbeat::{self, Acknowledged};
+use super::hello::Lane;
+use super::key_lookup::{self, KEYS};
 use super::quarantine::{self, PROBE};
 use super::{Context, Stage, append, attachment, call, fork_check, leader_failure, snapshot, wire, within};
 use crate::applier::{Applier, SnapshotData};
 use crate::codec;
 use crate::log_store::LogStore;
 use crate::network::{BoxStream, Listener};
+use crate::port_guard::PortGuard;
 use crate::service::Service;
 use crate::snapshot::SnapshotStore;
 use crate::types::{Snapshot, TypeConfig};
@@ -34,6 +37,7 @@ pub(crate) struct Server {
     pub(crate) store: SnapshotStore,
     pub(crate) service: Arc<dyn Service>,
     pub(crate) acknowledged: Acknowledged,
+    pub(crate) guard: PortGuard,
 }
 
 /// Accepts connections for as long as it is polled, each in a task of its own.
@@ -57,12 +61,9 @@ pub(crate) async fn serve(mut listener: Box<dyn Listener>, server: Arc<Server>) 
 
 impl Server {
     async fn run(&self, stream: BoxStream, addr: String) {
-        let (frames, lane, from) = match handshake::accept(&self.context, stream).await {
-            Ok(accepted) => accepted,
-            Err(error) => {
-                tracing::warn!(%addr, %error, "refused a connection");
-                return;
-            }
+        let accepting = handshake::accept(&self.context, stream);
+        let Some((frames, lane, from)) = self.guard.admit(&addr, accepting).await else {
+            return;
         };
         let ended = match lane {
             Lane::Append | Lane::Snapshot if self.context.stage() < Stage::CatchingUp => Ok(()),
@@ -118,15 +119,26 @@ impl Server {
 
     async fn control(&self, mut frames: Frames, from: u64) -> io::Result<()> {
         let deadline = self.context.config.timing.connect;
-        let request = within(deadline, "waiting for the request", frames.next()).await?;
-        let Some((kind, content)) = split_control(&request) else {
-            return Ok(());
-        };
+        let mut request = within(deadline, "waiting for the request", frames.next()).await?;
+        while let Some((kind, content)) = split_control(&request) {
+            frames.queue(self.answer(kind, content, from).await?)?;
+            within(deadline, "sending the response", frames.flush()).await?;
+            // The asker closes or asks again; waiting for it keeps the answer from being cut off by a reset.
+            match within(deadline, "waiting for the peer to close", frames.next()).await {
+                Ok(next) => request = next,
+                Err(_) => break,
+            }
+        }
+        Ok(())
+    }
+
+    async fn answer(&self, kind: u8, content: Bytes, from: u64) -> io::Result<[Bytes; 2]> {
         let malformed = |e: postcard::Error| io::Error::new(io::ErrorKind::InvalidData, e);
         let answer = match kind {
             PROBE => wire::good(codec::encode_postcard(
                 &quarantine::answer(&self.context, &self.raft, from).await,
             )),
+            KEYS => key_lookup::answer(&self.context),
             _ if self.context.stage() < Stage::Voting => wire::failed("this node is in quarantine"),
             VOTE => encode(
                 self.raft
@@ -150,11 +162,7 @@ impl Server {
                 ));
             }
         };
-        frames.queue(answer)?;
-        within(deadline, "sending the response", frames.flush()).await?;
-        // The asker closes; waiting for it keeps the answer from being cut off by a reset.
-        let _ = within(deadline, "waiting for the peer to close", frames.next()).await;
-        Ok(())
+        Ok(answer)
     }
 
     async fn snapshot(&self, frames: Frames, from: u64) -> io::Result<()> {

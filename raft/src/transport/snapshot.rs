@@ -14,7 +14,7 @@ use crc32c::crc32c_append;
 
 use super::dial::dial;
 use super::frame::Frames;
-use super::handshake::Lane;
+use super::hello::Lane;
 use super::transfer::{BEGIN, CHUNK, END, LIST, answer, ask, refuse};
 use super::{Context, attachment, within};
 use crate::attachments::{Attachment, AttachmentGuard, Attachments, Requester};

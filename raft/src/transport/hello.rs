@@ -1,0 +1,360 @@
+//! The frames of the handshake: the client's *hello* and the server's *welcome*.
+//!
+//! Each side proves that it knows the peers' secret with a [`mac`] that is valid only for this direction, pair of nodes and lane.
+//! This keeps outsiders from connecting. Without TLS, an attacker on the path can replay a hello and alter what follows it.
+
+use std::ops::RangeInclusive;
+
+use bytes::{BufMut, Bytes, BytesMut};
+use hmac::digest::common::Key;
+use hmac::{Hmac, KeyInit as _, Mac as _};
+use sha2::Sha256;
+
+use super::rejection;
+use crate::codec::{Malformed, Reader};
+use crate::config::Secret;
+use crate::group::generation_of;
+use crate::tls::KeyHint;
+use crate::wal::{Identity, hex};
+
+const MAGIC: &[u8; 6] = b"GSPEER";
+/// The protocol versions that this build supports. A connection uses the newest that both ends support.
+pub(super) const SUPPORTED: RangeInclusive<u16> = 4..=4;
+/// Stands for TLS, inside which the hello is repeated with the versions above.
+const TLS_VERSION: u16 = 5;
+/// The disk and the MAC, with which a hello ends.
+const PROOF_BYTES: usize = 16 + 32;
+/// From this one on a hello says two versions, the oldest and the newest.
+const FIRST_RANGE: u16 = 4;
+/// The refusal sent to a peer without the secret.
+const WRONG_SECRET: &str = "wrong peers' secret: the two nodes have different ones";
+/// Largest frame before a peer is known.
+pub(super) const HELLO_BYTES: usize = 512;
+
+/// What a connection is for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Lane {
+    Append = 1,
+    Control = 2,
+    Snapshot = 3,
+    Call = 4,
+    Attachment = 5,
+}
+
+impl Lane {
+    fn from(byte: u8) -> Option<Lane> {
+        let lanes = [
+            Lane::Append,
+            Lane::Control,
+            Lane::Snapshot,
+            Lane::Call,
+            Lane::Attachment,
+        ];
+        lanes.into_iter().find(|lane| *lane as u8 == byte)
+    }
+}
+
+/// Shows `to` that `from`, with that disk, knows the secret: HMAC-SHA-256 (RFC 2104).
+pub(super) fn mac(
+    secret: &Secret,
+    cluster: &[u8; 32],
+    from: u64,
+    to: u64,
+    lane: Lane,
+    disk: u128,
+) -> Hmac<Sha256> {
+    // A key is as long as a block, filled up with zeros.
+    let mut key = Key::<Hmac<Sha256>>::default();
+    key[..secret.0.len()].copy_from_slice(&secret.0);
+    Hmac::new(&key)
+        .chain_update(b"gridseal/peer/v1\0")
+        .chain_update(cluster)
+        .chain_update(from.to_be_bytes())
+        .chain_update(to.to_be_bytes())
+        .chain_update([lane as u8])
+        .chain_update(disk.to_be_bytes())
+}
+
+/// Authenticates the refusal, by node `by`, of node `of` with that disk. The suffix makes it useless in a hello.
+pub(super) fn refusal_mac(secret: &Secret, cluster: &[u8; 32], by: u64, of: u64, disk: u128) -> [u8; 32] {
+    let mac = mac(secret, cluster, by, of, Lane::Control, disk).chain_update(b"refused");
+    mac.finalize().into_bytes().into()
+}
+
+pub(super) fn hello(us: &Identity, secret: &Secret, target: u64, lane: Lane) -> Bytes {
+    let mut out = BytesMut::with_capacity(128);
+    out.put_slice(MAGIC);
+    out.put_u16(*SUPPORTED.start());
+    out.put_u16(*SUPPORTED.end());
+    out.put_u8(lane as u8);
+    out.put_slice(&us.cluster);
+    out.put_u64(us.node);
+    out.put_u64(target);
+    out.put_u128(us.disk);
+    let mac = mac(secret, &us.cluster, us.node, target, lane, us.disk);
+    out.put_slice(&mac.finalize().into_bytes());
+    out.freeze()
+}
+
+/// A hello that offers TLS, and plain text too unless TLS is `required`. Older builds ignore what follows the MAC.
+pub(super) fn tls_hello(hello: &[u8], required: bool, hints: &[KeyHint], client_hello: &[u8]) -> Bytes {
+    let mut out = BytesMut::with_capacity(HELLO_BYTES);
+    out.put_slice(MAGIC);
+    out.put_u16(if required { TLS_VERSION } else { *SUPPORTED.start() });
+    out.put_u16(TLS_VERSION);
+    out.put_slice(&hello[out.len()..]);
+    if required {
+        // An eavesdropper could replay the disk and the MAC to a node that still accepts plain text.
+        let len = out.len();
+        out[len - PROOF_BYTES..].fill(0);
+    }
+    put_hints(&mut out, hints);
+    out.put_slice(client_hello);
+    out.freeze()
+}
+
+/// What a hello that offers TLS claims. Nothing of it is authenticated.
+pub(super) struct TlsOffer {
+    /// Whether it is also a valid hello for plain text.
+    pub(super) allows_plain: bool,
+    pub(super) cluster: [u8; 32],
+    pub(super) from: u64,
+    pub(super) to: u64,
+    pub(super) hints: Vec<KeyHint>,
+    pub(super) client_hello: Bytes,
+}
+
+impl TlsOffer {
+    /// `None` if this is no hello that offers TLS.
+    pub(super) fn read(hello: Bytes) -> Option<TlsOffer> {
+        let mut reader = Reader::new(hello);
+        let magic = reader.take(MAGIC.len(), "magic").ok()?;
+        let versions = reader.u16("version").ok()?..=reader.u16("version").ok()?;
+        if magic[..] != MAGIC[..] || *versions.start() < FIRST_RANGE || !versions.contains(&TLS_VERSION) {
+            return None;
+        }
+        reader.u8("lane").ok()?;
+        let cluster = reader.bytes32("cluster").ok()?;
+        let (from, to) = (reader.u64("from").ok()?, reader.u64("to").ok()?);
+        reader.take(PROOF_BYTES, "disk and MAC").ok()?;
+        Some(TlsOffer {
+            allows_plain: *versions.start() < TLS_VERSION,
+            cluster,
+            from,
+            to,
+            hints: read_hints(&mut reader)?,
+            client_hello: reader.rest(),
+        })
+    }
+}
+
+/// The welcome after which the TLS handshake continues.
+pub(super) fn tls_welcome(hints: &[KeyHint]) -> Bytes {
+    let mut out = BytesMut::new();
+    out.put_u8(0);
+    out.put_u16(TLS_VERSION);
+    put_hints(&mut out, hints);
+    out.freeze()
+}
+
+/// The hints of a [`tls_welcome`]; `None` for any other response.
+pub(super) fn read_tls_welcome(welcome: Bytes) -> Option<Vec<KeyHint>> {
+    let mut reader = Reader::new(welcome);
+    let head = (reader.u8("welcome").ok()?, reader.u16("version").ok()?);
+    read_hints(&mut reader).filter(|_| head == (0, TLS_VERSION))
+}
+
+fn put_hints(out: &mut BytesMut, hints: &[KeyHint]) {
+    out.put_u8(u8::try_from(hints.len()).unwrap_or(u8::MAX));
+    out.put_slice(hints.as_flattened());
+}
+
+fn read_hints(reader: &mut Reader) -> Option<Vec<KeyHint>> {
+    let count = reader.u8("count").ok()?;
+    (0..count)
+        .map(|_| Some(reader.u64("hint").ok()?.to_be_bytes()))
+        .collect()
+}
+
+/// The newest version that both speak.
+fn common(theirs: &RangeInclusive<u16>, ours: &RangeInclusive<u16>) -> Result<u16, String> {
+    let newest = *theirs.end().min(ours.end());
+    if newest >= *theirs.start().max(ours.start()) {
+        return Ok(newest);
+    }
+    let name = |range: &RangeInclusive<u16>| match range.start() == range.end() {
+        true => range.end().to_string(),
+        false => format!("{} to {}", range.start(), range.end()),
+    };
+    Err(format!(
+        "peer protocol {}; this node speaks {}",
+        name(theirs),
+        name(ours)
+    ))
+}
+
+/// The version that both will speak, the lane, and which node with which disk it is that says this hello.
+pub(super) fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16, Lane, u64, u128), String> {
+    let mut reader = Reader::new(hello);
+    let magic = reader.take(MAGIC.len(), "magic").map_err(|e| e.to_string())?;
+    if magic[..] != MAGIC[..] {
+        return Err("not a peer".into());
+    }
+    let mut versions = || {
+        let oldest = reader.u16("version")?;
+        let newest = match oldest < FIRST_RANGE {
+            true => oldest,
+            false => reader.u16("version")?,
+        };
+        Ok(oldest..=newest)
+    };
+    let theirs = versions().map_err(|e: Malformed| e.to_string())?;
+    // What follows may be laid out in another way by those who don't speak this version.
+    let version = common(&theirs, &SUPPORTED)?;
+    let mut fields = || {
+        Ok((
+            reader.u8("lane")?,
+            reader.bytes32("cluster")?,
+            reader.u64("from")?,
+            reader.u64("to")?,
+            reader.u128("disk")?,
+            reader.bytes32("MAC")?,
+        ))
+    };
+    let (lane, cluster, from, to, disk, shown) = fields().map_err(|e: Malformed| e.to_string())?;
+    if cluster != us.cluster {
+        let generation = |group| generation_of(group, &us.cluster);
+        let authentic = |lane| {
+            mac(secret, &cluster, from, to, lane, disk)
+                .verify_slice(&shown)
+                .is_ok()
+        };
+        if let Some((theirs, ours)) = generation(&cluster).zip(generation(&us.cluster))
+            && Lane::from(lane).is_some_and(authentic)
+        {
+            let mac = refusal_mac(secret, &cluster, us.node, from, disk);
+            return Err(rejection::other_generation((from, theirs), (us.node, ours), &mac));
+        }
+        return Err(format!("cluster {} is not {}", hex(&cluster), hex(&us.cluster)));
+    }
+    if to != us.node {
+        return Err(format!("this is node {}, not {to}", us.node));
+    }
+    if from == us.node {
+        return Err(format!("this is node {from} itself"));
+    }
+    let lane = Lane::from(lane).ok_or_else(|| format!("unknown lane {lane}"))?;
+    let expected = mac(secret, &us.cluster, from, to, lane, disk);
+    if expected.verify_slice(&shown).is_err() {
+        return Err(WRONG_SECRET.into());
+    }
+    Ok((version, lane, from, disk))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_another_node_of_the_cluster_that_means_this_one_is_let_in() {
+        let node = |node, cluster| Identity {
+            cluster: [cluster; 32],
+            node,
+            disk: u128::from(node) << 100,
+        };
+        let us = node(2, 7);
+        let secret = Secret([5; 32]);
+        let hello = |us: &Identity, target, lane| hello(us, &secret, target, lane);
+        let refused = |hello: Bytes| check(&us, &secret, hello).expect_err("refused");
+        assert_eq!(
+            check(&us, &secret, hello(&node(1, 7), 2, Lane::Snapshot)),
+            Ok((4, Lane::Snapshot, 1, 1 << 100))
+        );
+        assert!(refused(hello(&node(1, 8), 2, Lane::Call)).contains("is not 0707"));
+        assert_eq!(
+            refused(hello(&node(1, 7), 3, Lane::Call)),
+            "this is node 2, not 3"
+        );
+        assert_eq!(refused(hello(&us, 2, Lane::Call)), "this is node 2 itself");
+        let good = hello(&node(1, 7), 2, Lane::Control);
+        let with = |at: usize, byte| {
+            let mut hello = good.to_vec();
+            hello[at] = byte;
+            Bytes::from(hello)
+        };
+        assert_eq!(refused(with(0, b'g')), "not a peer");
+        assert_eq!(refused(with(7, 3)), "peer protocol 3; this node speaks 4");
+        assert_eq!(refused(with(10, 9)), "unknown lane 9");
+        // It is for this lane between these two, from that disk.
+        for at in [10, 50, 74, good.len() - 1] {
+            assert_eq!(refused(with(at, 4)), WRONG_SECRET, "byte {at}");
+        }
+        assert_eq!(
+            refused(super::hello(&node(1, 7), &Secret([6; 32]), 2, Lane::Control)),
+            WRONG_SECRET
+        );
+        for len in 0..good.len() {
+            refused(good.slice(..len));
+        }
+        // One that speaks the next version too is let in, and spoken to in this one.
+        assert_eq!(
+            check(&us, &secret, with(9, 5)),
+            Ok((4, Lane::Control, 1, 1 << 100))
+        );
+    }
+
+    #[test]
+    fn a_tls_offer_is_a_plain_hello_only_if_it_allows_that_and_damage_never_panics() {
+        use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
+        let node = |node| Identity {
+            cluster: [7; 32],
+            node,
+            disk: 9,
+        };
+        let secret = Secret([5; 32]);
+        let plain = hello(&node(1), &secret, 2, Lane::Call);
+        assert!(TlsOffer::read(plain.clone()).is_none());
+        let offer = |required| tls_hello(&plain, required, &[[3; 8]], b"client hello");
+        assert_eq!(check(&node(2), &secret, offer(false)), Ok((4, Lane::Call, 1, 9)));
+        let mut downgraded = offer(true).to_vec();
+        downgraded[7] = 4;
+        assert_eq!(
+            check(&node(2), &secret, downgraded.into()),
+            Err(WRONG_SECRET.into())
+        );
+        let read = TlsOffer::read(offer(true)).expect("an offer");
+        assert_eq!((read.from, read.to, read.hints), (1, 2, vec![[3; 8]]));
+        assert_eq!(read.client_hello, "client hello");
+
+        let mut random = rand_xoshiro::SplitMix64::seed_from_u64(1);
+        let mut below = |bound: usize| random.next_u32() as usize % bound;
+        for _ in 0..5_000 {
+            for frame in [offer(true), tls_welcome(&[[3; 8], [4; 8]])] {
+                let mut frame = frame.to_vec();
+                let at = below(frame.len());
+                frame[at] = below(256) as u8;
+                frame.truncate(below(2 * frame.len()));
+                let offered = TlsOffer::read(frame.clone().into()).map(|offer| offer.hints);
+                let hints = offered.or(read_tls_welcome(frame.clone().into()));
+                assert!(hints.is_none_or(|hints| 8 * hints.len() < frame.len()));
+            }
+        }
+    }
+
+    #[test]
+    fn two_builds_speak_the_newest_version_that_both_know() {
+        let common = |theirs, ours| super::common(&theirs, &ours);
+        assert_eq!(common(4..=4, 4..=5), Ok(4));
+        assert_eq!(common(4..=6, 5..=5), Ok(5));
+        assert_eq!(common(5..=6, 4..=9), Ok(6));
+        assert_eq!(
+            common(5..=6, 4..=4),
+            Err("peer protocol 5 to 6; this node speaks 4".into())
+        );
+        assert_eq!(
+            common(3..=3, 4..=5),
+            Err("peer protocol 3; this node speaks 4 to 5".into())
+        );
+        assert!(common(RangeInclusive::new(9, 4), 4..=5).is_err(), "no range");
+    }
+}
