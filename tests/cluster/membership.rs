@@ -6,7 +6,7 @@ use crate::common::cluster::SOON;
 use crate::common::{Cluster, Plan, eventually, gridseal};
 use serde_json::{Value, json};
 
-fn member(cluster: &Cluster, arguments: &[&str]) -> String {
+pub(super) fn member(cluster: &Cluster, arguments: &[&str]) -> String {
     let data = cluster.data();
     let mut all = vec!["member", "--data", &data];
     all.extend(arguments);
@@ -38,14 +38,14 @@ fn status_shows(cluster: &Cluster, expected: i32, parts: &[&str]) {
 }
 
 /// `keys new` or `keys renew`: the public key.
-fn make_key(cluster: &Cluster, command: &str, id: &str) -> String {
+pub(super) fn make_key(cluster: &Cluster, command: &str, id: &str) -> String {
     let (code, out, error) = gridseal(&["keys", command, "--id", id, "--data", &cluster.data(), "--json"]);
     assert_eq!(code, 0, "{error}");
     let jwk: Value = serde_json::from_str(&out).expect("a JWK");
     jwk["x"].as_str().expect("x").to_owned()
 }
 
-fn add_voter(cluster: &mut Cluster, id: u64) -> String {
+pub(super) fn add_voter(cluster: &mut Cluster, id: u64) -> String {
     let (key, name) = (cluster.join(id), id.to_string());
     member(
         cluster,
@@ -61,7 +61,7 @@ fn members(cluster: &Cluster) -> (Value, Value) {
     (list["voters"].clone(), list["learners"].clone())
 }
 
-fn epoch(cluster: &Cluster, nodes: &[u64], epoch: u64) {
+pub(super) fn epoch(cluster: &Cluster, nodes: &[u64], epoch: u64) {
     let body = json!({"meterId": "meter", "epoch": epoch, "consumption": epoch, "label": "l"});
     cluster.settle_and_seal(nodes, &body);
 }

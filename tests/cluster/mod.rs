@@ -4,6 +4,7 @@ mod archive;
 mod catch_up;
 mod descriptors;
 mod divergence;
+mod encryption;
 mod failover;
 mod membership;
 mod partitions;

@@ -18,6 +18,7 @@ use crate::archive::{Archive, attachment};
 use crate::backend::Receipt;
 use crate::backend::waiters::{Completion, Waiters};
 use crate::byzantine::{self, ByzantineConfig, Misbehaviour};
+use crate::keys::peer_keys::PeerKeys;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::{ApplyEvent, Backlog, RestorePoint};
@@ -51,6 +52,7 @@ pub(crate) struct Machine {
     pub(crate) foreign: watch::Sender<Option<String>>,
     /// Who signed another header than ours, by block.
     pub(crate) contradicted: BTreeMap<u64, BTreeSet<NodeId>>,
+    pub(crate) peer_keys: PeerKeys,
     /// For demonstrations: how this ledger computes wrongly, and the gateway's key.
     pub(crate) falsify: Option<(ByzantineConfig, SigningKey)>,
 }
@@ -233,6 +235,7 @@ impl StateMachine for Machine {
                 Payload::Blank => ledger.apply_blank(committed.index),
             }
             self.archive.plan(&mut ledger);
+            self.peer_keys.publish(&ledger);
         }
         self.status_cell.update(&ledger);
         self.archive.applied(&mut ledger, certified);
@@ -297,6 +300,7 @@ impl StateMachine for Machine {
                 self.waiters.deliver(&completion, || receipt);
             }
         }
+        self.peer_keys.publish(&ledger);
         self.events.skip_to(index, ledger.state());
         self.feed(ApplyEvent::Restored(origin));
         self.archive.restored(&mut ledger);
@@ -363,6 +367,7 @@ mod tests {
             cluster,
             foreign: watch::Sender::new(None),
             contradicted: BTreeMap::new(),
+            peer_keys: PeerKeys::default(),
             falsify: None,
         };
         (machine, feed)

@@ -38,7 +38,7 @@ pub(super) struct Call {
     /// key=value, key:=JSON, nested.key=value, or @FILE.
     #[arg(value_name = "PARAMETER")]
     parameters: Vec<String>,
-    /// Nodes to try, in order, as host:port or http://host:port; by default those of the cluster file.
+    /// Nodes to try, in order, as host:port or https://host:port; by default those of the cluster file.
     #[arg(long, value_name = "URL")]
     node: Vec<String>,
     /// The cluster file that names the nodes.

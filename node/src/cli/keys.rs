@@ -72,7 +72,7 @@ struct Voters {
     /// A proof from balancing.proof: print the list that was in force when it was signed. Members and keys may have changed since.
     #[arg(long, value_name = "FILE")]
     proof: Option<PathBuf>,
-    /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
+    /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
     #[arg(long, value_name = "URL")]
     node: Vec<String>,
     /// The cluster file that names the nodes.

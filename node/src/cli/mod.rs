@@ -55,6 +55,9 @@ struct Cli {
     command: Option<Command>,
     #[command(flatten)]
     up: up::Up,
+    /// Trust the PEM certificates in this file for https:// addresses, besides the system's.
+    #[arg(long, value_name = "FILE", global = true, display_order = 900)]
+    ca: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -200,6 +203,9 @@ fn workers() -> usize {
 }
 
 async fn run(cli: Cli) -> Result<(), Failure> {
+    if let Some(ca) = &cli.ca {
+        server::client::trust_ca_file(ca).map_err(|why| Failure::Usage(format!("--ca {why}")))?;
+    }
     match cli.command.unwrap_or(Command::Up(cli.up)) {
         Command::Up(command) => command.run().await,
         Command::Node(command) => command.run().await,

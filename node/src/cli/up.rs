@@ -17,7 +17,7 @@ use super::support::program_name::{as_called, quoted};
 use super::support::wait_notice::WaitNotice;
 use super::support::{cluster_file, local_nodes};
 use super::{ClusterPaths, Failure, demo, rules};
-use server::base::config::{Cluster, SHIPPED};
+use server::base::config::{Cluster, SHIPPED, api_url};
 use server::base::output;
 use server::client::{ApiRequest, Client};
 use server::keys::identity;
@@ -112,11 +112,8 @@ impl Up {
             .iter()
             .map(|node| client.address(*node).to_owned())
             .collect();
-        outln!(
-            "{} nodes are ready: http://{}",
-            ready.len(),
-            ready.join(" http://")
-        );
+        let urls: Vec<String> = ready.iter().map(|address| api_url(address)).collect();
+        outln!("{} nodes are ready: {}", ready.len(), urls.join(" "));
         if adopts {
             let kept = rules::begin_with(&client, &self.place.data, self.rules.number()).await?;
             if !kept.is_empty() {
@@ -140,10 +137,10 @@ impl Up {
             return Ok(());
         }
         outln!(
-            "\nThe API is on every node: POST http://{}/api/<service>/<action>, described in /api/openapi.json.\n\
+            "\nThe API is on every node: POST {}/api/<service>/<action>, described in /api/openapi.json.\n\
              Try, in another terminal, from this directory:\n{}\
              Ctrl-C stops the nodes.",
-            ready.first().map_or("", String::as_str),
+            urls.first().map_or("", String::as_str),
             self.hints(shown),
         );
         std::future::pending().await

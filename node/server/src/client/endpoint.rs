@@ -8,29 +8,24 @@ use bytes::BytesMut;
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Bytes;
 use hyper::{Request, Uri};
-use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::{self, Client};
 use hyper_util::rt::TokioExecutor;
 use tokio::time::timeout;
 
+use super::connector::{CONNECT, Connector};
 use super::response::RawResponse;
-
-/// How long a connection may take to open.
-const CONNECT: Duration = Duration::from_secs(5);
+use crate::base::config::{api_url, split_scheme};
 
 #[derive(Debug)]
 pub(super) struct Endpoint {
     address: String,
     /// Resends a request only if a pooled connection closed before any of it was written.
-    pool: Client<HttpConnector, Full<Bytes>>,
+    pool: Client<Connector, Full<Bytes>>,
 }
 
 impl Endpoint {
     pub(super) fn new(address: String) -> Self {
-        let mut connector = HttpConnector::new();
-        connector.set_nodelay(true);
-        connector.set_connect_timeout(Some(CONNECT));
-        let pool = Client::builder(TokioExecutor::new()).build(connector);
+        let pool = Client::builder(TokioExecutor::new()).build(Connector::new());
         Self { address, pool }
     }
 
@@ -46,9 +41,15 @@ impl Endpoint {
     ) -> Result<RawResponse, String> {
         let silent = |_| format!("no answer within {} s", patience.as_secs());
         // Without a port the pool would connect to port 80.
-        let uri = format!("http://{}{}", self.address, request.uri()).parse::<Uri>();
+        let uri = format!("{}{}", api_url(&self.address), request.uri()).parse::<Uri>();
         let uri = uri.ok().filter(|uri| uri.port().is_some());
         *request.uri_mut() = uri.ok_or("invalid address: expected HOST:PORT")?;
+        if let (true, authority) = split_scheme(&self.address) {
+            let host = authority
+                .parse()
+                .map_err(|_| "invalid address: expected https://HOST:PORT")?;
+            request.headers_mut().insert("host", host);
+        }
         let response = timeout(patience, self.pool.request(request)).await;
         let response = response.map_err(silent)?.map_err(|error| describe(&error))?;
         let status = response.status().as_u16();

@@ -21,8 +21,10 @@
 //! [`Client::call`] retries only network failures, timeouts, 429, 503 and 504; a refusal is returned at once. [`Client::send`]
 //! makes one attempt and doesn't parse the body. [`stream::StreamClient`] pipelines requests without HTTP's overhead.
 //!
-//! TLS, redirects, proxies and cookies are not supported: the cluster serves plain HTTP on a trusted interface.
+//! An address `https://host:port` uses TLS 1.3, and trusts the system's certificates and those of [`trust_ca_file`]. Redirects, proxies
+//! and cookies are not supported.
 
+mod connector;
 mod endpoint;
 mod error;
 mod request;
@@ -35,6 +37,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 
+pub use connector::{connect, trust_ca_file};
 pub use error::Error;
 pub use request::ApiRequest;
 pub use response::{ApiResponse, RawResponse};
@@ -72,7 +75,7 @@ impl std::fmt::Debug for Progress {
 }
 
 impl Client {
-    /// A client of the nodes at `host:port`; `patience` bounds all attempts of a call together.
+    /// A client of the nodes at `host:port` or `https://host:port`; `patience` bounds all attempts of a call together.
     pub fn new(nodes: impl IntoIterator<Item = String>, patience: Duration) -> Self {
         Self {
             nodes: nodes.into_iter().map(Endpoint::new).collect(),

@@ -12,9 +12,10 @@ use ledger::base::canonical::Canonical;
 use ledger::{Action, Envelope, Nonce, Settlement};
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadHalf, WriteHalf};
-use tokio::net::TcpStream;
 use tokio::sync::{mpsc, oneshot};
 
+use super::connector;
+use crate::base::config::split_scheme;
 use crate::base::stream_protocol::{self, PATH, PROTOCOL, StreamRequest, StreamResponse};
 
 /// Questions that wait to be written before whoever asks has to wait.
@@ -36,14 +37,12 @@ type ResponseSender = oneshot::Sender<StreamResponse>;
 type Open = Arc<Mutex<Option<BTreeMap<u64, ResponseSender>>>>;
 
 impl StreamClient {
-    /// Connects to a node's API at `host:port`.
+    /// Connects to a node's API at `host:port` or `https://host:port`.
     ///
     /// # Errors
     /// What the network says, or what the node answered instead of a stream.
     pub async fn connect(addr: &str) -> io::Result<StreamClient> {
-        let stream = TcpStream::connect(addr).await?;
-        stream.set_nodelay(true)?;
-        StreamClient::over(stream, addr).await
+        StreamClient::over(connector::connect(addr).await?, split_scheme(addr).1).await
     }
 
     /// Begins a stream over a connection to a node's API; `host` is what it is called.
@@ -55,6 +54,7 @@ impl StreamClient {
             "GET {PATH} HTTP/1.1\r\nHost: {host}\r\nConnection: Upgrade\r\nUpgrade: {PROTOCOL}\r\n\r\n"
         );
         io.write_all(head.as_bytes()).await?;
+        io.flush().await?;
         let inbox = switched(&mut io).await?;
         let (reading, writing) = tokio::io::split(io);
         let (requests, queue) = mpsc::channel(QUEUE);
@@ -161,7 +161,7 @@ async fn write<S: AsyncWrite>(
                 open.insert(number, answer);
             }
         }
-        if writing.write_all(&out).await.is_err() {
+        if writing.write_all(&out).await.is_err() || writing.flush().await.is_err() {
             return;
         }
         out.clear();

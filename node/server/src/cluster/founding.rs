@@ -139,6 +139,10 @@ impl FoundingGuard {
         let me = self.replica.status().id;
         let mut notice = None;
         for (peer, rejection) in rejections {
+            // The peer prober weighs that against the other members' reports.
+            if *rejection == Rejection::Removed {
+                continue;
+            }
             let Rejection::LostDisk { known } = rejection else {
                 return Some(format!(
                     "the cluster was recovered: node {peer} is in a later generation than this node's data. To rejoin as node {me}, \

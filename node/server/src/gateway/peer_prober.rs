@@ -13,7 +13,7 @@ use ledger::log::action::{ACCESS_VERSION, BATCH_VERSION};
 use ledger::log::entry::{JUMP_VERSION, NEWEST};
 use ledger::{Action, Ledger, NodeId, Timestamp};
 use parking_lot::{Mutex, RwLock};
-use raft::{CallError, Disk, Replica, Status};
+use raft::{CallError, Disk, Rejection, Replica, Status};
 use tokio::sync::Notify;
 use tokio::time::{Instant, MissedTickBehavior};
 
@@ -182,7 +182,13 @@ impl PeerProber {
                 }
             }
             self.probed.notify_waiters();
-            self.notice_removal();
+            let rejections = replica.rejections();
+            let refusals = rejections
+                .borrow()
+                .values()
+                .filter(|why| **why == Rejection::Removed)
+                .count();
+            self.notice_removal(refusals);
             if self.notice_upgrade() {
                 disk.create_dir(UPGRADED_DIR).await?;
                 disk.open(UPGRADED, true).await?;
@@ -221,13 +227,14 @@ impl PeerProber {
     }
 
     /// A node that was away during its removal never gets that entry, so it takes the word of most of the members that answer.
-    fn notice_removal(&self) {
+    /// With TLS they say it in the handshake: `refusals` of them did.
+    fn notice_removal(&self, refusals: usize) {
         let in_ledger = self.registry().removed.contains(&self.node);
         let mut state = self.state.lock();
         let reports = state.members.iter().filter_map(|node| state.fresh(*node)?.report);
         let (agree, deny): (Vec<Report>, Vec<Report>) = reports.partition(|report| report.asker_removed);
         let votes = state.configs.iter().any(|voters| voters.contains(&self.node));
-        let removed = (in_ledger && !votes) || agree.len() > deny.len();
+        let removed = (in_ledger && !votes) || agree.len() + refusals > deny.len();
         if removed && !std::mem::replace(&mut state.removed, true) {
             tracing::warn!(
                 "this node was removed from the cluster: stop it and delete it from the cluster files"
@@ -472,10 +479,10 @@ mod tests {
         let prober = prober();
         prober.note(2, Ok(report(DAY, true)));
         prober.note(3, Ok(report(DAY, false)));
-        prober.notice_removal();
+        prober.notice_removal(0);
         assert!(!prober.is_removed());
         prober.note(3, Ok(report(DAY, true)));
-        prober.notice_removal();
+        prober.notice_removal(0);
         assert!(prober.is_removed());
     }
 }

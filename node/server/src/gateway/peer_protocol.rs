@@ -1,6 +1,6 @@
 //! Requests between nodes besides Raft's own: forwarded proposals, read points and clock probes.
 //!
-//! A peer is authenticated only by the shared secret (crate `raft`). Payloads are signed separately, so a peer can drop or replay
+//! Without TLS a peer is authenticated only by the shared secret (crate `raft`). Payloads are signed separately, so a peer can drop or replay
 //! an envelope but not forge one.
 
 use bytes::Bytes;

@@ -1,6 +1,6 @@
 //! Serves the requests of other nodes, mostly on the leader.
 //!
-//! A peer has only proved that it knows the shared secret, so the leader accepts from peers only what it would accept from
+//! A peer may have proved no more than that it knows the shared secret, so the leader accepts from peers only what it would accept from
 //! clients.
 
 use std::sync::{Arc, OnceLock};

@@ -1,7 +1,9 @@
 //! Keys on disk, signed tokens, and the record of the last signed block.
 
+pub mod https;
 pub mod identity;
 pub mod jwks;
 pub mod jwt;
 pub(crate) mod last_signed;
+pub(crate) mod peer_keys;
 pub mod reader_token;

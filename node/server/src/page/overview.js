@@ -33,7 +33,7 @@ function card({ node, api, status }, newest, all, faults) {
   return h('div', { 'data-node': node },
     h('h3', {}, `Node ${node} `, h('span', { class: role[0] }, role[1])),
     h('p', { class: 'soft' }, !status ? 'no response' : status.alarms.length ? 'stopped signing' : (behind > 0 ? `${plural(behind, 'log entry', 'log entries')} behind` : 'up to date')),
-    h('p', {}, h('a', { href: `http://${api}/` }, api)),
+    h('p', {}, h('a', { href: api.startsWith('https://') ? `${api}/` : `http://${api}/` }, api)),
     faults && controls(node, all, faults))
 }
 

@@ -18,6 +18,9 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Sleep, sleep};
 
+use super::https;
+use crate::keys::https::HttpsIdentity;
+
 /// Connections at once; the next one waits in the backlog until one ends, without a word. As many as requests may
 /// wait by default: a thousand clients of one node leave room for those who ask how it is.
 const CONNECTIONS: usize = 4096;
@@ -46,16 +49,28 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
             request.extensions_mut().insert(from.clone());
             service.call(request)
         });
-        let served = http
-            .serve_connection(TokioIo::new(connection), service)
-            .with_upgrades();
+        let (http, identity) = (http.clone(), listener.https.clone());
         let (mut stopping, open) = (stopping.clone(), connections.subscribe());
         tokio::spawn(async move {
             let _open = open;
-            let mut served = pin!(served);
-            let told = async {
+            let mut told = pin!(async {
                 let _ = stopping.wait_for(|stop| *stop).await;
+            });
+            let stream: BoxStream = match identity {
+                None => Box::new(connection),
+                Some(identity) => tokio::select! {
+                    biased;
+                    () = &mut told => return,
+                    accepted = Box::pin(https::accept(&identity, connection)) => match accepted {
+                        Ok(stream) => stream,
+                        Err(error) => return tracing::debug!(%error, "TLS handshake with a client failed"),
+                    },
+                },
             };
+            let mut served = pin!(
+                http.serve_connection(TokioIo::new(stream), service)
+                    .with_upgrades()
+            );
             let ended = tokio::select! {
                 ended = served.as_mut() => ended,
                 () = told => {
@@ -80,12 +95,14 @@ pub(crate) struct ClientAddr(pub(crate) Arc<str>);
 pub(crate) struct HttpListener {
     inner: Box<dyn raft::Listener>,
     places: Arc<Semaphore>,
+    https: Option<HttpsIdentity>,
 }
 
 impl HttpListener {
-    pub(crate) fn new(inner: Box<dyn raft::Listener>) -> Self {
+    pub(crate) fn new(inner: Box<dyn raft::Listener>, https: Option<HttpsIdentity>) -> Self {
         HttpListener {
             inner,
+            https,
             places: Arc::new(Semaphore::new(CONNECTIONS)),
         }
     }
@@ -192,6 +209,10 @@ mod tests {
 
     /// Connects to a server that answers `GET /` after a second; whoever stops it waits until it has ended.
     async fn connect() -> (DuplexStream, impl AsyncFnOnce()) {
+        connect_to(None).await
+    }
+
+    async fn connect_to(https: Option<HttpsIdentity>) -> (DuplexStream, impl AsyncFnOnce()) {
         let (give, handed) = mpsc::channel(1);
         let (stop, stopping) = watch::channel(false);
         let hello = || async {
@@ -199,7 +220,7 @@ mod tests {
             "hello"
         };
         let app = Router::new().route("/", get(hello));
-        let listener = HttpListener::new(Box::new(Handed(handed)));
+        let listener = HttpListener::new(Box::new(Handed(handed)), https);
         let served = tokio::spawn(serve(listener, app, stopping));
         let (client, server) = tokio::io::duplex(1 << 10);
         give.send(server).await.expect("it listens");
@@ -219,6 +240,22 @@ mod tests {
         let mut answer = [0; 512];
         let n = client.read(&mut answer).await.expect("it answers");
         assert!(answer[..n].starts_with(b"HTTP/1.1 200"), "{:?}", &answer[..n]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stalled_tls_handshake_is_closed() {
+        let certificates = Arc::new(rustls::server::ResolvesServerCertUsingSni::new());
+        let config = rustls::ServerConfig::builder_with_provider(crate::base::https::provider())
+            .with_safe_default_protocol_versions()
+            .expect("TLS 1.3")
+            .with_no_client_auth();
+        let identity = HttpsIdentity(Arc::new(config.with_cert_resolver(certificates)));
+        for begun in [&b""[..], b"\x16\x03\x01\x02\x00\x01"] {
+            let (mut client, _stop) = connect_to(Some(identity.clone())).await;
+            client.write_all(begun).await.expect("it reads");
+            let ended = tokio::time::timeout(2 * https::HANDSHAKE_TIMEOUT, client.read(&mut [0; 1])).await;
+            assert_eq!(ended.expect("it is closed").expect("without an error"), 0);
+        }
     }
 
     #[tokio::test(start_paused = true)]

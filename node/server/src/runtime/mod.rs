@@ -6,6 +6,7 @@ pub(crate) mod arbiter;
 pub mod events;
 pub(crate) mod feed;
 pub(crate) mod http_server;
+mod https;
 pub(crate) mod notices;
 pub mod status;
 pub(crate) mod supervisor;

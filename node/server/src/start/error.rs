@@ -52,6 +52,9 @@ pub enum StartError {
     /// The record of earlier runs, or the mark of a copy, can't be read.
     #[error("can't read this node's run record or copy mark: {0}")]
     Provenance(io::Error),
+    /// The TLS library refuses the node's key.
+    #[error("can't use this node's key for TLS: {0}")]
+    Tls(io::Error),
     /// The HTTP port.
     #[error("can't listen on {addr} for HTTP: {source}")]
     Listen {

@@ -6,6 +6,7 @@
 //! The future is boxed so that it is compiled once, in this crate.
 
 mod disk_check;
+mod encryption;
 mod error;
 #[cfg(test)]
 mod node_tests;
@@ -20,11 +21,12 @@ use ledger::log::block::Header;
 use ledger::log::generation::Lineage;
 use ledger::{Genesis, Ledger, NodeId, PublicKey};
 use parking_lot::RwLock;
-use raft::{Attachments, Disk, PeerAddr, Replica, Role};
+use raft::{Attachments, Disk, PeerAddr, Replica, Role, StartOptions};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
 use self::disk_check::check_disk;
+pub use self::encryption::Encryption;
 pub use self::error::StartError;
 use crate::archive::Archive;
 use crate::backend::waiters::Waiters;
@@ -34,7 +36,9 @@ use crate::byzantine::ByzantineConfig;
 use crate::cluster::founding::{FoundingGuard, RunRecord};
 use crate::cluster::{membership, recovery, restored, rules_announcer};
 use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, PeerProber, PeerService};
+use crate::keys::https::HttpsIdentity;
 use crate::keys::last_signed::LastSigned;
+use crate::keys::peer_keys::PeerKeys;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
@@ -107,13 +111,27 @@ pub fn start_at(
     start_with(home, Actors::default(), config, seams)
 }
 
-/// Starts a node. Must be called on a `LocalSet`, where some of its actors run.
+/// [`start_encrypted`] with the default [`Encryption`].
 ///
 /// # Errors
 /// See [`StartError`]; nothing goes on running then.
 pub fn start_with(
     home: Home,
+    actors: Actors,
+    config: NodeConfig,
+    seams: Seams,
+) -> LocalBoxFuture<'static, Result<Node, StartError>> {
+    start_encrypted(home, actors, Encryption::default(), config, seams)
+}
+
+/// Starts a node. Must be called on a `LocalSet`, where some of its actors run.
+///
+/// # Errors
+/// See [`StartError`]; nothing goes on running then.
+pub fn start_encrypted(
+    home: Home,
     Actors { balancing }: Actors,
+    encryption: Encryption,
     config: NodeConfig,
     seams: Seams,
 ) -> LocalBoxFuture<'static, Result<Node, StartError>> {
@@ -137,6 +155,9 @@ pub fn start_with(
         let patience = Duration::from_millis(cluster.timing.request_ms);
         let Home { lineage, directory } = home;
         let group = recovery::group_id(&genesis, &lineage);
+        let tls = encryption
+            .peer_tls(&node_key, &genesis, &lineage)
+            .map_err(StartError::Tls)?;
         let run_record = directory.map(|home| RunRecord { home, group });
         if let Some(record) = &run_record {
             check_disk(id, record, &lineage, &seams.disk).await?;
@@ -179,6 +200,7 @@ pub fn start_with(
             cluster: cluster_id,
             foreign: foreign.clone(),
             contradicted: BTreeMap::new(),
+            peer_keys: PeerKeys::new(tls.clone()),
             falsify: falsify.zip(gateway_key.clone()),
         };
 
@@ -224,8 +246,11 @@ pub fn start_with(
             .iter()
             .map(|node| (node.id, node.peer.clone()))
             .collect();
-        let replica = Replica::start_in(
-            copy.and_then(|state| state.quarantine(&seams.disk)),
+        let replica = Replica::start_with(
+            StartOptions {
+                quarantine: copy.and_then(|state| state.quarantine(&seams.disk)),
+                tls: tls.clone(),
+            },
             raft_config,
             Arc::clone(&seams.disk),
             Arc::clone(&seams.network),
@@ -237,6 +262,15 @@ pub fn start_with(
         let _ = known_replica.set(replica.clone());
         begun.send_replace(Some(replica.clone()));
         let notices = Notices::default();
+        if let Some(tls) = tls {
+            if let Some(keys) = encryption.spare_keys {
+                supervisor.spawn_once("key monitor", encryption::follow_spare_keys(tls.clone(), keys));
+            }
+            supervisor.spawn(
+                "TLS monitor",
+                encryption::report_plain_peers(tls, notices.clone()),
+            );
+        }
         let guard = FoundingGuard {
             replica: replica.clone(),
             founders: is_founder(id, &genesis, &lineage).then(|| founders(&cluster, &genesis)),
@@ -278,6 +312,7 @@ pub fn start_with(
                 falsify,
                 lineage,
                 notices,
+                https: encryption.https,
             },
             &seams,
             replica.clone(),
@@ -322,6 +357,7 @@ struct Starting {
     falsify: Option<ByzantineConfig>,
     lineage: Lineage,
     notices: Notices,
+    https: Option<HttpsIdentity>,
 }
 
 /// Everything behind the replica's start, which must be stopped again if this fails.
@@ -354,6 +390,7 @@ async fn finish(
         falsify,
         lineage,
         notices,
+        https,
     } = begun;
     let cluster_id = genesis.cluster();
     let record = LastSigned::open(&*seams.disk).await.map_err(StartError::Record)?;
@@ -370,7 +407,7 @@ async fn finish(
             addr: bind_api.clone(),
             source,
         })?;
-    let listener = HttpListener::new(listener);
+    let listener = HttpListener::new(listener, https);
 
     // Some of the founders would form a group of their own.
     if is_founder(id, &genesis, &lineage)

@@ -44,11 +44,13 @@ pub(super) struct Setup {
     pub(super) program: PathBuf,
     /// The rules of new clusters.
     pub(super) rules: u32,
+    /// Whether their peers require TLS.
+    pub(super) tls: bool,
 }
 
 impl Setup {
     /// Without a `program` it is this one.
-    pub(super) fn new(dir: &Path, program: Option<&Path>, rules: u32) -> Result<Self, Failure> {
+    pub(super) fn new(dir: &Path, program: Option<&Path>, rules: u32, tls: bool) -> Result<Self, Failure> {
         let program = match program {
             Some(program) => program.canonicalize().map_err(|error| {
                 Failure::Usage(format!(
@@ -61,7 +63,12 @@ impl Setup {
             })?,
         };
         let dir = dir.to_owned();
-        Ok(Self { dir, program, rules })
+        Ok(Self {
+            dir,
+            program,
+            rules,
+            tls,
+        })
     }
 }
 
@@ -108,7 +115,12 @@ impl Cluster {
             .map(NodeAddresses::free)
             .collect::<Result<Vec<_>, _>>();
         let nodes = nodes.map_err(|error| Failure::Broken(error.to_string()))?;
-        std::fs::write(&file, cluster_file(900_000, true, &nodes) + &layout.options).map_err(broken)?;
+        let tls = if setup.tls {
+            "[tls]\npeers = \"required\"\n"
+        } else {
+            ""
+        };
+        std::fs::write(&file, cluster_file(900_000, true, &nodes) + tls + &layout.options).map_err(broken)?;
         let cluster = File::read(&file)?;
         let data = temp.0.join("data");
         identity::init_with_rules(

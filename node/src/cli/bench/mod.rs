@@ -60,6 +60,9 @@ pub(super) struct Bench {
     /// The version of the rules that the clusters follow.
     #[arg(long, value_name = "N", default_value_t = NEWEST, value_parser = clap::value_parser!(u32).range(1..=i64::from(NEWEST)))]
     rules: u32,
+    /// Require TLS between the nodes. Clients still use plain HTTP.
+    #[arg(long)]
+    tls: bool,
     /// Print JSON: {machine, floor, workloads: [...]}, and {experiments: {...}} if there were any.
     #[arg(long)]
     json: bool,
@@ -104,7 +107,7 @@ impl Bench {
     async fn measure(&self, plan: &[plan::Workload]) -> Result<(), Failure> {
         std::fs::create_dir_all(&self.dir)
             .map_err(|error| Failure::Usage(format!("{}: {error}", self.dir.display())))?;
-        let setup = cluster::Setup::new(&self.dir, self.program.as_deref(), self.rules)?;
+        let setup = cluster::Setup::new(&self.dir, self.program.as_deref(), self.rules, self.tls)?;
         let machine = Machine::inspect(&self.dir)?;
         eprintln!("{}", machine.line());
         let baseline = measure_baseline(self.dir.clone()).await?;

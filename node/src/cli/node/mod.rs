@@ -1,6 +1,7 @@
 //! `gridseal node`: one node in this process.
 
 mod disk_location;
+mod encryption;
 mod fd_reserve;
 mod log_filter;
 
@@ -14,6 +15,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
+use self::encryption::EncryptionFlags;
 use self::fd_reserve::ReservingNetwork;
 use super::support::cluster_file;
 use super::support::program_name::quoted;
@@ -24,7 +26,7 @@ use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::cluster::restored;
 use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
 use server::keys::identity::{Identity, load_lineage, node_dir};
-use server::start::{Home, NodeConfig, StartError, start_with};
+use server::start::{Home, NodeConfig, StartError, start_encrypted};
 
 /// For demonstrations: falsifies this node's ledger from that log index on, so that it must fall out.
 const CORRUPT: &str = "GRIDSEAL_TEST_CORRUPT";
@@ -39,6 +41,8 @@ pub(super) struct Node {
     /// This node's id in the cluster file.
     #[arg(long, value_name = "ID")]
     id: u64,
+    #[command(flatten)]
+    encryption: EncryptionFlags,
     /// Log as JSON, one object per line.
     #[arg(long)]
     log_json: bool,
@@ -95,6 +99,9 @@ impl Node {
             )));
         }
         let identity = Identity::load(&self.place.data, self.id, &cluster)?;
+        let encryption = self
+            .encryption
+            .load((&cluster, file.as_deref()), &self.place.data, &identity)?;
         let falsify = match std::env::var(CORRUPT) {
             Ok(index) => Some(ByzantineConfig {
                 from: index
@@ -178,7 +185,7 @@ impl Node {
                 .await
                 .map_err(unusable)?;
         }
-        let node = start_with(home, actors, config, seams)
+        let node = start_encrypted(home, actors, encryption, config, seams)
             .await
             .map_err(|error| not_started(error, &directory))?;
         disk_location::stamp(&directory).map_err(unusable)?;

@@ -26,7 +26,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// time; 3 a node did not respond, can't reach a majority, is stuck behind, or was removed.
 #[derive(Debug, Args)]
 pub(super) struct Status {
-    /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
+    /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
     #[arg(long, value_name = "URL")]
     node: Vec<String>,
     /// The cluster file that names the nodes.

@@ -20,7 +20,7 @@ const LIFETIME_MS: u64 = 60_000;
 // No comment of its own: the help would begin with it.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct AdminOptions {
-    /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
+    /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
     #[arg(long, global = true, value_name = "URL")]
     node: Vec<String>,
     /// The cluster file that names the nodes.

@@ -4,25 +4,34 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use serde_json::Value;
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::cluster_file;
 use crate::cli::Failure;
+use server::base::config::split_scheme;
 use server::base::output;
+use server::client::connect;
 use server::keys::identity::os_entropy;
 
 /// How long a node may take to accept or refuse a connection.
 const CONNECT: Duration = Duration::from_secs(1);
 
-/// Fails if all of these nodes refuse connections, since there is then no cluster to wait for.
+/// Fails if all of these nodes refuse connections, since there is then no cluster to wait for, or if retrying can't
+/// help because their certificates are refused.
 pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Failure> {
+    let mut untrusted = None;
     for node in nodes {
-        match timeout(CONNECT, TcpStream::connect(node)).await {
+        match timeout(CONNECT, connect(node)).await {
             Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {}
+            Ok(Err(error)) if error.kind() == ErrorKind::InvalidData => {
+                untrusted.get_or_insert(format!("{node}: {error}"));
+            }
             // Whatever else is wrong, the call itself will say.
             _ => return Ok(()),
         }
+    }
+    if let Some(why) = untrusted {
+        return Err(Failure::Usage(why));
     }
     Err(Failure::Unavailable(format!(
         "connection refused at {}: is the cluster up? Start it with `gridseal up` (and the same --cluster, if any), or name another node with --node",
@@ -30,7 +39,7 @@ pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Fail
     )))
 }
 
-/// The nodes of the command line, else of the cluster file, as `host:port`.
+/// The nodes of the command line, else of the cluster file, as `host:port` or `https://host:port`.
 pub(in crate::cli) fn addresses(
     named: &[String],
     cluster: Option<&std::path::Path>,
@@ -40,15 +49,11 @@ pub(in crate::cli) fn addresses(
         return Ok(cluster.nodes.into_iter().map(|node| node.api).collect());
     }
     let address = |url: &String| {
-        if url.starts_with("https://") {
-            return Err(Failure::Usage(format!(
-                "{url}: nodes serve plain http, not https"
-            )));
-        }
         let address = url.strip_prefix("http://").unwrap_or(url).trim_end_matches('/');
-        if address.contains('/') || !address.contains(':') {
+        let (_, authority) = split_scheme(address);
+        if authority.contains('/') || !authority.contains(':') {
             return Err(Failure::Usage(format!(
-                "{url}: expected host:port or http://host:port"
+                "{url}: expected host:port, http://host:port or https://host:port"
             )));
         }
         Ok(address.to_owned())
@@ -79,12 +84,12 @@ mod tests {
 
     #[test]
     fn nodes_are_given_with_or_without_scheme() {
-        let named = ["http://127.0.0.1:3001/".to_owned(), "h:1".to_owned()];
+        let named = ["http://127.0.0.1:3001/".to_owned(), "https://h:1/".to_owned()];
         assert_eq!(
             addresses(&named, None),
-            Ok(vec!["127.0.0.1:3001".to_owned(), "h:1".to_owned()])
+            Ok(vec!["127.0.0.1:3001".to_owned(), "https://h:1".to_owned()])
         );
-        for bad in ["https://h:1", "h", "http://h:1/api"] {
+        for bad in ["https://h", "h", "http://h:1/api"] {
             assert!(addresses(&[bad.to_owned()], None).is_err(), "{bad}");
         }
     }

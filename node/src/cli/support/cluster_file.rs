@@ -3,15 +3,19 @@
 use std::path::{Path, PathBuf};
 
 use crate::cli::Failure;
-use server::base::config::Cluster;
+use server::base::config::{Cluster, Tls};
+use server::client::trust_ca_file;
 
 /// The cluster file of the command line, else `./cluster.toml`, else the built-in one. The path is `None` for
-/// the built-in one.
+/// the built-in one. From then on, clients trust the CA that the file names.
 pub(in crate::cli) fn find(named: Option<&Path>) -> Result<(Cluster, Option<PathBuf>), Failure> {
     let here = Path::new("cluster.toml");
-    match named {
-        Some(path) => Ok((Cluster::read(path)?, Some(path.to_owned()))),
-        None if here.exists() => Ok((Cluster::read(here)?, Some(here.to_owned()))),
-        None => Ok((Cluster::shipped(), None)),
+    let Some(path) = named.or(here.exists().then_some(here)) else {
+        return Ok((Cluster::shipped(), None));
+    };
+    let (cluster, tls) = (Cluster::read(path)?, Tls::read(path)?);
+    if let Some(ca) = tls.ca {
+        trust_ca_file(&ca).map_err(|why| Failure::Usage(format!("{}: tls.ca: {why}", cluster.source)))?;
     }
+    Ok((cluster, Some(path.to_owned())))
 }

@@ -1,10 +1,14 @@
 //! Parses and validates the cluster file.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 
+use ledger::PublicKey;
+use ledger::crypto::jws::base64url_decode;
 use serde::Deserialize;
 use toml::Spanned;
 
+use super::tls::{HttpsFiles, PeerTlsMode, Tls, split_scheme};
 use super::{Actors, Archiving, Cluster, ConfigError, Limits, Log, Member, Sealing, Timing};
 
 /// Lengths of an epoch that make sense: a second to a day.
@@ -25,6 +29,7 @@ impl Cluster {
                 format!("expected 1000 (a second) to 86400000 (a day) milliseconds, found {epoch_ms}");
             return Err(at.field(&file.epoch_ms, "epoch_ms", message));
         }
+        at.tls(&file)?;
         let nodes = at.nodes(file.node)?;
         at.timing(&file.timing)?;
         at.log(&file.log)?;
@@ -58,6 +63,17 @@ impl Actors {
     }
 }
 
+impl Tls {
+    /// Reads the settings from the text of a cluster file; `source` names it in messages.
+    ///
+    /// # Errors
+    /// What is wrong with the file's syntax or with these settings.
+    pub fn parse(source: &str, text: &str) -> Result<Self, ConfigError> {
+        let at = Located { source, text };
+        at.tls(&toml::from_str(text).map_err(|error| at.syntax(&error))?)
+    }
+}
+
 /// The file as written, before its fields are checked against each other.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -80,6 +96,15 @@ struct File {
     archive: Archiving,
     #[serde(default = "unplaced")]
     actors: Spanned<Actors>,
+    #[serde(default)]
+    tls: TlsTable,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+struct TlsTable {
+    peers: PeerTlsMode,
+    ca: Option<PathBuf>,
 }
 
 #[derive(Deserialize)]
@@ -91,6 +116,9 @@ struct Node {
     bind_api: Option<Spanned<String>>,
     bind_peer: Option<Spanned<String>>,
     genesis: Option<bool>,
+    public_key: Option<Spanned<String>>,
+    https_cert: Option<Spanned<String>>,
+    https_key: Option<Spanned<String>>,
 }
 
 /// One hour.
@@ -227,6 +255,37 @@ impl Located<'_> {
         self.check(table, "actors", "balancing", Rule::between(balancing, 0, 64))
     }
 
+    fn tls(&self, file: &File) -> Result<Tls, ConfigError> {
+        let mut tls = Tls {
+            peers: file.tls.peers,
+            ca: file.tls.ca.clone(),
+            ..Tls::default()
+        };
+        for (position, node) in file.node.iter().map(Spanned::get_ref).enumerate() {
+            let id = *node.id.get_ref();
+            let invalid = |value, key: &str, message: &str| {
+                self.field(value, format!("node[{}].{key}", position + 1), message.to_owned())
+            };
+            if let Some(text) = &node.public_key {
+                let key = base64url_decode(text.get_ref()).and_then(|bytes| bytes.try_into().ok());
+                let expected =
+                    "expected a public key as `gridseal keys` prints it (x): 43 characters of base64url";
+                let key = key.ok_or_else(|| invalid(text, "public_key", expected))?;
+                tls.pinned.insert(id, PublicKey(key));
+            }
+            match (&node.https_cert, &node.https_key) {
+                (Some(cert), Some(key)) => {
+                    let (cert, key) = (cert.get_ref().into(), key.get_ref().into());
+                    tls.https.insert(id, HttpsFiles { cert, key });
+                }
+                (Some(cert), None) => return Err(invalid(cert, "https_cert", "expected https_key as well")),
+                (None, Some(key)) => return Err(invalid(key, "https_key", "expected https_cert as well")),
+                (None, None) => {}
+            }
+        }
+        Ok(tls)
+    }
+
     fn nodes(&self, nodes: Vec<Spanned<Node>>) -> Result<Vec<Member>, ConfigError> {
         let mut ids = BTreeSet::new();
         let mut addresses = BTreeSet::new();
@@ -243,15 +302,17 @@ impl Located<'_> {
                 Ok(()) => Ok(value.get_ref().clone()),
                 Err(message) => Err(self.field(value, name(key), message)),
             };
+            let authority = Spanned::new(node.api.span(), split_scheme(node.api.get_ref()).1.to_owned());
+            address(&authority, "api")?;
             let member = Member {
                 id,
-                api: address(&node.api, "api")?,
+                api: node.api.get_ref().clone(),
                 peer: address(&node.peer, "peer")?,
-                bind_api: address(node.bind_api.as_ref().unwrap_or(&node.api), "bind_api")?,
+                bind_api: address(node.bind_api.as_ref().unwrap_or(&authority), "bind_api")?,
                 bind_peer: address(node.bind_peer.as_ref().unwrap_or(&node.peer), "bind_peer")?,
                 genesis: node.genesis.unwrap_or(true),
             };
-            for (key, place) in [("api", &node.api), ("peer", &node.peer)] {
+            for (key, place) in [("api", &authority), ("peer", &node.peer)] {
                 if !addresses.insert(place.get_ref().clone()) {
                     let message = format!("expected a unique address, found {:?} twice", place.get_ref());
                     return Err(self.field(place, name(key), message));
@@ -377,6 +438,18 @@ mod tests {
             (
                 "[actors]\nbalancing = 65",
                 "c.toml:6: actors.balancing: expected 0 to 64, found 65",
+            ),
+            (
+                "[tls]\npeers = \"on\"",
+                "c.toml:6: peers: unknown variant `on`, expected one of `off`",
+            ),
+            (
+                "public_key = \"AAAA\"",
+                "c.toml:5: node[1].public_key: expected a public key",
+            ),
+            (
+                "https_key = \"k.pem\"",
+                "c.toml:5: node[1].https_key: expected https_cert as well",
             ),
             (
                 "[log]\nsegment_bytes = 5",

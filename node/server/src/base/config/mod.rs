@@ -8,8 +8,10 @@
 //! `development`, which the genesis fixes.
 
 mod file;
+mod tls;
 
 pub use self::file::check_address;
+pub use self::tls::{HttpsFiles, PeerTlsMode, Tls, api_url, split_scheme};
 
 use std::fmt;
 use std::path::Path;
@@ -51,7 +53,7 @@ pub struct Cluster {
 pub struct Member {
     /// Its id, from 1.
     pub id: u64,
-    /// `host:port` where clients reach its HTTP API.
+    /// `host:port` or `https://host:port` where clients reach its HTTP API.
     pub api: String,
     /// `host:port` where the other nodes reach it.
     pub peer: String,
@@ -134,6 +136,16 @@ impl Actors {
     /// As [`Cluster::read`].
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         Self::parse(&path.display().to_string(), &read_text(path)?)
+    }
+}
+
+impl Tls {
+    /// Reads the settings from a cluster file. Paths in it are relative to its directory.
+    ///
+    /// # Errors
+    /// As [`Cluster::read`].
+    pub fn read(path: &Path) -> Result<Self, ConfigError> {
+        Ok(Self::parse(&path.display().to_string(), &read_text(path)?)?.beside(path))
     }
 }
 
@@ -377,6 +389,7 @@ mod tests {
         assert_eq!(bare.seal, shipped.seal);
         assert_eq!(bare.archive, shipped.archive);
         assert_eq!(Actors::parse("c.toml", SHIPPED), Ok(Actors::default()));
+        assert_eq!(Tls::parse("c.toml", SHIPPED), Ok(Tls::default()));
         assert_eq!(bare.epoch_ms, 3_600_000);
         assert!(!bare.development, "development is never a default");
     }

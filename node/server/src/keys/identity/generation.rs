@@ -1,11 +1,12 @@
 //! `generation.json`: the generation that the nodes of a data directory belong to. There is none until the cluster is recovered.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use ledger::Genesis;
 use ledger::log::generation::{Lineage, Recovery};
+use ledger::{Genesis, NodeId, PublicKey};
 use serde::{Deserialize, Serialize};
 
 use super::IdentityError;
@@ -23,7 +24,7 @@ struct GenerationJson {
 }
 
 impl GenerationJson {
-    fn check(self, genesis: &Genesis) -> Result<Lineage, &'static str> {
+    fn check(self, genesis: &Genesis) -> Result<Self, &'static str> {
         let mut parent = self.lineage.clone();
         if self.format != FORMAT {
             Err("its format is unknown to this build")
@@ -35,7 +36,7 @@ impl GenerationJson {
         {
             Err("it was changed after the admin signed it")
         } else {
-            Ok(self.lineage)
+            Ok(self)
         }
     }
 }
@@ -51,9 +52,27 @@ pub fn generation_path(data: &Path) -> PathBuf {
 /// # Errors
 /// The file can't be read, was changed, or belongs to another cluster.
 pub fn load_lineage(data: &Path, genesis: &Genesis) -> Result<Lineage, IdentityError> {
+    Ok(load(data, genesis)?.map(|json| json.lineage).unwrap_or_default())
+}
+
+/// Reads the keys of the members that the generation began with; none for generation 0.
+///
+/// # Errors
+/// As [`load_lineage`].
+pub fn load_generation_keys(
+    data: &Path,
+    genesis: &Genesis,
+) -> Result<BTreeMap<NodeId, PublicKey>, IdentityError> {
+    let members = load(data, genesis)?
+        .into_iter()
+        .flat_map(|json| json.recovery.members);
+    Ok(members.map(|member| (member.node, member.key)).collect())
+}
+
+fn load(data: &Path, genesis: &Genesis) -> Result<Option<GenerationJson>, IdentityError> {
     let path = generation_path(data);
     let text = match fs::read_to_string(&path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Lineage::default()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         text => text.map_err(|error| IdentityError::file(&path, error))?,
     };
     let invalid = |why: &dyn std::fmt::Display| {
@@ -63,7 +82,7 @@ pub fn load_lineage(data: &Path, genesis: &Genesis) -> Result<Lineage, IdentityE
         )
     };
     let json: GenerationJson = serde_json::from_str(&text).map_err(|error| invalid(&error))?;
-    json.check(genesis).map_err(|why| invalid(&why))
+    json.check(genesis).map(Some).map_err(|why| invalid(&why))
 }
 
 /// Replaces the data directory's generation, atomically and durably.

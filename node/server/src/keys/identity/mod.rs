@@ -25,7 +25,7 @@ use ed25519_dalek::SigningKey;
 use ledger::crypto::jws::thumbprint;
 use ledger::{Genesis, PublicKey, Timestamp};
 
-pub use self::generation::{generation_path, load_lineage, write_generation};
+pub use self::generation::{generation_path, load_generation_keys, load_lineage, write_generation};
 use self::genesis::GenesisJson;
 use self::key_file::write_new;
 pub use self::key_file::{

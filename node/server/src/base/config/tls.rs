@@ -1,0 +1,74 @@
+//! The cluster file's settings for encryption, and API addresses with a scheme.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use ledger::{NodeId, PublicKey};
+use serde::Deserialize;
+
+/// Whether connections between nodes use TLS.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum PeerTlsMode {
+    /// Plain text only.
+    #[default]
+    Off,
+    /// TLS with peers that have it, plain text with the others.
+    Preferred,
+    /// TLS only.
+    Required,
+}
+
+/// The `[tls]` table and the related options of each `[[node]]`. Read apart from [`super::Cluster`], whose fields are fixed.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Tls {
+    /// Ignored in a jointly founded cluster, which always requires TLS.
+    pub peers: PeerTlsMode,
+    /// A PEM file of certificates that clients trust besides the system's.
+    pub ca: Option<PathBuf>,
+    /// Node keys that are accepted before this node's log has them.
+    pub pinned: BTreeMap<NodeId, PublicKey>,
+    /// The nodes that serve HTTPS.
+    pub https: BTreeMap<NodeId, HttpsFiles>,
+}
+
+/// The PEM files of a node that serves HTTPS.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HttpsFiles {
+    /// The certificate, followed by any intermediate ones.
+    pub cert: PathBuf,
+    /// Its private key.
+    pub key: PathBuf,
+}
+
+impl Tls {
+    /// Makes the paths relative to the cluster file's directory.
+    pub(super) fn beside(mut self, file: &Path) -> Tls {
+        let https = self
+            .https
+            .values_mut()
+            .flat_map(|files| [&mut files.cert, &mut files.key]);
+        for path in https.chain(&mut self.ca) {
+            *path = file.parent().unwrap_or(file).join(&*path);
+        }
+        self
+    }
+}
+
+/// Splits an API address, `host:port` or `https://host:port`, into whether it uses HTTPS and `host:port`.
+#[must_use]
+pub fn split_scheme(address: &str) -> (bool, &str) {
+    match address.strip_prefix("https://") {
+        Some(authority) => (true, authority),
+        None => (false, address),
+    }
+}
+
+/// The URL of an API address.
+#[must_use]
+pub fn api_url(address: &str) -> String {
+    match split_scheme(address) {
+        (true, _) => address.to_owned(),
+        (false, authority) => format!("http://{authority}"),
+    }
+}

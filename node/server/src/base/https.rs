@@ -1,0 +1,33 @@
+//! What the server and the client of HTTPS share: the cryptography, and certificates in PEM files.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::{self, PemObject as _};
+
+#[expect(
+    deprecated,
+    reason = "ring has no post-quantum key exchange, but builds with only a C compiler"
+)]
+pub(crate) fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
+
+/// The certificates of a file; at least one.
+///
+/// # Errors
+/// What is wrong, starting with the file's name.
+pub(crate) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
+    let read = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+    match read {
+        Ok(certificates) if !certificates.is_empty() => Ok(certificates),
+        Err(pem::Error::Io(error)) => Err(format!("{}: {error}", path.display())),
+        // The parser's message may quote the file, which may be a key.
+        _ => Err(format!(
+            "{}: expected certificates in PEM format (BEGIN CERTIFICATE)",
+            path.display()
+        )),
+    }
+}

@@ -1,0 +1,148 @@
+//! Opens connections to a node's API, with TLS for `https://` addresses.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use hyper::Uri;
+use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
+use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
+use raft::BoxStream;
+use rustls::pki_types::ServerName;
+use rustls::{CertificateError, ClientConfig, RootCertStore};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
+
+use crate::base::config::split_scheme;
+use crate::base::https::{certificates, provider};
+
+/// How long a connection may take to open, and its TLS handshake again.
+pub(super) const CONNECT: Duration = Duration::from_secs(5);
+
+/// The certificates that this process trusts besides the system's, and the configuration once it was needed.
+static TRUST: Mutex<(RootCertStore, Option<Arc<ClientConfig>>)> =
+    Mutex::new((RootCertStore { roots: Vec::new() }, None));
+
+/// Makes all clients of this process trust the certificates of a PEM file, in addition to the system's.
+///
+/// # Errors
+/// In words: the file can't be read, or holds no valid certificate.
+pub fn trust_ca_file(path: &Path) -> Result<(), String> {
+    let mut named = RootCertStore::empty();
+    for certificate in certificates(path)? {
+        let added = named.add(certificate);
+        added.map_err(|error| format!("{}: {error}", path.display()))?;
+    }
+    let (roots, config) = &mut *TRUST.lock();
+    roots.extend(named.roots);
+    *config = None;
+    Ok(())
+}
+
+fn config() -> io::Result<Arc<ClientConfig>> {
+    let (named, config) = &mut *TRUST.lock();
+    if let Some(config) = config {
+        return Ok(Arc::clone(config));
+    }
+    let mut roots = named.clone();
+    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    let made = ClientConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .map_err(io::Error::other)?
+        .with_root_certificates(roots)
+        .with_no_client_auth();
+    Ok(Arc::clone(config.insert(Arc::new(made))))
+}
+
+/// Connects to `host:port` or `https://host:port`.
+///
+/// # Errors
+/// The network's error; `InvalidData` if the certificate is refused or the port doesn't serve HTTPS.
+pub async fn connect(address: &str) -> io::Result<BoxStream> {
+    let (https, authority) = split_scheme(address);
+    let stream = TcpStream::connect(authority).await?;
+    stream.set_nodelay(true)?;
+    let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
+    Ok(match https {
+        true => Box::new(secure(stream, host).await?),
+        false => Box::new(stream),
+    })
+}
+
+async fn secure(stream: TcpStream, host: &str) -> io::Result<TlsStream<TcpStream>> {
+    let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
+    let name = name.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
+    let handshake = timeout(CONNECT, TlsConnector::from(config()?).connect(name, stream)).await;
+    let silent = |_| io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake timed out");
+    handshake.map_err(silent)?.map_err(explain)
+}
+
+/// Adds the remedy to the usual mistakes.
+fn explain(error: io::Error) -> io::Error {
+    use rustls::Error::{InvalidCertificate, InvalidMessage};
+    let why = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+        Some(InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)) => {
+            "the certificate's issuer is not trusted; name its certificate with --ca FILE, or as tls.ca in the cluster file"
+        }
+        Some(InvalidCertificate(why)) if format!("{why:?}").contains("CaUsedAsEndEntity") => {
+            "the node presents a CA's certificate; it needs one with basicConstraints CA:FALSE"
+        }
+        Some(InvalidMessage(_)) => "this port doesn't serve HTTPS; try the address without https://",
+        _ => return error,
+    };
+    io::Error::new(error.kind(), why)
+}
+
+/// A connection of the pool.
+pub(super) trait Pooled: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Pooled for T {}
+
+impl Connection for Box<dyn Pooled> {
+    fn connected(&self) -> Connected {
+        Connected::new()
+    }
+}
+
+/// Opens the connections of a pool.
+#[derive(Clone, Debug)]
+pub(super) struct Connector(HttpConnector);
+
+impl Connector {
+    pub(super) fn new() -> Self {
+        let mut tcp = HttpConnector::new();
+        tcp.set_nodelay(true);
+        tcp.set_connect_timeout(Some(CONNECT));
+        tcp.enforce_http(false);
+        Connector(tcp)
+    }
+}
+
+impl tower::Service<Uri> for Connector {
+    type Response = TokioIo<Box<dyn Pooled>>;
+    type Error = Box<dyn std::error::Error + Send + Sync>;
+    type Future = BoxFuture<'static, Result<Self::Response, Self::Error>>;
+
+    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+        self.0.poll_ready(cx).map_err(Into::into)
+    }
+
+    fn call(&mut self, uri: Uri) -> Self::Future {
+        let connecting = self.0.call(uri.clone());
+        Box::pin(async move {
+            let stream = connecting.await?.into_inner();
+            let stream: Box<dyn Pooled> = match uri.scheme_str() {
+                Some("https") => Box::new(secure(stream, uri.host().unwrap_or_default()).await?),
+                _ => Box::new(stream),
+            };
+            Ok(TokioIo::new(stream))
+        })
+    }
+}

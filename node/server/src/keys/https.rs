@@ -1,0 +1,67 @@
+//! The certificate and private key with which a node serves HTTPS.
+
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::sync::Arc;
+use std::{fmt, fs};
+
+use rustls::pki_types::PrivateKeyDer;
+use rustls::pki_types::pem::{self, PemObject as _};
+use rustls::{Error, ServerConfig};
+
+use crate::base::config::HttpsFiles;
+use crate::base::https::{certificates, provider};
+
+/// A certificate with its key, checked to belong together.
+#[derive(Clone)]
+pub struct HttpsIdentity(pub(crate) Arc<ServerConfig>);
+
+impl fmt::Debug for HttpsIdentity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("HttpsIdentity(…)")
+    }
+}
+
+impl HttpsIdentity {
+    /// Reads both files.
+    ///
+    /// # Errors
+    /// In words: a file is missing or not PEM, the key is readable by all users, or it is not the certificate's.
+    pub fn load(files: &HttpsFiles) -> Result<Self, String> {
+        let (chain, private) = (certificates(&files.cert)?, private_key(&files.key)?);
+        let (cert, key) = (files.cert.display(), files.key.display());
+        let config = ServerConfig::builder_with_provider(provider())
+            .with_safe_default_protocol_versions()
+            .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, private));
+        match config {
+            Ok(mut config) => {
+                config.alpn_protocols = vec![b"http/1.1".to_vec()];
+                Ok(HttpsIdentity(Arc::new(config)))
+            }
+            Err(Error::InconsistentKeys(_)) => Err(format!(
+                "{key}: this is not the key of the first certificate in {cert}"
+            )),
+            Err(Error::InvalidCertificate(why)) => Err(format!("{cert}: invalid certificate: {why}")),
+            Err(error) => Err(format!(
+                "{key}: unusable key ({error}); expected RSA of 2048 to 4096 bits, ECDSA P-256 or P-384, or Ed25519"
+            )),
+        }
+    }
+}
+
+/// Its group may read it, as certificate tools often arrange.
+fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, String> {
+    let name = path.display();
+    let metadata = fs::metadata(path).map_err(|error| format!("{name}: {error}"))?;
+    let mode = metadata.permissions().mode() & 0o777;
+    if metadata.is_file() && mode & 0o007 != 0 {
+        return Err(format!(
+            "{name}: all users can access this key (mode {mode:o}); run: chmod 600 {name}"
+        ));
+    }
+    PrivateKeyDer::from_pem_file(path).map_err(|error| match error {
+        pem::Error::Io(error) => format!("{name}: {error}"),
+        // The parser's message may quote the key.
+        _ => format!("{name}: expected an unencrypted private key in PEM format (BEGIN PRIVATE KEY)"),
+    })
+}

@@ -1,0 +1,99 @@
+//! How a node encrypts: TLS between peers, and HTTPS.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::time::Duration;
+
+use ed25519_dalek::SigningKey;
+use ledger::log::generation::Lineage;
+use ledger::{Genesis, NodeId, PublicKey};
+use raft::{KeyRegistry, PeerTls, Secret};
+use tokio::sync::watch;
+
+use crate::base::config::PeerTlsMode;
+use crate::keys::https::HttpsIdentity;
+use crate::runtime::notices::Notices;
+
+/// How often the notice about peers without TLS is updated.
+const REVIEW: Duration = Duration::from_secs(1);
+
+/// A node's encryption. The default is none, except between the peers of a jointly founded cluster.
+#[derive(Clone, Debug, Default)]
+pub struct Encryption {
+    /// Ignored in a jointly founded cluster, which always requires TLS.
+    pub peers: PeerTlsMode,
+    /// Node keys that are accepted unless the ledger has revoked them.
+    pub pinned: BTreeMap<NodeId, PublicKey>,
+    /// After a recovery, the keys of its members. Until the node has a ledger they count in place of the genesis's.
+    pub generation_keys: BTreeMap<NodeId, PublicKey>,
+    /// This node's previous and next key, for peers that don't accept the one it was started with.
+    pub spare_keys: Option<watch::Receiver<Vec<SigningKey>>>,
+    /// With this, the API serves HTTPS only.
+    pub https: Option<HttpsIdentity>,
+}
+
+impl Encryption {
+    /// The peers' TLS, with the keys that count before the ledger has any; `None` if it is off.
+    pub(super) fn peer_tls(
+        &self,
+        key: &SigningKey,
+        genesis: &Genesis,
+        lineage: &Lineage,
+    ) -> io::Result<Option<PeerTls>> {
+        let required = genesis.is_joint() || self.peers == PeerTlsMode::Required;
+        if !required && self.peers == PeerTlsMode::Off {
+            return Ok(None);
+        }
+        let raw =
+            |keys: &BTreeMap<NodeId, PublicKey>| keys.iter().map(|(node, key)| (*node, key.0)).collect();
+        let tls = PeerTls::new(&Secret(key.to_bytes()), required)?;
+        tls.set_registry(KeyRegistry {
+            keys: match lineage.number() {
+                0 => raw(&genesis.nodes.iter().copied().collect()),
+                _ => raw(&self.generation_keys),
+            },
+            ..KeyRegistry::default()
+        });
+        tls.pin(raw(&self.pinned));
+        if let Some(keys) = &self.spare_keys {
+            set_spare_keys(&tls, &keys.borrow())?;
+        }
+        Ok(Some(tls))
+    }
+}
+
+fn set_spare_keys(tls: &PeerTls, keys: &[SigningKey]) -> io::Result<()> {
+    let seeds: Vec<Secret> = keys.iter().map(|key| Secret(key.to_bytes())).collect();
+    tls.set_spare_keys(&seeds)
+}
+
+/// Passes on each change of the spare keys.
+pub(super) async fn follow_spare_keys(tls: PeerTls, mut keys: watch::Receiver<Vec<SigningKey>>) {
+    while keys.changed().await.is_ok() {
+        if let Err(error) = set_spare_keys(&tls, &keys.borrow_and_update()) {
+            tracing::warn!(%error, "can't use this node's other keys for TLS");
+        }
+    }
+}
+
+/// Keeps a notice about the peers that still talk in plain text.
+pub(super) async fn report_plain_peers(tls: PeerTls, notices: Notices) {
+    let mut reported = BTreeSet::new();
+    loop {
+        tokio::time::sleep(REVIEW).await;
+        let plain = tls.plain_peers();
+        if plain == reported {
+            continue;
+        }
+        let ids: Vec<String> = plain.iter().map(ToString::to_string).collect();
+        let notice = format!(
+            "peers that still connect in plain text: {}; set tls.peers = \"preferred\" there and restart them",
+            ids.join(", ")
+        );
+        if plain.is_empty() {
+            tracing::info!("no peer connects in plain text any more");
+        }
+        notices.set("plain peers", (!plain.is_empty()).then_some(notice));
+        reported = plain;
+    }
+}

@@ -1,0 +1,101 @@
+//! The encryption settings of `gridseal node`, from its flags, the cluster file and the key files.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use ed25519_dalek::SigningKey;
+use tokio::sync::watch;
+
+use crate::cli::Failure;
+use server::base::config::{Cluster, HttpsFiles, Member, PeerTlsMode, Tls, split_scheme};
+use server::keys::https::HttpsIdentity;
+use server::keys::identity::{Identity, load_generation_keys, node_key_path, read_key};
+use server::start::Encryption;
+
+/// How often the key files are read again.
+const REREAD: Duration = Duration::from_millis(250);
+
+#[derive(Debug, Args)]
+pub(super) struct EncryptionFlags {
+    /// Whether connections between nodes use TLS; overrides tls.peers of the cluster file.
+    #[arg(long, value_name = "MODE")]
+    peer_tls: Option<PeerTlsMode>,
+    /// Serve the API over HTTPS with this PEM certificate chain; overrides https_cert of the cluster file.
+    #[arg(long, value_name = "FILE", requires = "https_key")]
+    https_cert: Option<PathBuf>,
+    /// The certificate's PEM private key.
+    #[arg(long, value_name = "FILE", requires = "https_cert")]
+    https_key: Option<PathBuf>,
+}
+
+impl EncryptionFlags {
+    /// `file` is the cluster file, unless the built-in one is used.
+    pub(super) fn load(
+        &self,
+        (cluster, file): (&Cluster, Option<&Path>),
+        data: &Path,
+        identity: &Identity,
+    ) -> Result<Encryption, Failure> {
+        let mut tls = file.map_or(Ok(Tls::default()), Tls::read)?;
+        let joint = identity.genesis.is_joint();
+        if joint && self.peer_tls.is_some_and(|mode| mode != PeerTlsMode::Required) {
+            let why = "--peer-tls: a jointly founded cluster always requires TLS";
+            return Err(Failure::Usage(why.to_owned()));
+        }
+        let peers = self.peer_tls.unwrap_or(tls.peers);
+        let named = self.https_cert.clone().zip(self.https_key.clone());
+        let files = named.map(|(cert, key)| HttpsFiles { cert, key });
+        let files = files.or(tls.https.remove(&identity.node));
+        if let Some(member) = cluster.node(identity.node) {
+            let checked = check_scheme(member, files.is_some());
+            checked.map_err(|why| Failure::Usage(format!("{}: {why}", cluster.source)))?;
+        }
+        let https = files.as_ref().map(HttpsIdentity::load).transpose();
+        let key_file = node_key_path(data, identity.node);
+        Ok(Encryption {
+            peers,
+            pinned: tls.pinned,
+            generation_keys: load_generation_keys(data, &identity.genesis)?,
+            spare_keys: (joint || peers != PeerTlsMode::Off).then(|| watch_key_files(key_file)),
+            https: https.map_err(Failure::Usage)?,
+        })
+    }
+}
+
+/// Clients must use what the node serves, unless it listens elsewhere, where a proxy may translate.
+fn check_scheme(member: &Member, serves_https: bool) -> Result<(), String> {
+    let (id, (https, authority)) = (member.id, split_scheme(&member.api));
+    match (https, serves_https) {
+        _ if authority != member.bind_api => Ok(()),
+        (true, false) => Err(format!(
+            "node {id} has an https:// address but no certificate; set https_cert and https_key in its [[node]], or pass \
+             --https-cert and --https-key"
+        )),
+        (false, true) => Err(format!(
+            "node {id} has a certificate, so its address must be api = \"https://{authority}\""
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// The keys in `node.key` and `node.old`. `gridseal keys renew` changes both while the node runs.
+fn watch_key_files(path: PathBuf) -> watch::Receiver<Vec<SigningKey>> {
+    let read = move || -> Vec<SigningKey> {
+        let files = [path.clone(), path.with_extension("old")];
+        files.iter().filter_map(|file| read_key(file).ok()).collect()
+    };
+    let (keys, watched) = watch::channel(read());
+    tokio::spawn(async move {
+        while !keys.is_closed() {
+            tokio::time::sleep(REREAD).await;
+            let Ok(now) = tokio::task::spawn_blocking(read.clone()).await else {
+                return;
+            };
+            if *keys.borrow() != now {
+                keys.send_replace(now);
+            }
+        }
+    });
+    watched
+}

@@ -1,0 +1,271 @@
+//! TLS between real nodes, and HTTPS.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt as _;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use server::client::stream::StreamClient;
+
+use super::membership::{add_voter, epoch, make_key, member};
+use crate::common::cluster::SOON;
+use crate::common::http::Request;
+use crate::common::{Cluster, Plan, eventually, gridseal};
+
+fn peers(mode: &str) -> String {
+    format!("[tls]\npeers = \"{mode}\"\n")
+}
+
+#[track_caller]
+fn wait_for_notices(cluster: &Cluster, id: u64, expected: &[&str]) {
+    eventually(&format!("node {id} has the notices {expected:?}"), SOON, || {
+        let notices = cluster.status(id)?["notices"].as_array()?.clone();
+        let starts = notices
+            .iter()
+            .filter_map(|notice| notice.as_str()?.split(';').next());
+        starts.eq(expected.iter().copied()).then_some(())
+    });
+}
+
+#[track_caller]
+fn wait_for_log(cluster: &Cluster, id: u64, line: &str) {
+    eventually(&format!("node {id} logs {line:?}"), SOON, || {
+        cluster.log(id).contains(line).then_some(())
+    });
+}
+
+/// Stops the writer, also if the test fails.
+struct Stop<'a>(&'a AtomicBool);
+
+impl Drop for Stop<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+#[test]
+fn a_cluster_turns_tls_on_node_by_node_under_writes() {
+    let mut cluster = Plan::nodes(3).start();
+    let (apis, stopped) = ([1, 2, 3].map(|id| cluster.api(id)), AtomicBool::new(false));
+    let write = || {
+        let body = json!({"meterId": "steady", "epoch": 500, "consumption": 1, "label": "l"});
+        let (mut booked, mut nodes) = (0u64, apis.iter().cycle());
+        while !stopped.load(Ordering::Relaxed) {
+            eventually("a write is acknowledged", SOON, || {
+                let request = Request::post(nodes.next()?, "balancing.addSettlement", &body);
+                let request = request
+                    .key(format!("write {booked}"))
+                    .within(Duration::from_secs(5));
+                request.send().filter(|response| response.is_ok())
+            });
+            booked += 1;
+        }
+        booked
+    };
+    let booked = std::thread::scope(|scope| {
+        let (writer, stop) = (scope.spawn(write), Stop(&stopped));
+        let mut epochs = 1..;
+        for mode in ["preferred", "required"] {
+            cluster.set_options(&peers(mode));
+            for (id, plain) in [(1, Some("2, 3")), (2, Some("3")), (3, None)] {
+                assert!(cluster.terminate(id).success());
+                cluster.restart(id);
+                epoch(&cluster, &[id], epochs.next().expect("endless"));
+                let plain = plain.filter(|_| mode == "preferred");
+                let notice = plain.map(|ids| format!("peers that still connect in plain text: {ids}"));
+                wait_for_notices(&cluster, 1, notice.as_deref().as_slice());
+            }
+        }
+        drop(stop);
+        writer.join().expect("every write is acknowledged")
+    });
+    cluster.certified(&[1, 2, 3], 6);
+    let balance = cluster.ok(
+        3,
+        "balancing.balance",
+        &json!({"assetId": "steady", "epoch": 500}),
+    );
+    assert_eq!(balance[0]["in"], booked, "{balance}");
+
+    cluster.set_options(&peers("off"));
+    cluster.terminate(3);
+    cluster.spawn(3);
+    wait_for_log(&cluster, 3, "requires TLS, which node 3 doesn't offer");
+    wait_for_log(&cluster, 1, "node 3 doesn't offer TLS, which this node requires");
+    epoch(&cluster, &[1, 2], 7);
+}
+
+#[test]
+fn keys_are_replaced_and_nodes_join_and_leave_under_tls() {
+    // With two voters, any node that is locked out stops the cluster.
+    let mut cluster = Plan::nodes(2).options(&peers("required")).start();
+    // Node 1 gets its new key while it runs, and node 2 is restarted too early.
+    let key = make_key(&cluster, "renew", "1");
+    member(&cluster, &["key", "--id", "1", "--key", &key]);
+    epoch(&cluster, &[1, 2], 1);
+    let key = make_key(&cluster, "renew", "2");
+    cluster.terminate(2);
+    cluster.restart(2);
+    member(&cluster, &["key", "--id", "2", "--key", &key]);
+    cluster.terminate(1);
+    cluster.restart(1);
+    epoch(&cluster, &[1, 2], 2);
+
+    // The new nodes know only the genesis, whose keys are all revoked. Node 4 doesn't know its leader at all.
+    add_voter(&mut cluster, 3);
+    member(&cluster, &["lead", "--id", "3"]);
+    add_voter(&mut cluster, 4);
+    epoch(&cluster, &[4], 3);
+
+    // Node 2 misses its removal.
+    cluster.kill9(2);
+    member(&cluster, &["remove", "--id", "2"]);
+    cluster.spawn(2);
+    wait_for_log(&cluster, 2, "this node was removed from the cluster");
+    wait_for_log(&cluster, 2, "refused: node 2 was removed from the cluster");
+    let applied = cluster.status(2).expect("it runs")["applied"].clone();
+    member(&cluster, &["remove", "--id", "3"]);
+    epoch(&cluster, &[1, 4], 4);
+    assert_eq!(cluster.status(2).expect("it runs")["applied"], applied);
+
+    // A key that nobody holds is registered by mistake. Pinning another one lets the cluster correct that.
+    let lost = make_key(&cluster, "new", "9");
+    member(&cluster, &["lead", "--id", "1"]);
+    member(&cluster, &["key", "--id", "4", "--key", &lost]);
+    wait_for_log(&cluster, 1, "which is revoked");
+    let key = make_key(&cluster, "renew", "4");
+    let text = fs::read_to_string(cluster.file()).expect("the cluster file");
+    let pinned = text.replace("id = 4\n", &format!("id = 4\npublic_key = \"{key}\"\n"));
+    fs::write(cluster.file(), pinned).expect("the cluster file");
+    cluster.terminate(1);
+    cluster.restart(1);
+    member(&cluster, &["key", "--id", "4", "--key", &key]);
+    epoch(&cluster, &[1, 4], 5);
+
+    let secret = fs::read_to_string(cluster.path("data/node-1/node.key")).expect("a key file");
+    let secret = secret.split_whitespace().last().expect("a key");
+    assert!(cluster.ids().iter().all(|id| !cluster.log(*id).contains(secret)));
+}
+
+/// Writes `NAME.pem` and `NAME.key`, self-signed for this host.
+fn certificate(cluster: &Cluster, name: &str, host: &str) {
+    let made = rcgen::generate_simple_self_signed([host.to_owned()]).expect("a certificate");
+    let key = cluster.path(&format!("{name}.key"));
+    fs::write(cluster.path(&format!("{name}.pem")), made.cert.pem()).expect("a file");
+    fs::write(&key, made.signing_key.serialize_pem()).expect("a file");
+    fs::set_permissions(key, Permissions::from_mode(0o600)).expect("its mode");
+}
+
+#[test]
+fn commands_and_nodes_reach_an_api_that_serves_https() {
+    let mut cluster = Plan::nodes(2).options("[tls]\nca = \"api.pem\"\n").prepare();
+    certificate(&cluster, "api", "127.0.0.1");
+    let text = fs::read_to_string(cluster.file()).expect("the cluster file");
+    let https = "https_cert = \"api.pem\"\nhttps_key = \"api.key\"\napi = \"https://";
+    fs::write(cluster.file(), text.replace("api = \"", https)).expect("the cluster file");
+    cluster.spawn(1);
+    cluster.spawn(2);
+    let nodes: Value = eventually("each node reaches the other", SOON, || {
+        let nodes: Value = serde_json::from_str(&cluster.cli(&["call", "cluster.nodes"]).1).ok()?;
+        nodes["nodes"][1]["status"]["leader"].is_u64().then_some(nodes)
+    });
+    let (url, ca) = (format!("https://{}", cluster.api(2)), cluster.path("api.pem"));
+    assert_eq!(nodes["nodes"][1]["api"], url);
+
+    let call =
+        |node: &str, more: &[&str]| gridseal(&[&["call", "asset.find", "--node", node], more].concat());
+    let trusting = ["--ca", ca.to_str().expect("UTF-8")];
+    assert_eq!(call(&url, &trusting).0, 0);
+    for (node, more, code, message) in [
+        (url.clone(), &[][..], 2, "issuer is not trusted"),
+        (
+            url.replace("127.0.0.1", "localhost"),
+            &trusting,
+            2,
+            "not valid for name",
+        ),
+        (
+            url.clone(),
+            &["--ca", &cluster.file()],
+            2,
+            "expected certificates in PEM format",
+        ),
+        (cluster.api(2), &[], 1, "this port serves HTTPS"),
+    ] {
+        let (found, out, error) = call(&node, more);
+        assert!(
+            found == code && (out + &error).contains(message),
+            "{node}: {found} {error}"
+        );
+    }
+
+    server::client::trust_ca_file(&ca).expect("a certificate");
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let settlement = |n: u64| ledger::Settlement {
+        meter: format!("meter-{n}").as_str().try_into().expect("an id"),
+        epoch: ledger::Epoch::new(7).expect("an epoch"),
+        consumption: ledger::Wh::ZERO,
+        label: "l".try_into().expect("a label"),
+        co2eq: ledger::GramsCo2::ZERO,
+        autoseal: None,
+    };
+    let streamed = runtime.block_on(async {
+        let stream = StreamClient::connect(&url).await?;
+        stream.settle((0..3_000).map(settlement).collect(), None).await
+    });
+    streamed.expect("a response");
+    let (code, out, error) = cluster.cli(&[
+        "call",
+        "balancing.balance",
+        r#"{"assetId": "meter-2999", "epoch": 7}"#,
+    ]);
+    assert!(code == 0 && out.contains("meter-2999"), "{out}{error}");
+}
+
+#[test]
+fn a_node_with_unusable_certificate_files_does_not_start() {
+    let cluster = Plan::nodes(1).prepare();
+    for name in ["api", "other", "open"] {
+        certificate(&cluster, name, "127.0.0.1");
+    }
+    fs::set_permissions(cluster.path("open.key"), Permissions::from_mode(0o644)).expect("its mode");
+    fs::write(cluster.path("empty.key"), "").expect("a file");
+    fs::set_permissions(cluster.path("empty.key"), Permissions::from_mode(0o600)).expect("its mode");
+    let refused = |files: &[&str], message: &str| {
+        let mut arguments = ["node", "--id", "1", "--until-stdin-ends", "--data"]
+            .map(str::to_owned)
+            .to_vec();
+        arguments.push(cluster.data());
+        for (flag, name) in ["--https-cert", "--https-key"].iter().zip(files) {
+            arguments.push(format!("{flag}={}", cluster.path(name).display()));
+        }
+        let (code, _, error) = cluster.cli(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
+        assert!(code == 2 && error.contains(message), "{files:?}: {code} {error}");
+    };
+    refused(
+        &["api.pem", "api.key"],
+        "its address must be api = \"https://127.0.0.1:",
+    );
+    let text = fs::read_to_string(cluster.file()).expect("the cluster file");
+    fs::write(cluster.file(), text.replace("api = \"", "api = \"https://")).expect("the cluster file");
+    refused(&[], "has an https:// address but no certificate");
+    refused(&["none.pem", "api.key"], "none.pem: No such file");
+    refused(&["api.pem", "none.key"], "none.key: No such file");
+    refused(
+        &["api.key", "api.pem"],
+        "api.key: expected certificates in PEM format",
+    );
+    refused(
+        &["api.pem", "empty.key"],
+        "empty.key: expected an unencrypted private key",
+    );
+    refused(
+        &["api.pem", "other.key"],
+        "other.key: this is not the key of the first certificate",
+    );
+    refused(
+        &["open.pem", "open.key"],
+        "open.key: all users can access this key (mode 644)",
+    );
+}
