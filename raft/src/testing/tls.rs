@@ -162,7 +162,7 @@ async fn wrong_keys_are_refused_in_both_directions_logged_once_and_pin_no_disk()
         (tls(9, &[1]), "which node 1 doesn't know as registered"),
         (tls(3, &[1]), "which belongs to node 3"),
         (tls(8, &[1]), "which is revoked"),
-        (forger, "the TLS handshake failed"),
+        (forger, "invalid peer certificate: BadSignature"),
     ] {
         let impostor = start(2, Some(&impostor), network.clone()).await;
         for _ in 0..5 {
