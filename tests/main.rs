@@ -10,5 +10,6 @@ mod compat;
 mod docs;
 mod import;
 mod layers;
+mod parties;
 mod recovery;
 mod source;

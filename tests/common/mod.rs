@@ -5,6 +5,7 @@
 
 pub mod cluster;
 pub mod http;
+pub mod parties;
 pub mod wait;
 
 pub use cluster::{Cluster, Plan};

@@ -8,6 +8,7 @@ mod batches;
 mod books;
 mod certificates;
 mod common;
+mod consent;
 mod generations;
 mod oracle;
 mod readings;

@@ -10,6 +10,7 @@
 pub(crate) mod actors;
 pub mod api;
 pub mod archive;
+pub mod audit;
 pub mod backend;
 pub mod base;
 pub mod byzantine;

@@ -15,6 +15,8 @@ use raft::{Attachments, BoxFuture, Capture, Committed, Payload, RestoreError, St
 use tokio::sync::{mpsc, watch};
 
 use crate::archive::{Archive, attachment};
+use crate::audit::kept_log::{Contents, KeptLog};
+use crate::audit::record::Record;
 use crate::backend::Receipt;
 use crate::backend::waiters::{Completion, Waiters};
 use crate::byzantine::{self, ByzantineConfig, Misbehaviour};
@@ -41,6 +43,8 @@ pub(crate) struct Machine {
     pub(crate) backlog: Arc<Backlog>,
     pub(crate) alarms: Alarms,
     pub(crate) archive: Arc<Archive>,
+    /// Present if the cluster keeps its log.
+    pub(crate) kept_log: Option<Arc<KeptLog>>,
     /// Entries that were decoded to see what they need, with their indices.
     pub(crate) decoded: VecDeque<(u64, Entry)>,
     /// Seals made since [`StateMachine::take_extra_work`] was last called.
@@ -127,6 +131,27 @@ impl Machine {
         certified
     }
 
+    /// Decodes the entries, and loads the archived epochs that they need.
+    fn load_epochs(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, io::Result<()>>> {
+        self.decoded.clear();
+        let shared = Arc::clone(&self.ledger);
+        let ledger = shared.read();
+        self.archive.hold_still();
+        // While nothing is in the archive, nothing can be needed.
+        ledger.archived_epochs().next()?;
+        for committed in batch {
+            if let Payload::App(bytes) = &committed.payload
+                && let Ok(entry) = Entry::decode(bytes)
+            {
+                self.decoded.push_back((committed.index, entry));
+            }
+        }
+        let needed = ledger.needs_of_all(self.decoded.iter().map(|(_, entry)| entry));
+        let archive = Arc::clone(&self.archive);
+        (!needed.is_empty())
+            .then(|| -> BoxFuture<'static, _> { Box::pin(async move { archive.load(needed).await }) })
+    }
+
     fn feed(&self, event: ApplyEvent) {
         self.backlog.add(event.bytes());
         // The actors end only with the node.
@@ -189,7 +214,7 @@ impl StateMachine for Machine {
         self.archive.room().or_else(|| self.backlog.room())
     }
 
-    /// Decodes the entries and fetches what they need from the archive. Stops at what only a newer build knows: to refuse that and go on
+    /// Writes the kept log's full chunks, and fetches what the entries need from the archive. Stops at what only a newer build knows: to refuse that and go on
     /// would make another ledger.
     fn prepare(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, io::Result<()>>> {
         let unknown = batch.iter().find_map(|committed| match &committed.payload {
@@ -203,23 +228,13 @@ impl StateMachine for Machine {
             );
             return Some(Box::pin(async move { Err(io::Error::other(message)) }));
         }
-        self.decoded.clear();
-        let shared = Arc::clone(&self.ledger);
-        let ledger = shared.read();
-        self.archive.hold_still();
-        // While nothing is in the archive, nothing can be needed.
-        ledger.archived_epochs().next()?;
-        for committed in batch {
-            if let Payload::App(bytes) = &committed.payload
-                && let Ok(entry) = Entry::decode(bytes)
-            {
-                self.decoded.push_back((committed.index, entry));
-            }
+        match (
+            self.kept_log.as_ref().and_then(KeptLog::flush),
+            self.load_epochs(batch),
+        ) {
+            (Some(flush), Some(load)) => Some(Box::pin(async move { flush.await.and(load.await) })),
+            (flush, load) => flush.or(load),
         }
-        let needed = ledger.needs_of_all(self.decoded.iter().map(|(_, entry)| entry));
-        let archive = Arc::clone(&self.archive);
-        (!needed.is_empty())
-            .then(|| -> BoxFuture<'static, _> { Box::pin(async move { archive.load(needed).await }) })
     }
 
     fn apply(&mut self, batch: Vec<Committed>) {
@@ -227,6 +242,9 @@ impl StateMachine for Machine {
         let mut ledger = shared.write();
         let mut certified = false;
         for committed in batch {
+            if let Some(log) = &self.kept_log {
+                log.push(committed.index, &Record::Entry(committed.payload.clone()));
+            }
             match committed.payload {
                 Payload::App(bytes) => certified |= self.entry(&mut ledger, committed.index, &bytes),
                 Payload::Membership(configs) => ledger.apply_membership(committed.index, configs),
@@ -249,7 +267,8 @@ impl StateMachine for Machine {
     }
 
     fn snapshot(&mut self) -> Capture {
-        capture(&self.ledger.read())
+        let kept = self.kept_log.as_ref().map(|log| log.contents());
+        capture(&self.ledger.read(), kept)
     }
 
     fn attachments(&self) -> Option<Attachments> {
@@ -257,11 +276,17 @@ impl StateMachine for Machine {
     }
 
     fn attached(&self) -> BTreeSet<String> {
-        self.ledger.read().files().map(|file| file.name.clone()).collect()
+        let chunks = self.kept_log.iter().flat_map(|log| log.files());
+        self.ledger
+            .read()
+            .files()
+            .map(|file| file.name.clone())
+            .chain(chunks)
+            .collect()
     }
 
     fn restore(&mut self, snapshot: Bytes, index: u64) -> Result<(), RestoreError> {
-        let restored = Ledger::restore(&snapshot).map_err(|error| RestoreError(error.to_string()))?;
+        let (restored, kept) = decode(&snapshot).map_err(RestoreError)?;
         let (cluster, reached) = (restored.cluster(), restored.applied());
         if restored.genesis().is_some() && cluster != self.cluster {
             return Err(RestoreError(format!(
@@ -273,6 +298,15 @@ impl StateMachine for Machine {
             return Err(RestoreError(format!(
                 "the snapshot's ledger has applied {reached:?}, not {index}"
             )));
+        }
+        match (&self.kept_log, kept) {
+            (Some(log), Some(kept)) => log.replace(kept),
+            (Some(_), None) => {
+                return Err(RestoreError(
+                    "the snapshot lacks the log that this cluster keeps".to_owned(),
+                ));
+            }
+            (None, _) => {}
         }
         let origin = RestorePoint::of(&restored);
         let shared = Arc::clone(&self.ledger);
@@ -304,13 +338,24 @@ impl StateMachine for Machine {
     }
 }
 
-/// A ledger's state and the archive files it refers to, for a snapshot.
-pub(crate) fn capture(ledger: &Ledger) -> Capture {
+/// The ledger and the kept log in a snapshot.
+pub(crate) fn decode(snapshot: &[u8]) -> Result<(Ledger, Option<Contents>), String> {
+    let (kept, ledger) =
+        Contents::split(snapshot).map_err(|error| format!("the snapshot's kept log: {error}"))?;
+    Ok((Ledger::restore(ledger).map_err(|error| error.to_string())?, kept))
+}
+
+/// A ledger's state, the kept log and the files that they refer to, for a snapshot.
+pub(crate) fn capture(ledger: &Ledger, kept: Option<Contents>) -> Capture {
     let captured = ledger.capture();
     let files = ledger.snapshot_files();
-    Capture {
+    let capture = Capture {
         encode: Box::new(move |give| captured.encode(&mut |piece| give(Bytes::from(piece)))),
         attachments: files.map(attachment).collect(),
+    };
+    match kept {
+        Some(kept) => kept.add_to(capture),
+        None => capture,
     }
 }
 
@@ -358,6 +403,7 @@ mod tests {
             backlog,
             alarms: Alarms::default(),
             archive: Arc::new(archive),
+            kept_log: None,
             decoded: VecDeque::new(),
             seals_made: 0,
             cluster,

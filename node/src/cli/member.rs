@@ -42,6 +42,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// A node's key is replaced in three: `gridseal keys renew --id 4` on its machine; `gridseal member key` with the key
 /// it printed; restart the node.
 ///
+/// In a jointly founded cluster there is no peers.key, and a majority of the admins run each change, each with its own admin.key.
+///
 /// The leader refuses a change after which no majority of the voters would respond.
 #[derive(Debug, Args)]
 pub(super) struct Member {
@@ -161,11 +163,14 @@ impl Member {
             _ => Membership::Gone,
         };
         let answer = admin::submit(&client, &self.options.data, action).await?;
-        wait(&client, id, reached).await?;
+        let pending = admin::pending_notice(&answer);
+        if pending.is_none() {
+            wait(&client, id, reached).await?;
+        }
         if self.options.json {
             return client::print(&answer, false);
         }
-        outln!("node {id} {done}");
+        outln!("{}", pending.unwrap_or_else(|| format!("node {id} {done}")));
         Ok(())
     }
 }

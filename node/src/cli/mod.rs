@@ -3,6 +3,7 @@
 //! Data goes to standard output and everything else to standard error. An error is one line, and the exit code gives its kind
 //! (`--help` lists them). Subcommands reach a running cluster only over HTTP, like any other client.
 
+mod audit;
 mod backup;
 mod bench;
 mod r#break;
@@ -64,6 +65,7 @@ enum Command {
     Call(call::Call),
     Status(status::Status),
     Verify(verify::Verify),
+    Audit(audit::Audit),
     Keys(keys::Keys),
     Member(member::Member),
     Rules(rules::Rules),
@@ -206,6 +208,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Call(command) => command.run().await,
         Command::Status(command) => command.run().await,
         Command::Verify(command) => command.run(),
+        Command::Audit(command) => command.run().await,
         Command::Keys(command) => command.run().await,
         Command::Member(command) => command.run().await,
         Command::Rules(command) => command.run().await,

@@ -127,7 +127,8 @@ impl Rules {
                 if self.options.json {
                     return client::print(&answer, false);
                 }
-                outln!("Rules {} are in force.", answer["rules"]);
+                let done = || format!("Rules {} are in force.", answer["rules"]);
+                outln!("{}", admin::pending_notice(&answer).unwrap_or_else(done));
             }
         }
         Ok(())

@@ -24,9 +24,11 @@ impl Subject for Product {
     }
 
     fn restore(snapshot: &[u8]) -> Result<Self, String> {
-        Ledger::restore(snapshot)
-            .map(Product)
-            .map_err(|error| error.to_string())
+        Ledger::restore(
+            server::audit::kept_log::Contents::split(snapshot).map_or(snapshot, |(_, ledger)| ledger),
+        )
+        .map(Product)
+        .map_err(|error| error.to_string())
     }
 
     /// Loads every archived epoch, so that the checkers see all of the state.

@@ -1,7 +1,7 @@
 //! Starts a new generation after a recovery.
 
 use crate::base::units::Timestamp;
-use crate::log::generation::{GenerationProof, INDEX_GAP, Lineage, Recovery};
+use crate::log::generation::{Cosignatures, GenerationProof, INDEX_GAP, Lineage, Recovery};
 use crate::log::refusal::Refusal;
 use crate::state::ledger::Ledger;
 
@@ -13,8 +13,25 @@ impl Ledger {
     /// # Errors
     /// No admin signed it, it was made for another state of the ledger, or a key is revoked or used twice. Nothing is changed then.
     pub fn recover(&mut self, recovery: &Recovery) -> Result<(), Refusal> {
+        self.recover_jointly(recovery, &Cosignatures::new())
+    }
+
+    /// [`Ledger::recover`] with the signatures of further admins.
+    ///
+    /// # Errors
+    /// The same; it needs as many of the admins in force as an admin action.
+    pub fn recover_jointly(
+        &mut self,
+        recovery: &Recovery,
+        cosignatures: &Cosignatures,
+    ) -> Result<(), Refusal> {
         let genesis = self.genesis.as_ref().ok_or(Refusal::NoGenesis {})?;
-        if !recovery.is_authorized(genesis) {
+        let signed = recovery
+            .signers(cosignatures)
+            .intersection(&self.access.admins)
+            .count();
+        let by_admin = self.access.admins.contains(&recovery.admin) && recovery.is_signed();
+        if recovery.cluster != self.cluster || !by_admin || signed < self.access.threshold() {
             return Err(Refusal::NotAdmin {});
         }
         let index = recovery.cut.saturating_add(INDEX_GAP);

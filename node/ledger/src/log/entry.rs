@@ -111,7 +111,11 @@ impl Entry {
                 let versions = envelopes.iter().map(|envelope| envelope.action.version());
                 versions.fold(VERSION, u8::max)
             }
-            Body::GenesisWithRules { genesis, .. } if genesis.is_joint() => ACCESS_VERSION,
+            Body::Genesis { genesis } | Body::GenesisWithRules { genesis, .. }
+                if genesis.is_joint() || genesis.keeps_log() =>
+            {
+                ACCESS_VERSION
+            }
             Body::GenesisWithRules { .. } => 3,
             Body::Jump {} => JUMP_VERSION,
             _ => VERSION,

@@ -14,13 +14,16 @@ use crate::crypto::key::{PublicKey, Signature};
 use crate::log::block::Header;
 use crate::log::genesis::Genesis;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use crate::log::voters::Member;
 
 /// How far a new generation's log indexes start after its cut. The abandoned history used the indexes right after the cut; skipping
 /// them keeps block numbers, statement ids and event ids unambiguous.
 pub const INDEX_GAP: u64 = 1_000_000_000;
+
+/// Further admins' signatures over the bytes of [`Recovery::digest`].
+pub type Cosignatures = BTreeMap<PublicKey, Signature>;
 
 /// An admin's decision to start a new generation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,11 +74,25 @@ impl Recovery {
         digest("recovery", &unsigned.to_bytes())
     }
 
-    /// Whether an admin of this cluster signed it.
+    /// Whether the genesis alone shows that it is authorized: one of its admins signed it, and may act alone.
     pub fn is_authorized(&self, genesis: &Genesis) -> bool {
         self.cluster == genesis.cluster()
+            && !genesis.is_joint()
             && genesis.admins.contains(&self.admin)
-            && self.admin.verify(&self.digest().0, &self.signature)
+            && self.is_signed()
+    }
+
+    /// Whether the key that it names signed it.
+    pub fn is_signed(&self) -> bool {
+        self.admin.verify(&self.digest().0, &self.signature)
+    }
+
+    /// The keys with a valid signature, of the one that it names and these others.
+    pub fn signers(&self, cosignatures: &Cosignatures) -> BTreeSet<PublicKey> {
+        let digest = self.digest();
+        let all = cosignatures.iter().chain([(&self.admin, &self.signature)]);
+        let valid = all.filter(|(key, signature)| key.verify(&digest.0, signature));
+        valid.map(|(key, _)| *key).collect()
     }
 
     /// Its entry in a [`Lineage`].

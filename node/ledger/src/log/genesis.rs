@@ -15,6 +15,11 @@ const RULES_TAG: &[u8; 8] = b"gs:rules";
 /// Follows the rules in the salt of a jointly founded cluster.
 const JOINT_TAG: &[u8; 8] = b"gs:joint";
 
+/// Follows that, if the cluster doesn't keep its log.
+const NO_LOG_TAG: &[u8; 4] = b"drop";
+/// Follows the rules in the salt of any other cluster that keeps its log.
+const KEEP_LOG_TAG: &[u8; 8] = b"gs:audit";
+
 /// What a cluster begins with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Genesis {
@@ -80,6 +85,25 @@ impl Genesis {
     /// peers use TLS, and the sealing policy is in the log.
     pub fn is_joint(&self) -> bool {
         self.salt.starts_with(RULES_TAG) && self.salt[12..20] == *JOINT_TAG
+    }
+
+    /// Returns the genesis of a cluster that keeps its whole log for audits, or doesn't. It must name its rules already.
+    #[must_use]
+    pub fn keeping_log(mut self, keep: bool) -> Genesis {
+        match (self.is_joint(), keep) {
+            (true, false) => self.salt[20..24].copy_from_slice(NO_LOG_TAG),
+            (false, true) => self.salt[12..20].copy_from_slice(KEEP_LOG_TAG),
+            _ => {}
+        }
+        self
+    }
+
+    /// Whether every node keeps the whole log. The genesis decides, since a snapshot from a node without the log would erase it.
+    pub fn keeps_log(&self) -> bool {
+        match self.is_joint() {
+            true => self.salt[20..24] != *NO_LOG_TAG,
+            false => self.salt.starts_with(RULES_TAG) && self.salt[12..20] == *KEEP_LOG_TAG,
+        }
     }
 
     /// What is wrong with it, if anything.

@@ -93,8 +93,6 @@ pub(crate) fn start(setup: Setup) {
         falsify: setup.falsify,
     };
     setup.supervisor.spawn_local("signer", signer.run());
-    if setup.sealing.auto {
-        let scheduler = scheduler::Scheduler::new(setup.gateway, setup.sealing.grace_epochs);
-        setup.supervisor.spawn_actor("scheduler", scheduler);
-    }
+    let scheduler = scheduler::Scheduler::new(setup.gateway, setup.sealing);
+    setup.supervisor.spawn_actor("scheduler", scheduler);
 }

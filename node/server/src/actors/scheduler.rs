@@ -1,4 +1,5 @@
-//! On the leader, proposes to seal the epochs that are due. Off unless `seal.auto` is set.
+//! On the leader, proposes to seal the epochs that are due. It follows the sealing policy in the log and signs with the node's key. Without
+//! such a policy it follows `[seal]` of the cluster file and signs with the gateway's.
 //!
 //! An epoch is due when the ledger's time has passed its end plus the grace period. Held assets are retried at once if the set of
 //! open assets changes, and otherwise with exponential backoff (an approval may have arrived), so a stuck epoch doesn't fill the
@@ -10,6 +11,7 @@ use std::time::Duration;
 use actix::{Actor, ActorFutureExt as _, AsyncContext as _, Context, WrapFuture as _};
 use ledger::{Action, AssetId, Epoch, Outcome, ROOT, Timestamp};
 
+use crate::base::config::Sealing;
 use crate::gateway::{Backend as _, Gateway};
 
 /// How often it looks.
@@ -24,7 +26,9 @@ const LONGEST_PAUSE: u32 = 450;
 /// The actor.
 pub(crate) struct Scheduler {
     gateway: Gateway,
-    grace_epochs: u64,
+    settings: Sealing,
+    /// Whether automatic sealing was on at the last look.
+    auto: bool,
     /// Epochs that were proposed, and still have something open.
     tried: BTreeMap<Epoch, Tried>,
     /// Whether proposals of the last look are still under way.
@@ -66,10 +70,11 @@ impl Tried {
 }
 
 impl Scheduler {
-    pub(crate) fn new(gateway: Gateway, grace_epochs: u64) -> Self {
+    pub(crate) fn new(gateway: Gateway, settings: Sealing) -> Self {
         Scheduler {
             gateway,
-            grace_epochs,
+            settings,
+            auto: settings.auto,
             tried: BTreeMap::new(),
             busy: false,
         }
@@ -80,12 +85,28 @@ impl Scheduler {
         if self.busy || status.leader != Some(status.node) || !status.alarms.is_empty() {
             return;
         }
+        // The wait blocks the node's thread, so without automatic sealing a busy ledger is left to the next look.
+        let policy = match self.auto {
+            true => Some(self.gateway.ledger().read()),
+            false => self.gateway.ledger().try_read(),
+        };
+        let Some(policy) = policy.map(|ledger| ledger.access().policy()) else {
+            return;
+        };
+        let (auto, grace_epochs) = match policy {
+            Some(policy) => (policy.auto, policy.grace_epochs),
+            None => (self.settings.auto, self.settings.grace_epochs),
+        };
+        self.auto = auto;
+        if !auto {
+            return;
+        }
         let open: BTreeMap<Epoch, Vec<AssetId>> = {
             let ledger = self.gateway.ledger().read();
             let Some(epoch_ms) = ledger.epoch_ms() else { return };
             let due = ledger
                 .resident_epochs()
-                .take_while(|epoch| due(*epoch, epoch_ms, self.grace_epochs, ledger.now()));
+                .take_while(|epoch| due(*epoch, epoch_ms, grace_epochs, ledger.now()));
             due.map(|epoch| (epoch, ledger.open_assets(epoch)))
                 .filter(|(_, open)| !open.is_empty())
                 .collect()
@@ -99,8 +120,12 @@ impl Scheduler {
         let proposed = async move {
             let mut left = Vec::new();
             for epoch in fresh {
-                let nonce = gateway.nonce();
-                match gateway.act(Action::SealEpoch { epoch, under: None }, nonce).await {
+                let action = Action::SealEpoch { epoch, under: None };
+                let sealed = match policy {
+                    Some(_) => gateway.act_as_node(action).await,
+                    None => gateway.act(action, gateway.nonce()).await,
+                };
+                match sealed {
                     Ok(receipt) => left.push((epoch, held(&receipt.outcome))),
                     // Nothing is known of it, so the next look proposes it again.
                     Err(error) => tracing::warn!(%epoch, %error, "automatic sealing failed; will retry"),

@@ -24,6 +24,7 @@ use raft::DiskWork;
 use serde::{Deserialize, Serialize};
 
 use crate::archive::ArchiveStatus;
+use crate::audit::kept_log::Part;
 use crate::base::config::Sealing;
 use crate::fault_injection::ParentChannel;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
@@ -61,6 +62,11 @@ pub trait Backend: Send + Sync + 'static {
     /// that. `None` if nobody can read it.
     fn exchanged<'a>(&'a self, _epoch: Epoch, _asset: &'a AssetId) -> BoxFuture<'a, Option<(i128, i128)>> {
         Box::pin(std::future::ready(None))
+    }
+
+    /// The chunk of the kept log with this number; `None` after the last, and if the cluster keeps no log.
+    fn kept_log(&self, _chunk: usize) -> BoxFuture<'_, Result<Option<Part>, RequestError>> {
+        Box::pin(std::future::ready(Ok(None)))
     }
 
     /// What happens here, for those who listen. Nothing, where nobody tells.

@@ -8,11 +8,13 @@ use std::io;
 use std::sync::Arc;
 
 use ed25519_dalek::{Signer as _, SigningKey};
-use ledger::log::generation::{Lineage, Member, Recovery};
+use ledger::log::generation::{Cosignatures, Lineage, Member, Recovery};
 use ledger::{Action, Body, Digest, Entry, Genesis, Ledger, NodeId, Refusal, Signature, Timestamp};
 use raft::offline::Image;
 use raft::{Disk, Payload, PeerAddr};
 
+use crate::audit::kept_log::Contents;
+use crate::audit::record::Record;
 use crate::keys::identity;
 use crate::{archive, state_machine};
 
@@ -42,6 +44,8 @@ pub fn group_id(genesis: &Genesis, lineage: &Lineage) -> [u8; 32] {
 pub struct Source {
     image: Image,
     ledger: Ledger,
+    /// The log up to where the ledger stands, if the cluster keeps it.
+    kept: Option<Contents>,
     cut: u64,
     /// The entries after the cut that are applied in the new generation.
     tail: Vec<Entry>,
@@ -68,13 +72,13 @@ impl Source {
         let signed = attestations.map(|signed| (signed.index, signed.header)).max();
         let mut replayed = None;
         if let Some((index, header)) = signed.filter(|(index, _)| *index > marked) {
-            let ledger = replay(&image, index).await?;
+            let state = replay(&image, genesis, index).await?;
             replayed =
-                (ledger.block(index).map(|block| block.digest) == Some(header)).then_some((index, ledger));
+                (state.0.block(index).map(|block| block.digest) == Some(header)).then_some((index, state));
         }
-        let (cut, mut ledger) = match replayed {
+        let (cut, (mut ledger, mut kept)) = match replayed {
             Some(replayed) => replayed,
-            None => (marked, replay(&image, marked).await?),
+            None => (marked, replay(&image, genesis, marked).await?),
         };
         if ledger.genesis().ok_or(RecoveryError::Empty)? != genesis {
             return Err(RecoveryError::OtherCluster);
@@ -87,6 +91,9 @@ impl Source {
                 Body::Attestations { .. } => {
                     entry.at = Timestamp::ZERO;
                     ledger.apply(index, &entry);
+                    keep(&mut kept, index, || {
+                        Record::Entry(Payload::App(entry.encode().into()))
+                    });
                 }
                 Body::Envelopes { envelopes } => {
                     envelopes.retain(|envelope| !changes_members(&envelope.action));
@@ -98,6 +105,7 @@ impl Source {
         Ok(Source {
             image,
             ledger,
+            kept,
             cut,
             tail: requests,
         })
@@ -106,6 +114,16 @@ impl Source {
     /// The ledger at the cut.
     pub fn ledger(&self) -> &Ledger {
         &self.ledger
+    }
+
+    /// The log up to the cut, if the cluster keeps it.
+    pub fn kept_log(&self) -> Option<&Contents> {
+        self.kept.as_ref()
+    }
+
+    /// The disk that it was read from.
+    pub fn image(&self) -> &Image {
+        &self.image
     }
 
     /// The last log index that is kept.
@@ -125,12 +143,19 @@ impl Source {
     /// Starts a generation with these members, in ascending order, and writes the disk of the member `node` to the empty disk `to`.
     /// The other members start with empty disks. `salt` must be random.
     pub async fn recover(
-        mut self,
+        self,
         members: Vec<Member>,
         (admin, salt): (&SigningKey, Digest),
-        (node, to): (NodeId, Arc<dyn Disk>),
+        to: (NodeId, Arc<dyn Disk>),
     ) -> Result<(Recovery, Lineage), RecoveryError> {
-        let ledger = &mut self.ledger;
+        let recovery = self.propose(members, admin, salt);
+        let lineage = self.carry_out(&recovery, Cosignatures::new(), to).await?;
+        Ok((recovery, lineage))
+    }
+
+    /// The recovery with these members, signed by one admin.
+    pub fn propose(&self, members: Vec<Member>, admin: &SigningKey, salt: Digest) -> Recovery {
+        let ledger = &self.ledger;
         let mut recovery = Recovery {
             cluster: ledger.cluster(),
             parent: ledger.lineage().id(),
@@ -144,11 +169,30 @@ impl Source {
             signature: Signature([0; 64]),
         };
         recovery.signature = Signature(admin.sign(&recovery.digest().0).to_bytes());
-        ledger.recover(&recovery).map_err(RecoveryError::Refused)?;
+        recovery
+    }
+
+    /// The second half of [`Source::recover`], for a recovery that further admins may have signed.
+    pub async fn carry_out(
+        mut self,
+        recovery: &Recovery,
+        cosignatures: Cosignatures,
+        (node, to): (NodeId, Arc<dyn Disk>),
+    ) -> Result<Lineage, RecoveryError> {
+        let ledger = &mut self.ledger;
+        ledger
+            .recover_jointly(recovery, &cosignatures)
+            .map_err(RecoveryError::Refused)?;
         let mut index = ledger.applied().unwrap_or(0);
+        keep(&mut self.kept, index, || {
+            Record::Recovery(Box::new(recovery.clone()), cosignatures)
+        });
         for entry in &self.tail {
             index += 1;
             apply(&self.image, ledger, index, entry).await?;
+            keep(&mut self.kept, index, || {
+                Record::Entry(Payload::App(entry.encode().into()))
+            });
         }
         let lineage = ledger.lineage();
         let group = group_id(ledger.genesis().ok_or(RecoveryError::Empty)?, &lineage);
@@ -156,9 +200,9 @@ impl Source {
         let voters = voters
             .map(|member| (member.node, PeerAddr(member.peer.clone())))
             .collect();
-        let state = (index, state_machine::capture(ledger));
+        let state = (index, state_machine::capture(ledger, self.kept));
         self.image.seed(to, (group, node), voters, state).await?;
-        Ok((recovery, lineage))
+        Ok(lineage)
     }
 }
 
@@ -180,14 +224,22 @@ fn decode(index: u64, bytes: &[u8]) -> io::Result<Option<Entry>> {
     }
 }
 
-/// Returns the ledger after the entry at `last`.
-async fn replay(image: &Image, last: u64) -> io::Result<Ledger> {
-    let mut ledger = match image.snapshot().await? {
-        Some(bytes) => Ledger::restore(&bytes).map_err(io::Error::other)?,
-        None => Ledger::new(),
+fn keep(kept: &mut Option<Contents>, index: u64, record: impl FnOnce() -> Record) {
+    if let Some(kept) = kept {
+        kept.push(index, &record());
+    }
+}
+
+/// Returns the ledger and the kept log after the entry at `last`.
+async fn replay(image: &Image, genesis: &Genesis, last: u64) -> io::Result<(Ledger, Option<Contents>)> {
+    let (mut ledger, mut kept) = match image.snapshot().await? {
+        Some(bytes) => state_machine::decode(&bytes).map_err(io::Error::other)?,
+        None => (Ledger::new(), genesis.keeps_log().then(Contents::default)),
     };
     for index in image.indexes().take_while(|index| *index <= last) {
-        match image.entry(index).await? {
+        let payload = image.entry(index).await?;
+        keep(&mut kept, index, || Record::Entry(payload.clone()));
+        match payload {
             Payload::Blank => ledger.apply_blank(index),
             Payload::Membership(configs) => ledger.apply_membership(index, configs),
             Payload::App(bytes) => match decode(index, &bytes)? {
@@ -196,7 +248,7 @@ async fn replay(image: &Image, last: u64) -> io::Result<Ledger> {
             },
         }
     }
-    Ok(ledger)
+    Ok((ledger, kept))
 }
 
 /// Loads the archived epochs that an entry needs, and applies it.

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::{Gateway, admin_commands, coalescer};
 use crate::archive::ArchiveStatus;
+use crate::audit::kept_log::Part;
 use crate::backend::{Backend, Health, NodeStatus, Receipt, RequestError};
 use crate::fault_injection::ParentChannel;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
@@ -101,6 +102,16 @@ impl Backend for Gateway {
                 AttachmentError::Disk(_) => RequestError::Stopping,
                 AttachmentError::Damaged { .. } => RequestError::Damaged { why: why.to_string() },
             })
+        })
+    }
+
+    fn kept_log(&self, chunk: usize) -> BoxFuture<'_, Result<Option<Part>, RequestError>> {
+        Box::pin(async move {
+            let Some(log) = &self.inner.kept_log else {
+                return Ok(None);
+            };
+            let part = log.read(chunk).await;
+            part.map_err(|why| RequestError::Damaged { why: why.to_string() })
         })
     }
 

@@ -39,6 +39,7 @@ use raft::{Disk, Replica};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::Instant;
 
+use crate::audit::kept_log::KeptLog;
 pub use crate::backend::{Backend, NodeStatus, Receipt, RequestError};
 pub use crate::keys::identity::sign_envelope;
 pub(crate) use admin_commands::SeenCommands;
@@ -100,6 +101,7 @@ pub(crate) struct Inner {
     pub(crate) events: Events,
     pub(crate) parent: OnceLock<ParentChannel>,
     pub(crate) archive: Arc<Archive>,
+    pub(crate) kept_log: Option<Arc<KeptLog>>,
     /// The budget for loading archived epochs ([`archive_budget`]).
     pub(crate) archived: Semaphore,
     pub(crate) cluster: ClusterId,

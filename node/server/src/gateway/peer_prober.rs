@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use ledger::log::action::{ACCESS_VERSION, BATCH_VERSION};
 use ledger::log::entry::{JUMP_VERSION, NEWEST};
-use ledger::{Action, Ledger, NodeId, Timestamp};
+use ledger::{Action, Ledger, NodeId, SealPolicy, Timestamp};
 use parking_lot::{Mutex, RwLock};
 use raft::{CallError, Disk, Replica, Status};
 use tokio::sync::Notify;
@@ -47,6 +47,7 @@ pub(crate) struct PeerProber {
     status_cell: StatusCell,
     sealing: Sealing,
     registry: CachedCount<Arc<Registry>>,
+    policy: CachedCount<Option<SealPolicy>>,
     state: Mutex<State>,
     /// Notified when `state` may have changed.
     probed: Notify,
@@ -124,6 +125,7 @@ impl PeerProber {
             status_cell,
             sealing,
             registry: CachedCount::default(),
+            policy: CachedCount::default(),
             state: Mutex::default(),
             probed: Notify::new(),
         })
@@ -341,7 +343,17 @@ impl PeerProber {
         self.registry.count(&self.ledger, copy)
     }
 
+    /// The sealing policy in the log, likewise.
+    fn sealing_policy(&self) -> Option<SealPolicy> {
+        self.policy
+            .count(&self.ledger, |ledger, _| ledger.access().policy())
+    }
+
     pub(super) fn health(&self) -> Health {
+        let sealing = self.sealing_policy().map_or(self.sealing, |policy| Sealing {
+            auto: policy.auto,
+            grace_epochs: policy.grace_epochs,
+        });
         let (clocks, ledger, registry) = (self.clocks(), self.status_cell.get(), self.registry());
         let minus = |a: Timestamp, b: Timestamp| a.get().cast_signed() - b.get().cast_signed();
         let state = self.state.lock();
@@ -349,7 +361,7 @@ impl PeerProber {
             removed: state.removed,
             registry,
             unreachable: state.unreachable.clone(),
-            sealing: self.sealing,
+            sealing,
             lag_ms: clocks
                 .majority
                 .filter(|_| ledger.begun)

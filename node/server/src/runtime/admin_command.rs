@@ -7,7 +7,7 @@
 //! payload  {"cluster": …, "node": 2, "order": {"do": "transfer", "to": 3}, "not_after": …, "nonce": …}
 //! ```
 //!
-//! It is valid for one node of one cluster, until `not_after`, and once per process. It must be signed by an admin of the genesis
+//! It is valid for one node of one cluster, until `not_after`, and once per process. It must be signed by any one admin
 //! or, in a development cluster, by a gateway key.
 
 use ledger::crypto::jws::{base64url, base64url_decode, protected};
@@ -112,6 +112,17 @@ pub fn read(
     genesis: &Genesis,
     now: Timestamp,
 ) -> Result<Option<AdminCommand>, Refusal> {
+    read_from(token, node, genesis, [&genesis.admins, &genesis.gateways], now)
+}
+
+/// [`read`] with the admins and gateways that are in force instead of the genesis's.
+pub(crate) fn read_from(
+    token: &str,
+    node: NodeId,
+    genesis: &Genesis,
+    [admins, gateways]: [&[PublicKey]; 2],
+    now: Timestamp,
+) -> Result<Option<AdminCommand>, Refusal> {
     let Some((signed, signature)) = token.rsplit_once('.').filter(|_| token.len() <= MAX_ORDER) else {
         return Ok(None);
     };
@@ -119,7 +130,7 @@ pub fn read(
         return Ok(None);
     };
     let by = |key: &&PublicKey| base64url(protected(key, TYP_ORDER).as_bytes()) == header;
-    let key = match (genesis.admins.iter().find(by), genesis.gateways.iter().find(by)) {
+    let key = match (admins.iter().find(by), gateways.iter().find(by)) {
         (Some(admin), _) => admin,
         (None, Some(gateway)) if genesis.development => gateway,
         (None, Some(_)) => return Err(Refusal::NotAdmin {}),

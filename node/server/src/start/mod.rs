@@ -27,6 +27,7 @@ use tokio::task::JoinHandle;
 use self::disk_check::check_disk;
 pub use self::error::StartError;
 use crate::archive::Archive;
+use crate::audit::kept_log::KeptLog;
 use crate::backend::waiters::Waiters;
 use crate::base::config::{Actors, Cluster};
 use crate::base::seams::Seams;
@@ -165,7 +166,11 @@ pub fn start_with(
             fed.downgrade(),
             Arc::clone(&backlog),
         ));
+        let kept_log = genesis
+            .keeps_log()
+            .then(|| KeptLog::new(archive.attachments().clone()));
         let machine = Machine {
+            kept_log: kept_log.clone(),
             ledger: Arc::clone(&ledger),
             status_cell: status_cell.clone(),
             events: events.clone(),
@@ -268,6 +273,7 @@ pub fn start_with(
                 status_cell,
                 events,
                 archive,
+                kept_log,
                 alarms,
                 waiters,
                 backlog,
@@ -312,6 +318,7 @@ struct Starting {
     status_cell: StatusCell,
     events: Events,
     archive: Arc<Archive>,
+    kept_log: Option<Arc<KeptLog>>,
     alarms: Alarms,
     waiters: Arc<Waiters>,
     backlog: Arc<Backlog>,
@@ -344,6 +351,7 @@ async fn finish(
         status_cell,
         events,
         archive,
+        kept_log,
         alarms,
         waiters,
         backlog,
@@ -386,7 +394,7 @@ async fn finish(
         let public = PublicKey(key.verifying_key().to_bytes());
         genesis.gateways.contains(&public)
     });
-    if cluster.seal.auto && gateway_key.is_none() {
+    if cluster.seal.auto && gateway_key.is_none() && !genesis.is_joint() {
         tracing::warn!(
             "this node has no gateway key of the genesis, so automatic sealing is off while it leads"
         );
@@ -401,6 +409,7 @@ async fn finish(
         events: events.clone(),
         parent: OnceLock::new(),
         archive: Arc::clone(&archive),
+        kept_log,
         archived: tokio::sync::Semaphore::new(gateway::ARCHIVE_SHARES as usize),
         cluster: cluster_id,
         peers,

@@ -101,7 +101,10 @@ pub(super) fn plan(
                 Some(identity::public(&identity::read_key(&file)?)),
                 KeyOrigin::File,
             ),
-            _ if command.id == Some(node) || is_loopback(&listed.peer) => (None, KeyOrigin::New),
+            // Another party's node is never on this machine, whatever its address.
+            _ if command.id == Some(node) || (is_loopback(&listed.peer) && !ledger.access().is_joint()) => {
+                (None, KeyOrigin::New)
+            }
             (None, Some(key)) => (Some(*key), KeyOrigin::Registered),
             (None, None) => {
                 return Err(Failure::Usage(format!(

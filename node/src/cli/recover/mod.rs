@@ -5,7 +5,7 @@
 
 mod members;
 mod plan;
-mod source;
+mod request;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -14,14 +14,16 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use ledger::log::generation::Lineage;
-use ledger::{Digest, NodeId, PublicKey};
+use ed25519_dalek::SigningKey;
+use ledger::log::generation::{Lineage, Member};
+use ledger::{Digest, Genesis, NodeId, PublicKey};
 use raft::{Disk as _, DiskLock, FileDisk};
 
 use self::members::{KeyOrigin, PlannedVoter};
-use super::support::cluster_file;
+use self::request::Request;
 use super::support::local_nodes::{self, at};
 use super::support::program_name::as_called;
+use super::support::{cluster_file, disk_source as source};
 use super::{ClusterPaths, Failure};
 use server::cluster::recovery::Source;
 use server::keys::identity::{self, os_entropy};
@@ -36,6 +38,9 @@ const DRAFT: &str = "partial-";
 /// Stop all nodes first, and run it where admin.key is. It prints what is kept and what may be lost, and asks before it changes
 /// anything. It then writes the ledger for one node, and generation.json, which the other machines need a copy of. Nodes with data
 /// of an earlier generation can't rejoin. Everything certified before the cut still verifies.
+///
+/// In a jointly founded cluster it writes recovery.json instead. Other admins add their signatures with --sign, and once a majority
+/// has signed, the first command is run again with --signed.
 ///
 /// As long as a majority of the nodes has its data, you don't need this: replace the lost node with `gridseal member`.
 #[derive(Debug, Args)]
@@ -54,6 +59,12 @@ pub(super) struct Recover {
     /// The node that gets the ledger and passes it on; by default one whose key is in the data directory.
     #[arg(long, value_name = "ID")]
     id: Option<NodeId>,
+    /// Add this admin's signature to another admin's request, and change nothing else.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["from", "nodes", "key", "id", "signed"])]
+    sign: Option<PathBuf>,
+    /// Carry out this request, which a majority of the admins have signed.
+    #[arg(long, value_name = "FILE")]
+    signed: Option<PathBuf>,
     /// Don't ask for confirmation.
     #[arg(long)]
     yes: bool,
@@ -72,7 +83,24 @@ impl Recover {
             at(data)("has no genesis.json; name the data directory with --data, or a backup with --from")
         })?;
         let genesis = identity::read_genesis(&genesis_file)?;
-        let admin = self.admin_key(&genesis)?;
+        let admin = self.admin_key()?;
+        if let Some(path) = &self.sign {
+            let mut request = Request::read(path, &genesis)?;
+            outln!("{}", request.describe());
+            self.confirm("Sign this recovery?")?;
+            request.sign(&admin);
+            request.write(path)?;
+            outln!(
+                "Signed. Pass {} on to the next admin, or back to the one who asked.",
+                path.display()
+            );
+            return Ok(());
+        }
+        let signed = self
+            .signed
+            .as_deref()
+            .map(|path| Request::read(path, &genesis))
+            .transpose()?;
 
         let running = local_nodes::running(&cluster, &genesis).await?;
         if let Some((node, _)) = running.iter().find(|(_, status)| local_nodes::is_working(status)) {
@@ -86,6 +114,11 @@ impl Recover {
         let (path, image) = source::open(from, &genesis).await?;
         let (survivor, last) = (image.owner().node, image.last());
         let source = Source::load(image, &genesis).await.map_err(at(&path))?;
+        let access = source.ledger().access();
+        if !access.admins().contains(&identity::public(&admin)) {
+            let message = format!("is not an admin's key of cluster {}", genesis.cluster());
+            return Err(at(&identity::admin_key_path(data))(message));
+        }
         let mut members = members::plan(&self, &cluster, source.ledger())?;
         let first = members::first(self.id, survivor, &members)?;
 
@@ -93,7 +126,10 @@ impl Recover {
         let current = identity::load_lineage(data, &genesis).unwrap_or_default();
         warnings.extend(plan::sibling_warning(&current, &source.ledger().lineage()));
         outln!("{}", plan::describe(&path, &source, &members, &warnings));
-        self.confirm()?;
+        self.confirm(match access.threshold() > 1 && signed.is_none() {
+            true => "Ask the other admins to sign this recovery?",
+            false => "Start the new generation? This can't be undone.",
+        })?;
 
         for member in members
             .iter_mut()
@@ -102,17 +138,23 @@ impl Recover {
             let key = identity::ensure_key(&identity::node_key_path(data, member.node), &mut os_entropy)?;
             member.key = Some(identity::public(&key));
         }
-        let mut salt = Digest::ZERO;
-        os_entropy(&mut salt.0).map_err(|error| Failure::Broken(error.to_string()))?;
-        let suffix = &salt.to_string()[..8];
+        let voters = members.iter().filter_map(PlannedVoter::member).collect();
+        let Some(Request {
+            recovery,
+            cosignatures,
+            ..
+        }) = self.authorize(&source, voters, &admin, signed)?
+        else {
+            return Ok(());
+        };
+        let suffix = &recovery.salt.to_string()[..8];
         let target = identity::node_dir(data, first).join("disk");
         let draft = target.join(format!("{DRAFT}{suffix}"));
         fs::create_dir_all(&draft).map_err(at(&draft))?;
-        let voters = members.iter().filter_map(PlannedVoter::member).collect();
         let recovered = source
-            .recover(voters, (&admin, salt), (first, Arc::new(FileDisk::new(&draft))))
+            .carry_out(&recovery, cosignatures, (first, Arc::new(FileDisk::new(&draft))))
             .await;
-        let (recovery, lineage) = recovered
+        let lineage = recovered
             .map_err(at(&path))
             .inspect_err(|_| drop(fs::remove_dir_all(&draft)))?;
 
@@ -128,28 +170,71 @@ impl Recover {
         move_contents(&draft, &target)
             .and_then(|()| fs::remove_dir(&draft))
             .map_err(at(&draft))?;
-        self.report(&lineage, first, &members, (!disks.is_empty()).then_some(&old));
+        self.report(
+            &genesis,
+            &lineage,
+            first,
+            &members,
+            (!disks.is_empty()).then_some(&old),
+        );
         Ok(())
     }
 
-    fn admin_key(&self, genesis: &ledger::Genesis) -> Result<ed25519_dalek::SigningKey, Failure> {
+    /// The recovery with enough signatures. If there is no request yet and one signature isn't enough, writes one and returns `None`.
+    fn authorize(
+        &self,
+        source: &Source,
+        voters: Vec<Member>,
+        admin: &SigningKey,
+        signed: Option<Request>,
+    ) -> Result<Option<Request>, Failure> {
+        let mut salt = Digest::ZERO;
+        os_entropy(&mut salt.0).map_err(|error| Failure::Broken(error.to_string()))?;
+        let recovery = source.propose(
+            voters,
+            admin,
+            signed.as_ref().map_or(salt, |request| request.recovery.salt),
+        );
+        let request = signed.unwrap_or_else(|| Request::new(recovery.clone()));
+        let access = source.ledger().access();
+        let signers = request.recovery.signers(&request.cosignatures);
+        let missing = access
+            .threshold()
+            .saturating_sub(signers.intersection(access.admins()).count());
+        match &self.signed {
+            Some(path) if request.recovery != recovery => Err(at(path)(
+                "it asks for another recovery than this one; run the command that wrote it, on the same data and with the same admin.key",
+            )),
+            Some(path) if missing > 0 => Err(Failure::Refused(format!(
+                "{}: {missing} more admin(s) must sign it with `gridseal recover --sign`; nothing was changed",
+                path.display()
+            ))),
+            None if missing > 0 => {
+                let path = self.place.data.join("recovery.json");
+                request.write(&path)?;
+                let steps = format!(
+                    "\nNothing is recovered yet. Send {0} to the other admins; {missing} of them must run `gridseal recover --sign FILE`, one \
+                     after the other. Then repeat this command with --signed FILE.",
+                    path.display()
+                );
+                outln!("{}", as_called(&steps));
+                Ok(None)
+            }
+            _ => Ok(Some(request)),
+        }
+    }
+
+    fn admin_key(&self) -> Result<SigningKey, Failure> {
         let path = identity::admin_key_path(&self.place.data);
         if !path.exists() {
             return Err(at(&path)(
                 "no such file; the admin's key signs a recovery. Backups have no secret keys: put the cluster's key files back first",
             ));
         }
-        let key = identity::read_key(&path)?;
-        match genesis.admins.contains(&identity::public(&key)) {
-            true => Ok(key),
-            false => Err(at(&path)(format!(
-                "is not an admin's key of cluster {}",
-                genesis.cluster()
-            ))),
-        }
+        Ok(identity::read_key(&path)?)
     }
 
-    fn confirm(&self) -> Result<(), Failure> {
+    fn confirm(&self, question: &str) -> Result<(), Failure> {
         if self.yes {
             return Ok(());
         }
@@ -158,7 +243,7 @@ impl Recover {
                 "nothing was changed; to go ahead, run the same command with --yes".to_owned(),
             ));
         }
-        errln!("\nStart the new generation? This can't be undone. Type yes:");
+        errln!("\n{question} Type yes:");
         let mut answer = String::new();
         match io::stdin().read_line(&mut answer).is_ok() && answer.trim().eq_ignore_ascii_case("yes") {
             true => Ok(()),
@@ -166,7 +251,14 @@ impl Recover {
         }
     }
 
-    fn report(&self, lineage: &Lineage, first: NodeId, members: &[PlannedVoter], old: Option<&String>) {
+    fn report(
+        &self,
+        genesis: &Genesis,
+        lineage: &Lineage,
+        first: NodeId,
+        members: &[PlannedVoter],
+        old: Option<&String>,
+    ) {
         let data = &self.place.data;
         let mut lines = vec![format!(
             "\nGeneration {} ({}) has begun. Node {first} has the ledger; the others get it from there.",
@@ -193,7 +285,8 @@ impl Recover {
             ),
         ] {
             lines.extend(
-                (!path.exists()).then(|| format!("{} is missing: {use_}. Put it back.", path.display())),
+                (!path.exists() && !genesis.is_joint())
+                    .then(|| format!("{} is missing: {use_}. Put it back.", path.display())),
             );
         }
         lines.push(as_called("Start the nodes (`gridseal up`, or `gridseal node --id N` on each machine), then take a new backup."));

@@ -80,3 +80,12 @@ pub(in crate::cli) async fn submit(
     }
     Ok(answer.ok("envelope.submit")?)
 }
+
+/// What to tell an admin whose signature was recorded without completing the change; `None` if the change was made.
+pub(in crate::cli) fn pending_notice(answer: &Value) -> Option<String> {
+    let digest = answer["pending"].as_str()?;
+    Some(super::program_name::as_called(&format!(
+        "Signed, but not in force yet: {} more admin(s) must run the same command, or: gridseal approve {digest} --key data/admin.key",
+        answer["missing"]["admins"]
+    )))
+}

@@ -17,6 +17,15 @@ use crate::api::wire::{Object, outcome};
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
+        name: "audit.log",
+        about: "One chunk of the whole log, for `gridseal audit`, if the cluster keeps its log.",
+        params: &[required("chunk", schema::COUNT, "its number, from 0")],
+        response: schema::of::<LogChunk>,
+        refusals: &["log_not_kept", "unknown_chunk"],
+        handler: |request| Box::pin(log_chunk(request)),
+        ..Route::READ
+    },
+    Route {
         name: "audit.requestApproval",
         about: "The approvals that the next seal needs, and its audit id. `success` is true if it needs none, as in EAF without rules. \
                 The auditors in the payload approve with audit.approve.",
@@ -65,6 +74,50 @@ struct Approval {
     #[schemars(with = "Object")]
     payload: Value,
     audit_id: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct LogChunk {
+    /// The records in gzip, in base64url.
+    content: String,
+    /// Whether it holds the newest records. Such a chunk still grows.
+    last: bool,
+    /// The index and digest of the newest certified block. The last chunk includes its signatures.
+    certified: Option<(u64, String)>,
+}
+
+async fn log_chunk(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let number = request.params.required("chunk", whole(0, u32::MAX.into()))?;
+    let (kept, certified) = {
+        let ledger = request.ledger();
+        let certified = ledger.certified().and_then(|index| ledger.block(index));
+        let certified = certified.map(|block| (block.header.index, block.digest.to_string()));
+        (
+            ledger.genesis().is_some_and(|genesis| genesis.keeps_log()),
+            certified,
+        )
+    };
+    let part = request
+        .backend
+        .kept_log(usize::try_from(number).unwrap_or(usize::MAX))
+        .await?;
+    let (code, message) = match (part, kept) {
+        (Some(part), _) => {
+            let (content, last) = (ledger::crypto::jws::base64url(&part.content), part.last);
+            return Ok(ApiResponse::json(LogChunk {
+                content,
+                last,
+                certified,
+            }));
+        }
+        (None, true) => ("unknown_chunk", format!("the log has no chunk {number} yet")),
+        (None, false) => ("log_not_kept", crate::audit::NOT_KEPT.to_owned()),
+    };
+    Err(ApiError::NotFound {
+        code,
+        message,
+        field: "chunk",
+    })
 }
 
 fn approval(success: bool, payload: Value, audit_id: String) -> ApiResponse {

@@ -366,7 +366,13 @@ async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let node = request.backend.status().node;
         // Before the first entry nobody is known to be an admin.
         let genesis = ledger.genesis().ok_or(RequestError::NoLeader)?;
-        (node, admin_command::read(&token, node, genesis, ledger.now())?)
+        let access = ledger.access();
+        let [admins, gateways] =
+            [access.admins(), access.gateways()].map(|keys| Vec::from_iter(keys.iter().copied()));
+        (
+            node,
+            admin_command::read_from(&token, node, genesis, [&admins, &gateways], ledger.now())?,
+        )
     };
     let order = read.ok_or_else(|| {
         ApiError::invalid_bytes(

@@ -23,13 +23,14 @@ struct GenerationJson {
 }
 
 impl GenerationJson {
+    /// The admins may have changed since the genesis, so it is the ledger that checks the recovery's signers.
     fn check(self, genesis: &Genesis) -> Result<Lineage, &'static str> {
         let mut parent = self.lineage.clone();
         if self.format != FORMAT {
             Err("its format is unknown to this build")
         } else if self.recovery.cluster != genesis.cluster() {
             Err("it belongs to another cluster than genesis.json")
-        } else if !self.recovery.is_authorized(genesis)
+        } else if !self.recovery.is_signed()
             || parent.0.pop() != Some(self.recovery.link())
             || parent.id() != self.recovery.parent
         {

@@ -11,7 +11,7 @@ use super::{key_x, parse_key_x};
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct GenesisJson {
-    /// Always `gridseal-genesis-v1`.
+    /// One of [`FORMATS`].
     format: String,
     /// The cluster's id, for people; it is recomputed and checked.
     cluster: String,
@@ -39,7 +39,12 @@ struct KeyJson {
     kid: String,
 }
 
-const GENESIS_FORMAT: &str = "gridseal-genesis-v1";
+/// Older builds would take a jointly founded cluster, or one that keeps its log, for an ordinary one. They refuse version 2.
+fn format_of(genesis: &Genesis) -> &'static str {
+    FORMATS[usize::from(genesis.is_joint() || genesis.keeps_log())]
+}
+
+const FORMATS: [&str; 2] = ["gridseal-genesis-v1", "gridseal-genesis-v2"];
 
 impl From<&PublicKey> for KeyJson {
     fn from(key: &PublicKey) -> Self {
@@ -58,7 +63,7 @@ impl From<&Genesis> for GenesisJson {
             kid: thumbprint(key),
         };
         Self {
-            format: GENESIS_FORMAT.to_owned(),
+            format: format_of(genesis).to_owned(),
             cluster: genesis.cluster().to_string(),
             salt: hex::encode(genesis.salt),
             created: genesis.created.get(),
@@ -75,9 +80,9 @@ impl TryFrom<GenesisJson> for Genesis {
     type Error = String;
 
     fn try_from(json: GenesisJson) -> Result<Self, String> {
-        if json.format != GENESIS_FORMAT {
+        if !FORMATS.contains(&json.format.as_str()) {
             return Err(format!(
-                "format is {:?}, expected {GENESIS_FORMAT:?}",
+                "format is {:?}, expected one of {FORMATS:?}",
                 json.format
             ));
         }

@@ -12,7 +12,7 @@ use ledger::{Action, ClusterId, Envelope, Nonce, PublicKey, Signature, Timestamp
 use super::IdentityError;
 
 /// First word of a key file, so that no other file is taken for one.
-const KEY_MAGIC: &str = "gridseal-ed25519-secret-v1";
+pub(super) const KEY_MAGIC: &str = "gridseal-ed25519-secret-v1";
 
 /// Fills a buffer with bits that nobody can guess.
 pub type Fill<'a> = &'a mut dyn FnMut(&mut [u8]) -> io::Result<()>;

@@ -14,6 +14,7 @@
 //!
 //! Logs and messages show only public keys and thumbprints. All randomness comes from the caller.
 
+pub mod card;
 mod generation;
 mod genesis;
 mod key_file;
@@ -143,10 +144,12 @@ impl Identity {
             return Err(wrong_key(path, "the gateways".to_owned(), key, expected));
         }
         let path = peers_key_path(data);
-        if !path.exists() {
-            return Err(IdentityError::NoPeersKey(path));
-        }
-        let peers_secret = raft::Secret(read_key(&path)?.to_bytes());
+        let peers_secret = match genesis.is_joint() {
+            // Its peers share no secret: TLS identifies them by their node keys.
+            true => raft::Secret(genesis.cluster().0),
+            false if path.exists() => raft::Secret(read_key(&path)?.to_bytes()),
+            false => return Err(IdentityError::NoPeersKey(path)),
+        };
         Ok(Self {
             node,
             genesis,
@@ -183,12 +186,32 @@ pub fn init_with_rules(
     rules: Option<u32>,
     fill: Fill<'_>,
 ) -> Result<Genesis, IdentityError> {
+    let shape = |genesis: Genesis| match rules {
+        Some(rules) => genesis.with_rules(rules),
+        None => genesis,
+    };
+    init_shaped(data, cluster, created, shape, fill)
+}
+
+/// Like [`init`]; a genesis that is made here passes through `shape` before it is written.
+///
+/// # Errors
+/// As [`init`].
+pub fn init_shaped(
+    data: &Path,
+    cluster: &Cluster,
+    created: Timestamp,
+    shape: impl FnOnce(Genesis) -> Genesis,
+    fill: Fill<'_>,
+) -> Result<Genesis, IdentityError> {
     refuse_backup(data)?;
     let path = genesis_path(data);
     if path.exists() {
         let genesis = load_genesis(data)?;
         agree(cluster, &genesis, &path)?;
-        ensure_key(&peers_key_path(data), fill)?;
+        if !genesis.is_joint() {
+            ensure_key(&peers_key_path(data), fill)?;
+        }
         return Ok(genesis);
     }
     if cluster.founders().next().is_none() {
@@ -204,7 +227,7 @@ pub fn init_with_rules(
     ensure_key(&peers_key_path(data), fill)?;
     let mut salt = [0; 32];
     fill(&mut salt).map_err(|error| IdentityError::file(&path, error))?;
-    let mut genesis = Genesis {
+    let genesis = shape(Genesis {
         salt,
         created,
         epoch_ms: cluster.epoch_ms,
@@ -212,19 +235,24 @@ pub fn init_with_rules(
         admins: vec![admin],
         gateways: vec![gateway],
         development: cluster.development,
-    };
-    if let Some(rules) = rules {
-        genesis = genesis.with_rules(rules);
-    }
+    });
+    write_genesis(data, &genesis)?;
+    Ok(genesis)
+}
+
+/// Writes `genesis.json`, which must not exist.
+///
+/// # Errors
+/// If it exists or can't be written.
+pub fn write_genesis(data: &Path, genesis: &Genesis) -> Result<(), IdentityError> {
     #[expect(
         clippy::expect_used,
         reason = "a struct of strings, numbers and lists always serializes"
     )]
     let mut text =
-        serde_json::to_string_pretty(&GenesisJson::from(&genesis)).expect("the genesis is plain JSON");
+        serde_json::to_string_pretty(&GenesisJson::from(genesis)).expect("the genesis is plain JSON");
     text.push('\n');
-    write_new(&path, text.as_bytes(), 0o644)?;
-    Ok(genesis)
+    write_new(&genesis_path(data), text.as_bytes(), 0o644)
 }
 
 /// Reads `genesis.json` of the data directory.

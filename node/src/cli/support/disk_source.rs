@@ -1,4 +1,4 @@
-//! Finds the data to recover from, and data that is newer.
+//! Finds the disk to recover or audit, and disks that are newer.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -9,8 +9,8 @@ use raft::FileDisk;
 use raft::offline::Image;
 use serde_json::Value;
 
+use super::local_nodes::{self, at};
 use crate::cli::Failure;
-use crate::cli::support::local_nodes::{self, at};
 use server::cluster::recovery::Source;
 use server::errln;
 use server::keys::identity;
@@ -27,7 +27,7 @@ async fn read(disk: &Path, genesis: &Genesis) -> Result<(Progress, Image), Strin
 }
 
 /// Opens a backup or a node's disk, or the most up-to-date disk of a data directory.
-pub(super) async fn open(from: &Path, genesis: &Genesis) -> Result<(PathBuf, Image), Failure> {
+pub(in crate::cli) async fn open(from: &Path, genesis: &Genesis) -> Result<(PathBuf, Image), Failure> {
     std::fs::metadata(from).map_err(at(from))?;
     let is_disk = |dir: &PathBuf| ["log", "snapshot"].iter().any(|name| dir.join(name).is_dir());
     let candidates = match [from.to_owned(), from.join("disk")].into_iter().find(is_disk) {
@@ -74,7 +74,7 @@ fn check_complete(backup: &Path, image: &Image) -> Result<(), Failure> {
 }
 
 /// Describes the disks here, and the running nodes elsewhere, that have more than the source, whose last entry is `last`.
-pub(super) async fn newer_elsewhere(
+pub(in crate::cli) async fn newer_elsewhere(
     disks: &BTreeMap<NodeId, PathBuf>,
     running: &BTreeMap<NodeId, Value>,
     genesis: &Genesis,

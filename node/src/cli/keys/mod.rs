@@ -1,5 +1,7 @@
 //! `gridseal keys`: creates a cluster's identity or a node's key, and shows public keys.
 
+mod founding;
+
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -13,6 +15,7 @@ use serde_json::json;
 use super::rules::FirstRules;
 use super::support::{client, cluster_file};
 use super::{ClusterPaths, Failure, table, verify};
+use server::base::seams::{Clock as _, SystemClock};
 use server::client::{ApiRequest, Client};
 use server::keys::identity::{self, key_x, os_entropy};
 use server::keys::jwks::{self, jwk};
@@ -34,13 +37,19 @@ enum Action {
     /// Overwrites nothing; `up` does this automatically. If nodes run on several machines, give each one genesis.json, peers.key,
     /// its own node-<id>/ and, if it seals automatically or accepts unsigned development calls, gateway.key.
     Init(Init),
+    /// Found a cluster with other parties, step 1: create your node key and admin key, and print your public card.
+    Card(founding::MakeCard),
+    /// Step 2: make genesis.json and cluster.toml from all parties' cards, and print the fingerprint to compare. Every party gets the
+    /// same files.
+    Genesis(founding::MakeGenesis),
     /// Show the public keys in the genesis; --jwks prints the founders' as a JWK set. For the current voters, use `keys voters`.
     Show(Show),
     /// Print the voters' keys as a JWK set, for `verify --keys`. A verifier must get this list from a trusted source, not from the
     /// sender of the proof.
     Voters(Voters),
-    /// Create the key of a node that will join (`gridseal member add`) and print the public key.
-    New(New),
+    /// Create a key and print its public key: in FILE for a person or program that will get a role, or with --id for a node that will
+    /// join (`gridseal member add`). An existing key is only printed.
+    New(NewKey),
     /// Replace a node's key (run this on its machine) and print the new public key. Register that with `gridseal member key`, then
     /// restart the node; until both are done its signatures don't count. The old key is kept as node.old.
     Renew(New),
@@ -52,6 +61,26 @@ struct Init {
     place: ClusterPaths,
     #[command(flatten)]
     rules: FirstRules,
+    /// Keep the whole log on every node, for `gridseal audit`. This can't be changed later.
+    #[arg(long)]
+    keep_log: bool,
+}
+
+#[derive(Debug, Args)]
+#[command(group(clap::ArgGroup::new("whose").required(true)))]
+struct NewKey {
+    /// The file for the secret key.
+    #[arg(value_name = "FILE", group = "whose")]
+    file: Option<PathBuf>,
+    /// The node's id.
+    #[arg(long, value_name = "ID", group = "whose", value_parser = clap::value_parser!(u64).range(1..))]
+    id: Option<u64>,
+    /// The node's data directory.
+    #[arg(long, value_name = "DIR", default_value = "data", conflicts_with = "file")]
+    data: PathBuf,
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
 }
 
 #[derive(Debug, Args)]
@@ -99,17 +128,26 @@ impl Keys {
             Action::Init(init) => {
                 let (cluster, _) = cluster_file::find(init.place.cluster.as_deref())?;
                 let data = init.place.data;
-                let genesis = init.rules.init(&data, &cluster)?;
+                let shape = |genesis: ledger::Genesis| {
+                    genesis.with_rules(init.rules.number()).keeping_log(init.keep_log)
+                };
+                let genesis =
+                    identity::init_shaped(&data, &cluster, SystemClock.now(), shape, &mut os_entropy)?;
+                if init.keep_log && !genesis.keeps_log() {
+                    return Err(Failure::Usage(format!(
+                        "--keep-log: {} exists, and its cluster was founded without keeping the log; create a new cluster with --data DIR",
+                        identity::genesis_path(&data).display()
+                    )));
+                }
                 init.rules.check(&data, genesis.rules().unwrap_or(1))?;
                 outln!("cluster {} in {}", genesis.cluster(), data.display());
                 Ok(())
             }
             Action::Show(show) => show.run(),
             Action::Voters(voters) => voters.run().await,
-            Action::New(new) => {
-                let path = identity::node_key_path(&new.data, new.id);
-                new.print(&identity::ensure_key(&path, &mut os_entropy)?)
-            }
+            Action::Card(card) => card.run(),
+            Action::Genesis(genesis) => genesis.run(),
+            Action::New(new) => new.run(),
             Action::Renew(renew) => {
                 let path = identity::node_key_path(&renew.data, renew.id);
                 renew.print(&identity::renew_key(&path, &mut os_entropy)?)
@@ -132,6 +170,28 @@ impl Voters {
         let answer = Client::new(nodes, PATIENCE).call(0, &ask).await?;
         client::print(&answer.ok(&ask.action)?, false)?;
         errln!("A verifier must get this list from a trusted source, not from the sender of the proof.");
+        Ok(())
+    }
+}
+
+impl NewKey {
+    fn run(self) -> Result<(), Failure> {
+        let NewKey { file, id, data, json } = self;
+        let Some(file) = file else {
+            let new = New {
+                id: id.unwrap_or_default(),
+                data,
+                json,
+            };
+            let path = identity::node_key_path(&new.data, new.id);
+            return new.print(&identity::ensure_key(&path, &mut os_entropy)?);
+        };
+        let file = std::path::Path::new(".").join(file);
+        let public = identity::public(&identity::ensure_key(&file, &mut os_entropy)?);
+        match json {
+            true => client::print(&jwk(None, &public), true)?,
+            false => outln!("{}", key_x(&public)),
+        }
         Ok(())
     }
 }
@@ -174,6 +234,12 @@ impl Show {
         rows.extend(genesis.gateways.iter().map(|key| row("gateways".to_owned(), key)));
         rows.extend(genesis.admins.iter().map(|key| row("admin".to_owned(), key)));
         outln!("cluster {}", genesis.cluster());
+        if genesis.is_joint() {
+            outln!(
+                "founded jointly, with the fingerprint {}",
+                founding::fingerprint(&genesis)
+            );
+        }
         outln!(
             "{}",
             table::render(&["who", "x (public key)", "kid (thumbprint)"], &[], &rows)

@@ -1,0 +1,9 @@
+//! Audits: a cluster keeps its whole log, and anybody who has it recomputes every certified block from the genesis.
+
+pub mod kept_log;
+pub mod record;
+pub mod replay;
+mod spill;
+
+/// Why a cluster can't be audited.
+pub const NOT_KEPT: &str = "this cluster doesn't keep its log; that is decided when a cluster is founded, with `gridseal keys genesis` or `gridseal keys init --keep-log`";

@@ -1,0 +1,249 @@
+//! Replays a kept log through a new ledger, and compares the result with what the nodes signed.
+//!
+//! The ledger checks every envelope's signature and rights again, and accepts a node's signature only under the header that it has
+//! computed itself. So a block is certified here only if a quorum signed exactly the replayed result. The genesis is all that is trusted.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io;
+
+use ledger::state::archive::EvictionPolicy;
+use ledger::{Applied, Digest, Entry, Genesis, Ledger, NodeId, Outcome, Refusal};
+use raft::Payload;
+use serde::Serialize;
+
+use super::record::Record;
+use super::spill::Spill;
+
+/// Why an audit fails.
+#[derive(Debug, thiserror::Error)]
+pub enum AuditError {
+    /// The log is not the one that led to the certificates.
+    #[error("{0}")]
+    Mismatch(String),
+    /// It can't be audited by this build, or the scratch file failed.
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
+
+/// What an audit has seen.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Report {
+    /// Log entries.
+    pub entries: u64,
+    /// The last log index.
+    pub index: u64,
+    /// Signed actions that were accepted, without retries.
+    pub actions: u64,
+    /// Signed actions that were refused.
+    pub refused: u64,
+    /// Seals.
+    pub seals: u64,
+    /// Seal blocks.
+    pub blocks: u64,
+    /// Those of them that a quorum signed, directly or through a later block.
+    pub certified: u64,
+    /// The index and digest of the newest certified block.
+    pub newest: Option<(u64, Digest)>,
+    /// Recoveries.
+    pub recoveries: u32,
+    /// The nodes whose signatures in the log are for other headers, each with the first such block.
+    pub dissenters: BTreeMap<NodeId, u64>,
+}
+
+/// An audit in progress.
+pub struct Replay {
+    genesis: Genesis,
+    ledger: Ledger,
+    spill: Spill,
+    /// The nodes that must vote until the admins remove them.
+    established: BTreeSet<NodeId>,
+    /// Who signed another header, by block.
+    contradicted: BTreeMap<u64, BTreeSet<NodeId>>,
+    report: Report,
+}
+
+impl Replay {
+    /// Epochs that `policy` selects move from memory to `scratch`, an empty file.
+    pub fn new(genesis: Genesis, scratch: File, policy: EvictionPolicy) -> Replay {
+        Replay {
+            established: genesis.nodes.iter().map(|(node, _)| *node).collect(),
+            genesis,
+            ledger: Ledger::new(),
+            spill: Spill::new(scratch, policy),
+            contradicted: BTreeMap::new(),
+            report: Report::default(),
+        }
+    }
+
+    /// Applies the next record.
+    ///
+    /// # Errors
+    /// See [`AuditError`].
+    pub fn apply(&mut self, index: u64, record: Record) -> Result<(), AuditError> {
+        if self.ledger.applied().is_some_and(|applied| index <= applied) {
+            return Err(mismatch(index, "is out of order"));
+        }
+        match record {
+            Record::Entry(Payload::Blank) => self.ledger.apply_blank(index),
+            Record::Entry(Payload::Membership(configs)) => {
+                self.check_voters(index, &configs)?;
+                self.ledger.apply_membership(index, configs);
+            }
+            Record::Entry(Payload::App(bytes)) => self.entry(index, &bytes)?,
+            Record::Recovery(recovery, cosignatures) => {
+                let recovered = self.ledger.recover_jointly(&recovery, &cosignatures);
+                recovered.map_err(|why| {
+                    mismatch(
+                        index,
+                        format!("is a recovery that the replayed ledger refuses: {why}"),
+                    )
+                })?;
+                self.established.clone_from(&self.ledger.members().voters);
+                self.report.recoveries += 1;
+            }
+        }
+        self.report.entries += 1;
+        self.report.index = index;
+        Ok(())
+    }
+
+    /// Ends the audit. `claimed` are certified blocks according to the log's source or to proofs, which the replay must have certified.
+    ///
+    /// # Errors
+    /// It hasn't.
+    pub fn finish(self, claimed: &[(u64, Digest)]) -> Result<Report, AuditError> {
+        if self.ledger.genesis().is_none() {
+            return Err(AuditError::Mismatch("the log has no genesis".to_owned()));
+        }
+        for (index, digest) in claimed {
+            match self.ledger.block(*index) {
+                Some(block) if block.digest != *digest => {
+                    return Err(mismatch(
+                        *index,
+                        format!("gives the header {}, but {digest} is certified", block.digest),
+                    ));
+                }
+                Some(block) if block.certified => {}
+                Some(_) => {
+                    return Err(mismatch(
+                        *index,
+                        "gives a block for which the log lacks a quorum's signatures",
+                    ));
+                }
+                None => {
+                    return Err(mismatch(
+                        *index,
+                        "is missing or gives no block, but one is certified",
+                    ));
+                }
+            }
+        }
+        Ok(self.report)
+    }
+
+    fn entry(&mut self, index: u64, bytes: &[u8]) -> Result<(), AuditError> {
+        if let Some(version) = Entry::unknown_version(bytes) {
+            let message =
+                format!("log entry {index} has version {version}: audit with the cluster's newer build");
+            return Err(io::Error::other(message).into());
+        }
+        let Ok(entry) = Entry::decode(bytes) else {
+            self.ledger.apply_raw(index, bytes);
+            return Ok(());
+        };
+        for epoch in self.ledger.needs(&entry) {
+            self.spill.load(&mut self.ledger, epoch)?;
+        }
+        let applied = self.ledger.apply(index, &entry);
+        if matches!(applied.outcome, Some(Outcome::Began { cluster, .. }) if cluster != self.genesis.cluster())
+        {
+            return Err(mismatch(index, "is the genesis of another cluster"));
+        }
+        self.count(&applied);
+        self.check_signatures(&applied)?;
+        if !applied.certified.is_empty() {
+            self.spill.evict(&mut self.ledger)?;
+        }
+        Ok(())
+    }
+
+    fn count(&mut self, applied: &Applied) {
+        let report = &mut self.report;
+        for answer in applied.answers.iter().filter(|answer| !answer.duplicate) {
+            match answer.outcome.refusal() {
+                None => report.actions += 1,
+                Some(_) => report.refused += 1,
+            }
+        }
+        if let Some(header) = &applied.block {
+            report.blocks += 1;
+            report.seals += u64::from(header.count);
+        }
+        report.certified += applied.certified.len() as u64;
+        if let Some(block) = applied
+            .certified
+            .last()
+            .and_then(|index| self.ledger.block(*index))
+        {
+            report.newest = Some((block.header.index, block.digest));
+        }
+    }
+
+    fn check_signatures(&mut self, applied: &Applied) -> Result<(), AuditError> {
+        for answer in &applied.attestations {
+            if !matches!(
+                answer.result,
+                Err(Refusal::HeaderDiffers { .. } | Refusal::UnknownBlock { .. })
+            ) {
+                continue;
+            }
+            self.report.dissenters.entry(answer.node).or_insert(answer.index);
+            let signers = self.contradicted.entry(answer.index).or_default();
+            signers.insert(answer.node);
+            let block = self.ledger.block(answer.index);
+            if block
+                .map_or(self.ledger.voters(), |block| &block.voters)
+                .certified_by(signers)
+            {
+                let what = format!(
+                    "doesn't give the block that nodes {signers:?}, a quorum, signed; the last block that matches is {}",
+                    self.report
+                        .newest
+                        .map_or("none".to_owned(), |(index, _)| index.to_string())
+                );
+                return Err(mismatch(answer.index, what));
+            }
+        }
+        if let Some(newest) = applied.certified.last() {
+            self.contradicted = self.contradicted.split_off(&(newest + 1));
+        }
+        Ok(())
+    }
+
+    /// Raft's membership entries are unsigned. Unchecked, a forged one would let a single node certify blocks.
+    fn check_voters(&mut self, index: u64, configs: &[BTreeSet<NodeId>]) -> Result<(), AuditError> {
+        let members = self.ledger.members();
+        let is_removed = |node: &NodeId| members.removed.contains(node);
+        let is_allowed = |node: &NodeId| {
+            self.established.contains(node) || members.voters.contains(node) || is_removed(node)
+        };
+        let fits = |config: &BTreeSet<NodeId>| {
+            config.iter().all(is_allowed) && self.established.difference(config).all(is_removed)
+        };
+        if configs.is_empty() || !configs.iter().all(fits) {
+            return Err(mismatch(
+                index,
+                format!("makes {configs:?} the voters, which no admin action allows"),
+            ));
+        }
+        if let [voters] = configs {
+            self.established.clone_from(voters);
+        }
+        Ok(())
+    }
+}
+
+fn mismatch(index: u64, what: impl std::fmt::Display) -> AuditError {
+    AuditError::Mismatch(format!("log entry {index} {what}"))
+}

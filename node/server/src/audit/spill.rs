@@ -1,0 +1,124 @@
+//! Bounds the memory of a replay: old sealed epochs move to a scratch file, and come back for late values.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt as _;
+
+use ledger::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch, EvictionPolicy, Row, SealRow};
+use ledger::{Digest, Epoch, Label, Ledger};
+
+pub(super) struct Spill {
+    file: File,
+    end: u64,
+    policy: EvictionPolicy,
+    /// The offset and length of each evicted epoch.
+    places: BTreeMap<Epoch, (u64, usize)>,
+}
+
+impl Spill {
+    pub(super) fn new(file: File, policy: EvictionPolicy) -> Spill {
+        Spill {
+            file,
+            end: 0,
+            policy,
+            places: BTreeMap::new(),
+        }
+    }
+
+    /// Evicts every epoch that the policy selects.
+    pub(super) fn evict(&mut self, ledger: &mut Ledger) -> io::Result<()> {
+        while let Some(epoch) = ledger.evictable(&self.policy) {
+            let Some(archived) = ledger.snapshot_epoch(epoch) else {
+                break;
+            };
+            let mut archived = archived.scan();
+            ledger.add_leaves(&mut archived);
+            let bytes = encode(&archived);
+            self.file.write_all_at(&bytes, self.end)?;
+            self.places.insert(epoch, (self.end, bytes.len()));
+            self.end += bytes.len() as u64;
+            // The ledger only wants something to refer to.
+            let file = ArchiveFile {
+                name: String::new(),
+                bytes: 0,
+                digest: Digest::ZERO,
+            };
+            if !ledger.evict(&archived, vec![file]) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Brings an evicted epoch back.
+    pub(super) fn load(&mut self, ledger: &mut Ledger, epoch: Epoch) -> io::Result<()> {
+        let missing = || io::Error::other(format!("epoch {epoch} is not in the scratch file"));
+        let (offset, length) = self.places.remove(&epoch).ok_or_else(missing)?;
+        let mut bytes = vec![0; length];
+        self.file.read_exact_at(&mut bytes, offset)?;
+        let mut from = Decoder::new(&bytes);
+        let rows = list(&mut from, decode_row).map_err(io::Error::other)?;
+        let seals = list(&mut from, decode_seal).map_err(io::Error::other)?;
+        let rest = &bytes[length - from.remaining()..];
+        let archived =
+            ArchivedEpoch::restore(ledger.bounds(), epoch, rows.into_iter(), seals.into_iter(), rest);
+        ledger.load(&archived.map_err(io::Error::other)?);
+        Ok(())
+    }
+}
+
+fn encode(archived: &ArchivedEpoch) -> Vec<u8> {
+    let mut out = Encoder::new();
+    out.count(archived.rows().count());
+    for row in archived.rows() {
+        out.uint(row.index);
+        for number in [row.position, row.from, row.to, row.subject] {
+            out.raw(&number.to_be_bytes());
+        }
+        out.int(row.energy);
+        out.int(row.co2eq);
+        out.byte(row.kind);
+        out.optional(archived.label(&row));
+    }
+    let seals: Vec<SealRow> = archived.seals().collect();
+    out.count(seals.len());
+    for seal in seals {
+        seal.asset.encode(&mut out);
+        seal.record.encode(&mut out);
+        seal.frontier.encode(&mut out);
+    }
+    out.raw(&archived.rest());
+    out.into_bytes()
+}
+
+fn list<T>(
+    from: &mut Decoder<'_>,
+    item: fn(&mut Decoder<'_>) -> Result<T, DecodeError>,
+) -> Result<Vec<T>, DecodeError> {
+    (0..from.count()?).map(|_| item(from)).collect()
+}
+
+fn decode_row(from: &mut Decoder<'_>) -> Result<(Row, Option<Label>), DecodeError> {
+    let number = |from: &mut Decoder<'_>| from.array().map(u32::from_be_bytes);
+    let row = Row {
+        index: from.uint()?,
+        position: number(from)?,
+        from: number(from)?,
+        to: number(from)?,
+        subject: number(from)?,
+        energy: from.int()?,
+        co2eq: from.int()?,
+        kind: from.byte()?,
+    };
+    Ok((row, Canonical::decode(from)?))
+}
+
+fn decode_seal(from: &mut Decoder<'_>) -> Result<SealRow, DecodeError> {
+    Ok(SealRow {
+        asset: Canonical::decode(from)?,
+        record: Canonical::decode(from)?,
+        frontier: Canonical::decode(from)?,
+    })
+}

@@ -1,0 +1,266 @@
+//! Cards: what a party publishes to found a cluster with others, and the genesis that follows from everybody's cards.
+
+use std::collections::BTreeMap;
+
+use ed25519_dalek::{Signer as _, SigningKey};
+use ledger::crypto::digest::digest;
+use ledger::crypto::jws::{base64url, base64url_decode};
+use ledger::{Digest, Genesis, NodeId, PublicKey, Signature, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use super::key_file::{key_x, parse_key_x, public};
+
+const FORMAT: &str = "gridseal-card-v1";
+
+/// A party's name, addresses and public keys. It holds no secret.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Card {
+    /// What the other parties call it.
+    pub name: String,
+    /// Where clients reach its node.
+    pub api: String,
+    /// Where the other nodes reach it.
+    pub peer: String,
+    /// When the card was made.
+    pub created: Timestamp,
+    /// Signs its node's block headers, and identifies the node to its peers.
+    pub node_key: PublicKey,
+    /// Its vote among the admins.
+    pub admin_key: PublicKey,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct CardJson {
+    format: String,
+    name: String,
+    api: String,
+    peer: String,
+    created: Timestamp,
+    node_key: String,
+    admin_key: String,
+    /// By the node's key and the admin's, over [`Card::digest`]. They show damage and that the party holds both keys.
+    signatures: [String; 2],
+}
+
+impl Card {
+    /// The card of whoever holds these keys, and its text.
+    ///
+    /// # Errors
+    /// The name isn't usable.
+    pub fn issue(
+        name: &str,
+        (api, peer): (&str, &str),
+        created: Timestamp,
+        [node, admin]: [&SigningKey; 2],
+    ) -> Result<String, String> {
+        check_name(name)?;
+        let card = Card {
+            name: name.to_owned(),
+            api: api.to_owned(),
+            peer: peer.to_owned(),
+            created,
+            node_key: public(node),
+            admin_key: public(admin),
+        };
+        let json = CardJson {
+            format: FORMAT.to_owned(),
+            node_key: key_x(&card.node_key),
+            admin_key: key_x(&card.admin_key),
+            signatures: [node, admin].map(|key| base64url(&key.sign(&card.digest().0).to_bytes())),
+            name: card.name,
+            api: card.api,
+            peer: card.peer,
+            created,
+        };
+        serde_json::to_string_pretty(&json).map_err(|error| error.to_string())
+    }
+
+    /// Reads and checks a card's text.
+    ///
+    /// # Errors
+    /// What is wrong with it.
+    pub fn parse(text: &str) -> Result<Card, String> {
+        let text = text.trim_start_matches('\u{feff}');
+        // A parser's message could quote the secret.
+        if text.trim_start().starts_with(super::key_file::KEY_MAGIC) {
+            return Err("this is a secret key, not a card; keep it on its machine, and send what `gridseal keys card` prints".to_owned());
+        }
+        let json: CardJson = serde_json::from_str(text)
+            .map_err(|error| format!("not a card as `gridseal keys card` prints it: {error}"))?;
+        if json.format != FORMAT {
+            return Err(format!("format is {:?}, expected {FORMAT:?}", json.format));
+        }
+        check_name(&json.name)?;
+        let card = Card {
+            name: json.name,
+            api: json.api,
+            peer: json.peer,
+            created: json.created,
+            node_key: parse_key_x(&json.node_key)?,
+            admin_key: parse_key_x(&json.admin_key)?,
+        };
+        let signed = |(key, signature): (&PublicKey, &String)| {
+            let bytes = base64url_decode(signature).and_then(|bytes| bytes.try_into().ok());
+            bytes.is_some_and(|bytes| key.verify(&card.digest().0, &Signature(bytes)))
+        };
+        match [card.node_key, card.admin_key].iter().zip(&json.signatures).all(signed) {
+            true => Ok(card),
+            false => Err("the card was changed after it was signed; its party makes a new one with `gridseal keys card`".to_owned()),
+        }
+    }
+
+    fn digest(&self) -> Digest {
+        let fields = (
+            &self.name,
+            &self.api,
+            &self.peer,
+            self.created,
+            self.node_key,
+            self.admin_key,
+        );
+        digest("card", &serde_json::to_vec(&fields).unwrap_or_default())
+    }
+}
+
+fn check_name(name: &str) -> Result<(), String> {
+    let plain = name.trim() == name && !name.contains(char::is_control);
+    match plain && (1..=64).contains(&name.chars().count()) {
+        true => Ok(()),
+        false => Err(format!(
+            "the name {name:?} must have 1 to 64 characters, without control characters or spaces at its ends"
+        )),
+    }
+}
+
+/// The founders of a cluster, numbered from 1 in the order of their names.
+#[derive(Clone, Debug)]
+pub struct Founders(Vec<Card>);
+
+impl Founders {
+    /// Takes the cards in any order.
+    ///
+    /// # Errors
+    /// Two of them share a name, a key or an address.
+    pub fn new(mut cards: Vec<Card>) -> Result<Founders, String> {
+        cards.sort_by(|a, b| a.name.cmp(&b.name));
+        let mut seen = BTreeMap::new();
+        for card in &cards {
+            let name = ("name", card.name.clone());
+            let keys = [card.node_key, card.admin_key].map(|key| ("key", key_x(&key)));
+            let addresses = [&card.api, &card.peer].map(|address| ("address", address.clone()));
+            for (what, value) in [name].into_iter().chain(keys).chain(addresses) {
+                if let Some(other) = seen.insert((what, value.clone()), &card.name) {
+                    return Err(format!(
+                        "the cards of {other:?} and {:?} have the same {what}, {value}; give each party's card once, each with its own {what}",
+                        card.name
+                    ));
+                }
+            }
+        }
+        Ok(Founders(cards))
+    }
+
+    /// Each card with its node's id.
+    pub fn iter(&self) -> impl Iterator<Item = (NodeId, &Card)> {
+        (1..).zip(&self.0)
+    }
+
+    /// The genesis, which is the same on every machine.
+    pub fn genesis(&self, epoch_ms: u64, rules: u32) -> Genesis {
+        let digests: Vec<u8> = self.0.iter().flat_map(|card| card.digest().0).collect();
+        let genesis = Genesis {
+            salt: digest("cards", &digests).0,
+            created: self
+                .0
+                .iter()
+                .map(|card| card.created)
+                .max()
+                .unwrap_or(Timestamp::ZERO),
+            epoch_ms,
+            nodes: self.iter().map(|(id, card)| (id, card.node_key)).collect(),
+            admins: self.0.iter().map(|card| card.admin_key).collect(),
+            gateways: Vec::new(),
+            development: false,
+        };
+        genesis.jointly(rules)
+    }
+
+    /// The text of the cluster file.
+    pub fn cluster_file(&self, epoch_ms: u64) -> String {
+        let quoted = |text: &String| toml::Value::from(text.as_str());
+        let mut text = format!(
+            "# A jointly founded cluster. Each party may add options of its own, such as bind_api and bind_peer for its node.\n\
+             epoch_ms = {epoch_ms}\ndevelopment = false\n"
+        );
+        for (id, card) in self.iter() {
+            let (api, peer) = (quoted(&card.api), quoted(&card.peer));
+            text += &format!(
+                "\n# {}\n[[node]]\nid = {id}\napi = {api}\npeer = {peer}\n",
+                card.name
+            );
+        }
+        text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn text(name: &str, n: u8) -> String {
+        let keys = [n, n + 100].map(|seed| SigningKey::from_bytes(&[seed; 32]));
+        let addresses = [format!("host:{n}"), format!("host:1{n}")];
+        let created = Timestamp::ZERO.plus(n.into());
+        Card::issue(
+            name,
+            (&addresses[0], &addresses[1]),
+            created,
+            [&keys[0], &keys[1]],
+        )
+        .expect("a card")
+    }
+
+    fn founders(parties: &[(&str, u8)]) -> Result<Founders, String> {
+        Founders::new(
+            parties
+                .iter()
+                .map(|(name, n)| Card::parse(&text(name, *n)).expect("valid"))
+                .collect(),
+        )
+    }
+
+    #[test]
+    fn the_order_of_the_cards_does_not_matter_but_every_name_does() {
+        let genesis = |parties| founders(parties).expect("distinct").genesis(900_000, 2);
+        let first = genesis(&[("a", 1), ("b", 2), ("c", 3)]);
+        assert_eq!(first, genesis(&[("c", 3), ("a", 1), ("b", 2)]));
+        assert_ne!(
+            first.cluster(),
+            genesis(&[("a", 1), ("b", 2), ("d", 3)]).cluster()
+        );
+        assert!(first.is_joint() && first.keeps_log() && first.fault().is_none());
+        assert!(!first.keeping_log(false).keeps_log());
+    }
+
+    #[test]
+    fn no_party_counts_twice() {
+        assert!(founders(&[("a", 1), ("a", 2)]).is_err_and(|why| why.contains("same name")));
+        assert!(founders(&[("a", 1), ("b", 1)]).is_err_and(|why| why.contains("same key")));
+    }
+
+    #[test]
+    fn a_card_with_any_changed_character_is_refused() {
+        let good = text("coop", 1);
+        for (place, character) in good
+            .char_indices()
+            .filter(|(_, character)| character.is_alphanumeric())
+        {
+            let other = if character == '7' { "3" } else { "7" };
+            let changed = format!("{}{other}{}", &good[..place], &good[place + 1..]);
+            assert!(Card::parse(&changed).is_err(), "{changed}");
+            assert!(Card::parse(&good[..place]).is_err());
+        }
+        assert!(Card::parse(&format!("\u{feff}{}", good.replace('\n', "\r\n"))).is_ok());
+    }
+}

@@ -1,0 +1,202 @@
+//! `gridseal audit`: replays a cluster's whole log from the genesis, and compares every certified block.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use ledger::crypto::jws::base64url_decode;
+use ledger::{Digest, Genesis};
+use serde_json::json;
+
+use super::support::local_nodes::at;
+use super::support::{client, disk_source};
+use super::{ClusterPaths, Failure};
+use server::audit::replay::{AuditError, Replay, Report};
+use server::audit::{NOT_KEPT, record};
+use server::base::config::Archiving;
+use server::client::{ApiRequest, Client};
+use server::cluster::recovery::Source;
+use server::keys::identity;
+use server::outln;
+
+/// How long a node may take to send one chunk.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Replay the whole log from the genesis on this machine, and compare every certified block with the result.
+///
+/// It trusts only genesis.json: every signature, right and seal is checked and computed again. The log comes from the nodes (in a
+/// jointly founded cluster this needs the role auditor on *), or with --from from a backup or a stopped node. Old epochs are kept in a
+/// scratch file in TMPDIR. Exits with 1 if the log doesn't lead to the certified blocks.
+#[derive(Debug, Args)]
+pub(super) struct Audit {
+    /// A backup, a node's directory or a data directory, instead of the running nodes.
+    #[arg(long, value_name = "DIR", conflicts_with = "node")]
+    from: Option<PathBuf>,
+    /// The genesis that you trust; by default the one in the data directory.
+    #[arg(long, value_name = "FILE")]
+    genesis: Option<PathBuf>,
+    /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
+    #[arg(long, value_name = "URL")]
+    node: Vec<String>,
+    #[command(flatten)]
+    place: ClusterPaths,
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+/// A replay, and the size of what it has read.
+struct Run {
+    replay: Replay,
+    chunks: usize,
+    bytes: usize,
+}
+
+impl Run {
+    fn take(&mut self, chunk: &[u8]) -> Result<(), Failure> {
+        let damaged =
+            |error| Failure::Refused(format!("chunk {} of the log is damaged: {error}", self.chunks));
+        for (index, record) in record::unpack(chunk).map_err(damaged)? {
+            self.replay.apply(index, record)?;
+        }
+        self.chunks += 1;
+        self.bytes += chunk.len();
+        Ok(())
+    }
+}
+
+impl From<AuditError> for Failure {
+    fn from(error: AuditError) -> Failure {
+        match error {
+            AuditError::Mismatch(what) => Failure::Refused(format!("the audit failed: {what}")),
+            AuditError::Io(error) => Failure::Usage(error.to_string()),
+        }
+    }
+}
+
+impl Audit {
+    pub(super) async fn run(self) -> Result<(), Failure> {
+        let path = self
+            .genesis
+            .clone()
+            .unwrap_or_else(|| identity::genesis_path(&self.place.data));
+        if !path.exists() {
+            return Err(at(&path)(
+                "no such file; name the genesis that you trust with --genesis",
+            ));
+        }
+        let genesis = identity::read_genesis(&path)?;
+        if !genesis.keeps_log() {
+            return Err(at(&path)(NOT_KEPT));
+        }
+        let mut run = Run {
+            replay: Replay::new(genesis.clone(), scratch_file()?, Archiving::default().policy()),
+            chunks: 0,
+            bytes: 0,
+        };
+        let claimed = match &self.from {
+            Some(from) => read_disk(from, &genesis, &mut run).await?,
+            None => self.read_nodes(&mut run).await?,
+        };
+        let report = run.replay.finish(claimed.as_slice())?;
+        if self.json {
+            let mut all = json!(report);
+            (all["cluster"], all["log_bytes"]) = (json!(genesis.cluster()), json!(run.bytes));
+            return client::print(&all, false);
+        }
+        outln!("{}", describe(&report, run.bytes));
+        Ok(())
+    }
+
+    /// Returns the newest certified block according to the node that sent the last chunk.
+    async fn read_nodes(&self, run: &mut Run) -> Result<Option<(u64, Digest)>, Failure> {
+        let nodes = client::addresses(&self.node, self.place.cluster.as_deref())?;
+        client::check_listening(&nodes).await?;
+        let client = Client::new(nodes, PATIENCE);
+        loop {
+            let ask = ApiRequest::new("audit.log", &json!({ "chunk": run.chunks }));
+            let body = client.call(0, &ask).await?.ok(&ask.action)?;
+            let malformed = || Failure::Refused("a node's response to audit.log is malformed".to_owned());
+            run.take(
+                &body["content"]
+                    .as_str()
+                    .and_then(base64url_decode)
+                    .ok_or_else(malformed)?,
+            )?;
+            if body["last"] != false {
+                return serde_json::from_value(body["certified"].clone()).map_err(|_| malformed());
+            }
+        }
+    }
+}
+
+/// Returns the newest certified block according to the disk's own ledger.
+async fn read_disk(from: &Path, genesis: &Genesis, run: &mut Run) -> Result<Option<(u64, Digest)>, Failure> {
+    let (path, image) = disk_source::open(from, genesis).await?;
+    let source = Source::load(image, genesis).await.map_err(at(&path))?;
+    let kept = source
+        .kept_log()
+        .ok_or_else(|| at(&path)("its snapshot lacks the kept log"))?;
+    for chunk in &kept.chunks {
+        let content = source.image().attachment(chunk).await;
+        run.take(
+            &content
+                .map_err(|error| Failure::Refused(format!("{}: {}: {error}", path.display(), chunk.name)))?,
+        )?;
+    }
+    run.take(&kept.pack_tail().map_err(at(&path))?)?;
+    let ledger = source.ledger();
+    let newest = ledger.certified().and_then(|index| ledger.block(index));
+    Ok(newest.map(|block| (block.header.index, block.digest)))
+}
+
+/// A file without a name, which goes away with the process.
+fn scratch_file() -> Result<File, Failure> {
+    use std::os::unix::fs::OpenOptionsExt as _;
+    let path = std::env::temp_dir().join(format!("gridseal-audit-{}", client::random_key()?));
+    let file = File::options()
+        .read(true)
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(&path);
+    file.and_then(|file| fs::remove_file(&path).map(|()| file))
+        .map_err(at(&path))
+}
+
+fn describe(report: &Report, bytes: usize) -> String {
+    let mut lines = vec![format!(
+        "Replayed {} log entries ({} kB compressed): {} signed actions, {} refused ones, and {} seals in {} blocks.",
+        report.entries,
+        bytes.div_ceil(1000),
+        report.actions,
+        report.refused,
+        report.seals,
+        report.blocks
+    )];
+    lines.push(match report.newest {
+        Some((index, digest)) => format!(
+            "All {} certified blocks match. The newest is block {index}, header {digest}.",
+            report.certified
+        ),
+        None => "No block is certified yet, so there was nothing to compare.".to_owned(),
+    });
+    if report.blocks > report.certified {
+        lines.push(format!(
+            "{} later block(s) await their certificate.",
+            report.blocks - report.certified
+        ));
+    }
+    if report.recoveries > 0 {
+        lines.push(format!(
+            "The cluster was recovered {} time(s); what was abandoned then is not in the log.",
+            report.recoveries
+        ));
+    }
+    let dissent = |(node, index)| {
+        format!("Node {node} signed another header than the replayed one, first for block {index}.")
+    };
+    lines.extend(report.dissenters.iter().map(dissent));
+    lines.join("\n")
+}

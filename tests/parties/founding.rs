@@ -1,0 +1,129 @@
+//! Founding, and changes by a majority of the admins.
+
+use std::fs;
+
+use gridseal::keys::identity;
+use ledger::Action;
+use serde_json::{Value, json};
+
+use super::{book_and_await_proof, clerk};
+use crate::common::parties::{Parties, Party};
+
+#[test]
+fn every_party_gets_the_same_files_and_holds_only_its_own_secrets() {
+    let parties = Parties::found("");
+    let text = |party: &Party, file: &str| fs::read_to_string(party.dir.join(file)).expect(file);
+    let [coop, factory, grid] = &parties.all;
+    for file in ["data/genesis.json", "cluster.toml"] {
+        assert_eq!(
+            [text(factory, file), text(grid, file)],
+            [text(coop, file), text(coop, file)]
+        );
+    }
+    for party in &parties.all {
+        let names = fs::read_dir(party.dir.join("data")).expect("the data directory");
+        let mut names: Vec<_> = names.map(|entry| entry.expect("an entry").file_name()).collect();
+        names.sort();
+        assert_eq!(
+            names,
+            ["admin.key", "genesis.json", &format!("node-{}", party.id)]
+        );
+    }
+
+    let customer = Party::new(parties.dir.path().join("customer"), 0);
+    let cards = ["../grid.card", "../coop.card", "../factory.card"];
+    let genesis = |party: &Party, arguments: &[&str]| party.run(&[&["keys", "genesis"], arguments].concat());
+    fs::write(
+        parties.dir.path().join("changed.card"),
+        text(coop, "../grid.card").replace("grid\"", "grad\""),
+    )
+    .expect("written");
+    for (party, arguments, expected) in [
+        (
+            &customer,
+            &["../coop.card", "../changed.card"][..],
+            "changed after it was signed",
+        ),
+        (&customer, &["../coop.card", "../coop.card"], "the same name"),
+        (&customer, &["../coop/data/admin.key"], "a secret key, not a card"),
+        (coop, &cards[..2], "another fingerprint"),
+    ] {
+        let (code, _, error) = genesis(party, arguments);
+        assert!(code == 2 && error.contains(expected), "{arguments:?}: {error}");
+    }
+    assert_eq!(fs::read_dir(&customer.dir).expect("its directory").count(), 0);
+    assert_eq!(genesis(&customer, &cards).0, 0);
+    assert_eq!(customer.genesis(), coop.genesis());
+}
+
+#[test]
+fn one_admin_changes_nothing_and_a_replaced_admin_does_not_count() {
+    let parties = Parties::start("");
+    let [coop, factory, grid] = &parties.all;
+    let voters = || -> Value { serde_json::from_str(&coop.ok(&["member", "list", "--json"])).expect("JSON") };
+    assert!(
+        coop.ok(&["member", "remove", "--id", "3"])
+            .contains("1 more admin")
+    );
+    assert!(
+        coop.ok(&["member", "remove", "--id", "3"])
+            .contains("1 more admin")
+    );
+    assert_eq!(voters()["voters"], json!([1, 2, 3]));
+
+    let (old, new) = (
+        identity::public(&grid.admin()),
+        Some(identity::public(&grid.key("new.key"))),
+    );
+    parties.by_majority(&Action::ReplaceKey { old, new });
+    for command in [
+        ["member", "remove", "--id", "3"],
+        ["member", "snapshot", "--id", "2"],
+    ] {
+        let (code, _, error) = grid.run(&command);
+        assert_eq!(code, 1, "{command:?}: {error}");
+    }
+    assert!(
+        factory
+            .ok(&["member", "remove", "--id", "3"])
+            .contains("no longer a member")
+    );
+    assert_eq!(voters()["voters"], json!([1, 2]));
+    coop.ok(&["audit", "--from", "data"]);
+}
+
+#[test]
+fn a_recovery_needs_a_majority_and_the_log_stays_auditable() {
+    let mut parties = Parties::start("");
+    let key = clerk(&parties);
+    book_and_await_proof(&parties.all[0], &key, 10, 1);
+    parties.all[0].ok(&["backup", "backup"]);
+    parties.all.iter_mut().for_each(Party::kill9);
+
+    let [coop, factory, grid] = &parties.all;
+    let recover = ["recover", "--from", "backup", "--yes"];
+    assert!(coop.ok(&recover).contains("Nothing is recovered yet"));
+    let signed = [&recover[..], &["--signed", "data/recovery.json"]].concat();
+    coop.ok(&["recover", "--sign", "data/recovery.json", "--yes"]);
+    let (code, _, error) = coop.run(&signed);
+    assert!(code == 1 && error.contains("1 more admin"), "{error}");
+    factory.ok(&["recover", "--sign", "../coop/data/recovery.json", "--yes"]);
+    assert!(coop.ok(&signed).contains("Generation 1"));
+    for party in [factory, grid] {
+        fs::copy(
+            coop.dir.join("data/generation.json"),
+            party.dir.join("data/generation.json"),
+        )
+        .expect("copied");
+        fs::remove_dir_all(party.dir.join(format!("data/node-{}/disk", party.id))).expect("removed");
+    }
+    parties.all.iter_mut().for_each(Party::spawn);
+    parties.all.iter_mut().for_each(Party::wait_ready);
+
+    let grid = &parties.all[2];
+    book_and_await_proof(grid, &key, 20, 1);
+    grid.ok(&["backup", "backup"]);
+    let report: Value =
+        serde_json::from_str(&grid.ok(&["audit", "--from", "backup", "--json"])).expect("JSON");
+    assert_eq!([&report["recoveries"], &report["certified"]], [1, 2], "{report}");
+}
