@@ -51,6 +51,10 @@ pub(super) struct Bench {
     /// How long each workload is measured, in seconds, after a shorter warm-up.
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     seconds: Option<Duration>,
+    /// Offer this many settlements a second instead of as many as possible, to compare builds under the same load. Latency then counts
+    /// from the moment at which a request was due.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    rate: Option<u32>,
     /// The directory for the nodes' data; it must be on a disk, not on tmpfs.
     #[arg(long, value_name = "DIR", default_value_os_t = std::env::temp_dir())]
     dir: PathBuf,
@@ -112,7 +116,7 @@ impl Bench {
 
         let mut rows = Vec::new();
         for workload in plan {
-            let row = workload::run(&setup, workload)
+            let row = workload::run(&setup, workload, self.rate)
                 .await
                 .map_err(|failure| report::in_workload(&workload.name, failure))?;
             eprintln!("{}", row.note());

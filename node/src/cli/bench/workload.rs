@@ -17,7 +17,7 @@ use super::plan::{PopulationKind, Workload};
 use super::population::Population;
 use super::report::{CpuShares, Row, Seals};
 use super::sealer::Sealer;
-use super::throttle::Throttle;
+use super::throttle::{RateLimit, Throttle};
 use super::{check, procfs};
 use server::client::stream::StreamClient;
 use server::client::{ApiRequest, Client};
@@ -51,11 +51,11 @@ impl Usage {
     }
 }
 
-/// Runs a workload to its row.
+/// Runs a workload to its row, at `rate` settlements a second or as fast as possible.
 ///
 /// # Errors
 /// If the cluster refuses the load, loses an acknowledged settlement, or the nodes disagree.
-pub(super) async fn run(setup: &Setup, workload: &Workload) -> Result<Row, Failure> {
+pub(super) async fn run(setup: &Setup, workload: &Workload, rate: Option<u32>) -> Result<Row, Failure> {
     let mut cluster = Cluster::start(setup).await?;
     let population = Arc::new(match workload.population {
         PopulationKind::Flat(meters) => Population::flat(meters),
@@ -74,6 +74,11 @@ pub(super) async fn run(setup: &Setup, workload: &Workload) -> Result<Row, Failu
     let sealer = workload
         .seals()
         .then(|| Sealer::start(Arc::clone(&cluster.client)));
+    let rate_limit = rate.map(|rate| {
+        let limit = RateLimit::default();
+        limit.set(rate.into());
+        limit
+    });
     let mut load = Load::start(LoadSpec {
         client: Arc::clone(&cluster.client),
         population: Arc::clone(&population),
@@ -83,7 +88,10 @@ pub(super) async fn run(setup: &Setup, workload: &Workload) -> Result<Row, Failu
         target: workload.target,
         leader,
         complete: sealer.as_ref().map(|sealer| sealer.epochs.clone()),
-        throttle: Throttle::default(),
+        throttle: Throttle {
+            rate_limit,
+            ..Throttle::default()
+        },
         streams,
     });
     let begun = Instant::now();

@@ -2,7 +2,8 @@
 //!
 //! The meters have no rules or contracts and one settlement each, so only the number of statements grows. The time runs from
 //! the request until a node reports the epoch as sealed, to exclude building a response with a million seals. It is the
-//! median of several epochs, each sealed after the previous one is certified.
+//! median of several epochs, each sealed after the previous one is certified. The cost per seal leaves out what the request costs by
+//! itself, which is the time for an epoch of one asset.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,31 +22,23 @@ use server::client::{ApiRequest, Client};
 
 /// Assets of the epochs that are sealed.
 const SIZES: [usize; 4] = [1_000, 10_000, 100_000, 1_000_000];
-/// Epochs sealed per size.
-const EPOCHS: u64 = 5;
+/// Epochs sealed per size: more of the small ones, whose times vary more.
+const EPOCHS: std::ops::RangeInclusive<usize> = 5..=101;
 /// Settlements a request.
 const BATCH: usize = 8_000;
 /// Between two looks.
-const PAUSE: Duration = Duration::from_millis(2);
+const PAUSE: Duration = Duration::from_millis(1);
 /// How long an epoch may take.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
 pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     let mut sizes = Vec::new();
     let mut words = Vec::new();
+    let request = median(setup, 1).await?;
+    words.push(format!("the request alone {:.4} s", request.as_secs_f64()));
     for size in SIZES {
-        let cluster = Cluster::start(setup).await?;
-        let population = Population::flat(size);
-        let encoder = payload::encoder(Encoding::Packed, &cluster.client, &population, BATCH).await?;
-        let mut times = Vec::new();
-        for epoch in FIRST_EPOCH..FIRST_EPOCH + EPOCHS {
-            times.push(seal(&cluster, &population, &*encoder, epoch).await?);
-        }
-        times.sort();
-        let took = times[times.len() / 2];
-        cluster.agreed().await?;
-        drop(cluster);
-        let each = took.as_secs_f64() * 1e6 / size as f64;
+        let took = median(setup, size).await?;
+        let each = took.saturating_sub(request).as_secs_f64() * 1e6 / size as f64;
         sizes.push(
             json!({"assets": size, "seconds": took.as_secs_f64(), "us_each": (each * 100.0).round() / 100.0}),
         );
@@ -59,6 +52,21 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
         json: Value::Array(sizes),
         text: words.join(", "),
     })
+}
+
+/// The median time to seal an epoch of so many assets, in a fresh cluster.
+async fn median(setup: &Setup, size: usize) -> Result<Duration, Failure> {
+    let cluster = Cluster::start(setup).await?;
+    let population = Population::flat(size);
+    let encoder = payload::encoder(Encoding::Packed, &cluster.client, &population, BATCH).await?;
+    let epochs = (200_000 / size).clamp(*EPOCHS.start(), *EPOCHS.end());
+    let mut times = Vec::new();
+    for epoch in (FIRST_EPOCH..).take(epochs) {
+        times.push(seal(&cluster, &population, &*encoder, epoch).await?);
+    }
+    cluster.agreed().await?;
+    times.sort();
+    Ok(times[times.len() / 2])
 }
 
 /// Settles one epoch and seals it; how long the latter took.
