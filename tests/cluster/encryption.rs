@@ -11,6 +11,7 @@ use server::client::stream::StreamClient;
 use super::membership::{add_voter, epoch, make_key, member};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
+use crate::common::parties::Parties;
 use crate::common::{Cluster, Plan, eventually, gridseal};
 
 fn peers(mode: &str) -> String {
@@ -146,6 +147,28 @@ fn keys_are_replaced_and_nodes_join_and_leave_under_tls() {
     let secret = fs::read_to_string(cluster.path("data/node-1/node.key")).expect("a key file");
     let secret = secret.split_whitespace().last().expect("a key");
     assert!(cluster.ids().iter().all(|id| !cluster.log(*id).contains(secret)));
+}
+
+#[test]
+fn a_jointly_founded_cluster_checks_node_keys_whatever_its_files_say() {
+    let mut parties = Parties::start(&peers("off"));
+    let [first, second, third] = &mut parties.all;
+    let id = third.id.to_string();
+    third.kill9();
+    let (code, _, error) = third.run(&["node", "--id", &id, "--peer-tls", "preferred"]);
+    assert!(
+        code == 2 && error.contains("always requires TLS"),
+        "{code} {error}"
+    );
+    // After two renewals it holds the registered key no more.
+    for _ in 0..2 {
+        third.ok(&["keys", "renew", "--id", &id]);
+    }
+    third.spawn();
+    eventually("the others refuse the key", SOON, || {
+        let logs = first.log() + &second.log();
+        logs.contains("doesn't know as registered").then_some(())
+    });
 }
 
 /// Writes `NAME.pem` and `NAME.key`, self-signed for this host.

@@ -121,6 +121,33 @@ fn a_backup_under_load_has_all_that_was_acknowledged_and_what_follows_is_abandon
 }
 
 #[test]
+fn with_tls_empty_disks_accept_the_keys_of_the_recovery_and_the_old_generation_stops() {
+    let mut cluster = Plan::nodes(3).options("[tls]\npeers = \"required\"\n").start();
+    seal(&cluster, &[1, 2, 3], 1, 7);
+    kill_all(&mut cluster);
+    copy(&cluster.path("data"), &cluster.path("machine-3"));
+    // The only node with data gets a key that the genesis doesn't have.
+    assert_eq!(
+        gridseal(&["keys", "renew", "--id", "1", "--data", &cluster.data()]).0,
+        0
+    );
+    std::fs::remove_file(cluster.path("data/node-1/node.old")).expect("the old key");
+    assert_says(
+        run(&cluster, &["recover", "--id", "1", "--yes"]),
+        0,
+        &["Generation 1"],
+    );
+    start(&mut cluster, &[1, 2]);
+    seal(&cluster, &[1, 2], 2, 7);
+
+    remove(&cluster, "machine-3/node-3/has-run");
+    std::fs::remove_file(cluster.path("machine-3/node-3/disk/location")).expect("the stamp");
+    let old = cluster.path("machine-3").display().to_string();
+    let (code, _, error) = cluster.cli(&["node", "--id", "3", "--data", &old]);
+    assert_says((code, error), 4, &["the cluster was recovered"]);
+}
+
+#[test]
 fn a_node_of_the_old_generation_cannot_rejoin() {
     let mut cluster = Plan::nodes(3).start();
     seal(&cluster, &[1, 2, 3], 1, 7);
