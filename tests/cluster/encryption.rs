@@ -36,6 +36,15 @@ fn wait_for_log(cluster: &Cluster, id: u64, line: &str) {
     });
 }
 
+/// On a busy machine a transfer of leadership can time out.
+#[track_caller]
+fn lead(cluster: &Cluster, id: &str) {
+    eventually(&format!("node {id} leads"), SOON, || {
+        let (code, ..) = cluster.cli(&["member", "--data", &cluster.data(), "lead", "--id", id]);
+        (code == 0).then_some(())
+    });
+}
+
 /// Stops the writer, also if the test fails.
 struct Stop<'a>(&'a AtomicBool);
 
@@ -87,7 +96,7 @@ fn a_cluster_turns_tls_on_node_by_node_under_writes() {
         "balancing.balance",
         &json!({"assetId": "steady", "epoch": 500}),
     );
-    assert_eq!(balance[0]["in"], booked, "{balance}");
+    assert_eq!(balance["in"], booked, "{balance}");
 
     cluster.set_options(&peers("off"));
     cluster.terminate(3);
@@ -115,7 +124,7 @@ fn keys_are_replaced_and_nodes_join_and_leave_under_tls() {
 
     // The new nodes know only the genesis, whose keys are all revoked. Node 4 doesn't know its leader at all.
     add_voter(&mut cluster, 3);
-    member(&cluster, &["lead", "--id", "3"]);
+    lead(&cluster, "3");
     add_voter(&mut cluster, 4);
     epoch(&cluster, &[4], 3);
 
@@ -132,7 +141,7 @@ fn keys_are_replaced_and_nodes_join_and_leave_under_tls() {
 
     // A key that nobody holds is registered by mistake. Pinning another one lets the cluster correct that.
     let lost = make_key(&cluster, "new", "9");
-    member(&cluster, &["lead", "--id", "1"]);
+    lead(&cluster, "1");
     member(&cluster, &["key", "--id", "4", "--key", &lost]);
     wait_for_log(&cluster, 1, "which is revoked");
     let key = make_key(&cluster, "renew", "4");
@@ -182,8 +191,9 @@ fn certificate(cluster: &Cluster, name: &str, host: &str) {
 
 #[test]
 fn commands_and_nodes_reach_an_api_that_serves_https() {
-    let mut cluster = Plan::nodes(2).options("[tls]\nca = \"api.pem\"\n").prepare();
+    let mut cluster = Plan::nodes(2).prepare();
     certificate(&cluster, "api", "127.0.0.1");
+    cluster.set_options("[tls]\nca = \"api.pem\"\n");
     let text = fs::read_to_string(cluster.file()).expect("the cluster file");
     let https = "https_cert = \"api.pem\"\nhttps_key = \"api.key\"\napi = \"https://";
     fs::write(cluster.file(), text.replace("api = \"", https)).expect("the cluster file");
