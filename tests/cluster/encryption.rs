@@ -238,7 +238,7 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
     let settlement = |n: u64| ledger::Settlement {
         meter: format!("meter-{n}").as_str().try_into().expect("an id"),
         epoch: ledger::Epoch::new(7).expect("an epoch"),
-        consumption: ledger::Wh::ZERO,
+        consumption: ledger::Wh::new(5).expect("an energy"),
         label: "l".try_into().expect("a label"),
         co2eq: ledger::GramsCo2::ZERO,
         autoseal: None,
@@ -248,12 +248,11 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
         stream.settle((0..3_000).map(settlement).collect(), None).await
     });
     streamed.expect("a response");
-    let (code, out, error) = cluster.cli(&[
-        "call",
-        "balancing.balance",
-        r#"{"assetId": "meter-2999", "epoch": 7}"#,
-    ]);
-    assert!(code == 0 && out.contains("meter-2999"), "{out}{error}");
+    let (code, out, error) = cluster.cli(&["call", "balancing.balance", "assetId=meter-2999", "epoch:=7"]);
+    assert!(
+        code == 0 && out.contains(r#""meter": "meter-2999""#),
+        "{out}{error}"
+    );
 }
 
 #[test]
