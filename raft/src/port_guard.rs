@@ -50,12 +50,17 @@ impl PortGuard {
             outcome = handshake => outcome,
             _ = displaced => Err(io::Error::other("too many handshakes are under way")),
         };
-        if let Err(error) = &outcome
-            && let Some(suppressed) = self.log.lock().note(error.to_string())
-        {
+        outcome.inspect_err(|error| self.log(addr, error)).ok()
+    }
+
+    fn log(&self, addr: &str, error: &io::Error) {
+        use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
+        // Peers abandon connections that take too long, as when this node is starting.
+        if matches!(error.kind(), BrokenPipe | ConnectionReset | UnexpectedEof) {
+            tracing::debug!(%addr, %error, "a connection ended during its handshake");
+        } else if let Some(suppressed) = self.log.lock().note(error.to_string()) {
             tracing::warn!(%addr, %error, suppressed, "refused a connection");
         }
-        outcome.ok()
     }
 }
 
