@@ -40,7 +40,7 @@ pub use output::coverage::{Clock, Coverage};
 pub use output::report::{Assumption, Report, Skipped};
 pub use output::summary::Summary;
 
-/// Reads a file. Each value is passed to `sink` as soon as its quarter-hour is complete; invalid rows are listed in the report.
+/// Reads a file. Values are passed to `sink` on the calling thread while the file is read; invalid rows are listed in the report.
 /// `name` is the file's name: its stem is the meter's id unless the file or the options have one.
 pub fn read_report(
     name: &str,

@@ -1,6 +1,6 @@
 //! Exact energy amounts, and their split into quarter-hours.
 
-use crate::base::number::{Decimal, divide, divide_rounded, to_f64};
+use crate::base::number::{Decimal, Simple, divide, divide_rounded, to_f64};
 pub use crate::base::unit::Unit;
 
 /// Length of an epoch in seconds: the market's quarter-hour.
@@ -74,11 +74,29 @@ impl Unit {
             .contains(&amount)
             .then_some(Energy(amount))
     }
+
+    /// Whether it is a number, and [`Self::energy`] accepts it for a quarter-hour.
+    #[inline]
+    pub(crate) fn accepts(self, number: Simple) -> bool {
+        // This many of the largest unit are `MAX_AMOUNT`.
+        matches!(
+            number,
+            Simple::Some {
+                mantissa: -10_000_000..=10_000_000,
+                ..
+            }
+        ) || (number.decimal()).is_some_and(|number| self.energy(number, EPOCH_SECONDS).is_some())
+    }
 }
 
 /// The epoch that a moment lies in.
 pub(crate) fn epoch_of(seconds: i64) -> i64 {
     seconds.div_euclid(EPOCH_SECONDS)
+}
+
+/// The start and the end of an epoch.
+pub(crate) fn span_of(epoch: i64) -> (i64, i64) {
+    (epoch * EPOCH_SECONDS, (epoch + 1) * EPOCH_SECONDS)
 }
 
 /// What an amount from `start` to `end` gives to each epoch. If it took longer than an epoch, each part is whole watt-hours; the parts

@@ -5,6 +5,8 @@
 #[cfg(test)]
 thread_local! {
     static IS_ENABLED: std::cell::Cell<bool> = const { std::cell::Cell::new(true) };
+    /// Rows that were booked in blocks, so that a test can tell that it has reached that path.
+    pub(crate) static BLOCK_ROWS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
 
 #[cfg(not(test))]

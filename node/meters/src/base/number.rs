@@ -138,33 +138,62 @@ pub(crate) struct Decimal {
     scale: u32,
 }
 
-impl Decimal {
-    const MOST_DIGITS: usize = 24;
+/// An optional [`Decimal`] of up to 18 characters like `412` or `-0.412`, in a third of the memory.
+#[derive(Clone, Copy)]
+pub(crate) enum Simple {
+    None,
+    Some { mantissa: i64, scale: u8 },
+}
 
-    /// The fast path of [`Self::parse`]: up to 18 characters like `412` or `-0.412`. Without a `mark`, only whole numbers.
+impl Simple {
+    /// Without a `mark`, it reads only whole numbers.
     #[inline]
-    pub(crate) fn parse_simple(text: &str, mark: Option<DecimalMark>) -> Option<Self> {
-        let (sign, digits) = match text.as_bytes() {
+    pub(crate) fn parse(text: &[u8], mark: Option<DecimalMark>) -> Self {
+        let (sign, digits) = match text {
             [b'-', digits @ ..] => (-1, digits),
             digits => (1, digits),
         };
         if !(1..=18).contains(&digits.len()) || !fast_path::is_enabled() {
-            return None;
+            return Self::None;
         }
         let (mut mantissa, mut scale) = (0_i64, 0);
         for (at, byte) in digits.iter().enumerate() {
             if byte.is_ascii_digit() {
                 mantissa = mantissa * 10 + i64::from(byte - b'0');
-            } else if *byte == mark?.byte() && scale == 0 && (1..digits.len() - 1).contains(&at) {
+            } else if Some(*byte) == mark.map(DecimalMark::byte)
+                && scale == 0
+                && (1..digits.len() - 1).contains(&at)
+            {
                 scale = digits.len() - 1 - at;
             } else {
-                return None;
+                return Self::None;
             }
         }
-        Some(Self {
-            mantissa: (sign * mantissa).into(),
-            scale: scale as u32,
-        })
+        Self::Some {
+            mantissa: sign * mantissa,
+            scale: scale as u8,
+        }
+    }
+
+    #[inline]
+    pub(crate) fn decimal(self) -> Option<Decimal> {
+        match self {
+            Self::None => None,
+            Self::Some { mantissa, scale } => Some(Decimal {
+                mantissa: mantissa.into(),
+                scale: scale.into(),
+            }),
+        }
+    }
+}
+
+impl Decimal {
+    const MOST_DIGITS: usize = 24;
+
+    /// The fast path of [`Self::parse`].
+    #[inline]
+    pub(crate) fn parse_simple(text: &str, mark: Option<DecimalMark>) -> Option<Self> {
+        Simple::parse(text.as_bytes(), mark).decimal()
     }
 
     /// Reads a number with this decimal mark. Spaces, apostrophes and the other mark may group the digits.

@@ -7,11 +7,13 @@ use jiff::tz::TimeZone;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
+use crate::base::error::Error;
 use crate::base::fast_path;
 use crate::base::number::{Decimal, DecimalMark};
 use crate::base::timestamp::{DateOrder, ParsedTime};
 use crate::base::unit::Unit;
 use crate::options::Options;
+use crate::output::report::Report;
 
 const FORMATS: [&str; 9] = [
     "%s",
@@ -193,30 +195,207 @@ fn table(random: &mut StdRng) -> (String, Options) {
     (text, options)
 }
 
+/// Reads a file with and without the fast paths, and returns the number of values and the report if both agree.
+fn compare(seed: u64, text: &str, options: &Options) -> (usize, Result<Report, Error>) {
+    let read = || {
+        let mut values = Vec::new();
+        let report = crate::read_report("a.csv", text.as_bytes(), options, &mut |value| values.push(value));
+        (values, report)
+    };
+    let (fast, general) = (read(), fast_path::without(read));
+    assert!(fast.0 == general.0, "seed {seed}:\n{text}");
+    assert_eq!(
+        format!("{:?}", fast.1),
+        format!("{:?}", general.1),
+        "seed {seed}:\n{text}"
+    );
+    (fast.0.len(), fast.1)
+}
+
 #[test]
 fn tables_give_the_same_values_in_the_same_order_and_the_same_report() {
     let (mut readable, mut with_bad_rows) = (0, 0);
     for seed in 0..150 {
         let (text, options) = table(&mut StdRng::seed_from_u64(seed));
-        let read = || {
-            let mut values = Vec::new();
-            let report = crate::read_report("a.csv", text.as_bytes(), &options, &mut |value| {
-                values.push(value)
-            });
-            (values, report)
-        };
-        let (fast, general) = (read(), fast_path::without(read));
-        assert!(fast.0 == general.0, "seed {seed}:\n{text}");
-        assert_eq!(
-            format!("{:?}", fast.1),
-            format!("{:?}", general.1),
-            "seed {seed}:\n{text}"
-        );
-        readable += u32::from(fast.1.is_ok() && !fast.0.is_empty());
-        with_bad_rows += u32::from(fast.1.is_ok_and(|report| report.bad_rows > 0));
+        let (values, report) = compare(seed, &text, &options);
+        readable += u32::from(report.is_ok() && values > 0);
+        with_bad_rows += u32::from(report.is_ok_and(|report| report.bad_rows > 0));
     }
     assert!(
         readable >= 100 && with_bad_rows >= 15,
         "{readable}, {with_bad_rows}"
     );
+}
+
+/// The starts of many quarter-hours, mostly in order: with gaps, single odd times, and downloads that overlap.
+fn long_starts(random: &mut StdRng, change: i64) -> Vec<i64> {
+    let mut start = change + pick(random, &[-900, -900, -300, -150, 110]) * 900;
+    let odd = pick(random, &[0.0, 0.01, 0.03]);
+    let mut starts = Vec::new();
+    for _ in 0..300 {
+        match random.random_bool(odd).then(|| random.random_range(0..5)) {
+            Some(0) => start += random.random_range(1..120) * 900,
+            Some(1) => start -= random.random_range(1..120) * 900,
+            Some(2) => start -= 900,
+            // A bad row, which still shortens the next value.
+            Some(3) => starts.push(start - 840),
+            _ => {}
+        }
+        starts.push(
+            start
+                + if random.random_bool(odd / 2.0) {
+                    pick(random, &[-60, 60])
+                } else {
+                    0
+                },
+        );
+        start += 900;
+    }
+    starts
+}
+
+/// A table that is long and regular enough for blocks and longer than the lookahead, with everything that can end a run.
+fn wide_table(random: &mut StdRng) -> (String, Options) {
+    const ODD_CELLS: [&str; 14] = [
+        "",
+        "-",
+        "n/a",
+        "k.A.",
+        "x",
+        "-3",
+        " 4",
+        "\"7\"",
+        "\"1\n2\"",
+        "2 kWh",
+        "1e2",
+        "é",
+        "12345678",
+        "99999999999999999",
+    ];
+    let ((zone, change), format) = (pick(random, &CHANGES), pick(random, &FORMATS));
+    let (unit, mark) = (pick(random, &["Wh", "kWh"]), pick(random, &[".", ","]));
+    let (decimals, odd) = (pick(random, &[0, 1, 3, 5]), pick(random, &[0.0, 0.002, 0.01]));
+    let (is_counter, quote) = (random.random_bool(0.08), pick(random, &["", "", "\""]));
+    let (time, ends): (&str, &[i64]) = match (format.contains(';'), random.random_range(0..3)) {
+        (true, _) => ("date;start", &[0]),
+        (false, 0) => ("start", &[0]),
+        (false, 1) => ("end", &[1]),
+        (false, _) => ("start;end", &[0, 1]),
+    };
+    let names: Vec<String> = match random.random_range(0..5) {
+        // Tariffs share their meter's rounding.
+        0 => ["Bezug HT", "Bezug NT", "Einspeisung"]
+            .map(|name| format!("{name} ({unit})"))
+            .into(),
+        _ => (0..random.random_range(1..14))
+            .map(|column| format!("House_{:02}_{}_{unit}", column / 2, ["load", "pv"][column % 2]))
+            .collect(),
+    };
+    // Some meters begin late or end early. The last column has no name that tells, and is empty as far as it is surveyed.
+    let mut life = || {
+        pick(
+            random,
+            &[(0, 300), (0, 300), (0, 300), (0, 170), (40, 300), (260, 300)],
+        )
+    };
+    let lives: Vec<_> = names.iter().map(|_| life()).collect();
+    let heading = format!("{time};{};Cleo\n", names.join(";"));
+    let (clock, mut text) = (TimeZone::get(zone).expect("a zone"), heading.clone());
+    let starts = long_starts(random, change);
+    let time_of = |start: i64| {
+        let times = ends.iter().map(|end| stamp(start + end * 900, &clock, format));
+        times.collect::<Vec<_>>().join(";")
+    };
+    for (row, start) in starts.iter().enumerate() {
+        let time = time_of(*start);
+        text += match time.find(';') {
+            Some(at) if format.contains(';') && row > 0 && random.random_bool(0.03) => &time[at..],
+            _ => &time,
+        };
+        for (seed, (first, end)) in (7..).zip(&lives) {
+            let digits = match is_counter {
+                true => 1_000_000 + (start - change) / seed,
+                false => (start / 60 % 9_973 * seed).pow(2) % 997 % 400,
+            };
+            let number = format!(
+                "{:.decimals$}",
+                digits as f64 / 10_u32.pow(decimals as u32) as f64
+            );
+            _ = match (*first..*end).contains(&row) {
+                false => write!(text, ";"),
+                true if random.random_bool(odd) => write!(text, ";{}", pick(random, &ODD_CELLS)),
+                true => write!(text, ";{quote}{}{quote}", number.replace('.', mark)),
+            };
+        }
+        text += if row > 280 && random.random_bool(0.005) {
+            ";5\n"
+        } else {
+            ";\n"
+        };
+        if random.random_bool(odd) {
+            text += pick(
+                random,
+                &["\n", ";;\n", "Summe;12\n", "31.02.2026 25:00;1\n", &heading],
+            );
+        }
+    }
+    match random.random_range(0..12) {
+        0 => text += &";".repeat(20_000),
+        // Power counts only where the first table has no energy.
+        1..4 => {
+            text += &heading.replace("Wh", "W").replace(";Cleo", "");
+            for start in &starts[100..130] {
+                _ = writeln!(text, "{}{}", time_of(*start), ";4".repeat(names.len()));
+            }
+        }
+        _ => {}
+    }
+    let options = Options {
+        time_zone: Some(zone.to_owned()),
+        dates: Some(DateOrder::DayFirst),
+        counter: is_counter.then_some(true),
+        ..Options::default()
+    };
+    (text.replace('\n', pick(random, &["\n", "\r\n"])), options)
+}
+
+#[test]
+fn runs_of_regular_rows_give_the_same_values_in_the_same_order_and_the_same_report() {
+    let (mut in_blocks, mut readable, mut with_bad_rows, mut with_repeats, mut stopped) = (0, 0, 0, 0, 0);
+    for seed in 0..120 {
+        let (text, options) = wide_table(&mut StdRng::seed_from_u64(seed));
+        let (_, report) = compare(seed, &text, &options);
+        if fast_path::BLOCK_ROWS.take() < 100 {
+            continue;
+        }
+        in_blocks += 1;
+        let Ok(report) = report else {
+            stopped += 1;
+            continue;
+        };
+        readable += 1;
+        with_bad_rows += u32::from(report.bad_rows > 0);
+        with_repeats += u32::from(report.ignored.iter().any(|what| what.contains("repeated value")));
+    }
+    assert!(
+        in_blocks >= 60 && readable >= 50 && with_bad_rows >= 15 && with_repeats >= 15 && stopped >= 3,
+        "{in_blocks}, {readable}, {with_bad_rows}, {with_repeats}, {stopped}"
+    );
+}
+
+#[test]
+fn blocks_feed_the_checks_of_direction_and_counters() {
+    let solar = |row: i64| (144 - (row % 96 - 48).pow(2) / 4).max(0);
+    // It stands still for longer than the sample.
+    let rising = |row: i64| 1 + (row - 1_100).max(0);
+    for (number, question) in [
+        (&solar as &dyn Fn(i64) -> i64, "solar roof"),
+        (&rising, "only ever rises"),
+    ] {
+        let rows = (0..1_400).map(|row| format!("{};{}\n", 1_780_272_000 + row * 900, number(row)));
+        let text = format!("start;Wh\n{}", rows.collect::<String>());
+        let error = compare(0, &text, &Options::default()).1.expect_err("a question");
+        assert!(error.to_string().contains(question), "{error}");
+        assert!(fast_path::BLOCK_ROWS.take() > 1_300);
+    }
 }

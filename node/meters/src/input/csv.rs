@@ -1,6 +1,6 @@
 //! Table rows, and the CSV parser that yields them.
 
-use std::io::Read;
+use std::io::{Read, Take};
 
 use csv::ByteRecord;
 use encoding_rs::{Encoding, WINDOWS_1250, WINDOWS_1252};
@@ -27,8 +27,39 @@ impl Row {
     }
 }
 
-/// Overwrites a row with the next one; `false` at the end.
-type Source<'a> = Box<dyn FnMut(&mut Row) -> Result<bool, Error> + 'a>;
+/// A row whose cells have not been decoded and copied.
+#[derive(Clone, Copy)]
+pub(crate) enum RawRow<'a> {
+    Record(&'a ByteRecord),
+    /// The text of all cells, and where each ends.
+    Joined(&'a str, &'a [u32]),
+}
+
+impl<'a> RawRow<'a> {
+    /// Empty beyond the row's end. Only ASCII is sure to be the same once it is decoded.
+    #[inline(always)]
+    pub(crate) fn cell(self, column: usize) -> &'a [u8] {
+        match self {
+            Self::Record(record) => record.get(column).unwrap_or_default(),
+            Self::Joined(text, ends) => ends.get(column).map_or(&[], |end| {
+                let start = column.checked_sub(1).map_or(0, |before| ends[before]);
+                &text.as_bytes()[start as usize..*end as usize]
+            }),
+        }
+    }
+
+    /// `None` unless the cell is ASCII.
+    pub(crate) fn text(self, column: usize) -> Option<&'a str> {
+        std::str::from_utf8(self.cell(column))
+            .ok()
+            .filter(|text| text.is_ascii())
+    }
+}
+
+enum Source<'a> {
+    Csv(Box<Csv<'a>>),
+    Other(Box<dyn Iterator<Item = Result<Row, Error>> + 'a>),
+}
 
 /// The rows of a file, within the limits.
 pub(crate) struct Rows<'a> {
@@ -40,13 +71,13 @@ pub(crate) struct Rows<'a> {
 }
 
 impl<'a> Rows<'a> {
-    pub(crate) fn new(mut rows: impl Iterator<Item = Result<Row, Error>> + 'a) -> Self {
-        Self::of_source(move |row| Ok(rows.next().transpose()?.map(|next| *row = next).is_some()))
+    pub(crate) fn new(rows: impl Iterator<Item = Result<Row, Error>> + 'a) -> Self {
+        Self::of_source(Source::Other(Box::new(rows)))
     }
 
-    fn of_source(source: impl FnMut(&mut Row) -> Result<bool, Error> + 'a) -> Self {
+    fn of_source(source: Source<'a>) -> Self {
         Self {
-            source: Box::new(source),
+            source,
             count: 0,
             text_rows: 0,
             empty_rows: 0,
@@ -64,7 +95,11 @@ impl<'a> Rows<'a> {
 
     /// Overwrites `row` with the next one, reusing its strings; `false` at the end.
     pub(crate) fn read(&mut self, row: &mut Row) -> Result<bool, Error> {
-        if !(self.source)(row)? {
+        let is_read = match &mut self.source {
+            Source::Csv(csv) => csv.read(row)?,
+            Source::Other(rows) => rows.next().transpose()?.map(|next| *row = next).is_some(),
+        };
+        if !is_read {
             return Ok(false);
         }
         self.count += 1;
@@ -83,6 +118,22 @@ impl<'a> Rows<'a> {
             limits::TEXT_ROWS.check(self.text_rows)?;
         }
         Ok(true)
+    }
+
+    /// The next row of a CSV file and its line, without taking it. `None` leaves the end or an error to [`Self::read`].
+    pub(crate) fn peek(&mut self) -> Option<(u64, RawRow<'_>)> {
+        match &mut self.source {
+            Source::Csv(csv) if self.count < limits::ROWS.max => csv.peek(),
+            _ => None,
+        }
+    }
+
+    /// Takes the row that [`Self::peek`] has shown. One of its cells must begin with a digit.
+    pub(crate) fn skip(&mut self) {
+        if let Source::Csv(csv) = &mut self.source {
+            csv.peeked = None;
+        }
+        (self.count, self.text_rows, self.empty_rows) = (self.count + 1, 0, 0);
     }
 }
 
@@ -104,36 +155,72 @@ fn delimited<'a>(mut text: impl Read + 'a, separator: fn(&[u8]) -> u8) -> Result
         .iter()
         .position(|byte| *byte == b'\n')
         .is_some_and(|at| at > 0 && start[at - 1] == b'\r');
-    let mut reader = csv::ReaderBuilder::new()
+    let text: Box<dyn Read + 'a> = Box::new(std::io::Cursor::new(start).chain(text));
+    let reader = csv::ReaderBuilder::new()
         .has_headers(false)
         .flexible(true)
         .delimiter(separator)
-        .from_reader(std::io::Cursor::new(start).chain(text).take(0));
-    let mut record = ByteRecord::new();
-    let mut empty_cells = 0_usize;
-    Ok(Rows::of_source(move |row| {
-        reader.get_mut().set_limit(limits::LINE.max + 1);
-        let is_read = reader
-            .read_byte_record(&mut record)
-            .map_err(std::io::Error::from)?;
-        limits::COLUMNS.check(record.len())?;
-        if reader.get_ref().limit() == 0 {
+        .from_reader(text.take(0));
+    Ok(Rows::of_source(Source::Csv(Box::new(Csv {
+        reader,
+        record: ByteRecord::new(),
+        peeked: None,
+        letters,
+        returns,
+        empty_cells: 0,
+    }))))
+}
+
+struct Csv<'a> {
+    reader: csv::Reader<Take<Box<dyn Read + 'a>>>,
+    record: ByteRecord,
+    /// The result of [`Self::fetch`], while `record` has not been taken.
+    peeked: Option<Result<bool, Error>>,
+    letters: &'static Encoding,
+    /// Whether lines end with a return and a new line.
+    returns: bool,
+    empty_cells: usize,
+}
+
+impl Csv<'_> {
+    /// Reads the next record; `false` at the end.
+    fn fetch(&mut self) -> Result<bool, Error> {
+        self.reader.get_mut().set_limit(limits::LINE.max + 1);
+        let is_read = (self.reader.read_byte_record(&mut self.record)).map_err(std::io::Error::from)?;
+        limits::COLUMNS.check(self.record.len())?;
+        if self.reader.get_ref().limit() == 0 {
             return Err(limits::LINE.exceeded());
         }
-        let is_blank = record.as_slice().trim_ascii().is_empty();
+        Ok(is_read)
+    }
+
+    fn line(&self) -> u64 {
+        line(&self.record, self.reader.position().line(), self.returns)
+    }
+
+    fn peek(&mut self) -> Option<(u64, RawRow<'_>)> {
+        if self.peeked.is_none() {
+            self.peeked = Some(self.fetch());
+        }
+        matches!(self.peeked, Some(Ok(true))).then(|| (self.line(), RawRow::Record(&self.record)))
+    }
+
+    fn read(&mut self, row: &mut Row) -> Result<bool, Error> {
+        let is_read = self.peeked.take().unwrap_or_else(|| self.fetch())?;
+        let is_blank = self.record.as_slice().trim_ascii().is_empty();
         if is_blank {
-            empty_cells += record.len();
-            limits::EMPTY_CELLS.check(empty_cells)?;
+            self.empty_cells += self.record.len();
+            limits::EMPTY_CELLS.check(self.empty_cells)?;
         }
         // One cell represents an empty row, however wide it is.
-        let width = if is_blank { 1 } else { record.len() };
+        let width = if is_blank { 1 } else { self.record.len() };
         row.cells.resize(width, String::new());
-        decode_record(&record, letters, &mut row.cells);
+        decode_record(&self.record, self.letters, &mut row.cells);
         if is_read {
-            (row.line, row.sheet) = (line(&record, reader.position().line(), returns), None);
+            (row.line, row.sheet) = (self.line(), None);
         }
         Ok(is_read)
-    }))
+    }
 }
 
 /// The line that a record begins with, when the reader has counted `until` so many. It skips empty lines before a record, and counts the

@@ -18,6 +18,11 @@ pub(crate) struct Descriptors {
 }
 
 impl Descriptors {
+    pub(crate) fn is_empty(&self) -> bool {
+        let lists = [&self.kinds, &self.units, &self.qualities];
+        self.meter.or(self.register).is_none() && lists.iter().all(|list| list.is_empty())
+    }
+
     /// Finds them in a table that tells time by the columns `when`.
     pub(super) fn find(table: &Candidate<'_>, when: &BTreeSet<usize>) -> Self {
         let named = |role: Role, is: fn(&Heading) -> bool| {

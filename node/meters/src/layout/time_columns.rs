@@ -64,7 +64,7 @@ impl TimeColumns {
         }
     }
 
-    pub(super) fn columns(&self) -> BTreeSet<usize> {
+    pub(crate) fn columns(&self) -> BTreeSet<usize> {
         let of = |at: &TimeCell| [Some(at.date), at.time].into_iter().flatten();
         match self {
             Self::Between(start, end) => of(start).chain(of(end)).collect(),

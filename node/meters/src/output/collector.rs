@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use jiff::tz::TimeZone;
 
-use crate::base::energy::{EPOCH_SECONDS, Energy, epoch_of, spread};
+use crate::base::energy::{EPOCH_SECONDS, Energy, epoch_of, span_of, spread};
 use crate::base::error::Problem;
 use crate::base::fast_path;
 use crate::output::Value;
 use crate::output::coverage::{Epochs, Way};
+use crate::output::grid::Grid;
 use crate::output::repeats::Repeats;
 use crate::output::report::Report;
 use crate::output::rounding::Rounding;
@@ -145,7 +146,7 @@ impl<'a> Collector<'a> {
     ) -> Result<(), Conflict> {
         let (own, epoch) = (&mut self.series[series], epoch_of(start));
         // The fast path: a new quarter-hour takes the place of the only open one.
-        if (start, end) == (epoch * EPOCH_SECONDS, (epoch + 1) * EPOCH_SECONDS)
+        if (start, end) == span_of(epoch)
             && let Some(open) = &mut own.sole
             && self.too_large.is_none()
             && fast_path::is_enabled()
@@ -237,6 +238,45 @@ impl<'a> Collector<'a> {
             open.estimated |= estimated;
         }
         Ok(())
+    }
+
+    /// Whether [`Self::add`] would take its fast path for all rising quarter-hours from `epoch` on.
+    pub(crate) fn can_append(&self, series: usize, epoch: i64) -> bool {
+        let own = &self.series[series];
+        self.too_large.is_none()
+            && own.sole.is_some()
+            && own.last.1 <= span_of(epoch).0
+            && own.seen.last() < Some(epoch)
+    }
+
+    /// The fast path of [`Self::add`] for a grid with a column for each of `series`, which all [`Self::can_append`]. The caller
+    /// also passes the grid to [`Self::repeats`], and its epochs to [`Self::mark_appended`].
+    pub(crate) fn append(&mut self, series: &[usize], grid: &Grid) {
+        for row in grid.rows() {
+            for (series, quarter) in series.iter().zip(row) {
+                let Some(quarter) = quarter else { continue };
+                let own = &mut self.series[*series];
+                let done = own.sole.replace(Open {
+                    epoch: quarter.epoch.into(),
+                    amount: quarter.energy,
+                    estimated: quarter.estimated,
+                    line: quarter.line,
+                });
+                own.last = quarter.span();
+                own.totals.exact.0 += quarter.energy.0;
+                if let Some(done) = done {
+                    own.deliver(done, self.sink, &mut self.rounding);
+                }
+            }
+        }
+    }
+
+    pub(crate) fn repeats(&mut self) -> &mut Repeats {
+        &mut self.repeats
+    }
+
+    pub(crate) fn mark_appended(&mut self, series: usize, epochs: &Epochs) {
+        self.series[series].seen.join(epochs);
     }
 
     /// The number and the watt-hours of a series' readings in a span, if they fill it and are still remembered.

@@ -87,16 +87,18 @@ impl Epochs {
         self.words().any(|(place, word)| other.word(place) & word != 0)
     }
 
-    /// The first and the last.
-    pub(crate) fn range(&self) -> Option<(i64, i64)> {
-        let ((first, low), (last, high)) = (self.words().next()?, self.latest?);
-        Some((
-            first * 64 + i64::from(low.trailing_zeros()),
-            last * 64 + 63 - i64::from(high.leading_zeros()),
-        ))
+    pub(crate) fn last(&self) -> Option<i64> {
+        let (place, word) = self.latest?;
+        Some(place * 64 + 63 - i64::from(word.leading_zeros()))
     }
 
-    fn join(&mut self, other: &Self) {
+    /// The first and the last.
+    pub(crate) fn range(&self) -> Option<(i64, i64)> {
+        let (place, word) = self.words().next()?;
+        Some((place * 64 + i64::from(word.trailing_zeros()), self.last()?))
+    }
+
+    pub(crate) fn join(&mut self, other: &Self) {
         if self.latest.is_none() {
             return self.clone_from(other);
         }

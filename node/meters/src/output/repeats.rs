@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use crate::base::energy::Energy;
+use crate::output::grid::{Grid, Quarter};
 
 /// Seconds covered by one block of readings.
 const BLOCK: i64 = 86_400;
 /// Readings kept for all series of a file together, at 16 bytes each. A repetition of a forgotten one is a bad row.
-const MOST: usize = 1 << 20;
+const MOST: usize = if cfg!(test) { 1 << 10 } else { 1 << 20 };
 /// Readings that are stored at once.
 const BATCH: usize = 512;
 
@@ -46,6 +47,31 @@ impl Repeats {
             }
         }
         self.stored = stored;
+    }
+
+    /// Remembers a grid with a column for each of `series`. It stores column by column, and yet forgets exactly what
+    /// [`Self::remember`] would forget row by row.
+    pub(crate) fn remember_grid(&mut self, series: &[usize], grid: &Grid) {
+        self.store();
+        // The rows of each column that have been stored.
+        let mut done = vec![0; series.len()];
+        let mut stored = self.stored;
+        for (row, quarters) in grid.rows().enumerate() {
+            for (column, quarter) in quarters.iter().enumerate() {
+                let Some(quarter) = quarter else { continue };
+                stored += 1;
+                if stored > MOST {
+                    let recent = &mut self.series[series[column]];
+                    recent.remember_all(grid.column(column, done[column]..row + 1));
+                    done[column] = row + 1;
+                    stored -= recent.forget(quarter.span().0.div_euclid(BLOCK));
+                }
+            }
+        }
+        self.stored = stored;
+        for (column, (series, done)) in series.iter().zip(done).enumerate() {
+            self.series[*series].remember_all(grid.column(column, done..grid.height()));
+        }
     }
 
     pub(crate) fn contains(&mut self, series: usize, span: (i64, i64), amount: Energy) -> bool {
@@ -94,6 +120,13 @@ impl Recent {
             _ => self.turn_to(day),
         };
         block.push(entry);
+    }
+
+    fn remember_all<'a>(&mut self, quarters: impl Iterator<Item = &'a Quarter>) {
+        for quarter in quarters {
+            let span = quarter.span();
+            self.remember(span.0.div_euclid(BLOCK), entry(span, quarter.energy));
+        }
     }
 
     #[inline(never)]

@@ -152,6 +152,19 @@ impl<'a, 'b> Booking<'a, 'b> {
         }
     }
 
+    /// The collector's series of a source, if [`Self::add`] would append quarter-hours from `epoch` on directly to it.
+    pub(crate) fn direct_series(&self, source: usize, epoch: i64) -> Option<usize> {
+        let Entry { source, series, .. } = &self.entries[source];
+        (source.rank == Rank::default() && self.into.can_append(*series, epoch)).then_some(*series)
+    }
+
+    /// Records the epochs that were appended to a source's series.
+    pub(crate) fn mark_appended(&mut self, source: usize, epochs: &Epochs) {
+        let entry = &mut self.entries[source];
+        entry.booked.join(epochs);
+        self.into.mark_appended(entry.series, epochs);
+    }
+
     #[inline(always)]
     fn book(&mut self, source: usize, amount: &Amount, report: &mut Report) {
         let entry = &mut self.entries[source];

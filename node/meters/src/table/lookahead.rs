@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use crate::base::error::Error;
-use crate::input::csv::{Row, Rows};
+use crate::input::csv::{RawRow, Row, Rows};
 
 /// Bytes of rows that are kept ahead at most. What a longer table shows later is checked as it is read.
 const WINDOW: usize = if cfg!(test) { 16 << 10 } else { 32 << 20 };
@@ -13,13 +13,19 @@ struct Packed {
     /// The row without its cells.
     row: Row,
     text: Box<str>,
-    lengths: Box<[u32]>,
+    /// Where each cell ends.
+    ends: Box<[u32]>,
 }
 
 impl Packed {
     fn new(row: &Row) -> Self {
         let cells = &row.cells;
-        let length = |cell: &String| u32::try_from(cell.len()).unwrap_or(0);
+        let mut end = 0;
+        let advance = |cell: &String| {
+            // The limits keep a row far below 4 GiB.
+            end += u32::try_from(cell.len()).unwrap_or(0);
+            end
+        };
         Self {
             row: Row {
                 line: row.line,
@@ -27,23 +33,23 @@ impl Packed {
                 sheet: row.sheet.clone(),
             },
             text: cells.concat().into(),
-            lengths: cells.iter().map(length).collect(),
+            ends: cells.iter().map(advance).collect(),
         }
     }
 
     fn size(&self) -> usize {
-        size_of::<Self>() + self.text.len() + size_of_val(&*self.lengths)
+        size_of::<Self>() + self.text.len() + size_of_val(&*self.ends)
     }
 
     /// Overwrites a row, and reuses its strings.
     fn unpack(&self, row: &mut Row) {
         let mut cells = std::mem::take(&mut row.cells);
-        cells.resize(self.lengths.len(), String::new());
-        let mut rest = &*self.text;
-        for (cell, length) in cells.iter_mut().zip(&self.lengths) {
-            let (text, after) = rest.split_at_checked(*length as usize).unwrap_or_default();
-            text.clone_into(cell);
-            rest = after;
+        cells.resize(self.ends.len(), String::new());
+        let mut start = 0;
+        for (cell, end) in cells.iter_mut().zip(&self.ends) {
+            cell.clear();
+            cell.push_str(self.text.get(start..*end as usize).unwrap_or_default());
+            start = *end as usize;
         }
         *row = Row {
             cells,
@@ -77,6 +83,25 @@ impl<'a> Lookahead<'a> {
             return Ok(true);
         }
         self.rows.read(row)
+    }
+
+    /// The next row and its line, without taking it. `None` if only [`Self::next`] can tell what comes.
+    pub(super) fn peek(&mut self) -> Option<(u64, RawRow<'_>)> {
+        match self.ahead.front() {
+            Some(Packed { row, text, ends }) => row
+                .sheet
+                .is_none()
+                .then_some((row.line, RawRow::Joined(text, ends))),
+            None => self.rows.peek(),
+        }
+    }
+
+    /// Takes the row that [`Self::peek`] has shown. One of its cells must begin with a digit.
+    pub(super) fn skip(&mut self) {
+        match self.ahead.pop_front() {
+            Some(packed) => self.bytes -= packed.size(),
+            None => self.rows.skip(),
+        }
     }
 
     /// Bytes that all scans have visited so far.

@@ -37,6 +37,8 @@ const MOST_MISSED_BYTES: usize = 128 << 20;
 const MOST_TITLE_ROWS: usize = 1_000;
 /// This many rows with a time of day and a number are metered values, even if no heading says so.
 const MANY_ROWS: u64 = 24;
+/// The columns of a table that has no other beside it.
+const ALL_COLUMNS: Range<usize> = 0..usize::MAX;
 
 /// A table that is being read, and its columns.
 struct Table {
@@ -123,7 +125,12 @@ pub(crate) fn read(
             }
             reader.begin_sheet(sheet)?;
         }
-        if !row.is_empty() && !reader.take(&row)? && reader.last.as_ref() != Some(&row.cells) {
+        if row.is_empty() {
+            continue;
+        }
+        if reader.take(&row)? {
+            reader.take_run(&mut rows);
+        } else if reader.last.as_ref() != Some(&row.cells) {
             reader.other(&row, &mut rows)?;
         }
     }
@@ -157,6 +164,15 @@ impl Reader<'_, '_, '_> {
             self.above.clear();
         }
         Ok(is_taken)
+    }
+
+    /// After a row of values, takes the regular rows that follow it in bulk.
+    fn take_run(&mut self, rows: &mut Lookahead<'_>) {
+        if let [table] = &mut self.tables[..]
+            && table.columns == ALL_COLUMNS
+        {
+            table.values.take_run(rows, &mut self.booking);
+        }
     }
 
     /// Handles a row without values: a heading, a title, a sum or a remark.
@@ -395,6 +411,6 @@ fn side_by_side(names: &[String]) -> Vec<Range<usize>> {
             .step_by(width)
             .map(|start| start..start + width)
             .collect(),
-        None => std::iter::once(0..usize::MAX).collect(),
+        None => std::iter::once(ALL_COLUMNS).collect(),
     }
 }

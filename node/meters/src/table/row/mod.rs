@@ -1,6 +1,8 @@
 //! Parses the numbers, units and quality flags of rows whose layout is known.
 
 mod place;
+mod regular;
+mod run;
 mod time;
 
 use std::collections::BTreeMap;
@@ -16,9 +18,11 @@ use crate::layout::{Fill, Layout, Series, TimeColumns, Title};
 use crate::options::Options;
 use crate::output::report::Report;
 use crate::table::booking::Booking;
+use crate::table::lookahead::Lookahead;
 use crate::table::register::{Output, Reading};
 use crate::table::stamp::Stamp;
 use place::Places;
+use run::Runs;
 use time::Times;
 
 /// The meanings of texts that come again and again.
@@ -48,6 +52,8 @@ pub(crate) struct RowReader {
     cells: Cells,
     /// A row with a number whose time can't be read. It is a bad row if values follow, and else a footer.
     doubtful: Option<Problem>,
+    /// `None` if the layout has no fast path for runs of rows.
+    runs: Option<Runs>,
 }
 
 /// Turns cells into readings.
@@ -84,6 +90,7 @@ impl RowReader {
                 has_shared: false,
             },
             fill: layout.fill.clone(),
+            runs: Runs::new(&layout),
             layout,
             doubtful: None,
         }
@@ -128,6 +135,14 @@ impl RowReader {
         }
         booking.check_limits()?;
         Ok(true)
+    }
+
+    /// Takes the regular rows that come next, with the effect that [`Self::take`] would have. That must have taken the row before.
+    pub(super) fn take_run(&mut self, rows: &mut Lookahead<'_>, booking: &mut Booking<'_, '_>) {
+        if let Some(runs) = &mut self.runs {
+            let Cells { times, places, .. } = &mut self.cells;
+            runs.take(rows, &self.layout, (&mut self.fill, times), places, booking);
+        }
     }
 
     /// Accounts for a row without a time, if it has a number where values are.

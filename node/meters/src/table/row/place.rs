@@ -152,6 +152,19 @@ impl Places {
         &mut self.places[place].register
     }
 
+    /// For each series, the register of its energy in the last row's type, if it has had a value.
+    pub(super) fn energy_registers(&mut self) -> impl Iterator<Item = Option<&mut Register>> {
+        let mut all: Vec<_> = (self.places.iter_mut())
+            .map(|place| Some(&mut place.register))
+            .collect();
+        (self.kinds[self.last].places.iter()).map(move |[energy, _]| all[(*energy)?].take())
+    }
+
+    /// The type of the last row.
+    pub(super) fn last_kind(&self) -> Option<&Kind> {
+        self.kinds.get(self.last)
+    }
+
     #[cold]
     fn open(
         &self,

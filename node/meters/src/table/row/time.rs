@@ -8,6 +8,7 @@ use crate::layout::{Layout, TimeCell, TimeColumns, number_of_hour};
 use crate::table::stamp::Stamp;
 
 /// What is remembered from row to row.
+#[derive(Clone, Copy)]
 pub(super) struct Times {
     /// The last row's day, and its hour's number.
     hour: Option<(Date, i64)>,

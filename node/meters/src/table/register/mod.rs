@@ -1,5 +1,7 @@
 //! Converts one register's readings to intervals and energy, across clock changes and counter restarts.
 
+pub(crate) mod lane;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
@@ -35,6 +37,18 @@ pub(crate) struct RegisterSettings {
     /// If it is fed in and has numbers of both signs: whether the positive ones are fed in.
     pub(crate) positive_is_fed_in: Option<bool>,
     pub(crate) is_counter: bool,
+}
+
+impl RegisterSettings {
+    /// Gives an amount the sign of its direction: drawn is positive.
+    #[inline]
+    fn direct(&self, amount: Energy) -> Energy {
+        match (self.flow, self.positive_is_fed_in) {
+            (Flow::FedIn, Some(true)) => Energy(-amount.0),
+            (Flow::FedIn, Some(false)) => amount,
+            (flow, _) => flow.direct(amount),
+        }
+    }
 }
 
 /// Where a register's values go.
@@ -259,11 +273,7 @@ impl Register {
         let offset = *self.offset.get_or_insert_with(|| out.layout.clock.offset(start));
         self.daily
             .add((start + offset, end + offset), amount.energy.lossy());
-        let energy = match (self.meaning.flow, self.meaning.positive_is_fed_in) {
-            (Flow::FedIn, Some(true)) => Energy(-amount.energy.0),
-            (Flow::FedIn, Some(false)) => amount.energy,
-            (flow, _) => flow.direct(amount.energy),
-        };
+        let energy = self.meaning.direct(amount.energy);
         out.booking
             .add(self.meaning.source, Amount { energy, ..amount }, out.report);
     }

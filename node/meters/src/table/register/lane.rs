@@ -1,0 +1,125 @@
+//! The fast path of a register: many values at once, each the energy of a later quarter-hour than the one before.
+
+use super::{Reading, Register};
+use crate::base::energy::{EPOCH_SECONDS, Unit, epoch_of, span_of};
+use crate::base::number::Simple;
+use crate::layout::Layout;
+use crate::output::coverage::Epochs;
+use crate::output::grid::{Grid, Quarter};
+use crate::table::stamp::Stamp;
+
+/// The time of a row that stands for exactly one quarter-hour.
+#[derive(Clone, Copy)]
+pub(crate) struct RowTime {
+    line: u64,
+    stamp: Stamp,
+    pub(crate) epoch: i32,
+}
+
+impl RowTime {
+    /// `None` unless the usual span is a quarter-hour of the clock.
+    pub(crate) fn new(line: u64, stamp: Stamp, usual_span: Option<(i64, i64)>) -> Option<Self> {
+        let epoch = i32::try_from(epoch_of(usual_span?.0)).ok()?;
+        (usual_span == Some(span_of(epoch.into()))).then_some(Self { line, stamp, epoch })
+    }
+}
+
+/// Consecutive rows with rising times, and a column for each lane.
+#[derive(Default)]
+pub(crate) struct Block {
+    pub(crate) times: Vec<RowTime>,
+    /// Row by row. Its lane's unit [accepts](Unit::accepts) each number.
+    pub(crate) numbers: Vec<Simple>,
+    /// What each number causes to be booked, which is the value before it.
+    pub(crate) booked: Grid,
+}
+
+/// A register during a run of regular rows.
+pub(crate) struct Lane<'a> {
+    register: &'a mut Register,
+    waiting: Reading,
+    /// The epoch of the waiting value.
+    pub(crate) epoch: i32,
+    offset: i64,
+    /// The epochs booked during the run.
+    pub(crate) booked: Epochs,
+}
+
+impl<'a> Lane<'a> {
+    /// `None` unless the register waits with a quarter-hour's energy in this unit. The layout must be ascending, in quarter-hours.
+    pub(crate) fn new(register: &'a mut Register, unit: Unit, layout: &Layout) -> Option<Self> {
+        let (waiting, offset) = (register.waiting?, register.offset?);
+        let time = RowTime::new(waiting.line, waiting.stamp, waiting.usual_span)?;
+        // Later rows are whole quarter-hours away, so only the row before can shorten the value.
+        let is_regular = !register.meaning.is_counter
+            && waiting.unit == unit
+            && !unit.is_power()
+            && unit.energy(waiting.number, EPOCH_SECONDS).is_some()
+            && register.jittered(&waiting, None, layout).is_none();
+        is_regular.then(|| Self {
+            register,
+            waiting,
+            epoch: time.epoch,
+            offset,
+            booked: Epochs::default(),
+        })
+    }
+
+    /// Its number in the booking.
+    pub(crate) fn source(&self) -> usize {
+        self.register.meaning.source
+    }
+
+    /// Does what [`Register::push`] does for each number in a column, but writes the amounts to the block instead of booking them.
+    pub(crate) fn push_column(&mut self, block: &mut Block, column: usize, width: usize) {
+        let register = &mut *self.register;
+        let (meaning, mut trend) = (register.meaning, register.trend);
+        let Reading {
+            unit,
+            mut number,
+            mut line,
+            mut estimated,
+            ..
+        } = self.waiting;
+        // The rows of the last number, and of the one before it.
+        let (mut last, mut before) = (None, None);
+        let mut booked_until = 0;
+        for (row, time) in block.times.iter().enumerate() {
+            let Some(next) = block.numbers[row * width + column].decimal() else {
+                block.booked.set(row, column, None);
+                continue;
+            };
+            let (epoch, (start, end)) = (self.epoch, span_of(self.epoch.into()));
+            let energy = (unit.energy(number, EPOCH_SECONDS)).expect("checked when the row was parsed");
+            trend.add(number.lossy());
+            (register.daily).add((start + self.offset, end + self.offset), energy.lossy());
+            self.booked.mark(epoch.into());
+            let energy = meaning.direct(energy);
+            block.booked.set(
+                row,
+                column,
+                Some(Quarter {
+                    energy,
+                    line,
+                    epoch,
+                    estimated,
+                }),
+            );
+            (number, line, estimated, self.epoch) = (next, time.line, false, time.epoch);
+            (last, before, booked_until) = (Some(time), last, end);
+        }
+        let Some(last) = last else { return };
+        register.trend = trend;
+        register.previous = Some(before.map_or(self.waiting.stamp, |time| time.stamp));
+        register.last = Some((booked_until, EPOCH_SECONDS));
+        self.waiting = Reading {
+            line,
+            stamp: last.stamp,
+            usual_span: Some(span_of(last.epoch.into())),
+            number,
+            unit,
+            estimated,
+        };
+        register.waiting = Some(self.waiting);
+    }
+}

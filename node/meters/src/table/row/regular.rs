@@ -1,0 +1,104 @@
+//! Parses regular rows into blocks. A regular row has a later quarter-hour than the row before, and only simple numbers and gaps.
+
+use super::time::Times;
+use crate::base::energy::Unit;
+use crate::base::number::{DecimalMark, Simple, is_number, is_present};
+use crate::input::csv::RawRow;
+use crate::layout::{Fill, Layout};
+use crate::table::lookahead::Lookahead;
+use crate::table::register::lane::{Block, RowTime};
+
+/// Cells in a block, unless that gives fewer or more rows than these. Two blocks should fit into the processor's caches.
+const CELLS: usize = if cfg!(test) { 100 } else { 40_000 };
+const FEWEST_ROWS: usize = 8;
+const MOST_ROWS: usize = 256;
+
+/// Where and how the numbers of a lane are written.
+pub(super) struct Column {
+    pub(super) index: usize,
+    pub(super) mark: Option<DecimalMark>,
+    pub(super) unit: Unit,
+}
+
+/// The parser of one run.
+pub(super) struct Parser<'a> {
+    pub(super) layout: &'a Layout,
+    pub(super) fill: &'a mut Fill,
+    pub(super) times: &'a mut Times,
+    pub(super) time_columns: &'a [usize],
+    /// A row in which only the time columns are filled.
+    pub(super) time_cells: &'a mut [String],
+    pub(super) columns: Vec<Column>,
+    /// Columns of values that have no lane. A value in one of them ends the run.
+    pub(super) idle: Vec<usize>,
+    /// The latest epoch so far.
+    pub(super) epoch: i32,
+}
+
+impl Parser<'_> {
+    /// Overwrites a block with the next rows; `false` if the run ends before it is full.
+    pub(super) fn fill(&mut self, block: &mut Block, rows: &mut Lookahead<'_>) -> bool {
+        block.times.clear();
+        block.numbers.clear();
+        for _ in 0..(CELLS / self.columns.len()).clamp(FEWEST_ROWS, MOST_ROWS) {
+            let Some(time) = (rows.peek()).and_then(|(line, row)| self.row(line, row, &mut block.numbers))
+            else {
+                block.numbers.truncate(block.times.len() * self.columns.len());
+                return false;
+            };
+            block.times.push(time);
+            rows.skip();
+            #[cfg(test)]
+            crate::base::fast_path::BLOCK_ROWS.with(|count| count.set(count.get() + 1));
+        }
+        true
+    }
+
+    /// Appends a row's numbers. If the row is not regular, only `numbers` may have changed.
+    fn row(&mut self, line: u64, row: RawRow<'_>, numbers: &mut Vec<Simple>) -> Option<RowTime> {
+        for column in self.time_columns {
+            let text = row
+                .text(*column)
+                .filter(|text| text.starts_with(|c: char| c.is_ascii_digit()))?;
+            text.clone_into(&mut self.time_cells[*column]);
+        }
+        let mut times = *self.times;
+        let stamp = times.stamp(self.layout, self.time_cells).ok()?;
+        let time = RowTime::new(line, stamp, stamp.usual_span(self.layout))?;
+        let is_still_dormant = |column: &usize| {
+            row.text(*column)
+                .is_some_and(|text| text.is_empty() || !is_number(text))
+        };
+        let is_regular = time.epoch > self.epoch
+            && self.idle.iter().all(|column| is_gap(row, *column))
+            && self.layout.dormant.iter().all(is_still_dormant)
+            && self.numbers(row, numbers);
+        if !is_regular {
+            return None;
+        }
+        // A later row may leave out the date.
+        self.fill.complete(self.time_cells);
+        (*self.times, self.epoch) = (times, time.epoch);
+        Some(time)
+    }
+
+    #[inline(never)]
+    fn numbers(&self, row: RawRow<'_>, numbers: &mut Vec<Simple>) -> bool {
+        let start = numbers.len();
+        numbers.resize(start + self.columns.len(), Simple::None);
+        for (column, number) in self.columns.iter().zip(&mut numbers[start..]) {
+            let parsed = Simple::parse(row.cell(column.index), column.mark);
+            if column.unit.accepts(parsed) {
+                *number = parsed;
+            } else if !is_gap(row, column.index) {
+                return false;
+            }
+        }
+        true
+    }
+}
+
+#[inline(never)]
+fn is_gap(row: RawRow<'_>, column: usize) -> bool {
+    row.cell(column).is_empty() || row.text(column).is_some_and(|text| !is_present(text))
+}
