@@ -1,4 +1,4 @@
-//! Browser tests of a node's web page (`tests/browser.py`) and of a study's report (`tests/report.py`).
+//! Browser tests of a node's web page (`tests/browser.py`, `tests/browser_live.py`) and of a study's report (`tests/report.py`).
 
 use std::process::Command;
 
@@ -46,6 +46,15 @@ fn a_newcomer_finds_the_lesson_and_breaks_the_cluster() {
         place.path("data/genesis.json"),
     );
     walk(&python, "browser.py", &[&url, &genesis.display().to_string()]);
+}
+
+#[test]
+fn live_trading_shows_a_cut_and_the_recovery() {
+    let Some(python) = python() else { return };
+    let place = UpDirectory::new();
+    let mut up = place.start(&["--demo-epochs", "60"]);
+    up.until("Ctrl-C stops the nodes");
+    walk(&python, "browser_live.py", &[&format!("http://{}", place.api(1))]);
 }
 
 #[test]

@@ -54,7 +54,7 @@ impl UpDirectory {
     }
 
     /// Runs `up` to its end.
-    fn up(&self, more: &[&str]) -> (i32, String, String) {
+    pub fn up(&self, more: &[&str]) -> (i32, String, String) {
         let arguments = self.arguments(more);
         gridseal(&arguments.iter().map(String::as_str).collect::<Vec<_>>())
     }

@@ -8,8 +8,9 @@ use tokio::net::UnixStream;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
+use super::demo::live::LiveSwitch;
 use server::errln;
-use server::fault_injection::{FaultCommand, FaultKind, FaultState, ParentMessage, json_line};
+use server::fault_injection::{FaultCommand, FaultKind, FaultState, ParentMessage, ParentRequest, json_line};
 
 /// How a node's process is to be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,6 +42,8 @@ impl Process {
 pub(in crate::cli) struct FaultController {
     nodes: Arc<[NodeId]>,
     broken: watch::Sender<FaultState>,
+    /// Requests about live trading arrive on the same channel.
+    pub(in crate::cli) live: LiveSwitch,
 }
 
 impl FaultController {
@@ -48,6 +51,7 @@ impl FaultController {
         FaultController {
             nodes: nodes.collect(),
             broken: watch::Sender::default(),
+            live: LiveSwitch::default(),
         }
     }
 
@@ -125,10 +129,11 @@ impl FaultController {
                     ParentMessage::Suffer(broken.borrow_and_update().clone())
                 }
                 order = orders.next_line() => match order {
-                    Ok(Some(order)) => ParentMessage::Answer(match serde_json::from_str(&order) {
-                        Ok(order) => self.answer(order),
-                        Err(error) => Err(error.to_string()),
-                    }),
+                    Ok(Some(order)) => match serde_json::from_str(&order) {
+                        Ok(ParentRequest::Fault(order)) => ParentMessage::Answer(self.answer(order)),
+                        Ok(ParentRequest::Live(command)) => ParentMessage::Live(self.live.answer(command)),
+                        Err(error) => ParentMessage::Answer(Err(error.to_string())),
+                    },
                     // It has ended. Whoever keeps it running sees to that.
                     Ok(None) | Err(_) => return,
                 }

@@ -12,6 +12,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep};
 
 use super::children::{Children, Recipe};
+use super::demo::live::{self, Live, LiveSwitch};
 use super::fault_controller::FaultController;
 use super::support::program_name::{as_called, quoted};
 use super::support::wait_notice::WaitNotice;
@@ -47,7 +48,11 @@ pub(super) struct Up {
     /// Start the nodes without the demonstration.
     #[arg(long)]
     no_demo: bool,
-    /// Exit when the demonstration is done.
+    /// After the demonstration, keep trading the street's data: an epoch about every two seconds, up to 1 344 epochs. The web
+    /// page has a switch for the same.
+    #[arg(long)]
+    live: bool,
+    /// Exit when the demonstration is done; with --live, when live trading has reached its limit.
     #[arg(long)]
     pub(super) once: bool,
     #[command(flatten)]
@@ -58,6 +63,9 @@ pub(super) struct Up {
     /// Use only the first N quarter-hours of the week.
     #[arg(long, value_name = "N", hide = true)]
     demo_epochs: Option<usize>,
+    /// Lower the limit of live trading to N epochs.
+    #[arg(long, value_name = "N", hide = true, default_value_t = live::LIMIT)]
+    live_epochs: u16,
 }
 
 impl Up {
@@ -67,6 +75,10 @@ impl Up {
                 .map_err(|error| Failure::Broken(format!("standard output: {error}")));
         }
         let (cluster, file) = cluster_file::find(self.place.cluster.as_deref())?;
+        if !cluster.development && self.live {
+            let message = "--live continues the demonstration, which only a development cluster can run";
+            return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
+        }
         if !cluster.development && !self.no_demo {
             let message = "the demonstration makes unsigned calls, which only a development cluster accepts: use --no-demo";
             return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
@@ -93,7 +105,7 @@ impl Up {
         let faults = FaultController::new(cluster.nodes.iter().map(|node| node.id));
         let mut children = Children::start(recipes, &faults)?;
         let outcome = tokio::select! {
-            outcome = self.work(&cluster, adopts) => outcome,
+            outcome = self.work(&cluster, adopts, &faults.live) => outcome,
             failure = children.none_starts() => Err(failure),
             () = stop.asked() => Ok(()),
         };
@@ -103,7 +115,7 @@ impl Up {
     }
 
     /// Everything between the start of the nodes and their end. `adopts`: the cluster is new, and its genesis names no rules.
-    async fn work(&self, cluster: &Cluster, adopts: bool) -> Result<(), Failure> {
+    async fn work(&self, cluster: &Cluster, adopts: bool, switch: &LiveSwitch) -> Result<(), Failure> {
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
         let client = Client::new(apis, PATIENCE);
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
@@ -125,6 +137,15 @@ impl Up {
         } else {
             self.rules.compare(&Client::new(ready.clone(), PATIENCE)).await?;
         }
+        let live = Live::new(
+            &client,
+            switch,
+            self.demo_epochs,
+            self.live_epochs.min(live::LIMIT),
+        );
+        if self.live {
+            live.check_before_demo().await?;
+        }
         let mut shown = false;
         if !self.no_demo {
             let waiting = WaitNotice::new();
@@ -137,8 +158,17 @@ impl Up {
             }
         }
         if self.once {
-            return Ok(());
+            return match self.live {
+                true => live.run(live.prepare().await?, true).await,
+                false => Ok(()),
+            };
         }
+        // Without --live, a refusal concerns only whoever tries the switch.
+        let next = match self.live {
+            true => Some(live.prepare().await?),
+            false if cluster.development => live.prepare().await.ok(),
+            false => None,
+        };
         outln!(
             "\nThe API is on every node: POST http://{}/api/<service>/<action>, described in /api/openapi.json.\n\
              Try, in another terminal, from this directory:\n{}\
@@ -146,6 +176,11 @@ impl Up {
             ready.first().map_or("", String::as_str),
             self.hints(shown),
         );
+        if let Some(next) = next
+            && let Err(failure) = live.run(next, self.live).await
+        {
+            errln!("{failure}");
+        }
         std::future::pending().await
     }
 

@@ -24,7 +24,7 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         403,
         "unbreakable",
-        "fault injection is not available; the message says why",
+        "fault injection or live trading is not available; the message says why",
     ),
     (403, "bad_signature", "the envelope's signature is invalid"),
     (403, "unknown_signer", "the envelope's signer is unknown"),

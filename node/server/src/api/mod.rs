@@ -79,6 +79,10 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
             fault_injection::PATH,
             get(fault_injection::list).post(fault_injection::inject),
         )
+        .route(
+            fault_injection::LIVE_PATH,
+            get(fault_injection::show_live).post(fault_injection::switch_live),
+        )
         .method_not_allowed_fallback(dispatch)
         .fallback(dispatch)
         .with_state(state)

@@ -5,6 +5,7 @@
 //! file or key, so faults can't be injected into a node without such a parent.
 
 mod disk;
+mod live;
 mod network;
 mod parent_channel;
 
@@ -15,8 +16,9 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 pub use disk::SlowDisk;
+pub use live::{LiveCommand, LiveState, LiveStatus};
 pub use network::CutNetwork;
-pub use parent_channel::{ParentChannel, ParentMessage, json_line};
+pub use parent_channel::{ParentChannel, ParentMessage, ParentRequest, json_line};
 
 #[doc(hidden)]
 pub use crate::compat::fault_injection_names::*;

@@ -12,7 +12,17 @@ use tokio::net::UnixStream;
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{Mutex, mpsc, watch};
 
-use super::{ActiveFaults, FaultCommand, FaultState};
+use super::{ActiveFaults, FaultCommand, FaultState, LiveCommand, LiveStatus};
+
+/// A message from a node to the parent process, which answers each.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum ParentRequest {
+    /// Injects or removes a fault; `None` only lists them.
+    Fault(Option<FaultCommand>),
+    /// Switches or shows live trading.
+    Live(LiveCommand),
+}
 
 /// A message from the parent process to a node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -22,7 +32,11 @@ pub enum ParentMessage {
     Answer(Result<FaultState, String>),
     /// What is broken from now on.
     Suffer(FaultState),
+    /// The answer to a request about live trading.
+    Live(Result<LiveStatus, String>),
 }
+
+const GONE: &str = "`gridseal up` has ended";
 
 /// The channel to this node's parent process.
 #[derive(Clone, Debug)]
@@ -31,7 +45,7 @@ pub struct ParentChannel(Arc<Mutex<Line>>);
 #[derive(Debug)]
 struct Line {
     out: OwnedWriteHalf,
-    answers: mpsc::Receiver<Result<FaultState, String>>,
+    answers: mpsc::Receiver<ParentMessage>,
 }
 
 impl ParentChannel {
@@ -59,15 +73,29 @@ impl ParentChannel {
 
     /// Asks what is broken, once this was done.
     pub(crate) async fn ask(&self, order: Option<FaultCommand>) -> Result<FaultState, String> {
-        let gone = || Err("`gridseal up` has ended".to_owned());
+        match self.exchange(ParentRequest::Fault(order)).await {
+            Some(ParentMessage::Answer(answer)) => answer,
+            _ => Err(GONE.to_owned()),
+        }
+    }
+
+    /// Switches or shows live trading.
+    pub(crate) async fn live(&self, command: LiveCommand) -> Result<LiveStatus, String> {
+        match self.exchange(ParentRequest::Live(command)).await {
+            Some(ParentMessage::Live(answer)) => answer,
+            _ => Err(GONE.to_owned()),
+        }
+    }
+
+    async fn exchange(&self, request: ParentRequest) -> Option<ParentMessage> {
         let line = Arc::clone(&self.0);
         // To the end, though nobody waits any more: the next question must not get this one's answer.
         let asked = tokio::spawn(async move {
             let mut line = line.lock().await;
-            line.out.write_all(&json_line(&order)).await.ok()?;
+            line.out.write_all(&json_line(&request)).await.ok()?;
             line.answers.recv().await
         });
-        asked.await.ok().flatten().unwrap_or_else(gone)
+        asked.await.ok().flatten()
     }
 }
 
@@ -80,16 +108,12 @@ pub fn json_line(what: &impl Serialize) -> Vec<u8> {
 }
 
 /// Hears the parent until it ends.
-async fn listen(
-    read: OwnedReadHalf,
-    suffer: watch::Sender<FaultState>,
-    answer: mpsc::Sender<Result<FaultState, String>>,
-) {
+async fn listen(read: OwnedReadHalf, suffer: watch::Sender<FaultState>, answer: mpsc::Sender<ParentMessage>) {
     let mut lines = BufReader::new(read).lines();
     while let Ok(Some(line)) = lines.next_line().await {
         match serde_json::from_str(&line) {
             Ok(ParentMessage::Suffer(broken)) => drop(suffer.send_replace(broken)),
-            Ok(ParentMessage::Answer(given)) => drop(answer.send(given).await),
+            Ok(given) => drop(answer.send(given).await),
             Err(error) => tracing::warn!(%error, "undecodable message from the parent process"),
         }
     }

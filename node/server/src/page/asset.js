@@ -1,7 +1,9 @@
 // An asset: its balances, one journal, its contracts in merit order, late values, and the seal with its certificate.
 
 import { ROOT, assetLink, energy, flow, genesis, h, name, plural, read, section, span, table, to, write } from './base.js'
+import { billOffer } from './bill.js'
 import { course as draw } from './chart.js'
+import { PRICE_COLUMNS, partnerContracts, priced } from './money.js'
 import { able, keys, verify } from './verify.js'
 
 /** Statements that are shown. */
@@ -45,12 +47,12 @@ function contracts(order, seal) {
   const terms = new Map(order.map(contract => [contract.contractId, contract]))
   const rows = seal ? seal.contracts.map(served => {
     const got = served.total ?? served.energy
-    return [served.contractId, got > 0 ? energy(got) : REASONS[served.reason] ?? 'nothing']
+    return [served.contractId, got > 0 ? energy(got) : REASONS[served.reason] ?? 'nothing', got]
   }) : order.map(contract => [contract.contractId, contract.status === 'active' ? 'not sealed yet' : `nothing: it is ${contract.status}`])
   if (!rows.length) return undefined
-  return section('Contracts, in merit order', table(['contract', 'with', 'delivered'], rows.map(([id, got]) => {
+  return section('Contracts, in merit order', table(['contract', 'with', 'delivered', ...PRICE_COLUMNS], rows.map(([id, got, wh]) => {
     const contract = terms.get(id)
-    return [id, contract ? h('span', {}, contract.direction === 'to' ? 'to ' : 'from ', assetLink(contract.partnerId)) : '', got]
+    return [id, contract ? h('span', {}, contract.direction === 'to' ? 'to ' : 'from ', assetLink(contract.partnerId)) : '', got, ...priced(contract?.price, wh)]
   })))
 }
 
@@ -122,15 +124,17 @@ function check({ assetId, epoch, version, watermark }, count) {
 }
 
 export async function asset(id, given, version) {
-  const course = limit => read('balancing.course', { assetId: id, limit })
+  const course = (limit, before) => read('balancing.course', { assetId: id, limit, before })
   const [{ epoch_ms: ms, development }, about, [newest]] = await Promise.all([genesis(), read('asset.get', { assetId: id }), course(1)])
   const at = given === undefined ? newest?.epoch : Number(given)
-  const [journal, seals = [], order, late, all = []] = at === undefined ? [] : await Promise.all([
+  const [journal, seals = [], order, late, all = [], theirs] = at === undefined ? [] : await Promise.all([
     read('balancing.journal', { assetId: id, epoch: at, limit: SHOWN }),
     read('balancing.sealedBalance', { assetId: id, epoch: at, brief: true }),
     read('meritorder.get', { assetId: id, epoch: at, limit: SHOWN }),
     read('balancing.late', { assetId: id, epoch: at, limit: SHOWN }),
-    course(COURSE),
+    // Centred on the chosen epoch, as far as there are later ones.
+    course(COURSE, at + COURSE / 2 <= newest?.epoch ? at + COURSE / 2 : undefined),
+    read('contract.list', { partnerId: id, epoch: at }),
   ])
   // A file of the archive may be damaged.
   const epochs = all.filter(one => one.got !== undefined)
@@ -143,7 +147,7 @@ export async function asset(id, given, version) {
       h('h1', {}, id),
       h('p', {}, ...upstream(about), about.type ? ` Type: ${about.type}.` : ''),
       at === undefined ? h('p', {}, 'Nothing is booked to this asset yet.') : [
-        epochs.length > 0 && section('Energy from and to others', chart(id, epochs), h('details', { id: 'course' }, h('summary', {}, 'As a table'),
+        epochs.length > 0 && section('Energy from and to others', chart(id, epochs, at), h('details', { id: 'course' }, h('summary', {}, 'As a table'),
           table(['epoch', '#received', '#delivered'], epochs.map(one => [h('a', { href: to.asset(id, one.epoch) }, span(one.epoch, ms)), energy(one.got), energy(one.gave)])))),
         h('h2', {}, span(at, ms)),
         h('p', {}, `Epoch ${at}. `, h('a', { href: to.epoch(at) }, 'All deliveries in this epoch')),
@@ -151,6 +155,8 @@ export async function asset(id, given, version) {
         seal ? check(seal, seals.length) : h('p', {}, 'Not sealed in this epoch yet.'),
         lateValues(id, at, late, development),
         contracts(order, seal),
+        isWhole && partnerContracts(theirs, statements, at),
+        billOffer(id, at * ms),
         section('Journal',
           h('p', { class: 'soft' }, 'All statements, in booking order. None is ever removed: an excess is reversed by another statement.'),
           table(['from → to', '#energy', 'reason'], statements.map((one, place) => [
@@ -162,14 +168,19 @@ export async function asset(id, given, version) {
       ],
     ]
   }
-  return { title: name(id), data: [about, epochs, journal, seals.length, order, late], draw: show }
+  // A contract's running total isn't shown, and changes with every epoch that is sealed.
+  const terms = contract => ({ ...contract, balanced: undefined })
+  return { title: name(id), data: [about, epochs, journal, seals.length, order.map(terms), late], draw: show }
 }
 
-function chart(id, epochs) {
+function chart(id, epochs, at) {
   const shown = [...epochs].reverse()
   const element = h('div', { class: 'chart', role: 'img', 'aria-label': 'Energy received and delivered per epoch; the table below has the same data' })
   const label = one => new Date(one.time).toLocaleString(undefined, { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' })
+  // Equal labels would share a bar: the hour that repeats when the clocks go back, for one.
+  const labels = shown.map(label).map((text, place, all) => all.indexOf(text) < place ? `${text} (${shown[place].epoch})` : text)
+  const chosen = shown.findIndex(one => one.epoch === at)
   const open = place => { location.hash = to.asset(id, shown[place].epoch) }
-  queueMicrotask(() => draw(element, shown.map(label), shown.map(one => one.got), shown.map(one => one.gave), open).catch(error => element.replaceChildren(error.message)))
+  queueMicrotask(() => draw(element, labels, shown.map(one => one.got), shown.map(one => one.gave), open, chosen).catch(error => element.replaceChildren(error.message)))
   return element
 }

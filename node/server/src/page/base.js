@@ -13,6 +13,13 @@ export async function read(action, parameters = {}) {
   return body
 }
 
+/** Reads a document that needn't be JSON. */
+export async function readFile(action, parameters) {
+  const answer = await fetch(`/api/${action.replace('.', '/')}?${new URLSearchParams(parameters)}`, { signal: AbortSignal.timeout(60000) }).catch(silent)
+  if (!answer.ok) throw refused(await answer.json())
+  return answer.blob()
+}
+
 /** What the API says against it, as a sentence. */
 function refused({ error: { code, message } }) {
   const text = message.replace(/`([^`]*)`/g, '“$1”')
@@ -90,11 +97,13 @@ export const assetLink = (asset, epoch) => asset === ROOT ? name(asset) : h('a',
 /** A name that can be broken between its parts: on a phone its number stays whole. */
 const parted = text => text.split(/(?<=[_.:/])/).map((part, at) => [at > 0 && h('wbr'), part])
 
+/** The time zone of all times on the page: the browser's. */
+export const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'UTC'
 const CLOCK = { hour: '2-digit', minute: '2-digit' }
 /** A time in milliseconds, for people. */
 export const moment = ms => new Date(ms).toLocaleString(undefined, { weekday: 'short', day: 'numeric', month: 'short', year: 'numeric', ...CLOCK })
 /** When an epoch was. */
-export const span = (epoch, ms) => `${moment(epoch * ms)} – ${new Date((epoch + 1) * ms).toLocaleTimeString(undefined, CLOCK)}`
+export const span = (epoch, ms) => `${moment(epoch * ms)} – ${new Date((epoch + 1) * ms).toLocaleTimeString(undefined, { ...CLOCK, timeZoneName: 'short' })}`
 
 /** How far an epoch is, in a word, a letter and a sentence. */
 export function state(epoch) {

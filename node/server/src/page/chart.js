@@ -41,6 +41,10 @@ async function draw(element, make, layout) {
       margin: { l: 8, r: 8, t: 8, b: 14 }, height: 300, ...layout, xaxis: { ...axis, ...layout.xaxis }, yaxis: { ...axis, ...layout.yaxis },
     }, { responsive: true, displayModeBar: false })
   }
+  // Live trading replaces a chart every two seconds; the library holds on to each until it is purged.
+  for (const old of shown.keys()) {
+    if (!old.isConnected && shown.delete(old)) Plotly.purge(old)
+  }
   shown.set(element, again)
   await again()
   return element
@@ -74,18 +78,20 @@ export async function flows(element, names, list, pool, open) {
       customdata: list.map(flow => plain(`${names[flow.from]} → ${names[flow.to]}`)), hovertemplate: said,
       source: links.map(link => link.source), target: links.map(link => link.target), value: links.map(link => link.value), color: color(dark).link,
     },
-  }], { height: Math.min(900, 80 + 20 * nodes.length) })
+  }], { height: element.closest('.steady') ? element.clientHeight : Math.min(900, 80 + 20 * nodes.length) })
   element.on('plotly_click', event => {
     const point = event.points[0]
     if (point.sourceLinks) open(nodes[point.pointNumber].place)
   })
 }
 
-/** What an asset got and gave by epoch. `open` is told which was clicked. */
-export async function course(element, labels, got, gave, open) {
+/** What an asset got and gave by epoch. `open` is told which was clicked. The one at `chosen` is marked. */
+export async function course(element, labels, got, gave, open, chosen) {
+  const mark = { type: 'rect', layer: 'below', x0: chosen - 0.5, x1: chosen + 0.5, yref: 'paper', y0: 0, y1: 1, fillcolor: 'rgba(125,140,163,.35)', line: { width: 0 } }
   const bar = (label, y, color) => ({ type: 'bar', name: label, x: labels, y, marker: { color } })
   await draw(element, () => [bar('received', got, '#2a9d8f'), bar('delivered', gave.map(wh => -wh), '#d97706')], {
     barmode: 'relative', bargap: labels.length < 6 ? 0.8 : 0.1, legend: { orientation: 'h', y: 1.05, yanchor: 'bottom' },
+    shapes: chosen >= 0 && labels.length > 1 ? [mark] : [],
     xaxis: { type: 'category', nticks: element.clientWidth < 500 ? 4 : 8 }, yaxis: { title: { text: 'Wh' } },
   })
   element.on('plotly_click', event => open(event.points[0].pointNumber))

@@ -2,6 +2,7 @@
 
 import { ROOT, assetLink, energy, flow, genesis, h, name, number, plural, read, section, span, state, table, to } from './base.js'
 import { flows } from './chart.js'
+import { PRICE_COLUMNS, amount, cost, priced } from './money.js'
 
 function called(party, group) {
   if (party.outside) return group ? 'outside' : 'the grid'
@@ -31,12 +32,13 @@ export function trades({ epoch, contracts, deliveries }) {
   const names = [...new Set(sides.flat())]
   const list = deliveries.map((one, at) => ({ from: names.indexOf(sides[at][0]), to: names.indexOf(sides[at][1]), energy: one.energy }))
   const sum = list.reduce((sum, one) => sum + one.energy, 0)
+  const worth = deliveries.reduce((sum, one) => sum + cost(one.energy, one.price), 0)
   const many = contracts > list.length ? `The ${list.length} largest of ${number(contracts)} contracts` : plural(contracts, 'contract')
   return [
-    h('p', {}, `${many} delivered ${energy(sum)}.`),
+    h('p', {}, `${many} delivered ${energy(sum)}${worth ? `, for an amount of ${amount(worth)}` : ''}.`),
     chart('Deliveries by contract', names, list, undefined, place => { location.hash = to.asset(names[place], epoch) }),
-    h('details', { id: 'trades' }, h('summary', {}, 'As a table'), table(['contract', 'from → to', '#energy'],
-      deliveries.map((one, at) => [one.contractId, flow(...sides[at], epoch), energy(one.energy)]))),
+    h('details', { id: 'trades' }, h('summary', {}, 'As a table'), table(['contract', 'from → to', '#energy', ...PRICE_COLUMNS],
+      deliveries.map((one, at) => [one.contractId, flow(...sides[at], epoch), energy(one.energy), ...priced(one.price, one.energy)]))),
   ]
 }
 

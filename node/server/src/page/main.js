@@ -1,8 +1,9 @@
 // Addresses, and what moves: `#/`, `#/before/EPOCH`, `#/epoch/EPOCH/GROUP`, `#/asset/ID/EPOCH/VERSION`, `#/find/TEXT`.
 
-import { cluster, h, number, time } from './base.js'
+import { ZONE, cluster, h, number, time } from './base.js'
 import { asset } from './asset.js'
 import { epoch } from './epoch.js'
+import { isInGesture } from './gesture.js'
 import { find, health, overview } from './overview.js'
 
 const views = { '': () => overview(), before: overview, epoch, asset, find }
@@ -48,6 +49,7 @@ async function show(again) {
   if (mine !== turn) return
   const data = JSON.stringify([hash, page.data])
   if (again && data === drawn) return
+  if (again && isInGesture()) return soon()
   drawn = data
   const [focused, place] = [key(document.activeElement), controls().indexOf(document.activeElement)]
   const open = [...view.querySelectorAll('details[open][id]')].map(details => details.id)
@@ -65,11 +67,14 @@ async function show(again) {
 }
 
 let due
+let refreshing
 /** Looks again soon, and not more than once a second. */
 function soon() {
   due ??= setTimeout(async () => {
+    // A newer refresh discards an older one, so on a slow node overlapping ones would never be drawn.
+    await Promise.allSettled([refreshing])
     due = undefined
-    if (!document.hidden) await Promise.all([status(), show(true)])
+    if (!document.hidden) refreshing = Promise.all([status(), show(true)])
   }, 1000)
 }
 
@@ -97,6 +102,7 @@ setInterval(() => {
   if (/^#?\/?(before\/|$)/.test(location.hash)) soon()
   else if (!document.hidden) status()
 }, 4000)
+element('zone').textContent = `Times are in ${ZONE}.`
 listen()
 status()
 show(false)

@@ -3,6 +3,7 @@
 import { ROOT, STATES, cluster, genesis, h, moment, name, named, number, plural, read, section, span, state, table, to } from './base.js'
 import { diagram, moved, trades } from './epoch.js'
 import { controls, faults as ask } from './break.js'
+import { certifiedEpochs, certifiedLines, horizon, liveStatus, liveSwitch, suggestLive } from './live.js'
 
 /** What is wrong comes first, in a sentence, with what to do. */
 export function health({ nodes, agreed, agreement }) {
@@ -26,15 +27,17 @@ export function health({ nodes, agreed, agreement }) {
   return { bad: false, text: `Healthy: ${nodes.length === 1 ? 'the node is ready' : `all ${nodes.length} nodes are ready`}${leader && nodes.length > 1 ? `, and node ${leader.node} leads` : ''}.` }
 }
 
-function card({ node, api, status }, newest, all, faults) {
+function card({ node, api, status }, newest, all, faults, { certified, live, ms }) {
   const role = !status ? ['bad', 'unreachable'] : status.alarms.length ? ['bad', 'alarm'] : !status.majority ? ['warn', 'cut off']
     : status.missing.length ? ['warn', 'starting'] : status.leader === node ? ['good', 'leader'] : ['good', 'follower']
   const behind = status && newest - status.applied
   return h('div', { 'data-node': node },
     h('h3', {}, `Node ${node} `, h('span', { class: role[0] }, role[1])),
     h('p', { class: 'soft' }, !status ? 'no response' : status.alarms.length ? 'stopped signing' : (behind > 0 ? `${plural(behind, 'log entry', 'log entries')} behind` : 'up to date')),
+    certifiedLines(node, certified, ms),
     h('p', {}, h('a', { href: `http://${api}/` }, api)),
-    faults && controls(node, all, faults))
+    faults && controls(node, all, faults),
+    suggestLive(node, faults, live))
 }
 
 function cell(epoch, ms, at) {
@@ -70,21 +73,24 @@ async function look(epoch) {
 export async function overview(before) {
   const [{ epoch_ms: ms, development }, nodes, epochs] =
     await Promise.all([genesis(), cluster(), read('balancing.epochs', { before, limit: 96 })])
-  const faults = development ? await ask() : undefined
+  const [faults, live] = development ? await Promise.all([ask(), liveStatus()]) : []
+  const end = horizon(live)
   const newest = Math.max(...nodes.nodes.map(node => node.status?.applied ?? 0))
   const all = nodes.nodes.map(({ node }) => node)
   const oldest = epochs.at(-1)?.epoch
-  const latest = await look(epochs.find(epoch => epoch.seals && !epoch.open) ?? epochs[0])
+  const [latest, certified] = await Promise.all([
+    look(epochs.find(epoch => epoch.seals && !epoch.open && epoch.epoch < (end ?? Infinity)) ?? epochs[0]), certifiedEpochs(end)])
   const draw = () => [
     h('h1', {}, 'Who delivered energy to whom, agreed by all nodes'),
     h('p', { class: 'soft' }, 'Meters report their measurements. Each node computes who delivered to whom and signs only its own result. ',
       'A result signed by enough nodes is certified and can’t be changed.'),
     latest && section(`${latest.seals || latest.archived ? 'Last sealed' : 'Last measured'}: ${span(latest.epoch, ms)}`,
-      latest.contracts ? [trades(latest), h('p', {}, moved(latest))] : diagram(latest),
+      latest.contracts ? h('div', { class: live?.traded > 0 && 'steady' }, trades(latest), h('p', {}, moved(latest))) : diagram(latest),
       h('p', {}, h('a', { href: to.epoch(latest.epoch) }, 'All deliveries in this epoch'))),
     section('Nodes',
       h('p', { class: 'soft' }, 'Each node holds the whole ledger. The leader orders incoming requests; if it fails, another node takes over.'),
-      h('div', { class: 'cards' }, nodes.nodes.map(node => card(node, newest, all, faults))),
+      liveSwitch(live),
+      h('div', { class: 'cards' }, nodes.nodes.map(node => card(node, newest, all, faults, { certified, live, ms }))),
       h('p', { id: 'agreement' }, nodes.agreement),
       faults && h('p', { class: 'soft' }, 'This is a development cluster: cut a node off, stop it or make it miscalculate, and see that the sealed results still agree. ',
         'From a shell: ', h('code', {}, 'gridseal break --help'))),
@@ -96,7 +102,7 @@ export async function overview(before) {
         epochs.length === 96 && h('a', { class: 'button', href: `#/before/${oldest}` }, 'Earlier'),
         before && h('a', { class: 'button', href: '#/' }, 'Newest'))),
   ]
-  return { title: 'Overview', data: [nodes, epochs, faults, latest], draw }
+  return { title: 'Overview', data: [nodes, epochs, faults, latest, live, certified], draw }
 }
 
 export async function find(text) {

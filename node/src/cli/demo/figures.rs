@@ -4,11 +4,14 @@
 //! statements in the group's journals. Each is compared with a second source: the data's columns, the sums per quarter-hour, or the
 //! contracts' own totals.
 
+use std::collections::BTreeSet;
+
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde_json::{Value, json};
 
 use super::super::Failure;
 use super::super::table::thousands;
+use super::history;
 use super::street::{GRID, GROUP};
 use super::week::{Kind, Meter, Week};
 use server::client::{ApiRequest, Client};
@@ -40,11 +43,13 @@ pub(super) struct Figures {
 }
 
 /// One epoch of the group's journal.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Crossing {
     from_grid: i64,
     to_grid: i64,
     traded: i64,
+    /// The contracts that delivered.
+    contracts: BTreeSet<String>,
 }
 
 /// Reads and checks everything.
@@ -72,6 +77,7 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
         .buffered(AT_ONCE)
         .try_collect()
         .await?;
+    let mut delivering = BTreeSet::new();
     for ((epoch, readings), crossing) in week.epochs.iter().zip(crossings) {
         let (load, pv) = week.epoch_sums(readings);
         expect(
@@ -83,7 +89,10 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
         figures.to_grid += crossing.to_grid;
         figures.traded += crossing.traded;
         figures.surplus_epochs += usize::from(crossing.to_grid > 0);
+        delivering.extend(crossing.contracts);
     }
+    figures.contracts = delivering.len();
+    let traded_later = traded_later(client, week).await?;
 
     let ask = ApiRequest::new("contract.list", &json!({"limit": 10_000}));
     let contracts = client.call(0, &ask).await?.ok(&ask.action)?;
@@ -101,9 +110,8 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
     expect(
         "the contracts' delivered totals",
         balanced.iter().sum(),
-        figures.traded,
+        figures.traded + traded_later,
     )?;
-    figures.contracts = balanced.iter().filter(|&&wh| wh > 0).count();
 
     let local = (
         figures.production - figures.to_grid,
@@ -111,6 +119,22 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
     );
     expect("what was produced and used in the street", local.0, local.1)?;
     Ok(figures)
+}
+
+/// What the street's contracts delivered in live trading, which their totals include.
+async fn traded_later(client: &Client, week: &Week) -> Result<i64, Failure> {
+    let first = week.epochs.last().map_or(0, |row| row.0 + 1);
+    let later = history::epochs(client, 0, first..first + u64::from(super::live::LIMIT)).await?;
+    stream::iter(
+        later
+            .iter()
+            .filter_map(|entry| entry["epoch"].as_u64())
+            .enumerate(),
+    )
+    .map(|(turn, epoch)| crossing(client, turn, epoch))
+    .buffered(AT_ONCE)
+    .try_fold(0, |sum, crossing| async move { Ok(sum + crossing.traded) })
+    .await
 }
 
 fn expect(what: &str, found: i64, expected: i64) -> Result<(), Failure> {
@@ -163,7 +187,11 @@ async fn crossing(client: &Client, turn: usize, epoch: u64) -> Result<Crossing, 
             (Some("residual"), Some(GRID), Some(GROUP)) => sum.from_grid += energy,
             (Some("residual"), Some(GROUP), Some(GRID)) => sum.to_grid += energy,
             // Every contract of the street has its mirror here: the group makes up what the seller sold.
-            (Some("counter"), Some(GROUP), _) => sum.traded += energy,
+            (Some("counter"), Some(GROUP), _) => {
+                sum.traded += energy;
+                sum.contracts
+                    .extend(statement["contractId"].as_str().map(str::to_owned));
+            }
             _ => {}
         }
         sum

@@ -4,6 +4,8 @@
 
 mod chains;
 mod figures;
+mod history;
+pub(super) mod live;
 mod load;
 mod proof;
 mod random;
@@ -88,7 +90,11 @@ pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> 
 }
 
 async fn summary(client: &Client, week: &Week) -> Result<(), Failure> {
-    let figures = figures::read(client, week).await?;
+    let figures = match figures::read(client, week).await {
+        // Automatic sealing may seal, between two reads, the one epoch that interrupted live trading left open.
+        Err(Failure::Broken(_)) => figures::read(client, week).await?,
+        figures => figures?,
+    };
     outln!(
         "\nThe ledger's totals (read back from the nodes; equal to the data, meter by meter and epoch by epoch):"
     );

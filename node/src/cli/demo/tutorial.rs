@@ -8,7 +8,9 @@ use super::super::Failure;
 use server::client::{ApiRequest, Client};
 
 /// The lesson's epoch.
-const EPOCH: u64 = 1337;
+pub(super) const EPOCH: u64 = 1337;
+/// The assets that it creates.
+pub(super) const ASSETS: [&str; 4] = ["production1", "seller1", "bigbalancer", "buyer1"];
 
 /// Runs the lesson, or what is missing of it, and returns its statements in booking order, one line each.
 pub(super) async fn run(client: &Client) -> Result<Vec<String>, Failure> {

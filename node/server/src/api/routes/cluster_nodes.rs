@@ -47,7 +47,7 @@ struct Node<'a> {
 }
 
 impl ClusterNodes {
-    async fn fetch(&self, place: usize, request: &client::ApiRequest) -> Result<Value, String> {
+    pub(super) async fn fetch(&self, place: usize, request: &client::ApiRequest) -> Result<Value, String> {
         match timeout(Self::TIMEOUT, self.client.request(place, request)).await {
             Err(_) => Err(format!("no response within {} ms", Self::TIMEOUT.as_millis())),
             Ok(Err(error)) => Err(error.to_string()),

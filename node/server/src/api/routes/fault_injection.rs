@@ -1,4 +1,5 @@
-//! `/api/break`: lists and injects faults in a development cluster ([`crate::fault_injection`]).
+//! `/api/break`: lists and injects faults in a development cluster ([`crate::fault_injection`]). `/api/live`: shows and switches
+//! its live trading.
 //!
 //! Only clients on this machine are accepted, and in a browser only this node's own page. A page of another origin is refused, and so
 //! is one that gets the same origin by DNS rebinding: the `Host` header must name the loopback interface.
@@ -11,13 +12,15 @@ use axum::extract::{Extension, State};
 use axum::http::header::HOST;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
+use serde::Deserialize;
 use serde_json::json;
 
 use crate::api::http::{ApiError, AppState, csrf, response};
-use crate::fault_injection::FaultCommand;
+use crate::fault_injection::{FaultCommand, LiveCommand, ParentChannel};
 use crate::runtime::listen::From;
 
 pub(crate) const PATH: &str = "/api/break";
+pub(crate) const LIVE_PATH: &str = "/api/live";
 
 pub(crate) async fn list(
     State(state): State<AppState>,
@@ -49,22 +52,73 @@ async fn forward(
     headers: &HeaderMap,
     command: Result<Option<FaultCommand>, ApiError>,
 ) -> Result<Response, ApiError> {
+    let parent = parent(state, from, headers)?;
+    let faults = parent.ask(command?).await.map_err(ApiError::Unbreakable)?;
+    let body = json!({ "nodes": faults.nodes, "links": faults.links, "here": state.backend.status().node });
+    Ok(response::json(StatusCode::OK, body, state.now()))
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Switch {
+    on: bool,
+}
+
+pub(crate) async fn show_live(
+    State(state): State<AppState>,
+    from: Option<Extension<From>>,
+    headers: HeaderMap,
+) -> Response {
+    let result = forward_live(&state, from, &headers, Ok(LiveCommand::Show)).await;
+    result.unwrap_or_else(|error| state.error_response(&error))
+}
+
+pub(crate) async fn switch_live(
+    State(state): State<AppState>,
+    from: Option<Extension<From>>,
+    headers: HeaderMap,
+    switch: Result<Json<Switch>, JsonRejection>,
+) -> Response {
+    let expected = "{\"on\": true} or {\"on\": false}, as application/json";
+    let command = match switch {
+        Ok(Json(Switch { on: true })) => Ok(LiveCommand::Start),
+        Ok(Json(Switch { on: false })) => Ok(LiveCommand::Stop),
+        Err(_) => Err(ApiError::invalid("body", "something else".to_owned(), expected)),
+    };
+    let result = forward_live(&state, from, &headers, command).await;
+    result.unwrap_or_else(|error| state.error_response(&error))
+}
+
+async fn forward_live(
+    state: &AppState,
+    from: Option<Extension<From>>,
+    headers: &HeaderMap,
+    command: Result<LiveCommand, ApiError>,
+) -> Result<Response, ApiError> {
+    let parent = parent(state, from, headers)?;
+    let status = parent.live(command?).await.map_err(ApiError::Unbreakable)?;
+    Ok(response::json(StatusCode::OK, json!(status), state.now()))
+}
+
+/// The channel to `gridseal up`, if there is one and this client may use it.
+fn parent<'a>(
+    state: &'a AppState,
+    from: Option<Extension<From>>,
+    headers: &HeaderMap,
+) -> Result<&'a ParentChannel, ApiError> {
     let refused = |why: &str| ApiError::Unbreakable(why.to_owned());
     let from = from.as_ref().map_or("", |Extension(From(from))| from);
     csrf::may_write(headers)?;
     if !is_loopback(from) || !has_loopback_host(headers) {
         return Err(refused(
-            "faults can be injected only from this machine, with a loopback host name such as 127.0.0.1",
+            "faults and live trading can be controlled only from this machine, with a loopback host name such as 127.0.0.1",
         ));
     }
-    let Some(parent) = state.backend.parent() else {
-        return Err(refused(
-            "only a development cluster that `gridseal up` started supports fault injection",
-        ));
-    };
-    let faults = parent.ask(command?).await.map_err(|why| refused(&why))?;
-    let body = json!({ "nodes": faults.nodes, "links": faults.links, "here": state.backend.status().node });
-    Ok(response::json(StatusCode::OK, body, state.now()))
+    state.backend.parent().ok_or_else(|| {
+        refused(
+            "only a development cluster that `gridseal up` started supports fault injection and live trading",
+        )
+    })
 }
 
 fn is_loopback(from: &str) -> bool {

@@ -7,6 +7,7 @@ mod audit;
 mod balancing;
 mod cluster;
 mod cluster_nodes;
+mod cluster_progress;
 mod contract;
 mod demometer;
 mod envelope;
@@ -42,6 +43,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         access::ROUTES,
         cluster::ROUTES,
         cluster_nodes::ROUTES,
+        cluster_progress::ROUTES,
         envelope::ROUTES,
     ];
     SERVICES.iter().copied().flatten()

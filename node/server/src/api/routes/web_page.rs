@@ -19,11 +19,15 @@ const SCRIPT: &str = "text/javascript; charset=utf-8";
 const FILES: &[(&str, &str, &str)] = &[
     ("asset.js", SCRIPT, include_str!("../../page/asset.js")),
     ("base.js", SCRIPT, include_str!("../../page/base.js")),
+    ("bill.js", SCRIPT, include_str!("../../page/bill.js")),
     ("break.js", SCRIPT, include_str!("../../page/break.js")),
     ("chart.js", SCRIPT, include_str!("../../page/chart.js")),
     ("epoch.js", SCRIPT, include_str!("../../page/epoch.js")),
+    ("gesture.js", SCRIPT, include_str!("../../page/gesture.js")),
     ("icon.svg", "image/svg+xml", include_str!("../../page/icon.svg")),
+    ("live.js", SCRIPT, include_str!("../../page/live.js")),
     ("main.js", SCRIPT, include_str!("../../page/main.js")),
+    ("money.js", SCRIPT, include_str!("../../page/money.js")),
     ("overview.js", SCRIPT, include_str!("../../page/overview.js")),
     (
         "style.css",

@@ -44,6 +44,7 @@ pub(super) fn good(action: &str) -> Value {
         | "cluster.status"
         | "cluster.blocks"
         | "cluster.nodes"
+        | "cluster.certifiedEpochs"
         | "cluster.genesis"
         | "cluster.voters"
         | "access.settings"

@@ -196,6 +196,7 @@ fn every_answer_is_as_promised() {
         ("cluster.status", json!({})),
         ("cluster.adoptRules", json!({ "rules": 1 })),
         ("cluster.nodes", json!({})),
+        ("cluster.certifiedEpochs", json!({})),
         ("cluster.blocks", json!({})),
         ("cluster.genesis", json!({})),
         ("cluster.voters", json!({})),

@@ -1,0 +1,78 @@
+//! `cluster.certifiedEpochs`: how far each node's certificates reach.
+
+use futures::future::join_all;
+use ledger::{Epoch, Ledger, NodeId};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::api::http::spec::{optional, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::client;
+
+pub(crate) const ROUTES: &[Route] = &[Route {
+    name: "cluster.certifiedEpochs",
+    about: "For each node of this node's cluster file, the newest epoch whose seals that node knows to be certified. `epoch` is null \
+            if there is none, or if the node couldn't be asked; `error` then says why.",
+    params: &[
+        optional("before", schema::EPOCH, "only epochs before this one"),
+        optional("own", schema::FLAG, "only this node"),
+    ],
+    response: schema::of::<Vec<CertifiedEpoch>>,
+    handler: |request| Box::pin(certified_epochs(request)),
+    ..Route::LOCAL
+}];
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+struct CertifiedEpoch {
+    node: NodeId,
+    epoch: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<String>,
+}
+
+fn newest_certified(ledger: &Ledger, before: Option<Epoch>) -> Option<Epoch> {
+    // Only certified epochs are archived, and those have no figures.
+    let is_certified = |epoch| {
+        let figures = ledger.epoch_state(epoch).figures;
+        figures.is_none_or(|figures| figures.certified)
+    };
+    ledger
+        .epochs()
+        .rfind(|epoch| before.is_none_or(|before| *epoch < before) && is_certified(*epoch))
+}
+
+async fn certified_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let before = request.params.optional("before", parse::epoch)?;
+    let is_own_only = request.params.optional("own", parse::flag)?.unwrap_or(false);
+    let here = request.backend.status().node;
+    let own_epoch = newest_certified(&request.ledger(), before).map(Epoch::get);
+    let own = || CertifiedEpoch {
+        node: here,
+        epoch: own_epoch,
+        error: None,
+    };
+    if is_own_only {
+        return Ok(ApiResponse::json(vec![own()]));
+    }
+    let mut body = json!({"own": true});
+    if let Some(before) = before {
+        body["before"] = before.get().into();
+    }
+    let ask = &client::ApiRequest::new("cluster.certifiedEpochs", &body).local();
+    let nodes = &request.cluster_nodes;
+    let answers = nodes.ids.iter().enumerate().map(|(place, &node)| async move {
+        if node == here {
+            return own();
+        }
+        let answer = nodes.fetch(place, ask).await;
+        let answer =
+            answer.and_then(|list| CertifiedEpoch::deserialize(&list[0]).map_err(|error| error.to_string()));
+        answer.unwrap_or_else(|error| CertifiedEpoch {
+            node,
+            epoch: None,
+            error: Some(error),
+        })
+    });
+    Ok(ApiResponse::json(join_all(answers).await))
+}

@@ -1,0 +1,40 @@
+// Offers an asset's bill for a month.
+
+import { ZONE, h, readFile, section } from './base.js'
+
+const FORMATS = { html: 'Bill (HTML)', csv: 'Table (CSV)', json: 'With proof (JSON)' }
+/** How long the browser gets to save a download before its memory is freed. */
+const KEEP_MS = 60_000
+
+function save(blob, name) {
+  const href = URL.createObjectURL(blob)
+  h('a', { href, download: name }).click()
+  setTimeout(() => URL.revokeObjectURL(href), KEEP_MS)
+}
+
+/** The bill of the month in which a time, in milliseconds, lies in the page's time zone. */
+export function billOffer(assetId, time) {
+  const date = new Date(time)
+  const month = `${date.getFullYear()}-${String(date.getMonth() + 1).padStart(2, '0')}`
+  const say = (text, kind) => {
+    // The view may have been redrawn while the node worked.
+    const line = document.getElementById('bill-status')
+    if (line) Object.assign(line, { textContent: text, className: kind })
+  }
+  const download = format => async () => {
+    say('Preparing the bill …', 'soft')
+    try {
+      // Not a link: a cluster with private reads needs the reader's token in a header.
+      const bill = await readFile('balancing.bill', { assetId, month, zone: ZONE, format })
+      const name = `bill-${assetId.replace(/[^\p{L}\p{N}._-]+/gu, '_')}-${month}.${format}`
+      save(bill, name)
+      say(`Downloaded ${name}.`, 'soft')
+    } catch (error) {
+      say(error.message, 'bad')
+    }
+  }
+  return section('Bill',
+    h('p', {}, `What it bought and sold in ${date.toLocaleString(undefined, { month: 'long', year: 'numeric' })} (${ZONE}).`),
+    h('div', { class: 'steps' }, Object.entries(FORMATS).map(([format, label]) => h('button', { id: `bill-${format}`, onclick: download(format) }, label))),
+    h('p', { id: 'bill-status', role: 'status' }))
+}

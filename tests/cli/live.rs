@@ -1,0 +1,177 @@
+//! `gridseal up --live` and `/api/live`: resuming, faults, the size limit and refusals.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::up::{UpDirectory, UpProcess};
+use crate::common::http::Request;
+use crate::common::{Response, eventually};
+
+/// The first epoch after a demonstration of four.
+const FIRST: u64 = 1_627_964;
+const PATIENCE: Duration = Duration::from_secs(90);
+
+fn start(place: &UpDirectory, more: &[&str]) -> UpProcess {
+    let mut up = place.start(&[&["--demo-epochs", "4"], more].concat());
+    up.until("Ctrl-C stops the nodes");
+    up
+}
+
+fn call(place: &UpDirectory, node: usize, action: &str, body: &Value) -> Value {
+    let answer = Request::post(&place.api(node), action, body).send();
+    answer.expect("an answer").ok()
+}
+
+fn post(place: &UpDirectory, path: &str, body: &Value) -> Response {
+    let request = Request {
+        method: "POST",
+        body: body.to_string().into_bytes(),
+        ..Request::get(&place.api(1), path)
+    };
+    request.send().expect("an answer")
+}
+
+fn switch(place: &UpDirectory, on: bool) -> Response {
+    post(place, "/api/live", &json!({"on": on}))
+}
+
+fn harm(place: &UpDirectory, harm: &str, node: u64) {
+    post(place, "/api/break", &json!({"node": node, "harm": harm})).ok();
+}
+
+fn until(place: &UpDirectory, what: &str, holds: impl Fn(&Value) -> bool) -> Value {
+    eventually(what, PATIENCE, || {
+        let status = Request::get(&place.api(1), "/api/live").send()?.body;
+        holds(&status).then_some(status)
+    })
+}
+
+fn traded(status: &Value) -> u64 {
+    status["traded"].as_u64().expect("a count")
+}
+
+#[track_caller]
+fn assert_refused(place: &UpDirectory, reason: &str) {
+    let refusal = switch(place, true);
+    let message = refusal.body["error"]["message"].as_str().unwrap_or_default();
+    assert!(refusal.status == 403 && message.contains(reason), "{refusal:?}");
+}
+
+/// Asserts that the first meter has the data's value, once, in each of so many live epochs.
+fn assert_booked_once(place: &UpDirectory, epochs: u64) {
+    let rows = include_str!("../../node/data/simbench-lv3.101-2016w23.csv").lines();
+    for (epoch, row) in (FIRST..FIRST + epochs).zip(rows.skip(5)) {
+        let wh: i64 = row
+            .split(',')
+            .nth(1)
+            .and_then(|cell| cell.parse().ok())
+            .expect("a value");
+        let meter = json!({"assetId": "LV3.101_Load_1", "epoch": epoch});
+        let journal = call(place, 1, "balancing.journal", &meter);
+        let statements = journal["statements"].as_array().expect("statements");
+        let metered = statements
+            .iter()
+            .filter(|statement| statement["kind"] == "metered");
+        let metered: Vec<_> = metered.map(|statement| statement["energy"].as_i64()).collect();
+        assert_eq!(metered, [Some(wh)], "epoch {epoch}");
+    }
+}
+
+#[test]
+fn it_resumes_beside_automatic_sealing_and_stops_at_its_limit() {
+    let place = UpDirectory::new();
+    let file = std::fs::read_to_string(place.path("cluster.toml")).expect("the cluster file");
+    std::fs::write(place.path("cluster.toml"), file + "\n[seal]\nauto = true\n").expect("writable");
+    let up = start(&place, &["--live", "--live-epochs", "4"]);
+    until(&place, "an epoch is traded", |status| traded(status) >= 1);
+    drop(up);
+
+    // With --once it is an error if the demonstration's totals don't fit the contracts' any more.
+    let (code, out, error) = place.up(&["--demo-epochs", "4", "--live", "--live-epochs", "4", "--once"]);
+    assert_eq!(code, 0, "{out}{error}");
+    assert!((out + &error).contains("stopped at its limit of 4 epochs"));
+
+    let _up = start(&place, &["--no-demo", "--live-epochs", "4"]);
+    assert_refused(&place, "limit of 4 epochs");
+    assert_booked_once(&place, 4);
+    let newest = call(&place, 1, "balancing.epochs", &json!({"limit": 1}));
+    assert_eq!(newest[0]["epoch"], FIRST + 3);
+    assert_eq!(
+        (&newest[0]["open"], &newest[0]["corrections"]),
+        (&json!(0), &json!(0))
+    );
+}
+
+#[test]
+fn it_follows_the_majority_and_waits_without_one() {
+    let place = UpDirectory::new();
+    let _up = start(&place, &[]);
+    assert_eq!(post(&place, "/api/live", &json!({"on": "yes"})).status, 422);
+    assert_eq!(switch(&place, true).ok()["state"], "trading");
+
+    let leader = eventually("there is a leader", PATIENCE, || {
+        call(&place, 1, "cluster.status", &json!({}))["leader"].as_u64()
+    });
+    harm(&place, "cut", leader);
+    let before = traded(&until(&place, "it answers", |_| true));
+    until(&place, "the other two trade", |status| {
+        traded(status) >= before + 2
+    });
+
+    let second = leader % 3 + 1;
+    harm(&place, "cut", second);
+    let waiting = until(&place, "it waits", |status| status["state"] == "waiting");
+    assert!(
+        waiting["message"]
+            .as_str()
+            .is_some_and(|said| said.contains("no node has a majority"))
+    );
+    harm(&place, "mend", leader);
+    harm(&place, "mend", second);
+    let resumed = until(&place, "it trades again", |status| {
+        status["state"] == "trading" && traded(status) > traded(&waiting)
+    });
+
+    // It stops at values that aren't its own, and leaves them open.
+    let taken = FIRST + traded(&resumed) + 3;
+    let own = json!({"meterId": "roof", "epoch": taken, "consumption": 5, "label": "sun"});
+    call(&place, 1, "balancing.addSettlement", &own);
+    let stopped = until(&place, "it stops", |status| status["state"] == "unavailable");
+    assert_eq!(traded(&stopped), taken - FIRST);
+    assert_refused(&place, &format!("data of its own in epoch {taken}"));
+    assert_eq!(
+        call(&place, 1, "balancing.epoch", &json!({"epoch": taken}))["seals"],
+        0
+    );
+    let epochs = call(
+        &place,
+        1,
+        "balancing.course",
+        &json!({"assetId": "LV3.101_Load_1"}),
+    );
+    assert_eq!(epochs[0]["epoch"], taken - 1);
+    assert_booked_once(&place, taken - FIRST);
+}
+
+#[test]
+fn a_cluster_with_its_own_data_is_refused_and_left_alone() {
+    let place = UpDirectory::new();
+    let up = start(&place, &["--no-demo"]);
+    assert_refused(&place, "continues the demonstration");
+    call(&place, 1, "asset.upsert", &json!({"assetId": "roof"}));
+    drop(up);
+
+    let (code, out, error) = place.up(&["--demo-epochs", "4", "--live"]);
+    assert!(
+        code == 2 && error.contains("data of its own, such as the asset \"roof\""),
+        "{code} {error}"
+    );
+    assert!(!out.contains("tutorial"), "the demonstration ran: {out}");
+
+    let (code, _, error) = UpDirectory::in_production().up(&["--no-demo", "--live"]);
+    assert!(
+        code == 2 && error.contains("only a development cluster"),
+        "{code} {error}"
+    );
+}
