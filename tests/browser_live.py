@@ -78,6 +78,7 @@ def bill(page: Page, url: str) -> None:
     epoch = MONDAY - 5 * 96
     book_and_seal(url, "shed", epoch)
     page.goto(f"{url}/#/asset/shed/{epoch}")
+    expect(page.get_by_role("heading", level=1)).to_have_text("shed")
     offer = page.get_by_role("region", name="Bill")
     expect(offer).to_contain_text(f"June 2016 ({ZONE})")
     for kind in ("html", "csv", "json"):
@@ -99,7 +100,7 @@ def cut_and_recovery(page: Page, url: str) -> None:
     cut(page, 3)
     card(page, 3).get_by_role("button", name="Start live trading").click()
     expect(switch).to_be_checked()
-    expect(card(page, 3)).to_contain_text(re.compile(r"(?<!\d)([3-9]|\d\d) epochs behind"))
+    expect(card(page, 3).get_by_text(re.compile(r"^([3-9]|\d\d+) epochs behind$"))).to_be_visible()
     expect(card(page, 3).locator(".certified")).to_have_attribute("data-epoch", str(FIRST_LIVE - 1))
     for node in (1, 2):
         until_certified(page, node, FIRST_LIVE + 2)
@@ -116,6 +117,7 @@ def cut_and_recovery(page: Page, url: str) -> None:
     switch.click()
     expect(switch).not_to_be_checked()
     expect(page.get_by_text("no node is ahead")).to_have_count(3)
+    expect(card(page, 3).locator(".certified")).to_contain_text("Jun 2016")
     expect(page.locator("#agreement")).to_contain_text("are the same on nodes 1, 2 and 3")
 
 

@@ -85,6 +85,15 @@ fn it_resumes_beside_automatic_sealing_and_stops_at_its_limit() {
     std::fs::write(place.path("cluster.toml"), file + "\n[seal]\nauto = true\n").expect("writable");
     let up = start(&place, &["--live", "--live-epochs", "4"]);
     until(&place, "an epoch is traded", |status| traded(status) >= 1);
+    // As in the README's example; the street's firm contracts deliver in this epoch too.
+    let own = json!({"meterId": "roof", "epoch": 1_900_000, "consumption": 5, "label": "sun"});
+    call(&place, 1, "balancing.addSettlement", &own);
+    call(
+        &place,
+        1,
+        "balancing.sealEpoch",
+        &json!({"epoch": 1_900_000, "brief": true}),
+    );
     drop(up);
 
     // With --once it is an error if the demonstration's totals don't fit the contracts' any more.
@@ -95,7 +104,12 @@ fn it_resumes_beside_automatic_sealing_and_stops_at_its_limit() {
     let _up = start(&place, &["--no-demo", "--live-epochs", "4"]);
     assert_refused(&place, "limit of 4 epochs");
     assert_booked_once(&place, 4);
-    let newest = call(&place, 1, "balancing.epochs", &json!({"limit": 1}));
+    let newest = call(
+        &place,
+        1,
+        "balancing.epochs",
+        &json!({"before": 1_900_000, "limit": 1}),
+    );
     assert_eq!(newest[0]["epoch"], FIRST + 3);
     assert_eq!(
         (&newest[0]["open"], &newest[0]["corrections"]),

@@ -45,6 +45,8 @@ async function draw(element, make, layout) {
   for (const old of shown.keys()) {
     if (!old.isConnected && shown.delete(old)) Plotly.purge(old)
   }
+  // After a resize the library takes the element's height, which would otherwise collapse.
+  element.style.height = `${layout.height ?? 300}px`
   shown.set(element, again)
   await again()
   return element

@@ -12,8 +12,12 @@ export async function liveStatus() {
 
 const isOn = live => live?.state === 'trading' || live?.state === 'waiting'
 
-/** While live trading is on, the overview ignores epochs from this one on: a user's own would hide its progress. */
-export const horizon = live => isOn(live) ? live.first + live.limit : undefined
+let endOfLive
+/** Once this page has seen live trading, the overview ignores epochs from this one on: a user's own would hide its progress. */
+export function horizon(live) {
+  if (isOn(live)) endOfLive = live.first + live.limit
+  return endOfLive
+}
 
 /** A button that switches live trading, and a place for the reason if that fails. */
 function switchButton(on, attributes, ...label) {

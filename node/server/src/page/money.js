@@ -18,7 +18,7 @@ export const amount = millionths => decimal(millionths || 0, 4, 4)
 /** The cells for a contract's price and for the amount of what it delivered; either may be unknown. */
 export function priced(price, wh) {
   if (price === undefined) return ['', '']
-  return [decimal(price, 2, 6), wh > 0 ? amount(cost(wh, price)) : '']
+  return [decimal(price, 3, 6), wh > 0 ? amount(cost(wh, price)) : '']
 }
 
 /** What contracts that others own delivered to or from an asset, by its whole journal of an epoch. */

@@ -20,6 +20,8 @@ use server::client::{ApiRequest, Client};
 const AT_ONCE: usize = 16;
 /// Balances in one answer: the most that nodes give.
 const PAGE: usize = 100;
+/// With more epochs outside the week than this, the contracts' totals are not compared.
+const MOST_OTHER_EPOCHS: usize = 2_000;
 
 /// Sums over the week, Wh unless said otherwise.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -92,7 +94,6 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
         delivering.extend(crossing.contracts);
     }
     figures.contracts = delivering.len();
-    let traded_later = traded_later(client, week).await?;
 
     let ask = ApiRequest::new("contract.list", &json!({"limit": 10_000}));
     let contracts = client.call(0, &ask).await?.ok(&ask.action)?;
@@ -107,11 +108,10 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
         })
         .filter_map(|contract| contract["balanced"].as_i64())
         .collect();
-    expect(
-        "the contracts' delivered totals",
-        balanced.iter().sum(),
-        figures.traded + traded_later,
-    )?;
+    if let Some(elsewhere) = traded_elsewhere(client, week).await? {
+        let total = figures.traded + elsewhere;
+        expect("the contracts' delivered totals", balanced.iter().sum(), total)?;
+    }
 
     let local = (
         figures.production - figures.to_grid,
@@ -121,20 +121,24 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
     Ok(figures)
 }
 
-/// What the street's contracts delivered in live trading, which their totals include.
-async fn traded_later(client: &Client, week: &Week) -> Result<i64, Failure> {
-    let first = week.epochs.last().map_or(0, |row| row.0 + 1);
-    let later = history::epochs(client, 0, first..first + u64::from(super::live::LIMIT)).await?;
-    stream::iter(
-        later
-            .iter()
-            .filter_map(|entry| entry["epoch"].as_u64())
-            .enumerate(),
-    )
-    .map(|(turn, epoch)| crossing(client, turn, epoch))
-    .buffered(AT_ONCE)
-    .try_fold(0, |sum, crossing| async move { Ok(sum + crossing.traded) })
-    .await
+/// What the street's contracts delivered outside the week, which their totals include: in live trading, and the firm ones in
+/// every epoch that a user seals. `None` if there are too many such epochs to read.
+async fn traded_elsewhere(client: &Client, week: &Week) -> Result<Option<i64>, Failure> {
+    let all = history::epochs(client, 0, 0..u64::MAX).await?;
+    let others: Vec<u64> = all
+        .iter()
+        .filter_map(|entry| entry["epoch"].as_u64())
+        .filter(|epoch| week.epochs.binary_search_by_key(epoch, |row| row.0).is_err())
+        .collect();
+    if others.len() > MOST_OTHER_EPOCHS {
+        return Ok(None);
+    }
+    stream::iter(others.into_iter().enumerate())
+        .map(|(turn, epoch)| crossing(client, turn, epoch))
+        .buffered(AT_ONCE)
+        .try_fold(0, |sum, crossing| async move { Ok(sum + crossing.traded) })
+        .await
+        .map(Some)
 }
 
 fn expect(what: &str, found: i64, expected: i64) -> Result<(), Failure> {

@@ -10,12 +10,15 @@ use server::client::{ApiRequest, Client};
 /// Epochs in one answer: the most that nodes give.
 const PAGE: u64 = 1_000;
 
-/// The entries of `balancing.epochs` within a range, oldest first.
+/// The entries of `balancing.epochs` within a range, oldest first. A range may end at `u64::MAX`.
 pub(super) async fn epochs(client: &Client, node: usize, range: Range<u64>) -> Result<Vec<Value>, Failure> {
     let number = |entry: &Value| entry["epoch"].as_u64().unwrap_or_default();
     let (mut all, mut before) = (Vec::new(), range.end);
     while before > range.start {
-        let body = json!({"before": before, "limit": PAGE.min(before - range.start)});
+        let mut body = json!({"limit": PAGE.min(before - range.start)});
+        if before < u64::MAX {
+            body["before"] = json!(before);
+        }
         let ask = ApiRequest::new("balancing.epochs", &body);
         let page = client.call(node, &ask).await?.ok(&ask.action)?;
         let page = page.as_array().map_or(&[][..], Vec::as_slice);
