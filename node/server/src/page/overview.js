@@ -79,7 +79,7 @@ export async function overview(before) {
   const all = nodes.nodes.map(({ node }) => node)
   const oldest = epochs.at(-1)?.epoch
   const [latest, certified] = await Promise.all([
-    look(epochs.find(epoch => epoch.seals && !epoch.open && epoch.epoch < (end ?? Infinity)) ?? epochs[0]), certifiedEpochs(end)])
+    look(epochs.find(epoch => (epoch.seals || epoch.archived) && !epoch.open && epoch.epoch < (end ?? Infinity)) ?? epochs[0]), certifiedEpochs(end)])
   const draw = () => [
     h('h1', {}, 'Who delivered energy to whom, agreed by all nodes'),
     h('p', { class: 'soft' }, 'Meters report their measurements. Each node computes who delivered to whom and signs only its own result. ',
