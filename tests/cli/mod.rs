@@ -1,6 +1,7 @@
 //! The commands of `gridseal`.
 
 mod bench;
+mod bill;
 mod commands;
 mod fault_injection;
 mod study;

@@ -12,6 +12,7 @@ pub mod api;
 pub mod archive;
 pub mod backend;
 pub mod base;
+pub mod bill;
 pub mod byzantine;
 pub mod client;
 pub mod cluster;

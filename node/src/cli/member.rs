@@ -107,6 +107,8 @@ enum Action {
         #[arg(long, value_name = "ID")]
         id: u64,
     },
+    /// Sign the voters and admins that the verifier of a bill can't link to the genesis yet.
+    Endorse,
     /// List voters and learners.
     List,
 }
@@ -120,6 +122,9 @@ impl Member {
         let client = self.options.client(PATIENCE).await?;
         let (id, action, done) = match self.action {
             Action::List => return list(&client, self.options.json).await,
+            Action::Endorse => {
+                return super::endorse::run(&client, &self.options.data, self.options.json).await;
+            }
             Action::Lead { id } => return lead(&client, &self.options.data, id, self.options.json).await,
             Action::Snapshot { id } => {
                 let answer = order(&client, &self.options.data, id, AdminTask::Snapshot {}).await?;

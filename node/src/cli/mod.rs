@@ -5,10 +5,12 @@
 
 mod backup;
 mod bench;
+mod bill;
 mod r#break;
 mod call;
 mod children;
 mod demo;
+mod endorse;
 mod fault_controller;
 mod import;
 mod keys;
@@ -63,6 +65,7 @@ enum Command {
     Node(node::Node),
     Call(call::Call),
     Status(status::Status),
+    Bill(bill::Command),
     Verify(verify::Verify),
     Keys(keys::Keys),
     Member(member::Member),
@@ -205,6 +208,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Node(command) => command.run().await,
         Command::Call(command) => command.run().await,
         Command::Status(command) => command.run().await,
+        Command::Bill(command) => command.run().await,
         Command::Verify(command) => command.run(),
         Command::Keys(command) => command.run().await,
         Command::Member(command) => command.run().await,

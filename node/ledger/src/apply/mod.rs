@@ -11,6 +11,7 @@ pub(crate) mod authorization;
 mod batch;
 mod block;
 mod contract;
+mod endorsement;
 mod envelope;
 mod pending;
 mod reading;
@@ -228,6 +229,7 @@ impl Ledger {
                 Ok(Outcome::Access { index })
             }
             Action::Withdraw { action } => self.withdraw(&envelope.signer, action).map(changed),
+            Action::Endorse { voters, admins } => self.endorse(envelope, voters, admins).map(changed),
             Action::UpsertAsset {
                 asset,
                 kind,

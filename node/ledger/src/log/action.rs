@@ -5,7 +5,7 @@ use crate::base::units::{Epoch, Timestamp, Wh};
 use crate::crypto::digest::{Digest, digest};
 use crate::crypto::key::PublicKey;
 use crate::log::batch::{AssetUpsert, NewContract};
-use crate::log::voters::NodeId;
+use crate::log::voters::{NodeId, Voter};
 use crate::model::asset::AssetId;
 use crate::model::balancing_rule::Rule;
 use crate::model::contract::{Change, ContractId, Delivery, Status, Terms};
@@ -185,6 +185,13 @@ pub enum Action {
         /// [`Action::digest`] of that action.
         action: Digest,
     },
+    /// A node or an admin states that these sets are or were in force. Verifiers follow such statements from the genesis.
+    Endorse {
+        /// One whole configuration, sorted by node.
+        voters: Vec<Voter>,
+        /// All admins.
+        admins: BTreeSet<PublicKey>,
+    },
 }
 
 /// The entry version of asset and contract batches. A node must not propose one until all members read that version.
@@ -260,7 +267,7 @@ impl Action {
     /// Whether it is refused under rules 1.
     pub(crate) fn needs_rules_2(&self) -> bool {
         match self {
-            Action::KnowRules { .. } | Action::AdoptRules { .. } => false,
+            Action::KnowRules { .. } | Action::AdoptRules { .. } | Action::Endorse { .. } => false,
             Action::UpsertAssets { .. } | Action::AddContracts { .. } => {
                 self.items().any(|item| item.needs_rules_2())
             }
@@ -279,6 +286,7 @@ impl Action {
             | Action::SetAdmins { .. }
             | Action::ReplaceKey { .. }
             | Action::SetSealPolicy { .. }
+            | Action::Endorse { .. }
             | Action::Withdraw { .. } => ACCESS_VERSION,
             Action::UpsertAssetFrom { .. }
             | Action::ChangeContractFrom { .. }
@@ -328,4 +336,5 @@ canonical_enum!(Action {
     30 => ReplaceKey { old, new },
     31 => SetSealPolicy { policy },
     32 => Withdraw { action },
+    33 => Endorse { voters, admins },
 });

@@ -280,6 +280,9 @@ pub enum Refusal {
         "a key may have 256 pending actions with 16 MiB in all; withdraw some, or wait for the other signatures"
     )]
     TooManyPending {},
+    /// An endorsement is not true.
+    #[error("these voters are not in force and never were at a block, or these are not the current admins")]
+    NotInForce {},
 }
 
 canonical_enum!(Refusal {
@@ -342,6 +345,7 @@ canonical_enum!(Refusal {
     56 => LastAdmin {},
     57 => UnknownPending { action },
     58 => TooManyPending {},
+    59 => NotInForce {},
 });
 
 impl Refusal {
@@ -406,6 +410,7 @@ impl Refusal {
             Refusal::LastAdmin {} => "last_admin",
             Refusal::UnknownPending { .. } => "unknown_pending",
             Refusal::TooManyPending {} => "too_many_pending",
+            Refusal::NotInForce {} => "not_in_force",
         }
     }
 

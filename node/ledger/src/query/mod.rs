@@ -1,5 +1,6 @@
 //! Read-only views of the state, and the certificates that prove seals to third parties.
 
+pub mod archive_rows;
 pub mod certificate;
 pub mod consistency;
 pub mod export;
@@ -7,3 +8,4 @@ pub mod listing;
 pub mod overview;
 pub mod read;
 mod resealing;
+pub mod trust;

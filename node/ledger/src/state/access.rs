@@ -29,6 +29,8 @@ pub struct Access {
     /// By the action's digest. Expired ones stay until the next one is added.
     pub(crate) pending: BTreeMap<Digest, Pending>,
     pub(crate) agreements: BTreeMap<ContractId, Arc<Agreement>>,
+    /// Envelopes with [`Action::Endorse`], oldest first.
+    pub(crate) endorsements: Vec<Envelope>,
 }
 
 canonical_struct!(Access {
@@ -39,7 +41,8 @@ canonical_struct!(Access {
     revoked,
     policy,
     pending,
-    agreements
+    agreements,
+    endorsements
 });
 
 impl Access {
@@ -100,6 +103,11 @@ impl Access {
     /// All such contracts, in id order.
     pub fn agreements(&self) -> impl Iterator<Item = (&ContractId, &Agreement)> {
         self.agreements.iter().map(|(id, agreement)| (id, &**agreement))
+    }
+
+    /// How many endorsements are kept. The number only grows.
+    pub fn endorsement_count(&self) -> usize {
+        self.endorsements.len()
     }
 
     /// Whether the key may act on every asset without a grant: a gateway, or an admin of a cluster that one party founded.

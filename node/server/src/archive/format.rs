@@ -423,7 +423,7 @@ pub(super) fn nets(epoch: Epoch, statements: &[Bytes], asset: u32) -> io::Result
     Ok(nets)
 }
 
-fn open(content: &Bytes, table: &str, epoch: Epoch) -> io::Result<Table> {
+pub(super) fn open(content: &Bytes, table: &str, epoch: Epoch) -> io::Result<Table> {
     let opened = Table::open(content.clone())?;
     let expected = [
         ("format", FORMAT),
@@ -441,7 +441,7 @@ fn open(content: &Bytes, table: &str, epoch: Epoch) -> io::Result<Table> {
     Ok(opened)
 }
 
-fn rows(table: &Table) -> io::Result<impl Iterator<Item = (Row, Option<Label>)>> {
+pub(super) fn rows(table: &Table) -> io::Result<impl Iterator<Item = (Row, Option<Label>)>> {
     let index = table.longs("index")?;
     let position = table.numbers("position")?;
     let (from, to) = (table.numbers("from_number")?, table.numbers("to_number")?);

@@ -14,6 +14,7 @@
 mod archiver;
 mod format;
 mod group;
+mod journals;
 mod source;
 
 use std::collections::{BTreeMap, BTreeSet};

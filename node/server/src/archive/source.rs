@@ -1,5 +1,7 @@
 //! Reads the tables of an archived epoch: its slices of its group's files, and the files of its own.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use ledger::state::archive::{ArchiveFile, Slice};
 use ledger::{Digest, Epoch, Ledger};
@@ -33,6 +35,13 @@ impl Source {
     /// Identifies the table's content.
     pub(super) fn digest(&self) -> Digest {
         self.slice.map_or(self.file.digest, |slice| slice.digest)
+    }
+
+    /// The table's bytes within its group's file; `None` if it is a whole file.
+    pub(super) fn range(&self) -> Option<Range<usize>> {
+        let slice = self.slice?;
+        let start = usize::try_from(slice.offset).ok()?;
+        Some(start..start + usize::try_from(slice.table_bytes).ok()?)
     }
 
     /// Reads and checks the table.

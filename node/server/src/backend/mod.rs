@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::archive::ArchiveStatus;
 use crate::base::config::Sealing;
+use crate::bill::{Draft, Period, Proof, Query, TooLarge};
 use crate::fault_injection::ParentChannel;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
@@ -61,6 +62,20 @@ pub trait Backend: Send + Sync + 'static {
     /// that. `None` if nobody can read it.
     fn exchanged<'a>(&'a self, _epoch: Epoch, _asset: &'a AssetId) -> BoxFuture<'a, Option<(i128, i128)>> {
         Box::pin(std::future::ready(None))
+    }
+
+    /// The proof of an asset's bill at the ledger's present state, confirmed by the voters that respond. Without an archive and
+    /// peers, it is read from the ledger and stays unconfirmed.
+    fn bill(
+        &self,
+        asset: AssetId,
+        period: Period,
+    ) -> BoxFuture<'_, Result<Result<Proof, TooLarge>, RequestError>> {
+        let ledger = self.ledger().read();
+        let proof = Draft::of_resident(&ledger, Query::now(&ledger, asset, period));
+        Box::pin(std::future::ready(
+            proof.transpose().ok_or(RequestError::NoLeader),
+        ))
     }
 
     /// What happens here, for those who listen. Nothing, where nobody tells.

@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::{Gateway, admin_commands, coalescer};
 use crate::archive::ArchiveStatus;
 use crate::backend::{Backend, Health, NodeStatus, Receipt, RequestError};
+use crate::bill::{Period, Proof, TooLarge};
 use crate::fault_injection::ParentChannel;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
@@ -106,6 +107,14 @@ impl Backend for Gateway {
 
     fn exchanged<'a>(&'a self, epoch: Epoch, asset: &'a AssetId) -> BoxFuture<'a, Option<(i128, i128)>> {
         Box::pin(async move { self.inner.archive.exchanged(epoch, asset).await.ok() })
+    }
+
+    fn bill(
+        &self,
+        asset: AssetId,
+        period: Period,
+    ) -> BoxFuture<'_, Result<Result<Proof, TooLarge>, RequestError>> {
+        Box::pin(self.make_bill(asset, period))
     }
 
     fn events(&self) -> Events {

@@ -13,6 +13,7 @@ mod admin_commands;
 mod archive_budget;
 mod backend_impl;
 mod batcher;
+mod billing;
 mod coalescer;
 mod delivery;
 mod entry_builder;
@@ -139,9 +140,10 @@ pub(crate) struct Inner {
 
 impl Gateway {
     pub(crate) fn new(inner: Inner) -> Self {
-        Gateway {
-            inner: Arc::new(inner),
-        }
+        let inner = Arc::new(inner);
+        // A service belongs to one gateway.
+        let _ = inner.peers.gateway.set(Arc::downgrade(&inner));
+        Gateway { inner }
     }
 
     /// Lets the parent process inject faults into this node.

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::backend::ChangeRefusal;
+use crate::bill::Query;
 
 /// A request to the leader. First byte: the version of this enum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +23,8 @@ pub(crate) enum Request {
     ReadPoint,
     /// Check and propose this `ledger::Envelope` with a membership change. Builds without the check answer `Malformed`.
     ChangeMembers(Bytes),
+    /// Asks any voter to assemble this bill and sign its reference. Builds without bills answer `Malformed`.
+    ConfirmBill(Query),
 }
 
 impl Request {
@@ -67,6 +70,8 @@ pub(crate) enum Response {
     Report(Report),
     /// Certainly not proposed. Only in answer to [`Request::ChangeMembers`].
     ChangeRefused(ChangeRefusal),
+    /// The answer to [`Request::ConfirmBill`]; a node that doesn't sign answers `Busy`.
+    BillConfirmed(ledger::Signature),
 }
 
 const VERSION: u8 = 1;

@@ -3,7 +3,7 @@
 //! A peer has only proved that it knows the shared secret, so the leader accepts from peers only what it would accept from
 //! clients.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 use bytes::Bytes;
 use ledger::base::canonical::Canonical;
@@ -11,12 +11,12 @@ use ledger::log::block::Attestation;
 use ledger::{Envelope, Ledger, Refusal};
 use parking_lot::RwLock;
 use raft::{BoxFuture, ReadError, Replica, Service};
-use tokio::sync::{Mutex, mpsc, oneshot};
+use tokio::sync::{Mutex, Semaphore, mpsc, oneshot};
 
 use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
-use super::{archive_budget, membership_check};
+use super::{Gateway, Inner, archive_budget, membership_check};
 use crate::runtime::status;
 
 /// The service behind the peers' port.
@@ -28,6 +28,10 @@ pub(crate) struct PeerService {
     pub(crate) prober: Arc<PeerProber>,
     /// Held from the check of a membership change until it is applied: two may each be harmless, and together stop the cluster.
     changing: Mutex<()>,
+    /// Confirms bills, once the node has started.
+    pub(super) gateway: OnceLock<Weak<Inner>>,
+    /// Limits the bills that are assembled for peers at once.
+    pub(super) confirming: Semaphore,
 }
 
 /// What the leader does with an envelope from a peer.
@@ -54,6 +58,8 @@ impl PeerService {
             replica,
             prober,
             changing: Mutex::new(()),
+            gateway: OnceLock::new(),
+            confirming: Semaphore::new(2),
         }
     }
 
@@ -190,6 +196,13 @@ impl Service for PeerService {
                     envelopes,
                     attestations,
                 }) => self.propose(from, envelopes, attestations).await,
+                Some(Request::ConfirmBill(query)) => match self.gateway.get().and_then(Weak::upgrade) {
+                    Some(inner) => {
+                        let signature = Gateway { inner }.confirm_bill(query).await;
+                        signature.map_or(Response::Busy, Response::BillConfirmed)
+                    }
+                    None => Response::Busy,
+                },
                 Some(Request::ReadPoint) => self.read_point().await,
                 None => {
                     tracing::warn!(from, bytes = request.len(), "malformed peer request");

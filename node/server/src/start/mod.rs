@@ -448,6 +448,7 @@ async fn finish(
     };
     supervisor.spawn("batcher", batcher.run());
     supervisor.spawn("membership", membership::run(gateway.clone()));
+    supervisor.spawn_once("endorser", crate::cluster::endorser::run(gateway.clone()));
     supervisor.spawn_once("rules announcer", rules_announcer::run(gateway.clone()));
     supervisor.spawn(
         "event publisher",

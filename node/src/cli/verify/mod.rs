@@ -1,5 +1,6 @@
-//! `gridseal verify`: checks proofs of seals, or the results of a study, offline, against trusted keys.
+//! `gridseal verify`: checks proofs of seals, a bill, or the results of a study, offline, against trusted keys.
 
+pub(super) mod bill;
 mod conflicts;
 pub(super) mod results;
 
@@ -20,9 +21,11 @@ use super::{Failure, text};
 use server::keys::{identity, jwks};
 use server::outln;
 
-/// Verify offline the proofs from `gridseal call balancing.proof assetId=… epoch=…`, or a study's folder of results.
+/// Verify offline a bill, the proofs from `gridseal call balancing.proof assetId=… epoch=…`, or a study's folder of results.
 ///
-/// Trust comes from your own lists of node keys only: a JWK set (--keys, as `gridseal keys voters` prints it for someone you
+/// A bill's proof needs only --genesis. The bill is recomputed from it and printed; any other files must be that bill as text, CSV or HTML.
+///
+/// For seals, trust comes from your own lists of node keys only: a JWK set (--keys, as `gridseal keys voters` prints it for someone you
 /// trust) or a genesis.json that you hold (--genesis). One of the lists must be that of the voters when the proof was signed, which
 /// `gridseal keys voters --proof FILE` prints after a change of members or keys. No node is contacted.
 ///
@@ -35,7 +38,8 @@ use server::outln;
 /// Exit codes: 0 all is valid, 1 something is invalid (the error names the failing part), 2 a file is missing, empty or not JSON.
 #[derive(Debug, Args)]
 pub(super) struct Verify {
-    /// Files with one or more concatenated proofs, as returned by balancing.proof; - is standard input. Or one folder of results.
+    /// Files with one or more concatenated proofs, as returned by balancing.proof; - is standard input. Or a bill's proof and
+    /// its documents. Or one folder of results.
     #[arg(required = true)]
     file: Vec<PathBuf>,
     /// The node keys you trust, as a JWK set. Repeat it for proofs from before and after a change of members or keys.
@@ -47,7 +51,7 @@ pub(super) struct Verify {
     /// For a folder of results: the folder of the community file. It and all input files must be there, unchanged.
     #[arg(long, value_name = "DIR")]
     inputs: Option<PathBuf>,
-    /// Print {"valid": …, "verdict" or "error": …}; for valid results also "certified".
+    /// Print {"valid": …, "verdict" or "error": …}; for valid results also "certified", and for valid bills "confirmed".
     #[arg(long)]
     json: bool,
 }
@@ -91,11 +95,14 @@ impl Verify {
             };
             return self.print(
                 verdict.map(printable).map_err(text::printable_failure),
-                Some(is_certified),
+                Some(("certified", is_certified)),
             );
         }
         let texts = self.file.iter().map(|file| read(file));
         let texts = texts.collect::<Result<Vec<_>, _>>()?;
+        if let Some(place) = texts.iter().position(|text| bill::is_proof(text)) {
+            return self.check_bill(&texts, place);
+        }
         let mut proofs = Vec::new();
         for (file, text) in self.file.iter().zip(&texts) {
             let file = (texts.len() > 1).then(|| format!("{}, ", file.display()));
@@ -109,12 +116,27 @@ impl Verify {
         self.print(verdict, None)
     }
 
-    fn print(&self, verdict: Result<String, Failure>, is_certified: Option<bool>) -> Result<(), Failure> {
+    /// Checks the bill's proof at this place among the files' texts, and the others against it.
+    fn check_bill(&self, texts: &[String], place: usize) -> Result<(), Failure> {
+        let Some(genesis) = self.genesis.as_ref().filter(|_| self.keys.is_empty()) else {
+            let message = "a bill is verified against the genesis alone: give --genesis FILE, and no --keys";
+            return Err(Failure::Usage(message.to_owned()));
+        };
+        let files = self.file.iter().map(PathBuf::as_path);
+        let mut documents: Vec<_> = files.zip(texts.iter().map(String::as_str)).collect();
+        let (_, proof) = documents.remove(place);
+        let verdict = bill::check(proof, &documents, &identity::read_genesis(genesis)?);
+        let is_confirmed = verdict.as_ref().is_ok_and(|(_, is_confirmed)| *is_confirmed);
+        let words = verdict.map(|(words, _)| words).map_err(text::printable_failure);
+        self.print(words, Some(("confirmed", is_confirmed)))
+    }
+
+    fn print(&self, verdict: Result<String, Failure>, flag: Option<(&str, bool)>) -> Result<(), Failure> {
         if self.json {
-            let report = match (&verdict, is_certified) {
+            let report = match (&verdict, flag) {
                 (Ok(words), None) => json!({"valid": true, "verdict": words}),
-                (Ok(words), Some(is_certified)) => {
-                    json!({"valid": true, "certified": is_certified, "verdict": words})
+                (Ok(words), Some((name, is_set))) => {
+                    json!({"valid": true, name: is_set, "verdict": words})
                 }
                 (Err(failure), _) => json!({"valid": false, "error": failure.to_string()}),
             };

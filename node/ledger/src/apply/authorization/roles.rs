@@ -97,7 +97,7 @@ impl Ledger {
                 self.require_on(key, Role::Operator, &grant.scope)
             }
             // These check their signer when they are executed.
-            Action::KnowRules { .. } | Action::Withdraw { .. } => Ok(()),
+            Action::KnowRules { .. } | Action::Withdraw { .. } | Action::Endorse { .. } => Ok(()),
             Action::SetAuditRule { .. }
             | Action::AdoptRules { .. }
             | Action::RegisterNode { .. }

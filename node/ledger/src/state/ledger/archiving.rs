@@ -269,6 +269,7 @@ impl Ledger {
             | Action::ReplaceKey { .. }
             | Action::SetSealPolicy { .. }
             | Action::Withdraw { .. }
+            | Action::Endorse { .. }
             | Action::AdoptRules { .. } => {}
         }
     }

@@ -4,9 +4,11 @@
 //! ([`super::json_writer`]); if it turns out to be short, it is sent in one piece.
 
 use axum::body::Body;
-use axum::http::header::CONTENT_TYPE;
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
+use bytes::Bytes;
+use futures::future::BoxFuture;
 use futures::{FutureExt as _, StreamExt as _, stream};
 use ledger::Timestamp;
 use serde::Serialize;
@@ -14,7 +16,7 @@ use serde_json::Value;
 
 use super::error::ApiError;
 use super::json_writer::{self, JsonWriter, Write};
-use super::memory_budget::MemoryBudget;
+use super::memory_budget::{MemoryBudget, Permit};
 use super::paging::NEXT;
 
 /// The ledger's time in milliseconds, in every response.
@@ -32,7 +34,15 @@ pub(crate) struct ApiResponse {
 
 enum Content {
     Value(Value),
-    Streamed { bytes: usize, write: Write },
+    Streamed {
+        bytes: usize,
+        write: Write,
+    },
+    Document {
+        media: &'static str,
+        bytes: usize,
+        make: BoxFuture<'static, Result<String, ApiError>>,
+    },
 }
 
 impl ApiResponse {
@@ -60,6 +70,17 @@ impl ApiResponse {
         ApiResponse { body, now: None }
     }
 
+    /// A response of any media type that is made in one piece, once `bytes` of memory are available.
+    pub(crate) fn document(
+        media: &'static str,
+        bytes: usize,
+        make: impl Future<Output = Result<String, ApiError>> + Send + 'static,
+    ) -> ApiResponse {
+        let make = make.boxed();
+        let body = Content::Document { media, bytes, make };
+        ApiResponse { body, now: None }
+    }
+
     pub(crate) fn at(self, now: Option<Timestamp>) -> ApiResponse {
         ApiResponse { now, ..self }
     }
@@ -76,6 +97,10 @@ impl ApiResponse {
         let (bytes, write) = match self.body {
             Content::Value(body) => return Ok(json(StatusCode::OK, body, now())),
             Content::Streamed { bytes, write } => (bytes, write),
+            Content::Document { media, bytes, make } => {
+                let permit = budget.acquire_timeout(bytes).await?;
+                return Ok(document(media, make.await?, permit, now()));
+            }
         };
         let permit = match done {
             true => budget.acquire(bytes).await,
@@ -119,6 +144,34 @@ impl From<Value> for ApiResponse {
 
 pub(crate) fn json(status: StatusCode, body: Value, now: Timestamp) -> Response {
     response(status, Body::from(body.to_string()), now)
+}
+
+/// Holds the permit until the client has read the text.
+fn document(media: &'static str, text: String, permit: Permit, now: Timestamp) -> Response {
+    struct Held {
+        text: String,
+        _permit: Permit,
+    }
+    impl AsRef<[u8]> for Held {
+        fn as_ref(&self) -> &[u8] {
+            self.text.as_bytes()
+        }
+    }
+    let body = Bytes::from_owner(Held {
+        text,
+        _permit: permit,
+    });
+    let mut response = response(StatusCode::OK, body.into(), now);
+    for (name, value) in [
+        (CONTENT_TYPE, media),
+        (X_CONTENT_TYPE_OPTIONS, "nosniff"),
+        (CACHE_CONTROL, "no-store"),
+    ] {
+        response
+            .headers_mut()
+            .insert(name, HeaderValue::from_static(value));
+    }
+    response
 }
 
 fn response(status: StatusCode, body: Body, now: Timestamp) -> Response {

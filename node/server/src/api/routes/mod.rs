@@ -6,6 +6,7 @@ mod asset_filter;
 mod audit;
 mod balancing;
 mod cluster;
+mod cluster_links;
 mod cluster_nodes;
 mod contract;
 mod demometer;
@@ -33,6 +34,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         balancing::journal::ROUTES,
         balancing::balance::ROUTES,
         balancing::proof::ROUTES,
+        balancing::bill::ROUTES,
         balancing::upstream::ROUTES,
         balancing::epoch::ROUTES,
         audit::ROUTES,
@@ -41,6 +43,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         settlement::ROUTES,
         access::ROUTES,
         cluster::ROUTES,
+        cluster_links::ROUTES,
         cluster_nodes::ROUTES,
         envelope::ROUTES,
     ];

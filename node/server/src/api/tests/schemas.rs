@@ -176,6 +176,11 @@ fn every_answer_is_as_promised() {
         ("balancing.peers", json!({ "assetId": "seller1" })),
         ("balancing.getUpstream", json!({ "assetId": "seller1" })),
         ("balancing.proof", of("seller1")),
+        (
+            "balancing.bill",
+            json!({ "assetId": "seller1", "from": 1336, "to": 1337 }),
+        ),
+        ("cluster.unlinked", json!({})),
         ("balancing.decodeSeal", json!({ "seal": seal["seal"] })),
         ("contract.confirm", json!({ "contractId": "ppa1" })),
         ("contract.cancel", json!({ "contractId": "ppa1" })),

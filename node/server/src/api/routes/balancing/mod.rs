@@ -1,6 +1,7 @@
 //! The `balancing` service: settlements, seals, and reads of journals and balances.
 
 pub(crate) mod balance;
+pub(crate) mod bill;
 pub(crate) mod epoch;
 pub(crate) mod journal;
 pub(crate) mod proof;

@@ -1,0 +1,161 @@
+//! The sets of voters and admins that a verifier can trust, given only the genesis.
+//!
+//! A set is trusted if it is the genesis's, or if the quorum of a trusted set of voters or the threshold of a trusted set of admins
+//! [endorsed](Action::Endorse) it. Signing a recovery endorses its members.
+
+use crate::crypto::digest::ClusterId;
+use crate::crypto::key::PublicKey;
+use crate::log::action::Action;
+use crate::log::envelope::Envelope;
+use crate::log::generation::Recovery;
+use crate::log::genesis::Genesis;
+use crate::log::voters::{NodeId, Voter, quorum};
+use crate::state::ledger::Ledger;
+use std::collections::{BTreeMap, BTreeSet};
+
+type Keys = BTreeSet<PublicKey>;
+
+/// What leads from the genesis to later sets.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Links {
+    /// Envelopes with [`Action::Endorse`].
+    pub endorsements: Vec<Envelope>,
+    /// Oldest first.
+    pub recoveries: Vec<Recovery>,
+}
+
+/// The link at this position, from 0, is not what it claims to be.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum LinkError {
+    /// It is another action, or its signature is invalid.
+    #[error("endorsement {0} (from 0) is not a valid endorsement for this cluster")]
+    Endorsement(usize),
+    /// It belongs to another cluster, or its signature is invalid.
+    #[error("recovery {0} (from 0) is not a validly signed recovery of this cluster")]
+    Recovery(usize),
+}
+
+/// The trusted sets.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Trust {
+    voters: BTreeSet<Vec<Voter>>,
+    admins: BTreeSet<Keys>,
+}
+
+/// The voters and admins that an envelope endorses.
+pub fn endorsed(envelope: &Envelope) -> Option<(&[Voter], &Keys)> {
+    match &envelope.action {
+        Action::Endorse { voters, admins } => Some((voters, admins)),
+        _ => None,
+    }
+}
+
+/// The keys that signed a recovery of this cluster; `None` if it is invalid. They count as endorsing its members.
+fn recovery_signers(recovery: &Recovery, cluster: ClusterId) -> Option<Keys> {
+    let is_signed = recovery.admin.verify(&recovery.digest().0, &recovery.signature);
+    (recovery.cluster == cluster && is_signed).then(|| [recovery.admin].into())
+}
+
+fn voters_of(nodes: impl Iterator<Item = (NodeId, PublicKey)>) -> Vec<Voter> {
+    let mut voters: Vec<Voter> = nodes.map(|(node, key)| Voter { node, key: Some(key) }).collect();
+    voters.sort();
+    voters
+}
+
+fn is_quorum(voters: &[Voter], signers: &Keys) -> bool {
+    // A key that is listed twice counts once.
+    let keys: Keys = voters.iter().filter_map(|voter| voter.key).collect();
+    keys.intersection(signers).count() >= quorum(voters.len())
+}
+
+impl Trust {
+    /// Follows the links, in any order, as far as they lead.
+    ///
+    /// # Errors
+    /// The first link that is invalid. One that is valid but leads nowhere is no error.
+    pub fn of(genesis: &Genesis, links: &Links) -> Result<Trust, LinkError> {
+        let cluster = genesis.cluster();
+        let mut voters: BTreeMap<Vec<Voter>, Keys> = BTreeMap::new();
+        let mut admins: BTreeMap<&Keys, Keys> = BTreeMap::new();
+        for (place, envelope) in links.endorsements.iter().enumerate() {
+            let sets = endorsed(envelope).filter(|_| envelope.verify(cluster));
+            let sets = sets.ok_or(LinkError::Endorsement(place))?;
+            voters.entry(sets.0.to_vec()).or_default().insert(envelope.signer);
+            admins.entry(sets.1).or_default().insert(envelope.signer);
+        }
+        let mut new = Trust::default();
+        new.voters.insert(voters_of(genesis.nodes.iter().copied()));
+        new.admins.insert(genesis.admins.iter().copied().collect());
+        for (place, recovery) in links.recoveries.iter().enumerate() {
+            let signers = recovery_signers(recovery, cluster).ok_or(LinkError::Recovery(place))?;
+            let members = recovery.members.iter().map(|member| (member.node, member.key));
+            voters.entry(voters_of(members)).or_default().extend(signers);
+        }
+        let threshold = |admins: &Keys| {
+            if genesis.is_joint() {
+                admins.len() / 2 + 1
+            } else {
+                1
+            }
+        };
+        let mut trust = Trust::default();
+        while new != Trust::default() {
+            let vouch = |signers: &Keys| {
+                let suffice = |set: &Keys| set.intersection(signers).count() >= threshold(set);
+                new.certifies(signers) || new.admins.iter().any(suffice)
+            };
+            let voters = voters.extract_if(.., |_, signers| vouch(signers));
+            let admins = admins.extract_if(.., |_, signers| vouch(signers));
+            let next = Trust {
+                voters: voters.map(|(set, _)| set).collect(),
+                admins: admins.map(|(set, _)| set.clone()).collect(),
+            };
+            trust.voters.extend(new.voters);
+            trust.admins.extend(new.admins);
+            new = next;
+        }
+        Ok(trust)
+    }
+
+    /// Whether these keys are a quorum of a trusted set of voters.
+    pub fn certifies(&self, signers: &Keys) -> bool {
+        self.voters.iter().any(|voters| is_quorum(voters, signers))
+    }
+
+    /// Whether this set of voters is trusted, or differs from a trusted one only by revoked keys.
+    pub fn has_voters(&self, voters: &[Voter]) -> bool {
+        let same = |(a, b): (&Voter, &Voter)| a.node == b.node && (a.key.is_none() || a.key == b.key);
+        let covers = |set: &Vec<Voter>| set.len() == voters.len() && voters.iter().zip(set).all(same);
+        self.voters.iter().any(covers)
+    }
+
+    /// Whether this set of admins is trusted.
+    pub fn has_admins(&self, admins: &Keys) -> bool {
+        self.admins.contains(admins)
+    }
+
+    /// The node that has this key in a trusted set of voters.
+    pub fn node_of(&self, key: &PublicKey) -> Option<NodeId> {
+        let mut voters = self.voters.iter().flatten();
+        voters
+            .find(|voter| voter.key == Some(*key))
+            .map(|voter| voter.node)
+    }
+}
+
+impl Ledger {
+    /// All endorsements and recoveries.
+    pub fn links(&self) -> Links {
+        Links {
+            endorsements: self.access.endorsements.clone(),
+            recoveries: self.generations.recoveries.clone(),
+        }
+    }
+
+    /// The sets of voters in force, then those of all blocks, newest first and with repetitions.
+    pub fn voter_sets(&self) -> impl Iterator<Item = &[Voter]> {
+        let past = self.chain.blocks.values().rev().map(|block| &*block.voters);
+        let all = std::iter::once(self.voters()).chain(past);
+        all.flat_map(|voters| &voters.0).map(Vec::as_slice)
+    }
+}

@@ -1,0 +1,125 @@
+//! `balancing.bill`: an asset's bill for a period, with its proof.
+
+use ledger::{ROOT, Refusal};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::api::http::parse::{self, ParseError};
+use crate::api::http::request::require_asset;
+use crate::api::http::spec::{ASSET, optional, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route};
+use crate::api::wire::Object;
+use crate::backend::RequestError;
+use crate::bill::{Bill, Format, Period, Proof};
+
+const EDGE: &str = r#"{"type":["string","integer"],"examples":["2026-11-01","2026-11-01T06:00",1992764]}"#;
+const FORMATS: &[&str] = &["json", "proof", "html", "csv", "text"];
+
+/// Estimated memory for one epoch of a proof, and for a whole proof at most.
+const EPOCH_BYTES: u64 = 16 << 10;
+const MOST_BYTES: u64 = 128 << 20;
+
+pub(crate) const ROUTES: &[Route] = &[Route {
+    name: "balancing.bill",
+    about: "An asset's bill: metered energy, and each contract's energy and amount, with a proof that `gridseal verify` checks \
+            against the genesis. The period is a `month`, or `from` and `to`: at most 36,000 epochs and 300,000 statements.",
+    params: &[
+        ASSET,
+        optional("month", schema::STRING, "a calendar month, such as 2026-11"),
+        optional(
+            "from",
+            EDGE,
+            "the first day or epoch, or the time at which the period begins",
+        ),
+        optional(
+            "to",
+            EDGE,
+            "the last day or epoch, or the time at which the period ends",
+        ),
+        optional("zone", schema::STRING, "an IANA time zone; UTC if not given"),
+        optional(
+            "format",
+            r#"{"type":"string","enum":["json","proof","html","csv","text"]}"#,
+            "`json` (the default) has the bill and its proof, `proof` only the proof; the others are the bill in that media type",
+        ),
+    ],
+    response: schema::of::<BillWithProof>,
+    refusals: &["root_not_sealable"],
+    handler: |request| Box::pin(bill(request)),
+    ..Route::READ_SEALED
+}];
+
+#[derive(Serialize, JsonSchema)]
+struct BillWithProof {
+    bill: Bill,
+    #[schemars(with = "Object")]
+    proof: Proof,
+}
+
+fn edge(json: &Json) -> Result<String, ParseError> {
+    match json {
+        Json::Number(digits) => Ok(digits.clone()),
+        // In a query, the `+` of an offset arrives as a space.
+        _ => parse::text(json).map(|text| match text.rsplit_once(' ') {
+            Some((time, offset)) if time.contains(':') => format!("{time}+{offset}"),
+            _ => text,
+        }),
+    }
+}
+
+async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let params = &request.params;
+    let asset = params.required("assetId", parse::asset)?;
+    let (month, zone) = (
+        params.optional("month", parse::text)?,
+        params.optional("zone", parse::text)?,
+    );
+    let (from, to) = (params.optional("from", edge)?, params.optional("to", edge)?);
+    let format = params.optional("format", parse::word(FORMATS, |word| word))?;
+    let (range, epoch_ms) = (
+        (from.as_deref(), to.as_deref()),
+        request.limits.epoch_ms.unsigned_abs(),
+    );
+    let period = Period::parse(
+        month.as_deref(),
+        range,
+        zone.as_deref().unwrap_or("UTC"),
+        epoch_ms,
+    );
+    let period = period.map_err(|error| params.invalid(error.field, error.expected))?;
+    if asset == *ROOT {
+        return Err(Refusal::RootNotSealable {}.into());
+    }
+    let head = {
+        let ledger = request.ledger();
+        require_asset(&ledger, &asset)?;
+        ledger.head().map(|block| block.header.index)
+    };
+    // Right after sealing, the nodes are still signing the block.
+    if let Some(head) = head {
+        request.backend.certified(head).await;
+    }
+    let (media, form) = match format {
+        Some("html") => ("text/html; charset=utf-8", Some(Format::Html)),
+        Some("csv") => ("text/csv; charset=utf-8", Some(Format::Csv)),
+        Some("text") => ("text/plain; charset=utf-8", Some(Format::Text)),
+        _ => ("application/json", None),
+    };
+    let bytes = usize::try_from((period.epochs() * EPOCH_BYTES).min(MOST_BYTES)).unwrap_or(usize::MAX);
+    Ok(ApiResponse::document(media, bytes, async move {
+        let field = if month.is_some() { "month" } else { "to" };
+        let proof = request.backend.bill(asset, period).await?;
+        let proof = proof.map_err(|too_large| request.params.invalid(field, too_large))?;
+        raft::block_in_place(|| {
+            if format == Some("proof") {
+                return Ok(proof.to_json());
+            }
+            let why = |why| format!("this node's data give an invalid bill: {why}");
+            let bill = Bill::of(&proof).map_err(|invalid| RequestError::Damaged { why: why(invalid) })?;
+            Ok(match form {
+                Some(form) => bill.render(form),
+                None => serde_json::to_string(&BillWithProof { bill, proof }).unwrap_or_default(),
+            })
+        })
+    }))
+}

@@ -1,0 +1,155 @@
+//! Reads one asset's journals over many epochs, for a bill.
+//!
+//! Archived epochs are neither loaded nor cached: a group's files are read once, and only the asset's rows become statements. The
+//! ledger is locked for one epoch at a time.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use bytes::Bytes;
+use ledger::base::canonical::Canonical as _;
+use ledger::model::seal::Seal;
+use ledger::query::archive_rows::shared_leaves;
+use ledger::state::journal::SealRecord;
+use ledger::{Digest, Epoch};
+use raft::{AttachmentError, AttachmentReader};
+
+use super::source::{Source, attachment};
+use super::{Archive, format};
+use crate::bill::{Draft, Journal, Proof, Query, TooLarge};
+use crate::runtime::status;
+
+/// The most bytes of archived epochs that one bill may read.
+const MOST_BYTES: u64 = 2 << 30;
+
+/// A group's file up to this size is read at once, and a larger one slice by slice.
+const WHOLE_FILE_BYTES: u64 = 32 << 20;
+
+/// The files of the group that was read last, by their place among an epoch's tables.
+type GroupFiles = BTreeMap<usize, (Digest, Bytes)>;
+
+impl Archive {
+    /// The proof of a bill, without confirmations; `None` before the genesis.
+    pub(crate) async fn bill(
+        &self,
+        query: Query,
+    ) -> Result<Result<Option<Proof>, TooLarge>, AttachmentError> {
+        let (epochs, number, bytes) = {
+            let ledger = status::read(&self.ledger);
+            let epochs = query.epochs(&ledger);
+            let bytes: u64 = epochs
+                .iter()
+                .filter_map(|epoch| ledger.archived_bytes(*epoch))
+                .sum();
+            (epochs, ledger.asset_number(&query.asset), bytes)
+        };
+        if bytes > MOST_BYTES {
+            let (most, needed) = (MOST_BYTES >> 20, bytes >> 20);
+            let why = format!("a bill may read {most} MiB of the archive, and this one needs {needed}");
+            return Ok(Err(TooLarge(why)));
+        }
+        let (mut draft, mut group) = (Draft::new(query), GroupFiles::new());
+        for epoch in epochs {
+            let found = {
+                let ledger = status::read(&self.ledger);
+                match Source::all(&ledger, epoch).zip(number) {
+                    Some((tables, number)) => Err((self.hold(&tables), tables, number)),
+                    None => Ok(draft.copy(&ledger, epoch)),
+                }
+            };
+            let journal = match found {
+                Ok(journal) => journal,
+                Err((_held, tables, number)) => {
+                    let contents = self.read_grouped(&tables, &mut group).await?;
+                    let is_large = contents.iter().map(Bytes::len).sum::<usize>() > 1 << 20;
+                    raft::block_in_place_if(is_large, || self.journal(&draft, epoch, number, &contents))?
+                }
+            };
+            let is_large = journal.leaves.len() > 10_000;
+            if let Err(too_large) = raft::block_in_place_if(is_large, || draft.add(journal)) {
+                return Ok(Err(too_large));
+            }
+            tokio::task::yield_now().await;
+        }
+        Ok(Ok(raft::block_in_place(|| draft.finish(&self.ledger.read()))))
+    }
+
+    async fn read_grouped(
+        &self,
+        tables: &[Source],
+        group: &mut GroupFiles,
+    ) -> Result<Vec<Bytes>, AttachmentError> {
+        let mut contents = Vec::with_capacity(tables.len());
+        for (place, table) in tables.iter().enumerate() {
+            let (file, guest) = (&table.file, AttachmentReader::Guest);
+            let Some(range) = table.range().filter(|_| file.bytes <= WHOLE_FILE_BYTES) else {
+                contents.push(table.read(&self.attachments, guest).await?);
+                continue;
+            };
+            let whole = match group.get(&place) {
+                Some((digest, whole)) if *digest == file.digest => whole.clone(),
+                _ => self.attachments.read(&attachment(file), guest).await?,
+            };
+            // The file has its recorded length, within which all slices lie.
+            contents.push(whole.slice(range));
+            group.insert(place, (file.digest, whole));
+        }
+        Ok(contents)
+    }
+
+    /// The journal of the asset with this number, out of an epoch's tables and those of its supplement.
+    fn journal(&self, draft: &Draft, epoch: Epoch, asset: u32, contents: &[Bytes]) -> io::Result<Journal> {
+        let (mut rows, mut seals, mut leaves, mut newest) = (Vec::new(), Vec::new(), BTreeMap::new(), None);
+        for [statements, sealed] in contents.as_chunks::<2>().0 {
+            let table = format::open(statements, "statements", epoch)?;
+            rows.extend(format::rows(&table)?.filter(|(row, _)| row.from == asset || row.to == asset));
+            let table = format::open(sealed, "seals", epoch)?;
+            let (digests, contents) = (table.texts("digest")?, table.texts("content")?);
+            let (blocks, places) = (table.longs("block")?, table.numbers("leaf")?);
+            for (at, owner) in table.numbers("asset_number")?.into_iter().enumerate() {
+                let digest = Digest(digests[at].data().try_into().map_err(io::Error::other)?);
+                let (index, leaf) = (blocks[at].cast_unsigned(), places[at]);
+                leaves.insert((index, leaf), digest);
+                if owner == asset {
+                    let seal = Seal::from_bytes(contents[at].data())
+                        .map_err(io::Error::other)?
+                        .into();
+                    // A bill doesn't ask which statements the sealing booked.
+                    seals.push(SealRecord {
+                        seal,
+                        digest,
+                        index,
+                        leaf,
+                        booked: 0,
+                    });
+                }
+            }
+            newest = Some(table);
+        }
+        let leaves = match (draft.lacks_leaves(&seals), newest) {
+            (Some(block), Some(table)) => {
+                let rest = BASE64_STANDARD.decode(table.metadata("rest").unwrap_or_default());
+                let own = leaves
+                    .range((block, 0)..=(block, u32::MAX))
+                    .map(|(_, digest)| *digest);
+                shared_leaves(&rest.map_err(io::Error::other)?, block).unwrap_or_else(|| own.collect())
+            }
+            _ => Vec::new(),
+        };
+        let ledger = status::read(&self.ledger);
+        let statements = rows
+            .into_iter()
+            .map(|(row, label)| ledger.statement_of_row(epoch, row, label));
+        let statements = statements.collect::<Option<_>>();
+        let statements =
+            statements.ok_or_else(|| io::Error::other(format!("epoch {epoch} has an invalid statement")))?;
+        Ok(Journal {
+            epoch,
+            statements,
+            seals,
+            leaves,
+        })
+    }
+}

@@ -1,0 +1,215 @@
+//! Checks a proof from the genesis down: links, headers, seals, statements, terms and confirmations.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ledger::crypto::merkle::Frontier;
+use ledger::log::block::Header;
+use ledger::log::generation::INDEX_GAP;
+use ledger::model::contract::Terms;
+use ledger::query::trust::Trust;
+use ledger::{Action, ClusterId, Digest, PublicKey};
+
+use super::period::Clock;
+use super::proof::{ContractProof, EpochProof, FORMAT, Proof, Sealed, Signed, confirmation_bytes};
+
+/// Which part of a proof fails.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct Invalid(pub(super) String);
+
+/// Fails with a message unless the condition holds.
+macro_rules! require {
+    ($holds:expr, $($message:tt)+) => {
+        match $holds {
+            true => {}
+            false => return Err(Invalid(format!($($message)+))),
+        }
+    };
+}
+pub(super) use require;
+
+/// What is known of a proof whose parts all fit together.
+#[derive(Debug)]
+pub(super) struct Checked {
+    pub(super) clock: Clock,
+    pub(super) reference: Digest,
+    /// Whether a quorum of trusted voters confirmed it.
+    pub(super) confirmed: bool,
+    /// The first block whose signers are no quorum of trusted voters.
+    pub(super) unlinked: Option<u64>,
+}
+
+/// Checks a proof without its `since`.
+pub(super) fn check(proof: &Proof, trust: &Trust) -> Result<Checked, Invalid> {
+    require!(
+        proof.format == FORMAT,
+        "its format is {:?}, and this build reads {FORMAT}",
+        proof.format
+    );
+    let cluster = proof.genesis.cluster();
+    let clock = proof.period.clock(proof.genesis.epoch_ms);
+    let clock =
+        clock.map_err(|error| Invalid(format!("its period is invalid: expected {}", error.expected)))?;
+    let (headers, unlinked) = headers(proof, cluster, trust)?;
+    require!(
+        proof.epochs.is_sorted_by(|a, b| a.epoch < b.epoch),
+        "its epochs are repeated or out of order"
+    );
+    for entry in &proof.epochs {
+        let in_epoch = |Invalid(why)| Invalid(format!("epoch {}: {why}", entry.epoch));
+        epoch(proof, cluster, entry, &headers).map_err(in_epoch)?;
+    }
+    let is_sorted = proof.contracts.is_sorted_by(|a, b| a.terms.0.id < b.terms.0.id);
+    require!(is_sorted, "its contracts are repeated or out of order");
+    for contract in &proof.contracts {
+        let in_contract = |Invalid(why)| Invalid(format!("contract {}: {why}", contract.terms.0.id));
+        agreement(contract, cluster).map_err(in_contract)?;
+    }
+    let reference = proof.reference();
+    let confirmers = signers(&proof.confirmations, |_| confirmation_bytes(reference)).ok_or_else(|| {
+        Invalid(
+            "the voters confirmed another bill: its asset, period, zone, block, seals or terms were changed"
+                .to_owned(),
+        )
+    })?;
+    Ok(Checked {
+        clock,
+        reference,
+        confirmed: trust.certifies(&confirmers),
+        unlinked,
+    })
+}
+
+/// The keys that signed; `None` if any signature is invalid.
+fn signers(signatures: &[Signed], message: impl Fn(&PublicKey) -> Vec<u8>) -> Option<BTreeSet<PublicKey>> {
+    let valid = |signed: &Signed| signed.key.verify(&message(&signed.key), &signed.signature);
+    signatures
+        .iter()
+        .map(|signed| valid(signed).then_some(signed.key))
+        .collect()
+}
+
+type Headers<'a> = BTreeMap<u64, &'a Header>;
+
+/// The signed headers by index, and the first block that trusted voters didn't certify.
+fn headers<'a>(
+    proof: &'a Proof,
+    cluster: ClusterId,
+    trust: &Trust,
+) -> Result<(Headers<'a>, Option<u64>), Invalid> {
+    let (mut headers, mut unlinked) = (Headers::new(), None);
+    for chain in &proof.chains {
+        let mut previous = None;
+        for header in &chain.headers {
+            let index = header.index;
+            require!(
+                header.cluster == cluster,
+                "block {index} belongs to another cluster"
+            );
+            let follows = previous
+                .replace(header.digest())
+                .is_none_or(|digest| digest == header.previous);
+            let ascends = headers.last_key_value().is_none_or(|(last, _)| *last < index);
+            require!(
+                follows && ascends,
+                "block {index} does not follow the block before it"
+            );
+            let mut recoveries = proof.recoveries.iter().map(|recovery| &recovery.0);
+            let is_abandoned =
+                recoveries.any(|at| at.block < index && index < at.cut.saturating_add(INDEX_GAP));
+            require!(!is_abandoned, "block {index} was abandoned by a recovery");
+            headers.insert(index, header);
+        }
+        let Some(last) = chain.headers.last() else {
+            return Err(Invalid("a chain has no headers".to_owned()));
+        };
+        let signers = signers(&chain.signatures, |key| last.signing_input(key).into_bytes());
+        let signers =
+            signers.ok_or_else(|| Invalid(format!("a signature of block {} is invalid", last.index)))?;
+        if !trust.certifies(&signers) {
+            unlinked.get_or_insert(last.index);
+        }
+    }
+    Ok((headers, unlinked))
+}
+
+fn epoch(
+    proof: &Proof,
+    cluster: ClusterId,
+    entry: &EpochProof,
+    headers: &Headers<'_>,
+) -> Result<(), Invalid> {
+    require!(
+        (proof.period.first..=proof.period.last).contains(&entry.epoch),
+        "it is outside the period"
+    );
+    let Some(Sealed {
+        seal,
+        block,
+        path,
+        statements,
+    }) = &entry.sealed
+    else {
+        require!(
+            entry.pending.is_some(),
+            "it has neither a seal nor a reason for lacking one"
+        );
+        return Ok(());
+    };
+    let is_own = (seal.cluster, &seal.asset, seal.epoch) == (cluster, &proof.asset, entry.epoch);
+    require!(is_own, "the seal belongs to another cluster, asset or epoch");
+    require!(*block <= proof.as_of, "block {block} is newer than the bill");
+    let leads_to = |header: &&Header| path.root(&seal.digest(), header.count.into()) == Some(header.root);
+    require!(
+        headers.get(block).is_some_and(leads_to),
+        "the seal is not in a signed block {block}"
+    );
+    let mut journal = Frontier::default();
+    statements
+        .iter()
+        .for_each(|statement| journal.push(statement.0.digest()));
+    let (given, sealed) = (journal.len(), seal.watermark);
+    require!(
+        given == sealed,
+        "there are {given} statements, but the seal covers {sealed}"
+    );
+    require!(
+        journal.root() == seal.root,
+        "the statements are not those that were sealed"
+    );
+    Ok(())
+}
+
+/// Checks that the proposal and the confirmation, if there are any, are signed and name the stored terms.
+fn agreement(contract: &ContractProof, cluster: ClusterId) -> Result<(), Invalid> {
+    let stored = &contract.terms.0;
+    let Some(proposal) = &contract.proposal else {
+        require!(
+            contract.confirmation.is_none(),
+            "it has a confirmation but no proposal"
+        );
+        return Ok(());
+    };
+    require!(proposal.0.verify(cluster), "the proposal's signature is invalid");
+    let Action::ProposeContract { terms, notice, .. } = &proposal.0.action else {
+        return Err(Invalid("the proposal is another action".to_owned()));
+    };
+    // The ledger dates a proposal that names no first epoch.
+    let dated = Terms {
+        valid_from: terms.valid_from.or(stored.valid_from),
+        ..terms.clone()
+    };
+    require!(dated == *stored, "other terms were proposed");
+    if let Some(confirmation) = &contract.confirmation {
+        require!(
+            confirmation.0.verify(cluster),
+            "the confirmation's signature is invalid"
+        );
+        let expected = Action::ConfirmContract {
+            contract: stored.id.clone(),
+            terms: stored.digest(*notice),
+        };
+        require!(confirmation.0.action == expected, "other terms were confirmed");
+    }
+    Ok(())
+}

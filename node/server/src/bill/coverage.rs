@@ -1,0 +1,123 @@
+//! Names the epochs that a bill doesn't cover, or not fully, and those that changed since an earlier bill.
+
+use std::collections::BTreeMap;
+
+use ledger::model::statement::Kind;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::check::{Invalid, require};
+use super::period::Clock;
+use super::proof::{EpochProof, Pending, Proof, Sealed};
+
+/// What is special about an epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(inline)]
+pub(super) enum Remark {
+    Empty,
+    Unsealed,
+    Uncertified,
+    Late,
+    UncertifiedCorrection,
+    TermsUnbound,
+    Corrected,
+}
+
+impl Remark {
+    pub(super) fn words(self) -> &'static str {
+        match self {
+            Remark::Empty => "not covered: no statements and no seal",
+            Remark::Unsealed => "not covered: not sealed yet",
+            Remark::Uncertified => "not covered: the seal is not certified yet",
+            Remark::Late => "partly covered: late statements await a correction",
+            Remark::UncertifiedCorrection => "partly covered: a correction is not certified yet",
+            Remark::TermsUnbound => "the contracts' terms are not bound by a quorum",
+            Remark::Corrected => "changed since the earlier bill",
+        }
+    }
+}
+
+/// Consecutive epochs with the same remark.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(inline)]
+pub(super) struct Span {
+    pub(super) remark: Remark,
+    pub(super) first: u64,
+    pub(super) last: u64,
+    pub(super) from: String,
+    pub(super) to: String,
+}
+
+fn spans(remarks: impl Iterator<Item = (u64, Remark)>, clock: &Clock) -> Vec<Span> {
+    let remarks: Vec<(u64, Remark)> = remarks.collect();
+    let runs = remarks.chunk_by(|a, b| (a.0 + 1, a.1) == *b);
+    let span = |run: &[(u64, Remark)]| {
+        let (&(first, remark), &(last, _)) = (run.first()?, run.last()?);
+        let (from, to) = (clock.show(first), clock.show(last + 1));
+        Some(Span {
+            remark,
+            first,
+            last,
+            from,
+            to,
+        })
+    };
+    runs.filter_map(span).collect()
+}
+
+/// Every epoch of a checked proof's period, with its entry if it has one.
+fn entries(proof: &Proof) -> impl Iterator<Item = (u64, Option<&EpochProof>)> {
+    let listed: BTreeMap<u64, &EpochProof> = proof
+        .epochs
+        .iter()
+        .map(|entry| (entry.epoch.get(), entry))
+        .collect();
+    (proof.period.first.get()..=proof.period.last.get())
+        .map(move |epoch| (epoch, listed.get(&epoch).copied()))
+}
+
+fn sealed(entry: Option<&EpochProof>) -> Option<&Sealed> {
+    entry?.sealed.as_ref()
+}
+
+/// The epochs that are not fully covered, then those with deliveries under unbound terms.
+pub(super) fn gaps(proof: &Proof, confirmed: bool, clock: &Clock) -> Vec<Span> {
+    let gap = |entry: Option<&EpochProof>| match entry.map(|entry| (entry.sealed.is_some(), entry.pending)) {
+        None => Some(Remark::Empty),
+        Some((_, None)) => None,
+        Some((false, Some(Pending::Unsealed))) => Some(Remark::Unsealed),
+        Some((false, Some(Pending::Uncertified))) => Some(Remark::Uncertified),
+        Some((true, Some(Pending::Unsealed))) => Some(Remark::Late),
+        Some((true, Some(Pending::Uncertified))) => Some(Remark::UncertifiedCorrection),
+    };
+    let trades = |sealed: &Sealed| {
+        let mut kinds = sealed.statements.iter().map(|statement| &statement.0.kind);
+        kinds.any(|kind| matches!(kind, Kind::Contract { .. }))
+    };
+    let gaps = entries(proof).filter_map(|(epoch, entry)| Some((epoch, gap(entry)?)));
+    let unbound = entries(proof).filter(|(_, entry)| !confirmed && sealed(*entry).is_some_and(trades));
+    spans(
+        gaps.chain(unbound.map(|(epoch, _)| (epoch, Remark::TermsUnbound))),
+        clock,
+    )
+}
+
+/// The epochs whose seal differs between two checked proofs of one period.
+pub(super) fn corrected(earlier: &Proof, current: &Proof, clock: &Clock) -> Result<Vec<Span>, Invalid> {
+    // A recovery may have abandoned what the earlier bill had.
+    let is_recovered = earlier.recoveries != current.recoveries;
+    let mut changed = Vec::new();
+    for ((epoch, before), (_, now)) in entries(earlier).zip(entries(current)) {
+        let [before, now] =
+            [before, now].map(|entry| sealed(entry).map_or(&[][..], |sealed| &sealed.statements));
+        require!(
+            is_recovered || now.starts_with(before),
+            "epoch {epoch}: the earlier bill has sealed statements that the new one lacks"
+        );
+        if before != now {
+            changed.push((epoch, Remark::Corrected));
+        }
+    }
+    Ok(spans(changed.into_iter(), clock))
+}

@@ -1,0 +1,282 @@
+//! Assembles a proof from an asset's journals, one epoch at a time.
+//!
+//! The ledger moves on meanwhile. Journals only grow, so a draft ignores whatever came after the entry of its [`Query`], and every
+//! node that has applied that entry assembles the same content.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ledger::crypto::merkle::{self, Path};
+use ledger::log::block::Block;
+use ledger::model::statement::Kind;
+use ledger::state::journal::SealRecord;
+use ledger::{AssetId, ContractId, Digest, Epoch, Ledger, Statement};
+use serde::{Deserialize, Serialize};
+
+use super::period::Period;
+use super::proof::{Chain, ContractProof, Encoded, EpochProof, FORMAT, Pending, Proof, Sealed, Signed};
+
+/// The most statements in one proof.
+const MOST_STATEMENTS: usize = 300_000;
+
+/// The most leaves whose trees are kept. Neighbouring epochs often share a block.
+const CACHED_LEAVES: usize = 100_000;
+
+/// Up to this many unneeded headers are cheaper than another certificate.
+const BRIDGED_HEADERS: usize = 2;
+
+/// The bill would take too much of a node.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("a shorter period: {0}; make several bills")]
+pub struct TooLarge(pub(crate) String);
+
+/// Which bill, and at which state of the ledger. Nodes send this to each other.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Query {
+    pub(crate) asset: AssetId,
+    pub(crate) period: Period,
+    /// The last log entry that counts.
+    pub(crate) entry: u64,
+    /// The newest block that was certified then; 0 if there was none.
+    pub(crate) block: u64,
+}
+
+impl Query {
+    /// The bill at the ledger's present state.
+    pub(crate) fn now(ledger: &Ledger, asset: AssetId, period: Period) -> Query {
+        Query {
+            asset,
+            period,
+            entry: ledger.applied().unwrap_or(0),
+            block: ledger.certified().unwrap_or(0),
+        }
+    }
+
+    /// The epochs of the period in which the asset has a journal, ascending.
+    pub(crate) fn epochs(&self, ledger: &Ledger) -> Vec<Epoch> {
+        let end = Epoch::new(self.period.last.get() + 1).ok();
+        let most = usize::try_from(self.period.epochs()).unwrap_or(usize::MAX);
+        let mut epochs = ledger.epochs_of(&self.asset, end, most);
+        epochs.retain(|epoch| *epoch >= self.period.first);
+        epochs.reverse();
+        epochs
+    }
+}
+
+/// An asset's journal of one epoch.
+#[derive(Debug)]
+pub(crate) struct Journal {
+    pub(crate) epoch: Epoch,
+    pub(crate) statements: Vec<Statement>,
+    /// All versions, oldest first.
+    pub(crate) seals: Vec<SealRecord>,
+    /// The leaves of the block that [`Draft::lacks_leaves`] names.
+    pub(crate) leaves: Vec<Digest>,
+}
+
+/// A proof in the making.
+#[derive(Debug)]
+pub(crate) struct Draft {
+    pub(crate) query: Query,
+    epochs: Vec<EpochProof>,
+    contracts: BTreeSet<ContractId>,
+    statements: usize,
+    trees: BTreeMap<u64, Tree>,
+}
+
+impl Draft {
+    pub(crate) fn new(query: Query) -> Draft {
+        Draft {
+            query,
+            epochs: Vec::new(),
+            contracts: BTreeSet::new(),
+            statements: 0,
+            trees: BTreeMap::new(),
+        }
+    }
+
+    /// The unconfirmed proof out of a ledger without an archive; `None` before the genesis.
+    pub(crate) fn of_resident(ledger: &Ledger, query: Query) -> Result<Option<Proof>, TooLarge> {
+        let mut draft = Draft::new(query);
+        for epoch in draft.query.epochs(ledger) {
+            draft.add(draft.copy(ledger, epoch))?;
+        }
+        Ok(draft.finish(ledger))
+    }
+
+    fn certified<'a>(&self, seals: &'a [SealRecord]) -> Option<&'a SealRecord> {
+        seals.iter().rfind(|record| record.index <= self.query.block)
+    }
+
+    /// The block whose leaves are needed to add a journal with these seals.
+    pub(crate) fn lacks_leaves(&self, seals: &[SealRecord]) -> Option<u64> {
+        let block = self.certified(seals)?.index;
+        (!self.trees.contains_key(&block)).then_some(block)
+    }
+
+    /// Copies the journal of an epoch that is in memory or cached.
+    pub(crate) fn copy(&self, ledger: &Ledger, epoch: Epoch) -> Journal {
+        let seals = ledger.seals(&self.query.asset, epoch).to_vec();
+        let leaves = self
+            .lacks_leaves(&seals)
+            .and_then(|block| ledger.block_leaves(block, epoch));
+        let page = ledger.journal_page(&self.query.asset, epoch, 0, MOST_STATEMENTS + 1);
+        Journal {
+            epoch,
+            statements: page.unwrap_or_default().statements,
+            leaves: leaves.unwrap_or_default().to_vec(),
+            seals,
+        }
+    }
+
+    /// Adds the journal of the next epoch.
+    pub(crate) fn add(&mut self, mut journal: Journal) -> Result<(), TooLarge> {
+        journal
+            .statements
+            .retain(|statement| statement.id.index <= self.query.entry);
+        journal.seals.retain(|record| record.index <= self.query.entry);
+        if journal.statements.is_empty() && journal.seals.is_empty() {
+            return Ok(());
+        }
+        self.statements += journal.statements.len();
+        if self.statements > MOST_STATEMENTS {
+            return Err(TooLarge(format!(
+                "a bill may have {MOST_STATEMENTS} statements, and this one exceeds that in epoch {}",
+                journal.epoch
+            )));
+        }
+        let watermark = |record: &SealRecord| usize::try_from(record.seal.watermark).unwrap_or(usize::MAX);
+        let pending = match journal.seals.last() {
+            Some(newest) if newest.index > self.query.block => Some(Pending::Uncertified),
+            newest if newest.map_or(0, watermark) < journal.statements.len() => Some(Pending::Unsealed),
+            _ => None,
+        };
+        let sealed = self.certified(&journal.seals).map(|record| {
+            journal.statements.truncate(watermark(record));
+            for statement in &journal.statements {
+                if let Kind::Contract { contract, .. } = &statement.kind {
+                    self.contracts.insert(contract.clone());
+                }
+            }
+            Sealed {
+                seal: (*record.seal).clone(),
+                block: record.index,
+                path: self.tree(record.index, &journal.leaves).path(record.leaf),
+                statements: journal.statements.into_iter().map(Encoded).collect(),
+            }
+        });
+        self.epochs.push(EpochProof {
+            epoch: journal.epoch,
+            sealed,
+            pending,
+        });
+        Ok(())
+    }
+
+    fn tree(&mut self, block: u64, leaves: &[Digest]) -> &Tree {
+        let is_full =
+            self.trees.len() >= 64 || self.trees.values().map(Tree::leaves).sum::<usize>() > CACHED_LEAVES;
+        if is_full && !self.trees.contains_key(&block) {
+            self.trees.clear();
+        }
+        self.trees.entry(block).or_insert_with(|| Tree::of(leaves))
+    }
+
+    /// Adds terms, headers and links. The proof has no confirmations yet. `None` before the genesis.
+    pub(crate) fn finish(self, ledger: &Ledger) -> Option<Proof> {
+        let contract = |id: &ContractId| {
+            let agreement = ledger.access().agreement(id);
+            Some(ContractProof {
+                terms: Encoded(ledger.contract(id)?.terms.clone()),
+                proposal: agreement.map(|agreement| Encoded(agreement.proposal.clone())),
+                confirmation: agreement.and_then(|agreement| agreement.confirmation.clone().map(Encoded)),
+            })
+        };
+        let sealed = self.epochs.iter().filter_map(|epoch| epoch.sealed.as_ref());
+        let links = ledger.links();
+        Some(Proof {
+            format: FORMAT.to_owned(),
+            genesis: ledger.genesis()?.clone(),
+            asset: self.query.asset,
+            period: self.query.period,
+            as_of: self.query.block,
+            contracts: self.contracts.iter().filter_map(contract).collect(),
+            chains: chains(ledger, sealed.map(|sealed| sealed.block).collect()),
+            epochs: self.epochs,
+            confirmations: Vec::new(),
+            endorsements: links.endorsements.into_iter().map(Encoded).collect(),
+            recoveries: links.recoveries.into_iter().map(Encoded).collect(),
+            since: None,
+        })
+    }
+}
+
+/// Covers these certified blocks with few chains, each of which ends in a block with a quorum of its own.
+fn chains(ledger: &Ledger, mut needed: BTreeSet<u64>) -> Vec<Chain> {
+    let has_quorum = |block: &Block| {
+        block
+            .voters
+            .certified_by(&block.signatures.keys().copied().collect())
+    };
+    let mut chains = Vec::new();
+    while let Some(first) = needed.pop_first() {
+        let mut headers = Vec::new();
+        for block in ledger.blocks(first, usize::MAX) {
+            let index = block.header.index;
+            headers.push(block.header.clone());
+            needed.remove(&index);
+            let mut ahead = ledger.blocks(index + 1, BRIDGED_HEADERS + 1);
+            if !ahead.any(|next| needed.contains(&next.header.index)) && has_quorum(block) {
+                let signatures = block.signatures.iter().filter_map(|(node, &signature)| {
+                    let key = block.voters.key(*node)?;
+                    Some(Signed { key, signature })
+                });
+                let signatures = signatures.collect();
+                chains.push(Chain { headers, signatures });
+                break;
+            }
+        }
+    }
+    chains
+}
+
+/// All levels of a Merkle tree, from the leaves up. A node without a sibling moves up unchanged, which gives the tree of RFC 6962.
+#[derive(Debug)]
+struct Tree(Vec<Vec<Digest>>);
+
+impl Tree {
+    fn of(leaves: &[Digest]) -> Tree {
+        let parent = |pair: &[Digest]| pair.get(1).map_or(pair[0], |right| merkle::node(&pair[0], right));
+        let above = |level: &Vec<Digest>| (level.len() > 1).then(|| level.chunks(2).map(parent).collect());
+        Tree(std::iter::successors(Some(leaves.iter().map(merkle::leaf).collect()), above).collect())
+    }
+
+    fn leaves(&self) -> usize {
+        self.0.first().map_or(0, Vec::len)
+    }
+
+    fn path(&self, leaf: u32) -> Path {
+        let levels = self.0.iter().enumerate();
+        let siblings = levels.filter_map(|(height, level)| level.get((leaf as usize >> height) ^ 1));
+        Path {
+            leaf_index: leaf.into(),
+            hashes: siblings.copied().collect(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cached_trees_give_the_paths_of_the_ledger() {
+        let leaves: Vec<Digest> = (0..40).map(|byte| Digest([byte; 32])).collect();
+        for count in 1..=40 {
+            let leaves = &leaves[..count as usize];
+            let tree = Tree::of(leaves);
+            for leaf in 0..count {
+                assert_eq!(Some(tree.path(leaf)), merkle::path(leaves, leaf as usize));
+            }
+        }
+    }
+}

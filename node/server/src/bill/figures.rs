@@ -1,0 +1,136 @@
+//! Sums a proof's statements per meter and contract, and checks each amount against its price.
+
+use std::collections::BTreeMap;
+
+use ledger::model::contract::{Direction, Terms};
+use ledger::model::merit_order;
+use ledger::model::statement::{Kind, MeterSide};
+use ledger::{AssetId, ContractId, Label, MicroCurrency, Statement};
+
+use super::check::{Invalid, require};
+use super::proof::{Proof, Sealed};
+
+/// A contract as the billed asset sees it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Deal {
+    pub(super) contract: ContractId,
+    pub(super) counterparty: AssetId,
+    pub(super) buys: bool,
+    pub(super) price: MicroCurrency,
+}
+
+/// The sums of a period, in watt-hours and millionths of the currency.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Figures {
+    /// Drawn and fed in, by meter and label.
+    pub(super) meters: BTreeMap<(AssetId, Label), [i128; 2]>,
+    /// The energy, and the amount that the asset pays.
+    pub(super) deals: BTreeMap<Deal, [i128; 2]>,
+}
+
+impl Figures {
+    /// The figures of a checked proof.
+    pub(super) fn of(proof: &Proof) -> Result<Figures, Invalid> {
+        let terms = proof.contracts.iter().map(|contract| &contract.terms.0);
+        let terms: BTreeMap<&ContractId, &Terms> = terms.map(|terms| (&terms.id, terms)).collect();
+        let mut figures = Figures::default();
+        for sealed in proof.epochs.iter().filter_map(|epoch| epoch.sealed.as_ref()) {
+            let in_epoch = |Invalid(why)| Invalid(format!("epoch {}: {why}", sealed.seal.epoch));
+            figures.add(sealed, &terms).map_err(in_epoch)?;
+        }
+        require!(
+            figures.deals.len() == terms.len(),
+            "it has the terms of a contract without statements"
+        );
+        Ok(figures)
+    }
+
+    fn add(&mut self, sealed: &Sealed, terms: &BTreeMap<&ContractId, &Terms>) -> Result<(), Invalid> {
+        let mut delivered: BTreeMap<&ContractId, [i128; 2]> = BTreeMap::new();
+        for statement in sealed.statements.iter().map(|statement| &statement.0) {
+            let (from, to, energy) = delivery(statement);
+            match &statement.kind {
+                Kind::Metered { meter, label } => {
+                    let meter = if *meter == MeterSide::From {
+                        &statement.from
+                    } else {
+                        &statement.to
+                    };
+                    let sums = self.meters.entry((meter.clone(), label.clone())).or_default();
+                    sums[usize::from(meter == from)] += energy;
+                }
+                Kind::Contract { contract, value } => {
+                    let terms = terms.get(contract);
+                    let terms = terms
+                        .ok_or_else(|| Invalid(format!("the terms of contract {contract} are missing")))?;
+                    let parties = match terms.direction {
+                        Direction::To => (&terms.asset, &terms.partner),
+                        Direction::From => (&terms.partner, &terms.asset),
+                    };
+                    require!(
+                        (from, to) == parties,
+                        "contract {contract} has other parties or another direction"
+                    );
+                    // Rules 1 round each statement, and rules 2 the epoch's total so far.
+                    let so_far = delivered.entry(contract).or_default();
+                    let [all_energy, all_value] = match sealed.seal.standing {
+                        None => [energy, value.wide()],
+                        Some(_) => [so_far[0] + energy, so_far[1] + value.wide()],
+                    };
+                    *so_far = [all_energy, all_value];
+                    let fits = merit_order::value(terms, all_energy) == all_value;
+                    require!(
+                        fits,
+                        "the amount of contract {contract} is not its price times the energy"
+                    );
+                    let buys = *to == sealed.seal.asset;
+                    let deal = Deal {
+                        contract: contract.clone(),
+                        counterparty: if buys { from.clone() } else { to.clone() },
+                        buys,
+                        price: terms.price,
+                    };
+                    let sums = self.deals.entry(deal).or_default();
+                    sums[0] += energy;
+                    sums[1] += if buys { value.wide() } else { -value.wide() };
+                }
+                Kind::Residual | Kind::Closing { .. } | Kind::Counter { .. } => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// What has changed since the earlier figures.
+    pub(super) fn minus(&self, earlier: &Figures) -> Figures {
+        Figures {
+            meters: difference(&self.meters, &earlier.meters),
+            deals: difference(&self.deals, &earlier.deals),
+        }
+    }
+
+    /// What the asset pays in all.
+    pub(super) fn amount(&self) -> i128 {
+        self.deals.values().map(|[_, amount]| amount).sum()
+    }
+}
+
+/// Who delivered to whom, and how much. A reversal is a negative delivery in the original direction.
+fn delivery(statement: &Statement) -> (&AssetId, &AssetId, i128) {
+    match statement.back {
+        false => (&statement.from, &statement.to, statement.energy.wide()),
+        true => (&statement.to, &statement.from, -statement.energy.wide()),
+    }
+}
+
+fn difference<K: Clone + Ord>(
+    now: &BTreeMap<K, [i128; 2]>,
+    earlier: &BTreeMap<K, [i128; 2]>,
+) -> BTreeMap<K, [i128; 2]> {
+    let mut changes = now.clone();
+    for (key, [first, second]) in earlier {
+        let change = changes.entry(key.clone()).or_default();
+        *change = [change[0] - first, change[1] - second];
+    }
+    changes.retain(|_, change| *change != [0, 0]);
+    changes
+}

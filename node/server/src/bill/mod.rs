@@ -1,0 +1,27 @@
+//! Bills and their proofs, without any I/O. `docs/bills.md` describes both.
+//!
+//! ```text
+//! journals ─ Draft ─ Proof ─ check ─ Figures ─ Bill ─ text, CSV, HTML, JSON
+//! ```
+//!
+//! A [`Bill`] can only be computed from a [`Proof`], so a node, `gridseal bill` and `gridseal verify` show the same figures.
+
+mod check;
+mod coverage;
+mod draft;
+mod figures;
+mod period;
+mod proof;
+mod render;
+mod summary;
+#[cfg(test)]
+mod tests;
+
+pub use check::Invalid;
+pub use draft::TooLarge;
+pub(crate) use draft::{Draft, Journal, Query};
+pub use period::{Period, PeriodError};
+pub use proof::{FORMAT, Proof, Since};
+pub(crate) use proof::{Signed, confirmation_bytes};
+pub use render::Format;
+pub use summary::Bill;

@@ -1,0 +1,190 @@
+//! The period of a bill: the epochs that begin within a month or a range of local time.
+
+use jiff::civil::{Date, DateTime};
+use jiff::tz::TimeZone;
+use jiff::{Timestamp, Zoned};
+use ledger::Epoch;
+use serde::{Deserialize, Serialize};
+
+/// The most epochs in one bill: a leap year of quarter-hours fits.
+const MOST_EPOCHS: u64 = 36_000;
+
+/// A range of epochs, and the time zone in which it is shown.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Period {
+    /// The first epoch.
+    pub first: Epoch,
+    /// The last epoch, included.
+    pub last: Epoch,
+    /// An IANA name.
+    pub zone: String,
+}
+
+/// A parameter that describes no period.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{field}: expected {expected}")]
+pub struct PeriodError {
+    /// `month`, `from`, `to` or `zone`.
+    pub field: &'static str,
+    /// What would be right.
+    pub expected: String,
+}
+
+fn expected(field: &'static str, what: impl Into<String>) -> PeriodError {
+    PeriodError {
+        field,
+        expected: what.into(),
+    }
+}
+
+fn time_zone(name: &str) -> Result<TimeZone, PeriodError> {
+    let zone = TimeZone::get(name).ok().filter(|zone| zone.iana_name().is_some());
+    zone.ok_or_else(|| expected("zone", "an IANA time zone such as Europe/Berlin or UTC"))
+}
+
+impl Period {
+    /// The period of a `month`, or `from` one date, time or epoch `to` another. A date or an epoch is included; a time is not.
+    ///
+    /// # Errors
+    /// The parameter that is missing or wrong.
+    pub fn parse(
+        month: Option<&str>,
+        (from, to): (Option<&str>, Option<&str>),
+        zone: &str,
+        epoch_ms: u64,
+    ) -> Result<Period, PeriodError> {
+        let zone = time_zone(zone)?;
+        let (field, first, end) = match (month, from, to) {
+            (Some(month), None, None) => {
+                let edges = month_edges(month, &zone, epoch_ms);
+                let (first, end) =
+                    edges.ok_or_else(|| expected("month", "a month such as 2026-11, from 1970 on"))?;
+                ("month", first, end)
+            }
+            (None, Some(from), Some(to)) => (
+                "to",
+                edge("from", from, &zone, epoch_ms)?,
+                edge("to", to, &zone, epoch_ms)?,
+            ),
+            (None, Some(_), None) => return Err(expected("to", "the end of the range that `from` begins")),
+            (None, None, Some(_)) => return Err(expected("from", "the start of the range that `to` ends")),
+            _ => {
+                return Err(expected(
+                    "month",
+                    "either a month such as 2026-11, or both `from` and `to`",
+                ));
+            }
+        };
+        let last = end.checked_sub(1).and_then(|last| Epoch::new(last).ok());
+        let (Ok(first), Some(last)) = (Epoch::new(first), last) else {
+            return Err(expected(field, "a range of epochs from 0 to 2^40 - 1"));
+        };
+        let zone = zone.iana_name().unwrap_or_default().to_owned();
+        let period = Period { first, last, zone };
+        match period.clock(epoch_ms) {
+            Ok(_) => Ok(period),
+            Err(error) => Err(PeriodError { field, ..error }),
+        }
+    }
+
+    /// How many epochs it has.
+    pub(crate) fn epochs(&self) -> u64 {
+        (self.last.get() + 1).saturating_sub(self.first.get())
+    }
+
+    /// Checks the period, and returns the clock that shows its times.
+    pub(crate) fn clock(&self, epoch_ms: u64) -> Result<Clock, PeriodError> {
+        let zone = time_zone(&self.zone)?;
+        let clock = Clock { zone, epoch_ms };
+        match self.epochs() {
+            0 => Err(expected(
+                "to",
+                "an end after the start, with the beginning of an epoch between them",
+            )),
+            epochs if epochs > MOST_EPOCHS => Err(expected(
+                "to",
+                format!("at most {MOST_EPOCHS} epochs in one bill, not {epochs}; make several bills"),
+            )),
+            _ if clock.start(self.last.get() + 1).is_none() => {
+                Err(expected("to", "an end before the year 9999"))
+            }
+            _ => Ok(clock),
+        }
+    }
+}
+
+/// The first epoch that begins at this moment or later.
+fn epoch_from(time: Timestamp, epoch_ms: u64) -> Option<u64> {
+    let ms = u64::try_from(time.as_millisecond()).ok()?;
+    (epoch_ms > 0).then(|| ms.div_ceil(epoch_ms))
+}
+
+fn epoch_of_day(day: Date, zone: &TimeZone, epoch_ms: u64) -> Option<u64> {
+    epoch_from(day.to_zoned(zone.clone()).ok()?.timestamp(), epoch_ms)
+}
+
+fn month_edges(month: &str, zone: &TimeZone, epoch_ms: u64) -> Option<(u64, u64)> {
+    let first: Date = format!("{month}-01").parse().ok().filter(|_| month.len() == 7)?;
+    let next = first.last_of_month().tomorrow().ok()?;
+    epoch_of_day(first, zone, epoch_ms).zip(epoch_of_day(next, zone, epoch_ms))
+}
+
+/// For `from` the first epoch of the period, for `to` the first one after it.
+fn edge(field: &'static str, text: &str, zone: &TimeZone, epoch_ms: u64) -> Result<u64, PeriodError> {
+    let is_end = field == "to";
+    let epoch = if let Ok(epoch) = text.parse::<u64>() {
+        // 20261130 would be an epoch in the year 2547.
+        let is_date = text.len() == 8 && text.starts_with("20") && text.parse::<Date>().is_ok();
+        epoch
+            .checked_add(u64::from(is_end))
+            .filter(|_| !is_date || epoch_ms < 300_000)
+    } else if let (Ok(day), 10) = (text.parse::<Date>(), text.len()) {
+        let day = if is_end { day.tomorrow().ok() } else { Some(day) };
+        day.and_then(|day| epoch_of_day(day, zone, epoch_ms))
+    } else if let Ok(time) = text.parse::<Timestamp>() {
+        epoch_from(time, epoch_ms)
+    } else if let Some(time) = text.parse::<DateTime>().ok().filter(|_| !text.contains('[')) {
+        let time = zone.to_ambiguous_timestamp(time).unambiguous().map_err(|_| {
+            expected(
+                field,
+                "a time with its offset, such as 2026-10-25T02:30+01:00: the clocks skip or repeat this one",
+            )
+        })?;
+        epoch_from(time, epoch_ms)
+    } else {
+        None
+    };
+    epoch.ok_or_else(|| {
+        expected(
+            field,
+            "a date (2026-11-01), a time (2026-11-01T06:00) or an epoch, from 1970 on",
+        )
+    })
+}
+
+/// Shows epochs as local times.
+#[derive(Clone, Debug)]
+pub(crate) struct Clock {
+    zone: TimeZone,
+    epoch_ms: u64,
+}
+
+impl Clock {
+    fn start(&self, epoch: u64) -> Option<Zoned> {
+        let ms = i64::try_from(epoch.checked_mul(self.epoch_ms)?).ok()?;
+        Some(Timestamp::from_millisecond(ms).ok()?.to_zoned(self.zone.clone()))
+    }
+
+    /// When an epoch of the period, or the one after it, begins. The offset tells repeated hours apart.
+    pub(crate) fn show(&self, epoch: u64) -> String {
+        let format = match self.epoch_ms.is_multiple_of(60_000) {
+            true => "%Y-%m-%d %H:%M%:z",
+            false => "%Y-%m-%d %H:%M:%S%.f%:z",
+        };
+        let start = self.start(epoch);
+        start
+            .map(|time| time.strftime(format).to_string())
+            .unwrap_or_default()
+    }
+}

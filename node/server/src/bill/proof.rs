@@ -1,0 +1,191 @@
+//! The proof file: JSON, with canonical bytes in base64url where the ledger has no JSON form.
+
+use ledger::base::canonical::{Canonical, Encoder};
+use ledger::crypto::digest::digest;
+use ledger::crypto::jws::{base64url, base64url_decode};
+use ledger::crypto::merkle::Path;
+use ledger::log::block::Header;
+use ledger::log::generation::{Lineage, Recovery};
+use ledger::model::contract::Terms;
+use ledger::model::seal::Seal;
+use ledger::query::trust::Links;
+use ledger::{AssetId, Digest, Envelope, Epoch, Genesis, PublicKey, Signature, Statement};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::period::Period;
+
+/// The `format` of a proof. It also fixes the bytes of the bill's text, CSV and HTML, which verifiers compare.
+pub const FORMAT: &str = "gridseal-bill/1";
+
+/// Everything that a bill is computed from and verified with.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Proof {
+    pub(super) format: String,
+    /// A verifier compares it with its own.
+    pub genesis: Genesis,
+    /// Whose bill.
+    pub asset: AssetId,
+    /// For when.
+    pub period: Period,
+    /// The newest certified block; 0 if there is none.
+    pub(super) as_of: u64,
+    /// The epochs in which the asset has statements, ascending.
+    pub(super) epochs: Vec<EpochProof>,
+    /// The contracts that delivered, by id.
+    pub(super) contracts: Vec<ContractProof>,
+    /// The headers of the seals' blocks, ascending.
+    pub(super) chains: Vec<Chain>,
+    /// The voters' signatures of [`confirmation_bytes`].
+    pub(crate) confirmations: Vec<Signed>,
+    pub(super) endorsements: Vec<Encoded<Envelope>>,
+    pub(super) recoveries: Vec<Encoded<Recovery>>,
+    /// The earlier bill whose corrections this one shows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since: Option<Box<Since>>,
+}
+
+/// What corrections are computed from. Neither proof has a `since` of its own.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Since {
+    /// The proof of the earlier bill.
+    pub earlier: Proof,
+    /// A new proof of its period, unless that is also the new bill's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub current: Option<Proof>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct EpochProof {
+    pub(super) epoch: Epoch,
+    /// The newest certified seal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) sealed: Option<Sealed>,
+    /// What the journal has beyond that seal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) pending: Option<Pending>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Sealed {
+    pub(super) seal: Seal,
+    pub(super) block: u64,
+    pub(super) path: Path,
+    /// The journal up to the seal's watermark.
+    pub(super) statements: Vec<Encoded<Statement>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Pending {
+    /// Statements that no seal covers.
+    Unsealed = 1,
+    /// A seal that awaits its certificate.
+    Uncertified = 2,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ContractProof {
+    pub(super) terms: Encoded<Terms>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) proposal: Option<Encoded<Envelope>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) confirmation: Option<Encoded<Envelope>>,
+}
+
+/// Consecutive headers, and the signatures of the last one, which cover them all.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Chain {
+    pub(super) headers: Vec<Header>,
+    pub(super) signatures: Vec<Signed>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Signed {
+    pub(crate) key: PublicKey,
+    pub(crate) signature: Signature,
+}
+
+/// A value whose JSON form is its canonical bytes in base64url.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Encoded<T>(pub(super) T);
+
+impl<T: Canonical> Serialize for Encoded<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&base64url(&self.0.to_bytes()))
+    }
+}
+
+impl<'de, T: Canonical> Deserialize<'de> for Encoded<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let bytes = base64url_decode(&String::deserialize(deserializer)?);
+        let bytes = bytes.ok_or_else(|| D::Error::custom("expected base64url"))?;
+        T::from_bytes(&bytes).map(Encoded).map_err(D::Error::custom)
+    }
+}
+
+/// What a voter signs to confirm the bill with this [reference](Proof::reference).
+pub(crate) fn confirmation_bytes(reference: Digest) -> Vec<u8> {
+    [b"gridseal/bill-confirmation/v1\0", &reference.0[..]].concat()
+}
+
+impl Proof {
+    /// Reads a proof file, without checking it.
+    ///
+    /// # Errors
+    /// It is no JSON, or no proof.
+    pub fn parse(json: &str) -> serde_json::Result<Proof> {
+        serde_json::from_str(json)
+    }
+
+    /// The proof file.
+    pub fn to_json(&self) -> String {
+        // No part of it can fail to serialize.
+        serde_json::to_string(self).unwrap_or_default()
+    }
+
+    pub(super) fn lineage(&self) -> Lineage {
+        Lineage(self.recoveries.iter().map(|recovery| recovery.0.link()).collect())
+    }
+
+    pub(crate) fn links(&self) -> Links {
+        Links {
+            endorsements: self.endorsements.iter().map(|link| link.0.clone()).collect(),
+            recoveries: self.recoveries.iter().map(|link| link.0.clone()).collect(),
+        }
+    }
+
+    /// The digest of what the voters confirm: that these are the asset's newest seals of the period, and these its contracts' terms.
+    pub(crate) fn reference(&self) -> Digest {
+        let mut out = Encoder::new();
+        self.genesis.cluster().encode(&mut out);
+        self.lineage().id().encode(&mut out);
+        self.asset.encode(&mut out);
+        self.period.first.encode(&mut out);
+        self.period.last.encode(&mut out);
+        out.text(&self.period.zone);
+        self.as_of.encode(&mut out);
+        out.count(self.epochs.len());
+        for epoch in &self.epochs {
+            epoch.epoch.encode(&mut out);
+            let seal = epoch.sealed.as_ref().map(|sealed| sealed.seal.digest());
+            seal.encode(&mut out);
+            out.byte(epoch.pending.map_or(0, |pending| pending as u8));
+        }
+        out.count(self.contracts.len());
+        for contract in &self.contracts {
+            contract.terms.0.encode(&mut out);
+            for envelope in [&contract.proposal, &contract.confirmation] {
+                out.optional(envelope.as_ref().map(|envelope| &envelope.0));
+            }
+        }
+        digest("bill", out.as_bytes())
+    }
+}

@@ -1,0 +1,72 @@
+//! A bill as one printable page, without scripts or other files.
+
+use super::layout::{Block, Table};
+use super::visible;
+
+const HEAD: &str = r#"<!DOCTYPE html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
+<style>
+body { font: 10.5pt/1.45 system-ui, sans-serif; color: #111; max-width: 52em; margin: 2em auto; padding: 0 1em; }
+h1, p, td { overflow-wrap: anywhere; }
+p { margin: .3em 0; }
+p.strong { font-size: 1.15em; font-weight: bold; border: 1.5pt solid; padding: .5em .7em; margin: 1em 0; }
+table { border-collapse: collapse; width: 100%; margin: 1.2em 0; }
+th, td { text-align: left; padding: .25em .5em; border-bottom: .5pt solid #bbb; unicode-bidi: isolate; }
+th { border-bottom: 1pt solid; }
+.number { text-align: right; white-space: nowrap; font-variant-numeric: tabular-nums; }
+.sums tbody tr:last-child { font-weight: bold; }
+tr, p.strong { break-inside: avoid; }
+h2 { break-after: avoid; }
+@page { margin: 18mm; }
+@media print { body { margin: 0; padding: 0; max-width: none; } }
+</style>
+"#;
+
+fn escape(text: &str) -> String {
+    visible(text)
+        .replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;")
+}
+
+pub(super) fn write(blocks: &[Block]) -> String {
+    let block = |block: &Block| match block {
+        Block::Title(text) => format!("<title>{0}</title>\n<h1>{0}</h1>\n", escape(text)),
+        Block::Heading(text) => format!("<h2>{}</h2>\n", escape(text)),
+        Block::Paragraph(text) => format!("<p>{}</p>\n", escape(text)),
+        Block::Strong(text) => format!("<p class=\"strong\">{}</p>\n", escape(text)),
+        Block::Table(rows) => table(rows),
+    };
+    format!("{HEAD}{}</html>\n", blocks.iter().map(block).collect::<String>())
+}
+
+fn table(table: &Table) -> String {
+    let row = |tag: &str, cells: Vec<&str>| {
+        let cell = |(column, text): (usize, &str)| {
+            let class = if column < table.numbers_from {
+                ""
+            } else {
+                " class=\"number\""
+            };
+            format!("<{tag}{class}>{}</{tag}>", escape(text))
+        };
+        format!(
+            "<tr>{}</tr>\n",
+            cells.into_iter().enumerate().map(cell).collect::<String>()
+        )
+    };
+    let rows = table.rows.iter();
+    let rows: String = rows
+        .map(|cells| row("td", cells.iter().map(String::as_str).collect()))
+        .collect();
+    let class = if table.numbers_from < table.head.len() {
+        " class=\"sums\""
+    } else {
+        ""
+    };
+    let head = row("th", table.head.to_vec());
+    format!("<table{class}>\n<thead>{head}</thead>\n<tbody>\n{rows}</tbody>\n</table>\n")
+}

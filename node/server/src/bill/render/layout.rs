@@ -1,0 +1,148 @@
+//! The content of a bill for people, in reading order. Text and HTML show the same blocks.
+
+use crate::bill::summary::{Bill, ContractSigners, Part};
+
+pub(super) const ROUNDING: &str = "Amounts are in the contracts' currency. Positive ones are paid, negative ones received. Each \
+     epoch's energy times price is rounded to a millionth (under rules 1, each delivery's), and sums are exact. Only the amount due is \
+     also rounded to two decimals. Halves round away from zero.";
+
+pub(super) enum Block {
+    Title(String),
+    Heading(String),
+    Paragraph(String),
+    /// A paragraph that must not be overlooked.
+    Strong(String),
+    Table(Table),
+}
+
+pub(super) struct Table {
+    pub(super) head: &'static [&'static str],
+    /// The columns from this one on hold numbers.
+    pub(super) numbers_from: usize,
+    pub(super) rows: Vec<Vec<String>>,
+}
+
+fn table(head: &'static [&'static str], numbers_from: usize, rows: Vec<Vec<String>>) -> Block {
+    Block::Table(Table {
+        head,
+        numbers_from,
+        rows,
+    })
+}
+
+fn row<const N: usize>(cells: [&str; N]) -> Vec<String> {
+    cells.map(str::to_owned).into()
+}
+
+pub(super) fn blocks(bill: &Bill) -> Vec<Block> {
+    let mut blocks = vec![Block::Title(format!("Bill for {}", bill.asset_id))];
+    blocks.extend(
+        bill.warning()
+            .map(|warning| Block::Strong(format!("WARNING: {warning}."))),
+    );
+    part(&bill.period, &mut blocks);
+    let mut due = "Amount due";
+    if let Some(corrections) = &bill.corrections {
+        blocks.push(Block::Heading("Corrections since the earlier bill".to_owned()));
+        blocks.push(Block::Paragraph(format!(
+            "The earlier bill came to {} as of block {}. Its reference is {}.",
+            corrections.earlier_amount, corrections.earlier_block, corrections.earlier_reference
+        )));
+        part(&corrections.changes, &mut blocks);
+        due = match corrections.same_period {
+            true => "Amount due beyond the earlier bill",
+            false => "Amount due with corrections",
+        };
+    }
+    blocks.push(Block::Strong(format!(
+        "{due}: {} (exactly {})",
+        bill.due_rounded, bill.due
+    )));
+    if !bill.signatures.is_empty() {
+        let signed = |signers: &ContractSigners| row([&signers.contract_id, &signed_by(signers)]);
+        blocks.push(table(
+            &["contract", "signatures"],
+            2,
+            bill.signatures.iter().map(signed).collect(),
+        ));
+    }
+    blocks.push(Block::Paragraph(ROUNDING.to_owned()));
+    blocks.push(Block::Paragraph(format!(
+        "Cluster {}, generation {}. Reference {}.",
+        bill.cluster, bill.generation, bill.period.reference
+    )));
+    blocks
+}
+
+fn part(part: &Part, blocks: &mut Vec<Block>) {
+    blocks.push(Block::Paragraph(format!(
+        "{} to {} ({})",
+        part.from, part.to, part.zone
+    )));
+    blocks.push(Block::Paragraph(format!(
+        "Covers {} of {} epochs in full, with the seals that are newest as of block {}.",
+        part.covered, part.epochs, part.as_of_block
+    )));
+    if !part.metered.is_empty() {
+        let rows = part.metered.iter();
+        let rows = rows.map(|line| row([&line.meter_id, &line.label, &line.drawn_kwh, &line.fed_in_kwh]));
+        let rows = rows.chain([row(["total", "", &part.drawn_kwh, &part.fed_in_kwh])]);
+        blocks.push(table(
+            &["meter", "label", "drawn kWh", "fed in kWh"],
+            2,
+            rows.collect(),
+        ));
+    }
+    if !part.contracts.is_empty() {
+        let rows = part.contracts.iter().map(|line| {
+            row([
+                &line.contract_id,
+                line.direction,
+                &line.counterparty,
+                &line.energy_kwh,
+                &line.price_per_kwh,
+                &line.amount,
+            ])
+        });
+        let rows = rows.chain([row(["total", "", "", "", "", &part.amount])]);
+        let head = &[
+            "contract",
+            "direction",
+            "counterparty",
+            "kWh",
+            "price per kWh",
+            "amount",
+        ];
+        blocks.push(table(head, 3, rows.collect()));
+    }
+    if !part.remarks.is_empty() {
+        let rows = part.remarks.iter();
+        let rows = rows.map(|span| {
+            row([
+                &span.from,
+                &span.to,
+                &epochs(span.first, span.last),
+                span.remark.words(),
+            ])
+        });
+        blocks.push(table(&["from", "to", "epochs", "remark"], 4, rows.collect()));
+    }
+}
+
+pub(super) fn epochs(first: u64, last: u64) -> String {
+    match first == last {
+        true => first.to_string(),
+        false => format!("{first} to {last}"),
+    }
+}
+
+pub(super) fn signed_by(signers: &ContractSigners) -> String {
+    match (&signers.proposed_by, &signers.confirmed_by) {
+        (Some(one), Some(other)) if one == other => format!("proposed and confirmed by one key, {one}"),
+        (Some(one), Some(other)) => format!("proposed by {one}, confirmed by {other}"),
+        (Some(one), None) => {
+            format!("proposed by {one}, activated without a signed confirmation of its terms")
+        }
+        (None, _) => "made by one key, not signed by both parties".to_owned(),
+    }
+}

@@ -1,0 +1,50 @@
+//! Writes a bill as text, CSV, HTML or JSON. Verifiers compare these bytes, so a change needs a new proof format.
+
+mod csv;
+mod html;
+mod layout;
+mod text;
+
+use super::summary::Bill;
+
+/// The forms of a bill.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Format {
+    /// Tables for a terminal.
+    Text,
+    /// One table for a spreadsheet.
+    Csv,
+    /// A printable page that needs no other file.
+    Html,
+    /// For programs.
+    Json,
+}
+
+impl Format {
+    /// All of them.
+    pub const ALL: [Format; 4] = [Format::Text, Format::Csv, Format::Html, Format::Json];
+}
+
+impl Bill {
+    /// The bill in this form, with a final line break.
+    pub fn render(&self, format: Format) -> String {
+        match format {
+            Format::Text => text::write(&layout::blocks(self)),
+            Format::Html => html::write(&layout::blocks(self)),
+            Format::Csv => csv::write(self),
+            Format::Json => format!("{:#}\n", serde_json::json!(self)),
+        }
+    }
+}
+
+/// Escapes the characters of a name that would reorder or break the text around it.
+fn visible(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}') {
+            true => escaped.push_str(&format!("\\u{:04x}", u32::from(c))),
+            false => escaped.push(c),
+        }
+    }
+    escaped
+}

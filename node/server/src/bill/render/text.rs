@@ -1,0 +1,60 @@
+//! A bill for a terminal.
+
+use super::layout::{Block, Table};
+use super::visible;
+
+/// Paragraphs are wrapped at this column.
+const WIDTH: usize = 100;
+
+pub(super) fn write(blocks: &[Block]) -> String {
+    let mut out = String::new();
+    let mut after_table = false;
+    for block in blocks {
+        let stands_apart = !matches!(block, Block::Paragraph(_) | Block::Title(_));
+        if stands_apart || after_table {
+            out.push('\n');
+        }
+        after_table = matches!(block, Block::Table(_) | Block::Strong(_));
+        match block {
+            Block::Title(text) | Block::Heading(text) => out += &(visible(text) + "\n"),
+            Block::Paragraph(text) | Block::Strong(text) => wrap(text, &mut out),
+            Block::Table(rows) => table(rows, &mut out),
+        }
+    }
+    out
+}
+
+fn wrap(text: &str, out: &mut String) {
+    let mut column = 0;
+    for word in text.split(' ') {
+        if column > 0 {
+            let fits = column + word.len() <= WIDTH;
+            out.push(if fits { ' ' } else { '\n' });
+            column = if fits { column } else { 0 };
+        }
+        out.push_str(word);
+        column += word.len() + 1;
+    }
+    out.push('\n');
+}
+
+fn table(table: &Table, out: &mut String) {
+    let mut rows: Vec<Vec<String>> = vec![table.head.iter().copied().map(visible).collect()];
+    rows.extend(
+        table
+            .rows
+            .iter()
+            .map(|row| row.iter().map(|cell| visible(cell)).collect()),
+    );
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
+    let widths: Vec<usize> = (0..table.head.len()).filter_map(width).collect();
+    for row in &rows {
+        let pad = |(column, (cell, &width)): (usize, (&String, &usize))| match column < table.numbers_from {
+            true => format!("{cell:<width$}"),
+            false => format!("{cell:>width$}"),
+        };
+        let cells: Vec<String> = row.iter().zip(&widths).enumerate().map(pad).collect();
+        out.push_str(cells.join("  ").trim_end());
+        out.push('\n');
+    }
+}

@@ -1,0 +1,302 @@
+//! The bill: everything that is shown, computed from a proof. Figures are exact decimal strings.
+
+use ledger::crypto::jws::base64url;
+use ledger::query::trust::Trust;
+use ledger::{Envelope, Genesis};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::check::{Checked, Invalid, check, require};
+use super::coverage::{self, Span};
+use super::figures::Figures;
+use super::proof::{ContractProof, Encoded, Proof, Since};
+
+/// A bill. Amounts are what the asset pays; negative ones it receives.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Bill {
+    pub(super) asset_id: String,
+    pub(super) cluster: String,
+    pub(super) generation: u32,
+    pub(super) period: Part,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Corrections")]
+    pub(super) corrections: Option<Corrections>,
+    /// The period's amount plus corrections; if the earlier bill has the same period, the corrections alone.
+    pub(super) due: String,
+    /// The same, rounded to two decimals.
+    pub(super) due_rounded: String,
+    /// Whether a quorum of voters confirmed the terms, and that no seal is missing or outdated.
+    pub(super) confirmed: bool,
+    /// A block whose signers can't be linked to the genesis. Such a bill doesn't verify.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) unlinked_block: Option<u64>,
+    /// Who signed each contract.
+    pub(super) signatures: Vec<ContractSigners>,
+}
+
+/// The figures of a period, or their changes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "BillPart")]
+pub(super) struct Part {
+    pub(super) from: String,
+    pub(super) to: String,
+    pub(super) zone: String,
+    pub(super) epochs: u64,
+    /// The epochs with a certified seal and nothing pending.
+    pub(super) covered: usize,
+    /// The seals are the newest as of this block.
+    pub(super) as_of_block: u64,
+    /// The digest that the voters confirm.
+    pub(super) reference: String,
+    pub(super) metered: Vec<Metered>,
+    pub(super) drawn_kwh: String,
+    pub(super) fed_in_kwh: String,
+    pub(super) contracts: Vec<Traded>,
+    pub(super) amount: String,
+    pub(super) remarks: Vec<Span>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+pub(super) struct Corrections {
+    pub(super) earlier_reference: String,
+    pub(super) earlier_block: u64,
+    pub(super) earlier_amount: String,
+    pub(super) same_period: bool,
+    pub(super) changes: Part,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+pub(super) struct Metered {
+    pub(super) meter_id: String,
+    pub(super) label: String,
+    pub(super) drawn_kwh: String,
+    pub(super) fed_in_kwh: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+pub(super) struct Traded {
+    pub(super) contract_id: String,
+    /// `bought` or `sold`.
+    pub(super) direction: &'static str,
+    pub(super) counterparty: String,
+    pub(super) energy_kwh: String,
+    pub(super) price_per_kwh: String,
+    pub(super) amount: String,
+}
+
+/// Both keys are missing if one key made the contract.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+pub(super) struct ContractSigners {
+    pub(super) contract_id: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) proposed_by: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) confirmed_by: Option<String>,
+}
+
+impl Bill {
+    /// Computes the bill of a proof, trusting the genesis in it. Its signers need not be linked to that genesis.
+    ///
+    /// # Errors
+    /// The first part of the proof that fails.
+    pub fn of(proof: &Proof) -> Result<Bill, Invalid> {
+        let since = proof.since.as_deref();
+        let others = since
+            .into_iter()
+            .flat_map(|since| [Some(&since.earlier), since.current.as_ref()]);
+        let mut links = proof.links();
+        // Later endorsements also link the earlier bill.
+        for other in others.flatten() {
+            let fits = (&other.genesis, &other.asset) == (&proof.genesis, &proof.asset);
+            require!(fits, "the earlier bill belongs to another asset or cluster");
+            require!(
+                other.since.is_none(),
+                "the earlier bill has corrections of its own"
+            );
+            let more = other.links();
+            links.endorsements.extend(more.endorsements);
+            links.recoveries.extend(more.recoveries);
+        }
+        let trust = Trust::of(&proof.genesis, &links).map_err(|error| Invalid(error.to_string()))?;
+        let (checked, figures) = (check(proof, &trust)?, Figures::of(proof)?);
+        let mut bill = Bill {
+            asset_id: proof.asset.to_string(),
+            cluster: proof.genesis.cluster().to_string(),
+            generation: proof.lineage().number(),
+            period: Part::of(proof, &checked, &figures),
+            corrections: None,
+            due: String::new(),
+            due_rounded: String::new(),
+            confirmed: checked.confirmed,
+            unlinked_block: checked.unlinked,
+            signatures: proof.contracts.iter().map(ContractSigners::of).collect(),
+        };
+        let due = match since {
+            None => figures.amount(),
+            Some(since) if since.current.is_none() => bill.correct(proof, since, &trust)?,
+            Some(since) => figures.amount() + bill.correct(proof, since, &trust)?,
+        };
+        bill.due = decimal(due, 6);
+        bill.due_rounded = decimal((due + 5_000 * due.signum()) / 10_000, 2);
+        Ok(bill)
+    }
+
+    /// Computes the bill of a proof, trusting nothing but the verifier's own genesis.
+    ///
+    /// # Errors
+    /// The first part of the proof that fails.
+    pub fn verify(proof: &Proof, genesis: &Genesis) -> Result<Bill, Invalid> {
+        let (own, named) = (genesis.cluster(), proof.genesis.cluster());
+        require!(
+            own == named,
+            "it belongs to cluster {named}, but the genesis belongs to cluster {own}"
+        );
+        let bill = Bill::of(proof)?;
+        match bill.unlinked_block {
+            None => Ok(bill),
+            Some(block) => Err(Invalid(unlinked(block))),
+        }
+    }
+
+    /// Whether a quorum of voters confirmed the terms, and that no seal is missing or outdated.
+    pub fn is_confirmed(&self) -> bool {
+        self.confirmed
+    }
+
+    /// Why the proof would fail a verification, or be unconfirmed.
+    pub fn warning(&self) -> Option<String> {
+        let unconfirmed = || {
+            "no quorum of voters confirmed this bill, so its terms are not bound and seals may be missing or outdated; make it again \
+             when more nodes run this release, and after a change of members or keys run `gridseal member endorse` first"
+                .to_owned()
+        };
+        let unlinked = self.unlinked_block.map(unlinked);
+        unlinked.or_else(|| (!self.confirmed).then(unconfirmed))
+    }
+
+    /// Adds the corrections, and returns their amount.
+    fn correct(&mut self, proof: &Proof, since: &Since, trust: &Trust) -> Result<i128, Invalid> {
+        let (earlier, current) = (&since.earlier, since.current.as_ref().unwrap_or(proof));
+        let range = |proof: &Proof| (proof.period.first, proof.period.last);
+        let is_apart = earlier.period.last < proof.period.first || proof.period.last < earlier.period.first;
+        require!(
+            range(earlier) == range(current) && is_apart == since.current.is_some(),
+            "the earlier bill's period must be the same as this one, or not overlap it"
+        );
+        let in_earlier = |Invalid(why)| Invalid(format!("the earlier bill: {why}"));
+        let before = check(earlier, trust).map_err(in_earlier)?;
+        let billed = Figures::of(earlier).map_err(in_earlier)?;
+        let is_older = earlier.recoveries != current.recoveries || earlier.as_of <= current.as_of;
+        require!(is_older, "the earlier bill is newer than this one");
+        let now = check(current, trust)?;
+        let change = Figures::of(current)?.minus(&billed);
+        let mut changes = Part::of(current, &now, &change);
+        // The period's own part has named the same gaps.
+        changes.remarks.retain(|_| is_apart);
+        changes
+            .remarks
+            .extend(coverage::corrected(earlier, current, &now.clock)?);
+        self.confirmed &= now.confirmed;
+        self.unlinked_block = self.unlinked_block.or(now.unlinked).or(before.unlinked);
+        let is_changed = |signers: &ContractSigners| {
+            change
+                .deals
+                .keys()
+                .any(|deal| deal.contract.as_str() == signers.contract_id)
+        };
+        let signers = current.contracts.iter().map(ContractSigners::of);
+        self.signatures.extend(signers.filter(is_changed));
+        self.signatures.sort();
+        self.signatures.dedup();
+        self.corrections = Some(Corrections {
+            earlier_reference: before.reference.to_string(),
+            earlier_block: earlier.as_of,
+            earlier_amount: decimal(billed.amount(), 6),
+            same_period: !is_apart,
+            changes,
+        });
+        Ok(change.amount())
+    }
+}
+
+fn unlinked(block: u64) -> String {
+    format!(
+        "the signers of block {block} are no quorum of voters that can be linked to the genesis; after a change of members or keys, \
+         the admins run `gridseal member endorse`, and then the bill is made again"
+    )
+}
+
+impl Part {
+    fn of(proof: &Proof, checked: &Checked, figures: &Figures) -> Part {
+        let kwh = |wh: i128| decimal(wh, 3);
+        let total = |column: usize| kwh(figures.meters.values().map(|sums| sums[column]).sum());
+        let metered = figures.meters.iter().map(|((meter, label), sums)| Metered {
+            meter_id: meter.to_string(),
+            label: label.to_string(),
+            drawn_kwh: kwh(sums[0]),
+            fed_in_kwh: kwh(sums[1]),
+        });
+        let contracts = figures.deals.iter().map(|(deal, [energy, amount])| Traded {
+            contract_id: deal.contract.to_string(),
+            direction: if deal.buys { "bought" } else { "sold" },
+            counterparty: deal.counterparty.to_string(),
+            energy_kwh: kwh(*energy),
+            price_per_kwh: decimal(deal.price.wide(), 6),
+            amount: decimal(*amount, 6),
+        });
+        Part {
+            from: checked.clock.show(proof.period.first.get()),
+            to: checked.clock.show(proof.period.last.get() + 1),
+            zone: proof.period.zone.clone(),
+            epochs: proof.period.epochs(),
+            covered: proof
+                .epochs
+                .iter()
+                .filter(|entry| entry.pending.is_none())
+                .count(),
+            as_of_block: proof.as_of,
+            reference: checked.reference.to_string(),
+            metered: metered.collect(),
+            drawn_kwh: total(0),
+            fed_in_kwh: total(1),
+            contracts: contracts.collect(),
+            amount: decimal(figures.amount(), 6),
+            remarks: coverage::gaps(proof, checked.confirmed, &checked.clock),
+        }
+    }
+}
+
+impl ContractSigners {
+    fn of(contract: &ContractProof) -> ContractSigners {
+        let signer = |envelope: &Encoded<Envelope>| base64url(&envelope.0.signer.0);
+        ContractSigners {
+            contract_id: contract.terms.0.id.to_string(),
+            proposed_by: contract.proposal.as_ref().map(signer),
+            confirmed_by: contract.confirmation.as_ref().map(signer),
+        }
+    }
+}
+
+/// A number of 10^-places, as a decimal.
+fn decimal(units: i128, places: u32) -> String {
+    let (sign, one, width) = (
+        if units < 0 { "-" } else { "" },
+        10u128.pow(places),
+        places as usize,
+    );
+    format!(
+        "{sign}{}.{:0width$}",
+        units.unsigned_abs() / one,
+        units.unsigned_abs() % one
+    )
+}

@@ -1,0 +1,70 @@
+//! Endorses the voters and admins in force while a verifier can't link them to the genesis ([`ledger::query::trust`]).
+//!
+//! A cluster whose members, keys and admins never change logs nothing. The gateway holds an endorsement back until every member
+//! reads it.
+
+use std::time::Duration;
+
+use ledger::query::trust::{Links, Trust, endorsed};
+use ledger::{Action, Genesis, Ledger, PublicKey};
+
+use crate::gateway::{Backend as _, Gateway};
+
+/// How often the sets are compared. One that is in force for less may be left to the admins.
+const EVERY: Duration = Duration::from_millis(200);
+
+/// Ends with the node.
+pub(crate) async fn run(gateway: Gateway) {
+    if gateway.wait_ready().await.is_err() {
+        return;
+    }
+    let key = gateway.node_key();
+    let mut settled = None;
+    while !gateway.is_stopping() {
+        let changed = {
+            let ledger = gateway.read_ledger().await;
+            let state = in_force(&ledger, &key).map(|action| (action, ledger.access().endorsement_count()));
+            let state = state.filter(|state| settled.as_ref() != Some(state));
+            state.and_then(|state| Some((state, ledger.genesis()?.clone(), ledger.links())))
+        };
+        match changed {
+            Some(((action, _), genesis, links)) if helps(&action, &key, &genesis, &links) => {
+                if let Err(error) = gateway.act_as_node(action).await {
+                    tracing::debug!(%error, "endorsing the voters failed; will retry");
+                }
+            }
+            Some((state, ..)) => settled = Some(state),
+            None => {}
+        }
+        tokio::time::sleep(EVERY).await;
+    }
+}
+
+/// The endorsement of what is in force, unless the voters are changing or the key is no node's.
+fn in_force(ledger: &Ledger, key: &PublicKey) -> Option<Action> {
+    let [voters] = &ledger.voters().0[..] else {
+        return None;
+    };
+    let is_complete = voters.iter().all(|voter| voter.key.is_some());
+    (is_complete && ledger.is_node(key)).then(|| Action::Endorse {
+        voters: voters.clone(),
+        admins: ledger.access().admins().clone(),
+    })
+}
+
+/// Whether one of the action's sets is unlinked, and this key's signature is missing and would count.
+fn helps(action: &Action, key: &PublicKey, genesis: &Genesis, links: &Links) -> bool {
+    let (Action::Endorse { voters, admins }, Ok(trust)) = (action, Trust::of(genesis, links)) else {
+        return false;
+    };
+    let own = || {
+        links
+            .endorsements
+            .iter()
+            .filter(|kept| kept.signer == *key)
+            .filter_map(endorsed)
+    };
+    let lacks_voters = !trust.has_voters(voters) && !own().any(|(set, _)| set == voters);
+    let lacks_admins = !trust.has_admins(admins) && !own().any(|(_, set)| set == admins);
+    trust.node_of(key).is_some() && (lacks_voters || lacks_admins)
+}

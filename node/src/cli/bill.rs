@@ -1,0 +1,189 @@
+//! `gridseal bill`: fetches the proof of an asset's bill, computes the bill from it, and prints or saves it.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use serde_json::{Value, json};
+
+use super::support::client;
+use super::{Failure, text, verify};
+use server::base::output;
+use server::bill::{Bill, Format, Period, Proof, Since};
+use server::client::{ApiRequest, Client};
+
+/// How long the nodes are tried.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// Make an asset's bill for a month or any other period, with a proof that verifies offline.
+///
+/// It shows the metered energy, and for each contract the counterparty, energy, price and amount. It names the epochs that it doesn't
+/// cover. `gridseal verify NAME.proof.json --genesis genesis.json` recomputes it from the proof.
+#[derive(Debug, Args)]
+pub(super) struct Command {
+    /// The asset.
+    asset: String,
+    /// A calendar month, such as 2026-11.
+    #[arg(long, value_name = "YYYY-MM", conflicts_with_all = ["from", "to"], required_unless_present = "from")]
+    month: Option<String>,
+    /// The first day (2026-11-01) or epoch, or the time at which the period begins (2026-11-01T06:00).
+    #[arg(long, value_name = "WHEN", requires = "to")]
+    from: Option<String>,
+    /// The last day or epoch, or the time at which the period ends.
+    #[arg(long, value_name = "WHEN", requires = "from")]
+    to: Option<String>,
+    /// The time zone of the period, such as Europe/Berlin.
+    #[arg(long, value_name = "ZONE", default_value = "UTC")]
+    zone: String,
+    /// The proof of an earlier bill, for the same period or one that doesn't overlap: also show what has changed in its period.
+    #[arg(long, value_name = "PROOF")]
+    since: Option<PathBuf>,
+    /// Also write NAME.proof.json, NAME.txt, NAME.csv and NAME.html.
+    #[arg(long, value_name = "NAME")]
+    out: Option<PathBuf>,
+    /// Replace those files if they exist with other contents.
+    #[arg(long, requires = "out")]
+    force: bool,
+    /// What to print.
+    #[arg(long, value_enum, default_value = "text")]
+    format: Format,
+    /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
+    #[arg(long, value_name = "URL")]
+    node: Vec<String>,
+    /// The cluster file that names the nodes.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
+}
+
+impl Command {
+    pub(super) async fn run(self) -> Result<(), Failure> {
+        self.make().await.map_err(text::printable_failure)
+    }
+
+    async fn make(self) -> Result<(), Failure> {
+        let earlier = self.since.as_deref().map(read_earlier).transpose()?;
+        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+        client::check_listening(&nodes).await?;
+        let client = Client::new(nodes, PATIENCE);
+        let asked = json!({"assetId": self.asset, "month": self.month, "from": self.from, "to": self.to, "zone": self.zone});
+        let mut proof = fetch(&client, asked).await?;
+        self.check_is_asked_for(&proof)?;
+        if let Some(earlier) = earlier {
+            proof.since = Some(Box::new(since(&client, &proof, earlier).await?));
+        }
+        let bill = Bill::of(&proof).map_err(|why| Failure::Refused(format!("the bill is invalid: {why}")))?;
+        if let Some(name) = &self.out {
+            save(name, &proof, &bill, self.force)?;
+        }
+        if let Some(warning) = bill.warning() {
+            text::note(&format!("warning: {warning}"));
+        }
+        output::print_text(bill.render(self.format))
+            .map_err(|error| Failure::Broken(format!("standard output: {error}")))
+    }
+
+    fn check_is_asked_for(&self, proof: &Proof) -> Result<(), Failure> {
+        let range = (self.from.as_deref(), self.to.as_deref());
+        let period = Period::parse(self.month.as_deref(), range, &self.zone, proof.genesis.epoch_ms);
+        match period.map_err(|error| Failure::Usage(format!("--{error}")))? == proof.period
+            && proof.since.is_none()
+        {
+            true => Ok(()),
+            false => Err(Failure::Refused(
+                "the node returned the bill of another period".to_owned(),
+            )),
+        }
+    }
+}
+
+/// An earlier bill's proof, without its own corrections.
+fn read_earlier(file: &Path) -> Result<Proof, Failure> {
+    let wrong = |why: &dyn std::fmt::Display| Failure::Usage(format!("--since {}: {why}", file.display()));
+    let mut proof = verify::bill::parse(&verify::read(file)?).map_err(|why| wrong(&why))?;
+    proof.since = None;
+    Bill::of(&proof).map_err(|why| wrong(&format!("the proof is invalid: {why}")))?;
+    Ok(proof)
+}
+
+async fn fetch(client: &Client, mut params: Value) -> Result<Proof, Failure> {
+    params["format"] = "proof".into();
+    let answer = client
+        .call(0, &ApiRequest::new("balancing.bill", &params))
+        .await?;
+    if let (422, Some(message)) = (answer.status, answer.body["error"]["message"].as_str()) {
+        return Err(Failure::Usage(message.to_owned()));
+    }
+    serde_json::from_value(answer.ok("balancing.bill")?)
+        .map_err(|error| Failure::Refused(format!("the node returned no proof of a bill: {error}")))
+}
+
+/// Pairs the earlier proof with a new one of its period.
+async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<Since, Failure> {
+    if (&earlier.genesis, &earlier.asset) != (&proof.genesis, &proof.asset) {
+        let (asset, cluster) = (&earlier.asset, earlier.genesis.cluster());
+        return Err(Failure::Usage(format!(
+            "--since: that is a bill of {asset} in cluster {cluster}; expected one of this asset in this cluster"
+        )));
+    }
+    let (old, new) = (&earlier.period, &proof.period);
+    let current = if (old.first, old.last) == (new.first, new.last) {
+        None
+    } else if old.last < new.first || new.last < old.first {
+        let asked = json!({"assetId": earlier.asset, "from": old.first, "to": old.last, "zone": old.zone});
+        Some(fetch(client, asked).await?)
+    } else {
+        return Err(Failure::Usage(format!(
+            "--since: that bill has epochs {} to {}, and this one {} to {}; expected the same period, or one that doesn't overlap",
+            old.first, old.last, new.first, new.last
+        )));
+    };
+    Ok(Since { earlier, current })
+}
+
+/// Writes all files under temporary names first. An earlier bill can't be made again, so none is replaced by accident.
+fn save(name: &Path, proof: &Proof, bill: &Bill, force: bool) -> Result<(), Failure> {
+    let path = |ending: &str| {
+        let mut path = name.as_os_str().to_owned();
+        path.push(ending);
+        PathBuf::from(path)
+    };
+    let files = [
+        (".proof.json", proof.to_json() + "\n"),
+        (".txt", bill.render(Format::Text)),
+        (".csv", bill.render(Format::Csv)),
+        (".html", bill.render(Format::Html)),
+    ];
+    let failed = |ending: &str, why: &dyn std::fmt::Display| {
+        Failure::Usage(format!("{}: {why}", path(ending).display()))
+    };
+    // Other voters may have signed the proof of the same bill, and either proof serves.
+    let is_same_bill = |old: &str| Proof::parse(old).is_ok_and(|old| Bill::of(&old).as_ref() == Ok(bill));
+    for (ending, content) in &files {
+        let is_same =
+            || std::fs::read_to_string(path(ending)).is_ok_and(|old| old == *content || is_same_bill(&old));
+        if path(ending).is_dir() || (!force && path(ending).exists() && !is_same()) {
+            return Err(failed(
+                ending,
+                &"it exists with other contents; choose another --out, or add --force",
+            ));
+        }
+    }
+    let partial = |ending: &str| path(&format!("{ending}.partial"));
+    let write = |(ending, content): &(&str, String)| {
+        std::fs::write(partial(ending), content).map_err(|why| failed(ending, &why))
+    };
+    if let Err(failure) = files.iter().try_for_each(write) {
+        files
+            .iter()
+            .for_each(|(ending, _)| drop(std::fs::remove_file(partial(ending))));
+        return Err(failure);
+    }
+    for (ending, _) in &files {
+        std::fs::rename(partial(ending), path(ending)).map_err(|why| failed(ending, &why))?;
+    }
+    text::note(&format!(
+        "Wrote {0}.proof.json, {0}.txt, {0}.csv and {0}.html",
+        name.display()
+    ));
+    Ok(())
+}

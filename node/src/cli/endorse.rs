@@ -1,0 +1,84 @@
+//! `gridseal member endorse`: an admin signs the sets of voters that a verifier can't link to the genesis.
+//!
+//! The signature would make a forged set trusted even if the ledger refused it, so no single node decides what is signed.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use ledger::PublicKey;
+use ledger::log::voters::Voter;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::Failure;
+use super::support::{admin, client};
+use server::client::{ApiRequest, Client};
+use server::keys::identity::key_x;
+use server::outln;
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+struct Unlinked {
+    voters: Vec<Vec<Voter>>,
+    admins: BTreeSet<PublicKey>,
+}
+
+/// What more than half of the nodes report.
+async fn unlinked(client: &Client) -> Result<Unlinked, Failure> {
+    let ask = ApiRequest::new("cluster.unlinked", &json!({}));
+    let (mut reports, mut last_error) = (Vec::new(), String::new());
+    for answer in client.request_all(&ask).await? {
+        let body = answer.and_then(|answer| answer.ok(&ask.action).map_err(|error| error.to_string()));
+        match body
+            .and_then(|body| serde_json::from_value::<Unlinked>(body).map_err(|error| error.to_string()))
+        {
+            Ok(report) => reports.push(report),
+            Err(why) => last_error = format!(" ({why})"),
+        }
+    }
+    let agreed =
+        |report: &&Unlinked| 2 * reports.iter().filter(|other| other == report).count() > client.len();
+    reports.iter().find(agreed).cloned().ok_or_else(|| {
+        Failure::Unavailable(format!(
+            "more than half of the {} nodes must report the same voters{last_error}; try again, or name the nodes you trust with --node",
+            client.len()
+        ))
+    })
+}
+
+pub(super) async fn run(client: &Client, data: &Path, as_json: bool) -> Result<(), Failure> {
+    let Unlinked { voters: sets, admins } = unlinked(client).await?;
+    for voters in &sets {
+        let (voters, admins) = (voters.clone(), admins.clone());
+        admin::submit(client, data, ledger::Action::Endorse { voters, admins }).await?;
+    }
+    let left = if sets.is_empty() {
+        0
+    } else {
+        unlinked(client).await?.voters.len()
+    };
+    if as_json {
+        return client::print(
+            &json!({"endorsed": sets, "admins": admins, "unlinked": left}),
+            false,
+        );
+    }
+    for voters in &sets {
+        outln!("endorsed these voters:");
+        for voter in voters {
+            outln!(
+                "  node {}  {}",
+                voter.node,
+                voter.key.as_ref().map_or("revoked".to_owned(), key_x)
+            );
+        }
+    }
+    if !sets.is_empty() {
+        outln!("and these admins:");
+        admins.iter().for_each(|key| outln!("  {}", key_x(key)));
+    }
+    match left {
+        0 => outln!("all voters and admins are linked to the genesis"),
+        _ => outln!("{left} set(s) are not linked yet: more admins must run the same command"),
+    }
+    Ok(())
+}

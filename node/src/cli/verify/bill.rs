@@ -1,0 +1,89 @@
+//! Verifies the proof of a bill against a genesis, and that the given documents are its bill.
+
+use std::path::Path;
+
+use ledger::Genesis;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_json::Value;
+
+use crate::cli::Failure;
+use server::bill::{Bill, Format, Proof};
+
+/// What `balancing.bill` returns by default.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Response {
+    bill: Value,
+    proof: Proof,
+}
+
+/// The fields by which a file is recognized.
+#[derive(Deserialize)]
+struct Outline {
+    format: Option<String>,
+    bill: Option<IgnoredAny>,
+}
+
+/// Whether the text claims to be a bill's proof, alone or with its bill.
+pub(super) fn is_proof(text: &str) -> bool {
+    text.contains("\"gridseal-bill/")
+        && serde_json::from_str(text)
+            .is_ok_and(|outline: Outline| outline.format.is_some() || outline.bill.is_some())
+}
+
+/// The proof, and the bill that came with it.
+fn parse_both(text: &str) -> Result<(Proof, Option<Value>), String> {
+    Proof::parse(text).map(|proof| (proof, None)).or_else(|error| {
+        let response: Response =
+            serde_json::from_str(text).map_err(|_| format!("not the proof of a bill: {error}"))?;
+        Ok((response.proof, Some(response.bill)))
+    })
+}
+
+/// Reads a proof without checking it.
+pub(in crate::cli) fn parse(text: &str) -> Result<Proof, String> {
+    parse_both(text).map(|(proof, _)| proof)
+}
+
+/// The bill and the verdict in words, and whether a quorum confirmed it.
+pub(super) fn check(
+    proof: &str,
+    documents: &[(&Path, &str)],
+    genesis: &Genesis,
+) -> Result<(String, bool), Failure> {
+    let (proof, claimed) = parse_both(proof).map_err(Failure::Refused)?;
+    let bill = Bill::verify(&proof, genesis)
+        .map_err(|why| Failure::Refused(format!("the proof is invalid: {why}")))?;
+    if claimed.is_some_and(|claimed| claimed != serde_json::json!(bill)) {
+        return Err(Failure::Refused(
+            "the field `bill` is not the bill of the field `proof`".to_owned(),
+        ));
+    }
+    let mut words = bill.render(Format::Text) + "\n";
+    for (file, document) in documents {
+        // Mail and editors change line endings.
+        if !Format::ALL
+            .iter()
+            .any(|format| bill.render(*format).lines().eq(document.lines()))
+        {
+            return Err(Failure::Refused(format!(
+                "{} is not the bill of this proof: it was changed, or made from another proof",
+                file.display()
+            )));
+        }
+        words += &format!("{} is this bill.\n", file.display());
+    }
+    words += match bill.is_confirmed() {
+        true => {
+            "VALID: a quorum of voters linked to your genesis sealed these statements, and confirmed the terms and\n\
+             that no certified seal is missing or outdated. The sums are recomputed.\n\
+             Not proved: that the meters told the truth, or that no later correction exists."
+        }
+        false => {
+            "VALID BUT UNCONFIRMED: a quorum of voters linked to your genesis sealed these statements. The sums are recomputed.\n\
+             Not proved: the contracts' terms, that no seal is missing or outdated, or that the meters told the truth."
+        }
+    };
+    Ok((words, bill.is_confirmed()))
+}

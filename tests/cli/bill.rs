@@ -1,0 +1,303 @@
+//! `gridseal bill`, and `gridseal verify` of its proof with nothing but the genesis.
+
+use serde_json::{Value, json};
+
+use crate::common::cluster::SOON;
+use crate::common::http::Request;
+use crate::common::{Cluster, Plan, eventually, gridseal};
+
+/// 2026-11-01 00:00 in Berlin.
+const NOVEMBER: u64 = 1_992_764;
+
+type Output = (i32, String, String);
+
+#[track_caller]
+fn assert_says((code, out, error): Output, expected: i32, parts: &[&str]) {
+    let all = (out + &error).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(
+        code == expected && parts.iter().all(|part| all.contains(part)),
+        "expected {expected} and {parts:?}, got {code}: {all}"
+    );
+}
+
+fn path(cluster: &Cluster, name: &str) -> String {
+    cluster.path(name).display().to_string()
+}
+
+fn admin(cluster: &Cluster, arguments: &[&str]) -> Output {
+    cluster.cli(&[arguments, &["--data", &cluster.data()]].concat())
+}
+
+fn bill(cluster: &Cluster, month: &str, out: &str, more: &[&str]) -> Output {
+    let arguments = [
+        "bill",
+        "ann",
+        "--month",
+        month,
+        "--zone",
+        "Europe/Berlin",
+        "--out",
+        &path(cluster, out),
+    ];
+    cluster.cli(&[&arguments, more].concat())
+}
+
+fn verify(cluster: &Cluster, names: &[&str]) -> Output {
+    let files: Vec<String> = ["data/genesis.json"]
+        .iter()
+        .chain(names)
+        .map(|name| path(cluster, name))
+        .collect();
+    gridseal(
+        &["verify", "--genesis"]
+            .into_iter()
+            .chain(files.iter().map(String::as_str))
+            .collect::<Vec<_>>(),
+    )
+}
+
+/// The house sells to Ann at 0.25 per kWh.
+fn add_contract(cluster: &Cluster) {
+    let terms = json!({"contractId": "sun", "assetId": "house", "partnerId": "ann", "direction": "to", "delivery": "matched",
+        "energy": 5000, "price": 250_000});
+    cluster.persist(&[1], "contract.add", &terms, "sun").ok();
+}
+
+/// The house feeds in 1,000 Wh in each of these epochs, and Ann draws this much.
+fn trade(cluster: &Cluster, nodes: &[u64], epochs: &[u64], drawn: i64) {
+    let values = epochs.iter().flat_map(|epoch| {
+        [("house", -1000), ("ann", drawn)]
+            .map(|(meter, drawn)| json!({"meterId": meter, "epoch": epoch, "drawn": drawn, "label": "grid"}))
+    });
+    let key = format!("{} {drawn}", epochs[0]);
+    cluster
+        .persist(nodes, "balancing.setSettlements", &values.collect(), &key)
+        .ok();
+    let sealed = cluster
+        .persist(
+            nodes,
+            "balancing.sealEpochs",
+            &json!({"epochs": epochs}),
+            &format!("seal {key}"),
+        )
+        .ok();
+    assert_eq!(sealed.as_array().map(Vec::len), Some(epochs.len()));
+    cluster.certified(nodes, 1);
+}
+
+fn renew_key(cluster: &mut Cluster, node: u64) {
+    let id = node.to_string();
+    let (_, jwk, _) = gridseal(&["keys", "renew", "--id", &id, "--data", &cluster.data(), "--json"]);
+    let jwk: Value = serde_json::from_str(&jwk).expect("a JWK");
+    assert_says(
+        admin(
+            cluster,
+            &[
+                "member",
+                "key",
+                "--id",
+                &id,
+                "--key",
+                jwk["x"].as_str().expect("x"),
+            ],
+        ),
+        0,
+        &[],
+    );
+    cluster.kill9(node);
+    cluster.restart(node);
+}
+
+fn wait_linked(cluster: &Cluster, node: u64) {
+    eventually("the nodes endorse the voters", SOON, || {
+        (cluster.try_call(node, "cluster.unlinked", &json!({}))?.body["voters"] == json!([])).then_some(())
+    });
+}
+
+fn wait_archived(cluster: &Cluster, node: u64, name: &str) {
+    eventually(&format!("node {node} has an archive file {name}"), SOON, || {
+        let files = std::fs::read_dir(cluster.path(&format!("data/node-{node}/disk/archive"))).ok()?;
+        files
+            .flatten()
+            .find(|file| file.file_name().to_string_lossy().contains(name))
+    });
+}
+
+#[test]
+fn a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
+    let mut cluster = Plan::nodes(3)
+        .newest_rules()
+        .options("[archive]\nafter_epochs = 0\n")
+        .start();
+    add_contract(&cluster);
+    // The first of these is in October.
+    trade(
+        &cluster,
+        &[1, 2, 3],
+        &(NOVEMBER - 1..NOVEMBER + 20).collect::<Vec<_>>(),
+        1500,
+    );
+    let (key, peer) = (cluster.join(4), cluster.peer(4));
+    assert_says(
+        admin(
+            &cluster,
+            &["member", "add", "--id", "4", "--peer", &peer, "--key", &key],
+        ),
+        0,
+        &[],
+    );
+    cluster.restart(4);
+    assert_says(admin(&cluster, &["member", "promote", "--id", "4"]), 0, &[]);
+    wait_linked(&cluster, 4);
+    assert_says(admin(&cluster, &["member", "remove", "--id", "1"]), 0, &[]);
+    cluster.unlist(1);
+    wait_linked(&cluster, 4);
+    renew_key(&mut cluster, 2);
+    wait_linked(&cluster, 4);
+    // Neither of the two that remain has a key of the genesis.
+    cluster.kill9(3);
+    trade(&cluster, &[2, 4], &[NOVEMBER + 2879, NOVEMBER + 2880], 600);
+    wait_archived(&cluster, 2, "statements");
+
+    // 20 × 1 kWh and 0.6 kWh.
+    let november = [
+        "2026-11-01 00:00+01:00 to 2026-12-01 00:00+01:00 (Europe/Berlin) Covers 21 of 2880 epochs",
+        "ann grid 30.600 0.000",
+        "sun bought house 20.600 0.250000 5.150000",
+        "2026-11-01 05:00+01:00 2026-11-30 23:45+01:00 1992784 to 1995642 not covered",
+        "Amount due: 5.15",
+    ];
+    assert_says(bill(&cluster, "2026-11", "nov", &[]), 0, &november);
+    let all = ["nov.txt", "nov.proof.json", "nov.csv", "nov.html"];
+    assert_says(
+        verify(&cluster, &all),
+        0,
+        &[&november[..], &["nov.html is this bill", "VALID: "]].concat(),
+    );
+    let query = "/api/balancing/bill?assetId=ann&month=2026-11&zone=Europe/Berlin&format=html";
+    let page = Request::get(&cluster.api(4), query).send().expect("a response");
+    let read = |name: &str| std::fs::read_to_string(cluster.path(name)).expect("a file");
+    assert_eq!(
+        (page.header("content-type"), page.body.as_str()),
+        (Some("text/html; charset=utf-8"), Some(&*read("nov.html")))
+    );
+    std::fs::write(
+        cluster.path("changed.csv"),
+        read("nov.csv").replace("5.15", "5.16"),
+    )
+    .expect("a file");
+    assert_says(
+        verify(&cluster, &["nov.proof.json", "changed.csv"]),
+        1,
+        &["is not the bill of this proof"],
+    );
+
+    // A correction of an archived epoch takes back 0.8 kWh; December has 0.6 kWh.
+    trade(&cluster, &[2, 4], &[NOVEMBER + 3], 200);
+    wait_archived(&cluster, 2, &format!("000000{}-", NOVEMBER - 1));
+    assert_says(
+        bill(&cluster, "2026-11", "nov", &[]),
+        2,
+        &["exists with other contents"],
+    );
+    let since = ["--since", &path(&cluster, "nov.proof.json")];
+    let december = [
+        "sun bought house -0.800 0.250000 -0.200000",
+        "1992767 changed",
+        "with corrections: -0.05",
+    ];
+    assert_says(bill(&cluster, "2026-12", "dec", &since), 0, &december);
+    assert_says(
+        verify(&cluster, &["dec.proof.json", "dec.csv"]),
+        0,
+        &[&december[..], &["VALID: "]].concat(),
+    );
+    assert_says(
+        bill(&cluster, "2026-11", "again", &since),
+        0,
+        &["4.950000", "beyond the earlier bill: -0.20"],
+    );
+}
+
+#[test]
+fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
+    let mut cluster = Plan::nodes(1).newest_rules().start();
+    add_contract(&cluster);
+    trade(&cluster, &[1], &[NOVEMBER], 400);
+    let both = cluster.ok(
+        1,
+        "balancing.bill",
+        &json!({"assetId": "ann", "month": "2026-10"}),
+    );
+    assert_eq!(
+        (&both["bill"]["due"], &both["proof"]["endorsements"]),
+        (&json!("0.100000"), &json!([]))
+    );
+    std::fs::write(cluster.path("both.json"), both.to_string()).expect("a file");
+    assert_says(verify(&cluster, &["both.json"]), 0, &["VALID: "]);
+    assert_says(
+        bill(&cluster, "2026-13", "none", &[]),
+        2,
+        &["month", "such as 2026-11"],
+    );
+    assert_says(
+        cluster.cli(&["bill", "nobody", "--month", "2026-11"]),
+        1,
+        &["unknown_asset"],
+    );
+
+    renew_key(&mut cluster, 1);
+    assert_says(
+        bill(&cluster, "2026-11", "unbound", &[]),
+        0,
+        &["warning: no quorum"],
+    );
+    assert_says(
+        verify(&cluster, &["unbound.proof.json"]),
+        0,
+        &["1992764 the contracts' terms are not bound", "UNCONFIRMED"],
+    );
+    trade(&cluster, &[1], &[NOVEMBER + 1], 400);
+    assert_says(
+        bill(&cluster, "2026-11", "unlinked", &[]),
+        0,
+        &["warning: the signers"],
+    );
+    assert_says(verify(&cluster, &["unlinked.proof.json"]), 1, &["member endorse"]);
+    assert_says(
+        admin(&cluster, &["member", "endorse"]),
+        0,
+        &["node 1", "are linked to the genesis"],
+    );
+
+    let backup = path(&cluster, "backup");
+    assert_says(admin(&cluster, &["backup", &backup]), 0, &[]);
+    trade(&cluster, &[1], &[NOVEMBER + 2], 1000);
+    assert_says(bill(&cluster, "2026-11", "lost", &[]), 0, &[]);
+    assert_says(
+        verify(&cluster, &["lost.proof.json"]),
+        0,
+        &["Amount due: 0.45", "VALID: "],
+    );
+    cluster.kill9(1);
+    assert_says(admin(&cluster, &["recover", "--from", &backup, "--yes"]), 0, &[]);
+    cluster.restart(1);
+    trade(&cluster, &[1], &[NOVEMBER + 2], 200);
+    assert_says(
+        bill(
+            &cluster,
+            "2026-11",
+            "new",
+            &["--since", &path(&cluster, "lost.proof.json")],
+        ),
+        0,
+        &[],
+    );
+    let expected = [
+        "0.250000 0.250000",
+        "beyond the earlier bill: -0.20",
+        "generation 1",
+        "VALID: ",
+    ];
+    assert_says(verify(&cluster, &["new.proof.json", "new.html"]), 0, &expected);
+}
