@@ -11,6 +11,29 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (400, "malformed_gzip", "the body can't be decompressed"),
     (400, "malformed_frame", "invalid frame; the stream is closed"),
     (
+        401,
+        "token_missing",
+        "reads of a jointly founded cluster need a reader token",
+    ),
+    (
+        401,
+        "token_invalid",
+        "the token is malformed, altered, for another cluster or valid for too long",
+    ),
+    (401, "token_expired", "the token has expired"),
+    (403, "reader_unknown", "the cluster doesn't know the token's key"),
+    (403, "reader_revoked", "the token's key was revoked"),
+    (
+        403,
+        "missing_role",
+        "the key lacks a role; the message says which, and who can grant it",
+    ),
+    (
+        403,
+        "route_closed",
+        "a jointly founded cluster doesn't serve this path",
+    ),
+    (
         403,
         "unsigned_refused",
         "unsigned requests are disabled, because the cluster accepts only signed envelopes or the node has no gateway.key; use envelope.submit",

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! `routes` has the handlers, `wire` the response bodies that they share, and `http` the plumbing. `openapi` generates the document
-//! from the route table. The API reaches the node only through [`backend`].
+//! from the route table. Where reads are private, `guard` checks each route's scope and `reader` says what a key may see. The API reaches the node only through [`backend`].
 //!
 //! Invariants: every response carries the ledger's time (`GridSeal-Now`, and `now` in errors); a write returns after it was applied
 //! on this node, or with an error that says whether it may still take effect; a read sees every write acknowledged before it, unless
@@ -16,8 +16,10 @@
 //! `contract.process`, which counted energy on a contract by hand. Here only sealing does that.
 
 mod error_codes;
+mod guard;
 mod http;
 mod openapi;
+mod reader;
 mod routes;
 #[cfg(test)]
 mod tests;
@@ -28,6 +30,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::Method;
+use axum::middleware::{self, Next};
 use axum::response::Response;
 use axum::routing::get;
 use tokio::time::Instant;
@@ -36,6 +39,7 @@ pub use crate::backend;
 use crate::backend::Backend;
 use crate::base::config::Cluster;
 use crate::metrics::Metrics;
+use http::error::Denial;
 use http::memory_budget::MemoryBudget;
 use http::spec::Access;
 use http::state::{ClusterNodes, Limits};
@@ -80,8 +84,22 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
             get(fault_injection::list).post(fault_injection::inject),
         )
         .method_not_allowed_fallback(dispatch)
+        .route_layer(middleware::from_fn_with_state(state.clone(), close_unlisted))
         .fallback(dispatch)
         .with_state(state)
+}
+
+/// Where reads are private, closes every path outside the route table that isn't listed here.
+async fn close_unlisted(State(state): State<AppState>, request: Request, next: Next) -> Response {
+    const PUBLIC: [&str; 5] = ["/", "/healthz", "/readyz", "/metrics", "/api/openapi.json"];
+    // The first takes only signed writes, and the second checks its token itself.
+    const GUARDED: [&str; 2] = [crate::base::stream_protocol::PATH, events::PATH];
+    let path = request.uri().path();
+    let is_listed = PUBLIC.contains(&path) || GUARDED.contains(&path) || path.starts_with("/page/");
+    match is_listed || !state.backend.is_private() {
+        true => next.run(request).await,
+        false => state.error_response(&Denial::Closed.into()),
+    }
 }
 
 /// Handles the actions under `/api/` and all unknown paths.
@@ -135,9 +153,14 @@ async fn perform(state: &AppState, route: &'static Route, request: Request) -> R
     if route.access == Access::Write {
         csrf::may_write(request.headers())?;
     }
+    let token = guard::token(&*state.backend, route, request.headers())?;
     let (mut request, consistency) = ApiRequest::read(request, route.params, route.body, state).await?;
     request.await_consistency(route.access, consistency).await?;
     let (params, batch) = (&mut request.params, &mut request.batch);
     ids::normalize_params(&*state.backend, params, batch, route.access).await?;
+    // After the read barrier, so that a grant or a revocation counts once it is acknowledged.
+    if let Some(token) = token {
+        request.reader = guard::authorize(&request, route.scope, &token)?;
+    }
     (route.handler)(request).await
 }

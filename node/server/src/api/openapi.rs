@@ -18,7 +18,7 @@ use serde_json::{Map, Value, json};
 use crate::api::error_codes::ERROR_CODES;
 use crate::api::http::error::ErrorBody;
 use crate::api::http::response::NOW;
-use crate::api::http::spec::{Access, Body};
+use crate::api::http::spec::{Access, Body, ReadScope};
 use crate::api::http::{AppState, Route, body};
 use crate::api::routes::{self, events};
 
@@ -126,7 +126,12 @@ pub(crate) fn document() -> Value {
                 page. Errors are {error: {code, message, field?, …}, now}; programs should match on the code.",
         },
         "paths": paths,
-        "components": { "schemas": schemas.take_definitions(true), "responses": errors, "headers": {
+        "components": { "schemas": schemas.take_definitions(true), "responses": errors, "securitySchemes": {
+            "readerToken": {
+                "type": "http", "scheme": "bearer", "bearerFormat": "JWT",
+                "description": "Needed in a jointly founded cluster, and ignored elsewhere. `gridseal token` prints one.",
+            },
+        }, "headers": {
             "GridSeal-Now": {
                 "description": "The ledger's time, in milliseconds since 1970.",
                 "schema": { "type": "integer" },
@@ -167,6 +172,9 @@ fn operation(
         "summary": route.about,
         "responses": responses(route, schemas, errors),
     });
+    if needs_token(route) {
+        operation["security"] = json!([{}, { "readerToken": [] }]);
+    }
     if in_query {
         for param in route.params {
             let mut parameter = json!({
@@ -258,6 +266,13 @@ fn responses(route: &Route, schemas: &mut SchemaGenerator, named: &mut Map<Strin
     responses
 }
 
+fn needs_token(route: &Route) -> bool {
+    !matches!(
+        route.scope,
+        ReadScope::Closed | ReadScope::Public | ReadScope::Signer
+    )
+}
+
 /// Whether a route can return this error code.
 fn may_return(route: &Route, code: &str) -> bool {
     let writes = route.access == Access::Write;
@@ -265,6 +280,14 @@ fn may_return(route: &Route, code: &str) -> bool {
     let names = |name: &str| route.declares(name);
     match code {
         _ if route.refusals.contains(&code) => true,
+        "token_missing" | "token_invalid" | "token_expired" | "reader_unknown" | "reader_revoked" => {
+            needs_token(route)
+        }
+        "missing_role" => !matches!(
+            route.scope,
+            ReadScope::Closed | ReadScope::Public | ReadScope::KnownKey
+        ),
+        "route_closed" => route.scope == ReadScope::Closed && !writes,
         "bad_signature" | "unknown_signer" => route.body == Body::Bytes,
         "not_admin" | "not_auditor" | "unknown_contract" => false,
         "unsigned_refused" | "foreign_page" | "nonce_reused" | "expired" | "action_too_large"

@@ -54,6 +54,11 @@ pub trait Backend: Send + Sync + 'static {
         LedgerStatus::of(&self.ledger().read())
     }
 
+    /// Whether reads need a token, as in a jointly founded cluster. A node knows this before it has applied the genesis.
+    fn is_private(&self) -> bool {
+        self.ledger().read().access().is_joint()
+    }
+
     /// Fetches what an epoch's journals are read from, if it is in the archive. It stays for a while, not for ever.
     fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), RequestError>>;
 

@@ -150,6 +150,10 @@ impl Backend for Gateway {
         self.inner.status_cell.get()
     }
 
+    fn is_private(&self) -> bool {
+        self.inner.is_private
+    }
+
     fn health(&self) -> Health {
         let status = self.inner.replica.status();
         Health {

@@ -110,6 +110,8 @@ pub(crate) struct Inner {
     pub(crate) gateway_key: Option<SigningKey>,
     /// Whether clients may leave the signing to this node.
     pub(crate) signs_for_all: bool,
+    /// Whether reads need a token.
+    pub(crate) is_private: bool,
     /// Up to when this node is known not to have been behind.
     pub(crate) freshness: Freshness,
     /// Whether a majority answers this node.

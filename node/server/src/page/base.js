@@ -1,12 +1,14 @@
 // What every view needs: asking the node, making elements, writing figures. Users' text only ever becomes text nodes.
 
+import { request } from './token.js'
+
 const silent = () => { throw new Error('This node is not responding.') }
 
 /** Asks the node to read something. Times out: a machine without power would never answer. */
 export async function read(action, parameters = {}) {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== null)
   const query = new URLSearchParams([...given, ['consistency', 'local']])
-  const answer = await fetch(`/api/${action.replace('.', '/')}?${query}`, { signal: AbortSignal.timeout(8000) }).catch(silent)
+  const answer = await request(`/api/${action.replace('.', '/')}?${query}`, { signal: AbortSignal.timeout(8000) }).catch(silent)
   const body = await answer.json()
   time.ledger = Number(answer.headers.get('gridseal-now')) || time.ledger
   if (!answer.ok) throw refused(body)

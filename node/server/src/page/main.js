@@ -4,8 +4,12 @@ import { cluster, h, number, time } from './base.js'
 import { asset } from './asset.js'
 import { epoch } from './epoch.js'
 import { find, health, overview } from './overview.js'
+import { subscribe } from './events.js'
+import { home } from './home.js'
+import { signIn } from './signin.js'
+import { needsToken } from './token.js'
 
-const views = { '': () => overview(), before: overview, epoch, asset, find }
+const views = { '': home, before: overview, epoch, asset, find }
 const element = id => document.getElementById(id)
 const view = element('view')
 
@@ -17,9 +21,10 @@ async function status() {
     const { bad, text } = health(await cluster())
     line.className = bad ? 'bad' : 'good'
     say(line, text)
-  } catch {
-    line.className = 'bad'
-    say(line, 'This node is not responding. Restart it, or open the page of another node.')
+  } catch (error) {
+    line.className = needsToken(error) ? '' : 'bad'
+    say(line, needsToken(error) ? 'Not signed in.' : 'This node is not responding. Restart it, or open the page of another node.')
+    if (needsToken(error)) show(true)
   }
   const behind = Math.max(0, Math.round((Date.now() - time.ledger) / 1000))
   say(element('clock'), time.ledger ? `Last ledger write: ${new Date(time.ledger).toLocaleString()}${behind > 5 ? `, ${number(behind)} s ago` : ''}.` : '')
@@ -42,8 +47,8 @@ async function show(again) {
     page = await views[kind](...parts.map(part => part || undefined))
   } catch (error) {
     // What is shown may well come back.
-    if (again) return
-    page = { title: 'Nothing to show', data: error.message, draw: () => [h('h1', {}, 'Nothing to show'), h('p', {}, error.message), h('p', {}, h('a', { href: '#/' }, 'Back to the overview'))] }
+    if (again && !needsToken(error)) return
+    page = needsToken(error) ? signIn(error) : { title: 'Nothing to show', data: error.message, draw: () => [h('h1', {}, 'Nothing to show'), h('p', {}, error.message), h('p', {}, h('a', { href: '#/' }, 'Back to the overview'))] }
   }
   if (mine !== turn) return
   const data = JSON.stringify([hash, page.data])
@@ -75,6 +80,7 @@ function soon() {
 
 addEventListener('hashchange', () => show(false))
 addEventListener('changed', soon)
+addEventListener('token', () => { listen(); status(); show(false) })
 document.addEventListener('visibilitychange', () => { listen(); soon() })
 element('find').addEventListener('submit', event => {
   event.preventDefault()
@@ -87,10 +93,10 @@ let events
 function listen() {
   events?.close()
   if (document.hidden) return
-  events = new EventSource('/api/events?kinds=epochs,certificate,leader,alarm')
+  events = subscribe('/api/events?kinds=epochs,certificate,leader,alarm')
   // Who leads is also told at the beginning.
   events.addEventListener('leader', status)
-  for (const kind of ['epochs', 'certificate', 'alarm', 'gap']) events.addEventListener(kind, soon)
+  for (const kind of ['epochs', 'certificate', 'alarm', 'gap', 'denied']) events.addEventListener(kind, soon)
 }
 // Nodes that fall silent say nothing. Only the overview shows them all.
 setInterval(() => {

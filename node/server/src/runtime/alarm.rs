@@ -23,6 +23,7 @@ pub struct Alarm {
 pub struct Alarms {
     list: Arc<Mutex<Vec<Alarm>>>,
     raised: Arc<watch::Sender<bool>>,
+    is_private: bool,
 }
 
 /// More say nothing new.
@@ -30,21 +31,30 @@ const MOST: usize = 16;
 
 impl Default for Alarms {
     fn default() -> Self {
-        Alarms {
-            list: Arc::default(),
-            raised: Arc::new(watch::Sender::new(false)),
-        }
+        Alarms::new(false)
     }
 }
 
 impl Alarms {
+    /// An alarm may quote statements, and anybody can ask a node for its alarms. So if reads are private, only the log has the text.
+    pub(crate) fn new(is_private: bool) -> Alarms {
+        Alarms {
+            list: Arc::default(),
+            raised: Arc::new(watch::Sender::new(false)),
+            is_private,
+        }
+    }
+
     /// Raises one.
     pub fn raise(&self, index: u64, message: impl Into<String>) {
         let message = message.into();
         {
             let mut list = self.list.lock();
             if list.len() < MOST {
-                let message = message.clone();
+                let message = match self.is_private {
+                    true => format!("a check failed at entry {index}; the details are in the node's log"),
+                    false => message.clone(),
+                };
                 list.push(Alarm { index, message });
             }
         }
@@ -66,5 +76,20 @@ impl Alarms {
     /// Becomes `true` once.
     pub fn watch(&self) -> watch::Receiver<bool> {
         self.raised.subscribe()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_private_cluster_lists_an_alarm_without_its_figures() {
+        for is_private in [false, true] {
+            let alarms = Alarms::new(is_private);
+            alarms.raise(7, "home drew 4321 Wh");
+            assert!(alarms.raised());
+            assert_eq!(alarms.list()[0].message.contains("4321"), !is_private);
+        }
     }
 }

@@ -147,7 +147,7 @@ pub fn start_with(
 
         let ledger = Arc::new(RwLock::new(Ledger::new()));
         let status_cell = StatusCell::new();
-        let alarms = Alarms::default();
+        let alarms = Alarms::new(genesis.is_joint());
         let waiters = Waiters::new(cluster.limits.pending);
         let backlog = Backlog::new(cluster.limits.body_bytes);
         let events = Events::default();
@@ -407,6 +407,7 @@ async fn finish(
         node_key: node_key.clone(),
         gateway_key,
         signs_for_all: genesis.development,
+        is_private: genesis.is_joint(),
         freshness: gateway::Freshness::default(),
         waiters,
         coalescer: gateway::Coalescer::default(),

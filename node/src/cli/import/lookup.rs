@@ -95,7 +95,7 @@ impl<'a> Lookup<'a> {
         lookup.newest = stream::iter(newest).buffered(AT_ONCE).try_collect().await?;
         let spans = lookup.spans(|entry| lookup.may_be_known(entry));
         let is_long = |span: &&RangeInclusive<u64>| span.end() - span.start() >= MANY as u64;
-        if spans.iter().flatten().filter(is_long).count() >= MANY {
+        if spans.iter().flatten().filter(is_long).count() >= MANY && lookup.may_read_upstreams().await? {
             let upstreams = spans
                 .iter()
                 .enumerate()
@@ -219,6 +219,12 @@ impl<'a> Lookup<'a> {
         let body = json!({"assetId": &*self.window.meters[meter], "before": span.end() + 1, "limit": 1});
         let course: Option<Vec<Listed>> = self.ask("balancing.course", body).await?;
         Ok(course.and_then(|course| Some(course.first()?.epoch)))
+    }
+
+    /// Whether the key may read every journal, which is so if it may read the root's. The role `metering` reads only its meters.
+    async fn may_read_upstreams(&self) -> Result<bool, Failure> {
+        let ask = ApiRequest::new("asset.get", &json!({"assetId": ROOT}));
+        Ok(self.client.call(0, &ask).await?.code() != "missing_role")
     }
 
     async fn find_upstreams(

@@ -8,9 +8,9 @@
 
 use std::time::Duration;
 
-use axum::http::header::{ACCEPT_ENCODING, ALLOW, CONNECTION, RETRY_AFTER, UPGRADE};
+use axum::http::header::{ACCEPT_ENCODING, ALLOW, CONNECTION, RETRY_AFTER, UPGRADE, WWW_AUTHENTICATE};
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
-use ledger::{ROOT, Refusal, Timestamp};
+use ledger::{ContractId, ROOT, Refusal, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -20,6 +20,7 @@ use super::query::{self, FORM};
 use super::suggest::nearest;
 use crate::backend::{ChangeRefusal, RequestError};
 use crate::base::stream_protocol::PROTOCOL;
+use crate::keys::reader_token::TokenError;
 use crate::runtime::admin_command::AdminError;
 
 const RETRY_AFTER_SECONDS: u64 = 1;
@@ -113,6 +114,32 @@ pub(crate) enum ApiError {
     Request(#[from] RequestError),
     #[error(transparent)]
     Admin(#[from] AdminError),
+    #[error(transparent)]
+    Denied(#[from] Denial),
+}
+
+/// Why a private read is refused, other than for a missing role on an asset. No message quotes the token.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Denial {
+    #[error(
+        "reads of this cluster need a token: send the header `Authorization: Bearer TOKEN`; `gridseal token --key FILE` prints one"
+    )]
+    NoToken,
+    #[error(transparent)]
+    Token(TokenError),
+    #[error(
+        "the token's key is unknown to this cluster; an asset's operator or the admins can grant it the role `reader` with `access.grant`"
+    )]
+    Unknown,
+    #[error("the token's key was revoked; the admins can grant roles to a new key with `access.grant`")]
+    Revoked,
+    #[error(
+        "this needs the role `reader` on a party of contract `{0}`, if there is such a contract; that party's operator or the admins can \
+         grant it with `access.grant`"
+    )]
+    NoParty(ContractId),
+    #[error("this is not available in a jointly founded cluster")]
+    Closed,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -210,6 +237,15 @@ impl ApiError {
             ApiError::RefusedRow { refused, .. } => refused.status(),
             ApiError::NotAdopted => (StatusCode::CONFLICT, "rules_too_old"),
             ApiError::KeyReused { .. } => (StatusCode::CONFLICT, "nonce_reused"),
+            ApiError::Denied(why) => match why {
+                Denial::NoToken => (StatusCode::UNAUTHORIZED, "token_missing"),
+                Denial::Token(TokenError::Expired) => (StatusCode::UNAUTHORIZED, "token_expired"),
+                Denial::Token(_) => (StatusCode::UNAUTHORIZED, "token_invalid"),
+                Denial::Unknown => (StatusCode::FORBIDDEN, "reader_unknown"),
+                Denial::Revoked => (StatusCode::FORBIDDEN, "reader_revoked"),
+                Denial::NoParty(_) => (StatusCode::FORBIDDEN, "missing_role"),
+                Denial::Closed => (StatusCode::FORBIDDEN, "route_closed"),
+            },
             ApiError::Admin(why) => match why {
                 AdminError::Repeated => (StatusCode::CONFLICT, "order_repeated"),
                 AdminError::NotLeader { .. } => (StatusCode::CONFLICT, "not_leader"),
@@ -335,6 +371,11 @@ impl ApiError {
                 (CONNECTION, HeaderValue::from_static("upgrade")),
                 (UPGRADE, HeaderValue::from_static(PROTOCOL)),
             ],
+            ApiError::Denied(Denial::NoToken) => vec![(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"))],
+            ApiError::Denied(Denial::Token(_)) => {
+                let challenge = HeaderValue::from_static(r#"Bearer error="invalid_token""#);
+                vec![(WWW_AUTHENTICATE, challenge)]
+            }
             _ if self.status().0 == StatusCode::SERVICE_UNAVAILABLE => {
                 vec![retry(Duration::from_secs(RETRY_AFTER_SECONDS))]
             }

@@ -20,6 +20,7 @@ use super::params::Params;
 use super::spec::{Access, Body, Param};
 use super::state::{AppState, ClusterNodes, Limits};
 use super::{batch_errors, epochs, ids, plain_batch, query};
+use crate::api::reader::Reader;
 use crate::backend::{Backend, Receipt, RequestError};
 use crate::runtime::status;
 
@@ -42,6 +43,8 @@ pub(crate) struct ApiRequest {
     /// From the Idempotency-Key, if one was given.
     pub(crate) nonce: Option<Nonce>,
     pub(crate) cluster_nodes: Arc<ClusterNodes>,
+    /// Whose rights decide what the response shows.
+    pub(crate) reader: Reader,
     _permit: Permit,
 }
 
@@ -115,6 +118,10 @@ impl ApiRequest {
             limits,
             nonce,
             cluster_nodes: Arc::clone(&state.cluster_nodes),
+            reader: match state.backend.is_private() {
+                true => Reader::Anonymous,
+                false => Reader::Unrestricted,
+            },
             _permit: permit,
         };
         Ok((request, consistency))

@@ -10,7 +10,7 @@ use schemars::{Schema, SchemaGenerator};
 use super::error::ApiError;
 use super::request::ApiRequest;
 use super::response::ApiResponse;
-use super::spec::{Access, Body, Methods, Param, schema};
+use super::spec::{Access, Body, Methods, Param, ReadScope, schema};
 
 /// One action. Declare it on top of a template such as [`Route::READ`].
 #[derive(Debug)]
@@ -19,6 +19,7 @@ pub(crate) struct Route {
     pub(crate) name: &'static str,
     pub(crate) methods: Methods,
     pub(crate) access: Access,
+    pub(crate) scope: ReadScope,
     pub(crate) body: Body,
     /// The summary in the OpenAPI document.
     pub(crate) about: &'static str,
@@ -44,6 +45,7 @@ impl Route {
             name: "",
             methods,
             access,
+            scope: ReadScope::Closed,
             body: Body::Fields,
             about: "",
             params: &[],

@@ -1,6 +1,7 @@
 //! The vocabulary of a route declaration: methods, ledger access, body kind and parameters.
 
 use axum::http::Method;
+use ledger::Role;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Methods {
@@ -41,6 +42,35 @@ pub(crate) enum Access {
     ReadSealed,
     /// Needs no ledger, or must work in any state of the node.
     Local,
+}
+
+/// Who may call a route where reads are private. "May read" means the role `operator`, `reader` or `auditor`, or a place in the
+/// asset's audit rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ReadScope {
+    /// Nobody. It is the default, and right for unsigned writes.
+    Closed,
+    /// Anybody, without a token.
+    Public,
+    /// The request is a signed envelope, and the handler shows only what its signer may read.
+    Signer,
+    /// An admin, a node, or a key with a grant or in an audit rule.
+    KnownKey,
+    /// A known key, and the handler shows only what [`super::ApiRequest::reader`] may read.
+    Filtered,
+    /// Whoever may read the asset in the parameter `assetId`.
+    Asset,
+    /// As `Asset` if that parameter is given, else as `All`.
+    AssetOrAll,
+    /// Whoever may read or meters the asset in this parameter. The handler shows the role `metering` no trades.
+    Meter(&'static str),
+    /// Whoever may read a side of the contract in the parameter `contractId`.
+    Contract,
+    /// Whoever may read `*`.
+    All,
+    /// Whoever has this role on `*`.
+    #[allow(dead_code, reason = "for routes that show the log itself")]
+    Role(Role),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

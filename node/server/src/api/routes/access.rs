@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::api::http::spec::schema;
+use crate::api::http::spec::{ReadScope, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::wire::Object;
 use crate::keys::jwt;
@@ -16,6 +16,7 @@ use crate::keys::jwt;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "access.settings",
+        scope: ReadScope::Public,
         about: "Settings under EAF's names, as strings.",
         response: schema::of::<Settings>,
         handler: |request| Box::pin(settings(request)),
@@ -23,6 +24,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "access.publicKey",
+        scope: ReadScope::Public,
         about: "The key with which this node signs tokens, and the options for verifying them.",
         response: schema::of::<NodeKey>,
         handler: |request| Box::pin(public_key(request)),

@@ -13,10 +13,11 @@ use crate::api::http::paging::OFFSET;
 use crate::api::http::params::Params;
 use crate::api::http::request::require_asset;
 use crate::api::http::spec::{
-    ASSET, Body, EPOCH, Methods, Param, VALID_FROM, limit_param, optional, required, schema,
+    ASSET, Body, EPOCH, Methods, Param, ReadScope, VALID_FROM, limit_param, optional, required, schema,
 };
 use crate::api::http::suggest::nearest;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route, parse};
+use crate::api::reader::Part;
 use crate::api::routes::asset_filter::pattern;
 use crate::api::wire::{self, outcome};
 
@@ -68,6 +69,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "asset.get",
+        scope: ReadScope::Meter("assetId"),
         methods: Methods::Any,
         about: "An asset with its rule and its other fields.",
         params: &[
@@ -81,6 +83,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "asset.find",
+        scope: ReadScope::Filtered,
         about: "The assets whose id is `q`, or matches it as a regular expression, and that have the type.",
         params: &[
             optional(
@@ -98,6 +101,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "asset.query",
+        scope: ReadScope::Filtered,
         about: "The assets that match a Mongo query, in this subset: equality, `$or`, `$and`, `$in`, `$ne`, \
                 `$exists`, `$regex`, dotted paths.",
         params: &[
@@ -184,7 +188,9 @@ async fn find(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         && let Ok(id) = AssetId::try_from(q.as_str())
     {
         let ledger = request.ledger();
-        if let Some(asset) = ledger.asset(&id) {
+        if request.reader.reads(&ledger, Part::Values, &id)
+            && let Some(asset) = ledger.asset(&id)
+        {
             let rule = ledger.rule_in(&id, ledger.epoch_now());
             let found = is_of_kind(asset).then(|| wire::asset(asset, &rule));
             return Ok(Value::from_iter(found).into());
@@ -198,19 +204,23 @@ async fn find(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     }))
 }
 
-/// Streams the matching assets from one snapshot, each with its current rule.
+/// Streams the matching assets that the reader may see from one snapshot, each with its current rule.
 fn list(
     request: ApiRequest,
     page: Page,
     is_match: impl Fn(&Asset, &Rule) -> bool + Send + 'static,
 ) -> ApiResponse {
     ApiResponse::streamed(LIMIT, move |out| {
-        let (assets, rules) = {
+        let (assets, rules, readable) = {
             let ledger = request.ledger();
-            (ledger.list_assets(), PresentRules::of(&ledger))
+            let readable = request.reader.readable(&ledger, Part::Values);
+            (ledger.list_assets(), PresentRules::of(&ledger), readable)
         };
         let found = raft::block_in_place_if(assets.len() > MANY, || {
-            assets.only(|asset| is_match(asset.as_ref(), rules.rule(asset.as_ref())))
+            assets.only(|record| {
+                let asset: &Asset = record.as_ref();
+                readable.has(&asset.id) && is_match(asset, rules.rule(asset))
+            })
         });
         out.list(page, found.len(), move |out, place| {
             let asset = found.at(place).as_ref();

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::api::http::parse::{self, list, public_key, whole};
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, optional, required, schema};
+use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, ReadScope, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::wire::sealed::audit_id;
 use crate::api::wire::{Object, outcome};
@@ -18,6 +18,7 @@ use crate::api::wire::{Object, outcome};
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "audit.requestApproval",
+        scope: ReadScope::AssetOrAll,
         about: "The approvals that the next seal needs, and its audit id. `success` is true if it needs none, as in EAF without rules. \
                 The auditors in the payload approve with audit.approve.",
         params: &[

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::api::http::paging::OFFSET;
 use crate::api::http::parse::{flag, string, whole};
-use crate::api::http::spec::{Methods, limit_param, optional, required, schema};
+use crate::api::http::spec::{Methods, ReadScope, limit_param, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
 use crate::api::routes::access::{Jwk, KeyId, key_id};
 use crate::api::routes::health;
@@ -26,6 +26,7 @@ const BLOCKS: usize = 1000;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "cluster.status",
+        scope: ReadScope::Public,
         about: "This node's status. `state` is the ledger's running digest at `applied`; `missing` lists why the node is not ready. \
                 Without a `majority` there is no leader, and only reads with `consistency=local` are served. `rules` has the version \
                 in force, the newest that this node supports, and the voters that haven't announced support for it. `key` is this \
@@ -38,6 +39,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "cluster.blocks",
+        scope: ReadScope::KnownKey,
         about: "The chain of seal blocks, from a log index on.",
         params: &[
             optional("from", schema::COUNT, "the first log index; default 0"),
@@ -55,6 +57,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "cluster.genesis",
+        scope: ReadScope::Public,
         about: "The first entry of the log, as genesis.json has it. Trust it only if the cluster id is one you know.",
         response: schema::of::<Genesis>,
         handler: |request| Box::pin(genesis(request)),
@@ -62,6 +65,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "cluster.voters",
+        scope: ReadScope::Public,
         about: "The public keys of the voters as a JWK set, for verifying certificates. A verifier must get it from a trusted source.",
         params: &[optional(
             "block",
@@ -75,6 +79,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "cluster.order",
+        scope: ReadScope::Public,
         methods: Methods::Post,
         about: "An admin's order to this node: a compact JWS with a command. `transfer` hands leadership over, \
                 `snapshot` takes a snapshot and drops the log it covers. It is valid once, for at most a minute.",

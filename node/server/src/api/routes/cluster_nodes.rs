@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
-use crate::api::http::spec::schema;
+use crate::api::http::spec::{ReadScope, schema};
 use crate::api::http::state::ClusterNodes;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::routes::cluster::{Status, status_json};
@@ -20,6 +20,7 @@ const CACHE_TTL: Duration = Duration::from_millis(500);
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "cluster.nodes",
+    scope: ReadScope::KnownKey,
     about: "All nodes of this node's cluster file, each with its own `cluster.status` or an `error`. `agreed` lists the nodes that \
             have the same seals up to the newest block that all have, and those that `differ`; `agreement` is the same as a sentence.",
     response: schema::of::<Nodes>,

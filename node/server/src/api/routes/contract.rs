@@ -12,8 +12,11 @@ use crate::api::http::params::Params;
 use crate::api::http::parse::{self, rounded, whole, word};
 use crate::api::http::request::half;
 use crate::api::http::route::Handler;
-use crate::api::http::spec::{Body, EPOCH, Param, VALID_FROM, limit_param, optional, required, schema};
+use crate::api::http::spec::{
+    Body, EPOCH, Param, ReadScope, VALID_FROM, limit_param, optional, required, schema,
+};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
+use crate::api::reader::Part;
 use crate::api::wire::{self, outcome};
 
 /// Contracts per response.
@@ -112,6 +115,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "contract.get",
+        scope: ReadScope::Contract,
         about: "A contract with what it has booked so far.",
         params: &[required("contractId", schema::ID, "the contract"), EPOCH],
         response: schema::of::<wire::Contract>,
@@ -121,6 +125,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "contract.list",
+        scope: ReadScope::Filtered,
         about: "The contracts, in id order.",
         params: &[
             optional("assetId", schema::ID, "only this owner's"),
@@ -294,11 +299,12 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let epoch = params.terms_of()?;
     let page = Page::within(params, 1000, LIMIT)?;
     Ok(ApiResponse::streamed(LIMIT, move |out| {
-        let (contracts, epoch) = {
+        let (contracts, epoch, readable) = {
             let ledger = request.ledger();
             (
                 ledger.list_contracts(),
                 epoch.unwrap_or_else(|| ledger.epoch_now()),
+                request.reader.readable(&ledger, Part::Whole),
             )
         };
         let found = contracts.only(|record| {
@@ -306,6 +312,7 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             asset.as_ref().is_none_or(|asset| terms.asset == *asset)
                 && partner.as_ref().is_none_or(|partner| terms.partner == *partner)
                 && status.is_none_or(|status| record.status_in(epoch) == status)
+                && (readable.has(&terms.asset) || readable.has(&terms.partner))
         });
         out.list(page, found.len(), move |out, place| {
             out.item(&wire::listed(&found, place, epoch));

@@ -6,14 +6,16 @@ use ledger::Envelope;
 use ledger::base::canonical::Canonical;
 use ledger::crypto::jws::base64url_decode;
 
+use crate::api::guard;
 use crate::api::http::parse::ParseError;
 use crate::api::http::request::{accepted, admit};
-use crate::api::http::spec::{Body, optional, schema};
+use crate::api::http::spec::{Body, ReadScope, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route, batch_errors, parse};
 use crate::api::wire::outcome::{self, Submitted};
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "envelope.submit",
+    scope: ReadScope::Signer,
     body: Body::Bytes,
     about: "Submits an action that its client signed: the envelope's canonical bytes (application/octet-stream), or JSON \
             with them in base64url. Returns that action's response.",
@@ -56,5 +58,6 @@ async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let again = || Envelope::from_bytes(&bytes).ok().map(|envelope| envelope.action);
         batch_errors::locate(error, &*request.backend, batch_errors::in_batch, again)
     })?;
+    let receipt = guard::restrict(&*request.backend, &bytes, receipt);
     outcome::settlement_response(&request, receipt, settled).await
 }

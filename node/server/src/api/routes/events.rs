@@ -6,6 +6,9 @@
 //!
 //! The id is a field of that last event, because some `EventSource` libraries ignore a block without data. Where there is no event to
 //! carry it, such clients (they send `Accept: text/event-stream`) get a `position` event; line readers get the id alone.
+//!
+//! Where reads are private, each statement and seal is checked against the reader's grants as it is written. The stream ends with a
+//! `denied` event once the token has expired or its key is no longer known.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,16 +22,18 @@ use bytes::Bytes;
 use futures::channel::mpsc;
 use futures::{FutureExt as _, SinkExt as _, StreamExt as _, stream};
 use ledger::model::seal::Seal;
-use ledger::{Applied, AssetId, Epoch, Event, Statement};
+use ledger::{Applied, AssetId, Epoch, Event, Ledger, Statement};
 use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, timeout_at};
 
+use crate::api::guard::{self, Session, Token};
 use crate::api::http::params::Params;
 use crate::api::http::parse::{self, ParseError};
 use crate::api::http::response::NOW;
-use crate::api::http::spec::{optional, schema};
+use crate::api::http::spec::{ReadScope, optional, schema};
 use crate::api::http::{ApiError, AppState, Json, Route, body, query};
+use crate::api::reader::{Part, Reader};
 use crate::api::wire;
 use crate::backend::{Backend, RequestError};
 use crate::runtime::events::{EventId, NodeEvent, Subscription, SubscriptionItem};
@@ -48,6 +53,7 @@ const READ: u32 = 1000;
 /// Declares the parameters; [`serve`] is the handler.
 pub(crate) const ROUTE: Route = Route {
     name: "events",
+    scope: ReadScope::Filtered,
     about: "Server-sent events from now on, or from the id in the header Last-Event-ID.",
     params: &[
         optional("assetId", schema::ID, "only statements and seals of this asset"),
@@ -79,6 +85,7 @@ enum Kind {
     Alarm,
     Epochs,
     Gap,
+    Denied,
 }
 
 const KINDS: [(&str, Kind); 6] = [
@@ -135,22 +142,53 @@ fn last(headers: &HeaderMap) -> Option<EventId> {
 
 pub(crate) async fn serve(State(state): State<AppState>, request: Request) -> Response {
     let started = Instant::now();
-    let response = match EventFilter::read(&state, &request) {
-        Ok(filter) => listen(&state, filter, last(request.headers())),
-        Err(error) => state.error_response(&error),
-    };
+    let response = open(&state, request)
+        .await
+        .unwrap_or_else(|error| state.error_response(&error));
     let status = response.status().as_u16();
     state.metrics.answered(ROUTE.name, status, started.elapsed());
     response
 }
 
-fn listen(state: &AppState, filter: EventFilter, after: Option<EventId>) -> Response {
+async fn open(state: &AppState, request: Request) -> Result<Response, ApiError> {
+    let backend = &*state.backend;
+    let token = guard::token(backend, &ROUTE, request.headers())?;
+    let (filter, after) = (EventFilter::read(state, &request)?, last(request.headers()));
+    let Some(token) = token else {
+        return Ok(listen(state, filter, None, after));
+    };
+    let session = match authorize(backend, &token, &filter) {
+        Ok(session) => session,
+        // This node may not have applied the grant yet.
+        Err(_) if backend.barrier().await.is_ok() => authorize(backend, &token, &filter)?,
+        Err(error) => return Err(error),
+    };
+    Ok(listen(state, filter, Some(session), after))
+}
+
+fn authorize(backend: &dyn Backend, token: &Token, filter: &EventFilter) -> Result<Session, ApiError> {
+    let session = token.verify(backend)?;
+    let ledger = status::read(backend.ledger());
+    let reader = session.reader(&ledger)?;
+    if let Some(asset) = &filter.asset {
+        guard::require(&ledger, reader, Part::Values, asset)?;
+    }
+    Ok(session)
+}
+
+fn listen(
+    state: &AppState,
+    filter: EventFilter,
+    session: Option<Session>,
+    after: Option<EventId>,
+) -> Response {
     let events = state.backend.events();
     let listener = after.map_or_else(|| events.listen(None), |after| events.resume(after));
     let (out, chunks) = mpsc::channel(0);
     let writer = EventWriter {
         backend: Arc::clone(&state.backend),
         filter,
+        session,
         out,
         text: String::new(),
         last_event: 0,
@@ -175,6 +213,8 @@ struct Disconnected;
 struct EventWriter {
     backend: Arc<dyn Backend>,
     filter: EventFilter,
+    /// `None` unless reads are private.
+    session: Option<Session>,
     out: mpsc::Sender<Bytes>,
     text: String,
     /// Where the last event begins in `text`.
@@ -203,7 +243,13 @@ impl EventWriter {
         loop {
             let due = self.changed.map(|_| self.epochs_sent + EPOCHS_INTERVAL);
             let quiet = self.written + KEEP_ALIVE;
+            let sent = listener.id();
             let item = timeout_at(due.unwrap_or(quiet).min(quiet), listener.next()).await;
+            if let Some(error) = self.denial() {
+                self.event(Kind::Denied, &error.detail());
+                // With a new token, the client resumes at the entry that it didn't get.
+                return self.flush(sent).await;
+            }
             match item {
                 Err(_) => {}
                 Ok(None) => return Ok(()),
@@ -251,14 +297,25 @@ impl EventWriter {
         Ok(())
     }
 
+    /// Why the reader may no longer listen.
+    fn denial(&self) -> Option<ApiError> {
+        let reader = self.session?.reader(&status::read(self.backend.ledger()));
+        reader.err().map(ApiError::from)
+    }
+
+    /// Whether the reader's grants allow an event now.
+    fn allows(&self, test: impl FnOnce(Reader, &Ledger) -> bool) -> bool {
+        self.session
+            .is_none_or(|session| test(Reader::Key(session.key), &status::read(self.backend.ledger())))
+    }
+
     fn event(&mut self, kind: Kind, data: &impl Serialize) {
-        if kind != Kind::Gap && !self.filter.wants(kind) {
-            return;
-        }
-        let name = KINDS
-            .iter()
-            .find(|(_, known)| *known == kind)
-            .map_or("gap", |(name, _)| name);
+        let name = match KINDS.iter().find(|(_, known)| *known == kind) {
+            Some(_) if !self.filter.wants(kind) => return,
+            Some((name, _)) => *name,
+            None if kind == Kind::Denied => "denied",
+            None => "gap",
+        };
         // What is shown has names that are strings, and JSON has no bare line ends.
         let data = serde_json::to_string(data).unwrap_or_default();
         self.last_event = self.text.len();
@@ -339,13 +396,18 @@ impl EventWriter {
         if self.filter.wants(Kind::Statement)
             && self.filter.is_of(statement.epoch)
             && (self.filter.has(&statement.from) || self.filter.has(&statement.to))
+            && self.allows(|reader, ledger| reader.reads_statement(ledger, statement))
         {
             self.event(Kind::Statement, &wire::statement(statement));
         }
     }
 
     fn seal(&mut self, seal: &Seal, digest: &ledger::Digest, block: u64) {
-        if self.filter.wants(Kind::Seal) && self.filter.is_of(seal.epoch) && self.filter.has(&seal.asset) {
+        if self.filter.wants(Kind::Seal)
+            && self.filter.is_of(seal.epoch)
+            && self.filter.has(&seal.asset)
+            && self.allows(|reader, ledger| reader.reads(ledger, Part::Whole, &seal.asset))
+        {
             let data = json!({
                 "assetId": seal.asset, "epoch": seal.epoch, "version": seal.version, "digest": digest, "block": block,
                 "in": seal.energy_in, "out": seal.energy_out,

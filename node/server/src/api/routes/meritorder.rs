@@ -6,13 +6,14 @@ use ledger::model::contract::ContractId;
 use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::parse::{self, ParseError, list};
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, EPOCH, VALID_FROM, required, schema};
+use crate::api::http::spec::{ASSET, EPOCH, ReadScope, VALID_FROM, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route};
 use crate::api::wire::{self, outcome};
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "meritorder.get",
+        scope: ReadScope::Asset,
         about: "An asset's own contracts in the order they are served, whatever their status.",
         params: &[ASSET, EPOCH, OFFSET, LIMIT],
         response: schema::of::<Vec<wire::Contract>>,

@@ -8,8 +8,9 @@ use ledger::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
 use ledger::{Action, AssetId, Ledger, Timestamp, Wh};
 
 use super::asset::search_pattern;
-use crate::api::http::spec::{optional, required, schema};
+use crate::api::http::spec::{ReadScope, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, batch_errors, epochs, parse};
+use crate::api::reader::Part;
 use crate::api::wire::{self, outcome};
 use crate::backend::RequestError;
 
@@ -42,6 +43,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "metering.lastReading",
+        scope: ReadScope::Meter("meterId"),
         about: "The last reading of a meter's register; null if there is none.",
         params: &[required("meterId", schema::ID, "the meter")],
         response: schema::of::<Option<wire::CounterReading>>,
@@ -50,6 +52,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "metering.assets",
+        scope: ReadScope::Filtered,
         about: "The last readings of the 50 meters that were read most recently, optionally filtered by `q`.",
         params: &[optional(
             "q",
@@ -133,10 +136,12 @@ async fn last(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 async fn assets(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let search_pattern = search_pattern(&request.params)?;
     let ledger = request.ledger();
+    let readable = request.reader.readable(&ledger, Part::Values);
     let is_match = |meter: &AssetId| {
-        search_pattern
-            .as_ref()
-            .is_none_or(|(q, pattern)| q == meter.as_str() || pattern.is_match(meter.as_str()))
+        readable.has(meter)
+            && search_pattern
+                .as_ref()
+                .is_none_or(|(q, pattern)| q == meter.as_str() || pattern.is_match(meter.as_str()))
     };
     let mut found: Vec<(&AssetId, &Reading)> =
         ledger.readings().filter(|(meter, _)| is_match(meter)).collect();

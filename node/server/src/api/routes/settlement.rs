@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::api::http::parse::{rounded, whole};
-use crate::api::http::spec::{Methods, required, schema};
+use crate::api::http::spec::{Methods, ReadScope, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::wire::Sum;
 
@@ -18,6 +18,7 @@ const TIME: &str = r#"{"type":"integer","minimum":0,"maximum":1125899906842624}"
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "settlement.retrieve",
+    scope: ReadScope::Public,
     methods: Methods::Post,
     about: "Splits a consumption over a period into the tariffs `virtual_1` (06:00 to 22:00 UTC) and `virtual_2` (the \
             night), with its CO2 at 380 g/kWh. Books nothing.",

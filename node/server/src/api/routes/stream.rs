@@ -22,6 +22,7 @@ use ledger::{Action, Envelope, Outcome};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep};
 
+use crate::api::guard;
 use crate::api::http::request::{accepted, admit};
 use crate::api::http::response::NOW;
 use crate::api::http::{ApiError, AppState, batch_errors, ids};
@@ -235,7 +236,8 @@ async fn envelope(state: &AppState, bytes: &[u8]) -> Result<Receipt, ApiError> {
         ApiError::invalid_bytes("envelope", bytes, format!("a canonical envelope ({error})"))
     })?;
     admit(&*state.backend, state.limits, &envelope.action).await?;
-    accepted(state.backend.submit_envelope(envelope).await?).map_err(|error| {
+    let receipt = state.backend.submit_envelope(envelope).await?;
+    accepted(guard::restrict(&*state.backend, bytes, receipt)).map_err(|error| {
         let again = || Envelope::from_bytes(bytes).ok().map(|envelope| envelope.action);
         locate(error, state, again)
     })

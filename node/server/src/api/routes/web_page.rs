@@ -31,6 +31,12 @@ const FILES: &[(&str, &str, &str)] = &[
         include_str!("../../page/style.css"),
     ),
     ("verify.js", SCRIPT, include_str!("../../page/verify.js")),
+    // For clusters whose reads are private.
+    ("events.js", SCRIPT, include_str!("../../page/events.js")),
+    ("home.js", SCRIPT, include_str!("../../page/home.js")),
+    ("signin.js", SCRIPT, include_str!("../../page/signin.js")),
+    ("token.js", SCRIPT, include_str!("../../page/token.js")),
+    ("waiting.js", SCRIPT, include_str!("../../page/waiting.js")),
 ];
 
 /// The library for charts. It is large, and changes only with its version, which is in its address.

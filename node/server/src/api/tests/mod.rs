@@ -13,6 +13,7 @@ mod methods;
 mod node;
 mod packed;
 mod params;
+mod parties;
 mod refusals;
 mod retries;
 mod rules;
@@ -79,10 +80,12 @@ struct State {
     barriers: usize,
     /// Orders that were given.
     obeyed: BTreeSet<ledger::Digest>,
+    is_private: bool,
 }
 
 impl Solo {
     fn new() -> Arc<Self> {
+        let solo = Solo::empty();
         let genesis = Genesis {
             salt: [1; 32],
             created: Timestamp::new(BEGUN).expect("in range"),
@@ -92,6 +95,12 @@ impl Solo {
             gateways: vec![public(&key(3))],
             development: true,
         };
+        solo.apply(EntryBody::Genesis { genesis });
+        solo
+    }
+
+    /// A node that has not applied the genesis.
+    fn empty() -> Arc<Self> {
         let status = NodeStatus {
             node: NODE,
             leader: Some(NODE),
@@ -109,13 +118,13 @@ impl Solo {
             archive: ArchiveStatus::default(),
             barriers: 0,
             obeyed: BTreeSet::new(),
+            is_private: false,
         };
         let solo = Solo {
             ledger: Arc::new(RwLock::new(Ledger::new())),
             events: Events::default(),
             state: Mutex::new(state),
         };
-        solo.apply(EntryBody::Genesis { genesis });
         Arc::new(solo)
     }
 
@@ -193,6 +202,10 @@ impl Solo {
 impl Backend for Solo {
     fn readable(&self, _epoch: Epoch) -> BoxFuture<'_, Result<(), RequestError>> {
         Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn is_private(&self) -> bool {
+        self.state.lock().is_private
     }
 
     fn events(&self) -> Events {

@@ -11,7 +11,7 @@ use schemars::JsonSchema;
 use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::parse::page;
 use crate::api::http::request::{ledger_at, require_asset};
-use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, optional, schema};
+use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, ReadScope, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::wire::Sum;
 use crate::api::wire::balance::{Balance, Clearing, LISTED, OpenBalance};
@@ -25,6 +25,7 @@ const MOST: usize = 100;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.balance",
+        scope: ReadScope::Asset,
         about: "The newest sealed balance, or the open one if there is none.",
         params: ASSET_AND_EPOCH,
         response: schema::of::<AnyBalance>,
@@ -33,6 +34,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.unsealedBalance",
+        scope: ReadScope::Asset,
         about: "The open balance of an epoch that isn't sealed.",
         params: ASSET_AND_EPOCH,
         response: schema::of::<OpenBalance>,
@@ -42,6 +44,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.sealedBalance",
+        scope: ReadScope::Asset,
         about: "All versions of the seal, the newest first; none if it isn't sealed.",
         params: &[
             ASSET_AND_EPOCH[0],
@@ -60,6 +63,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.isSealed",
+        scope: ReadScope::Asset,
         about: "Whether there is a seal.",
         params: ASSET_AND_EPOCH,
         response: schema::of::<bool>,
@@ -68,6 +72,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.latestBalances",
+        scope: ReadScope::Asset,
         about: "The balances of `n` consecutive epochs, newest first, each with the `time` at which its epoch begins: back from the \
                 newest in which the asset has a statement and that isn't in the future, or is before `before`. If a balance covers \
                 more than 1000 statements, `transactions` and `peers` are empty and `omitted` has the count; balancing.balance returns them.",

@@ -8,8 +8,9 @@ use serde::Serialize;
 use crate::api::http::error::ErrorDetail;
 use crate::api::http::parse::page;
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, limit_param, optional, required, schema};
+use crate::api::http::spec::{ASSET, ReadScope, limit_param, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::api::reader::Part;
 use crate::api::wire::Sum;
 
 /// Epochs per response.
@@ -24,8 +25,9 @@ const DEEPEST: usize = 8;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.epochs",
+        scope: ReadScope::Filtered,
         about: "The progress of the latest epochs, newest first: the numbers of statements, seals and open assets. An archived epoch, \
-                which is sealed and certified, is listed without these numbers.",
+                which is sealed and certified, is listed without these numbers, and so is every epoch for a reader without a role on `*`.",
         params: &[
             optional("before", schema::EPOCH, "only epochs before this one"),
             limit_param("maximum number of items; default 100, at most 1000"),
@@ -36,6 +38,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.epoch",
+        scope: ReadScope::All,
         about: "An epoch's energy flows among an asset and those directly below it, each including its own downstream; the contracts' \
                 deliveries; and the open assets, with the reason. The largest parties are named and the rest combined.",
         params: &[
@@ -54,8 +57,9 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.course",
+        scope: ReadScope::Meter("assetId"),
         about: "The energy that an asset, including its downstream, received from and delivered to others in its latest epochs, newest \
-                first, netted per counterparty. The newest 48 archived epochs are read; older ones are listed without figures.",
+                first, netted per counterparty. The newest 48 archived epochs are read; older ones are listed without figures, as are all for the role `metering`.",
         params: &[
             ASSET,
             optional("before", schema::EPOCH, "only epochs before this one"),
@@ -194,9 +198,12 @@ async fn epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let epoch_ms = ledger.epoch_ms().unwrap_or_default();
     let states = ledger.epoch_states(before, limit);
     let is_up_to_date = ledger.up_to_date();
-    let states = states.iter().map(|known| EpochSummary {
-        up_to_date: is_up_to_date(known.epoch).then_some(true),
-        ..summary(known, epoch_ms)
+    let reads_all = request.reader.reads_all(&ledger);
+    let states = states.iter().map(|known| {
+        let mut summary = summary(known, epoch_ms);
+        summary.up_to_date = is_up_to_date(known.epoch).then_some(true);
+        summary.counts = summary.counts.filter(|_| reads_all);
+        summary
     });
     Ok(ApiResponse::list(states))
 }
@@ -205,11 +212,12 @@ async fn time_series(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let asset = request.params.required("assetId", parse::asset)?;
     let before = request.params.optional("before", parse::epoch)?;
     let limit = request.params.optional("limit", page(MOST))?.unwrap_or(48);
-    let (epochs, epoch_ms) = {
+    let (epochs, epoch_ms, is_whole) = {
         let ledger = request.ledger();
         require_asset(&ledger, &asset)?;
         let epochs = ledger.epochs_of(&asset, before, limit);
-        (epochs, ledger.epoch_ms().unwrap_or_default())
+        let is_whole = request.reader.reads(&ledger, Part::Whole, &asset);
+        (epochs, ledger.epoch_ms().unwrap_or_default(), is_whole)
     };
     let mut read = 0;
     let mut series = Vec::with_capacity(epochs.len());
@@ -217,10 +225,10 @@ async fn time_series(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let here = {
             let ledger = request.ledger();
             let is_here = ledger.uncached_files(epoch).is_none();
-            is_here.then(|| raft::block_in_place(|| ledger.exchanged(epoch, &asset)))
+            (is_whole && is_here).then(|| raft::block_in_place(|| ledger.exchanged(epoch, &asset)))
         };
         let exchanged = match here {
-            None if read < READ => {
+            None if is_whole && read < READ => {
                 read += 1;
                 request.backend.exchanged(epoch, &asset).await
             }

@@ -10,8 +10,9 @@ use schemars::JsonSchema;
 
 use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::request::{ledger_at, require_asset};
-use crate::api::http::spec::{ASSET, limit_param, optional, required, schema};
+use crate::api::http::spec::{ASSET, ReadScope, limit_param, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
+use crate::api::reader::Part;
 use crate::api::routes::asset::search_pattern;
 use crate::api::wire::journal_reader::JournalPrefix;
 use crate::api::wire::{self, Booking};
@@ -26,7 +27,9 @@ const EPOCHS_BACK: usize = 50;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.journal",
-        about: "The statements of an asset's epoch in booking order, and how many of them the newest seal covers.",
+        scope: ReadScope::Meter("assetId"),
+        about: "The statements of an asset's epoch in booking order, and how many of them the newest seal covers. The role `metering` \
+                gets only the asset's own metered statements.",
         params: &[
             ASSET,
             required("epoch", schema::EPOCH, "the epoch"),
@@ -39,6 +42,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.late",
+        scope: ReadScope::AssetOrAll,
         about: "The statements past a seal's watermark, each with the asset for which it is late.",
         params: &[
             optional("assetId", schema::ID, "only for this asset"),
@@ -52,6 +56,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.statements",
+        scope: ReadScope::Asset,
         about: "An asset's statements as EAF shows them: with `sealed`, the `time` of the epoch, and whether the other \
                 side is its upstream. Without an epoch: the newest 50, newest first.",
         params: &[
@@ -66,6 +71,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.assets",
+        scope: ReadScope::All,
         about: "The newest 50 open statements, newest first, of the most recently booked assets or of those that match `q`.",
         params: &[optional(
             "q",
@@ -90,13 +96,17 @@ struct Journal<'a> {
 async fn journal(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let (asset, epoch) = request.params.asset_and_epoch()?;
     let page = Page::from_params(&request.params)?;
-    let (statements, seal) = {
+    let (statements, seal, is_whole) = {
         let ledger = request.ledger_at(epoch).await?;
         require_asset(&ledger, &asset)?;
         let seal = ledger.seal_record(&asset, epoch, None);
         let seal = seal.map(|record| (record.seal.version, record.seal.watermark));
-        (JournalPrefix::all(&ledger, &asset, epoch), seal)
+        let is_whole = request.reader.reads(&ledger, Part::Whole, &asset);
+        (JournalPrefix::all(&ledger, &asset, epoch), seal, is_whole)
     };
+    if !is_whole {
+        return Ok(metered(request, statements, seal, page));
+    }
     let rows = statements.at_once;
     Ok(ApiResponse::streamed(rows, move |mut out| async move {
         let visible = out.select_page(page, statements.len);
@@ -110,6 +120,47 @@ async fn journal(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         out.end(b'}');
         out.finish().await
     }))
+}
+
+/// The journal as if it had only the statements of the asset's own meter. `seal` is the newest version and its watermark.
+fn metered(request: ApiRequest, journal: JournalPrefix, seal: Option<(u32, u64)>, page: Page) -> ApiResponse {
+    let watermark = seal.map_or(0, |(_, watermark)| watermark);
+    ApiResponse::streamed(journal.at_once, move |mut out| async move {
+        let is_own = |statement: &Statement| statement.meter() == Some(&journal.asset);
+        // The first pass counts, because the header with the next page goes out before the body.
+        let (mut len, mut sealed) = (0, 0);
+        let mut parts = journal.read(&*request.backend, 0..journal.len);
+        while let Some((begin, part)) = parts.next().await? {
+            for (place, _) in (begin as u64..)
+                .zip(&*part)
+                .filter(|(_, statement)| is_own(statement))
+            {
+                len += 1;
+                sealed += u64::from(place < watermark);
+            }
+        }
+        let visible = out.select_page(page, len);
+        out.begin(b'{');
+        out.name("statements");
+        out.begin(b'[');
+        let (mut place, mut parts) = (0, journal.read(&*request.backend, 0..journal.len));
+        while let Some((_, part)) = parts.next().await? {
+            for statement in &*part {
+                if is_own(statement) {
+                    if visible.contains(&place) {
+                        out.item(&wire::statement(statement));
+                    }
+                    place += 1;
+                }
+            }
+            out.flush_if_full().await?;
+        }
+        out.end(b']');
+        out.field("version", &seal.map(|(version, _)| version));
+        out.field("watermark", &sealed);
+        out.end(b'}');
+        out.finish().await
+    })
 }
 
 async fn late(request: ApiRequest) -> Result<ApiResponse, ApiError> {

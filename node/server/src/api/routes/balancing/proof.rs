@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::api::http::parse::whole;
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, optional, required, schema};
+use crate::api::http::spec::{ASSET, ReadScope, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 use crate::api::wire::{Hex, Object};
 use crate::keys::jwt;
@@ -17,6 +17,7 @@ use crate::keys::jwt;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.proof",
+        scope: ReadScope::Asset,
         about: "Everything needed to verify a seal offline, except the node keys: content, Merkle path, block header, \
                 signatures (a JWS), voters; and the headers between, where a later block carries the signatures. Right after \
                 sealing it waits a few seconds for the signatures; retry if there are still too few.",
@@ -32,6 +33,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.decodeSeal",
+        scope: ReadScope::KnownKey,
         about: "Decodes a seal's token. `verified` is true if one of the cluster's nodes (`node`) signed it.",
         params: &[required("seal", schema::STRING, "the token: a compact JWT")],
         response: schema::of::<DecodedSeal>,

@@ -1,13 +1,15 @@
 //! Upstream and downstream assets: `balancing.peers`, `.getUpstream`.
 
 use ledger::base::units::MAX_FIGURE;
+use ledger::model::asset::Asset;
 use ledger::model::balancing_rule::Rule;
 
 use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::parse::{self, rounded};
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, EPOCH, optional, schema};
+use crate::api::http::spec::{ASSET, EPOCH, ReadScope, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
+use crate::api::reader::Part;
 use crate::api::routes::asset::PresentRules;
 use crate::api::wire;
 
@@ -17,6 +19,7 @@ const MANY: usize = 1_000;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "balancing.peers",
+        scope: ReadScope::Asset,
         about: "The assets whose rule names this one: its direct downstream.",
         params: &[ASSET, OFFSET, LIMIT],
         response: schema::of::<Vec<wire::Asset>>,
@@ -25,6 +28,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "balancing.getUpstream",
+        scope: ReadScope::Meter("assetId"),
         about: "The upstream of an asset: the asset that it draws a deficit from or delivers a surplus to.",
         params: &[
             ASSET,
@@ -46,13 +50,21 @@ async fn peers(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let page = Page::from_params(&request.params)?;
     require_asset(&request.ledger(), &asset)?;
     Ok(ApiResponse::streamed(MANY, move |out| {
-        let (downstream, rules) = {
+        let (downstream, rules, readable) = {
             let ledger = request.ledger();
-            (ledger.list_downstream(&asset), PresentRules::of(&ledger))
+            let readable = request.reader.readable(&ledger, Part::Values);
+            (
+                ledger.list_downstream(&asset),
+                PresentRules::of(&ledger),
+                readable,
+            )
         };
         let downstream = raft::block_in_place_if(downstream.len() > MANY, || {
             let named = |rule: &Rule| [&rule.from, &rule.to].contains(&&Some(asset.clone()));
-            let present = downstream.only(|below| named(rules.rule(below.as_ref())));
+            let present = downstream.only(|record| {
+                let below: &Asset = record.as_ref();
+                named(rules.rule(below)) && readable.has(&below.id)
+            });
             present.by_id()
         });
         out.list(page, downstream.len(), move |out, place| {

@@ -1,0 +1,211 @@
+//! Enforces private reads: identifies the reader by its token, checks the route's [`ReadScope`], and cuts the outcome of a write down
+//! to what its signer may read.
+//!
+//! All of it applies only where [`Backend::is_private`]. Other clusters ignore the `Authorization` header.
+
+use axum::http::HeaderMap;
+use axum::http::header::AUTHORIZATION;
+use ledger::base::canonical::Canonical as _;
+use ledger::{Action, AssetId, Envelope, Ledger, Outcome, PublicKey, ROOT, Refusal, Role, Scope, Timestamp};
+
+use crate::api::http::error::Denial;
+use crate::api::http::params::Params;
+use crate::api::http::spec::{Access, ReadScope};
+use crate::api::http::{ApiError, ApiRequest, Route, parse};
+use crate::api::reader::{self, Part, Reader};
+use crate::backend::{Backend, Receipt, RequestError};
+use crate::keys::reader_token::{self, TokenError};
+use crate::runtime::status;
+
+/// A request's token, not yet verified. It has no `Debug`, which keeps it out of logs.
+pub(crate) struct Token(String);
+
+/// A verified token.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Session {
+    pub(crate) key: PublicKey,
+    expires: Timestamp,
+}
+
+/// The token that a request needs for this route; `None` if it needs none. This is decided before the body is read.
+pub(crate) fn token(
+    backend: &dyn Backend,
+    route: &Route,
+    headers: &HeaderMap,
+) -> Result<Option<Token>, ApiError> {
+    match route.scope {
+        ReadScope::Public | ReadScope::Signer => Ok(None),
+        _ if !backend.is_private() => Ok(None),
+        // The handlers of some writes read before they submit.
+        _ if route.access == Access::Write => Err(RequestError::UnsignedRefused.into()),
+        ReadScope::Closed => Err(Denial::Closed.into()),
+        _ => Ok(Some(bearer(headers)?)),
+    }
+}
+
+fn bearer(headers: &HeaderMap) -> Result<Token, Denial> {
+    let value = headers.get(AUTHORIZATION).ok_or(Denial::NoToken)?;
+    match value.to_str().ok().and_then(|value| value.split_once(' ')) {
+        Some((scheme, token)) if scheme.eq_ignore_ascii_case("bearer") => Ok(Token(token.trim().to_owned())),
+        _ => Err(Denial::NoToken),
+    }
+}
+
+impl Token {
+    /// Verifies it at the ledger's time. Valid signatures are cached (see [`PublicKey::verify`]), so a repeated token costs one hash.
+    pub(crate) fn verify(&self, backend: &dyn Backend) -> Result<Session, ApiError> {
+        let ledger = backend.glance();
+        if !ledger.begun {
+            // Without the genesis there is no time and no known key.
+            return Err(RequestError::NoLeader.into());
+        }
+        let (key, expires) =
+            reader_token::verify(&self.0, ledger.cluster, ledger.now).map_err(Denial::Token)?;
+        Ok(Session { key, expires })
+    }
+}
+
+impl Session {
+    /// The reader, if the token has not expired and its key is still known.
+    pub(crate) fn reader(&self, ledger: &Ledger) -> Result<Reader, Denial> {
+        if self.expires < ledger.now() {
+            Err(Denial::Token(TokenError::Expired))
+        } else if reader::is_revoked(ledger, &self.key) {
+            Err(Denial::Revoked)
+        } else if !reader::is_known(ledger, &self.key) {
+            Err(Denial::Unknown)
+        } else {
+            Ok(Reader::Key(self.key))
+        }
+    }
+}
+
+/// Identifies the request's reader and checks the route's scope.
+pub(crate) fn authorize(request: &ApiRequest, scope: ReadScope, token: &Token) -> Result<Reader, ApiError> {
+    let session = token.verify(&*request.backend)?;
+    let ledger = request.ledger();
+    let reader = session.reader(&ledger)?;
+    check_scope(&ledger, reader, scope, &request.params)?;
+    Ok(reader)
+}
+
+/// Rights go by name, so a refusal is the same whether or not the asset or contract exists.
+fn check_scope(ledger: &Ledger, reader: Reader, scope: ReadScope, params: &Params) -> Result<(), ApiError> {
+    match scope {
+        ReadScope::Public | ReadScope::KnownKey | ReadScope::Filtered => Ok(()),
+        ReadScope::Closed | ReadScope::Signer => Err(Denial::Closed.into()),
+        ReadScope::Asset => require(
+            ledger,
+            reader,
+            Part::Whole,
+            &params.required("assetId", parse::asset)?,
+        ),
+        ReadScope::AssetOrAll => match params.optional("assetId", parse::asset)? {
+            Some(asset) => require(ledger, reader, Part::Whole, &asset),
+            None => check_scope(ledger, reader, ReadScope::All, params),
+        },
+        ReadScope::Meter(name) => require(
+            ledger,
+            reader,
+            Part::Values,
+            &params.required(name, parse::asset)?,
+        ),
+        ReadScope::Contract => {
+            let id = params.required("contractId", parse::contract)?;
+            let is_party = |terms| reader.reads_contract(ledger, terms);
+            match reader.reads_all(ledger) || ledger.contract(&id).is_some_and(|found| is_party(&found.terms))
+            {
+                true => Ok(()),
+                false => Err(Denial::NoParty(id).into()),
+            }
+        }
+        ReadScope::All if reader.reads_all(ledger) => Ok(()),
+        ReadScope::All => Err(missing(Role::Reader, Scope::All {})),
+        ReadScope::Role(role) if reader.has_everywhere(ledger, &[role]) => Ok(()),
+        ReadScope::Role(role) => Err(missing(role, Scope::All {})),
+    }
+}
+
+/// Refuses a reader who may not read this part of an asset.
+pub(crate) fn require(ledger: &Ledger, reader: Reader, part: Part, asset: &AssetId) -> Result<(), ApiError> {
+    match reader.reads(ledger, part, asset) {
+        true => Ok(()),
+        false if *asset == *ROOT => Err(missing(Role::Reader, Scope::All {})),
+        false => Err(missing(Role::Reader, Scope::Asset { asset: asset.clone() })),
+    }
+}
+
+fn missing(role: Role, scope: Scope) -> ApiError {
+    Refusal::MissingRole { role, scope }.into()
+}
+
+/// Removes from the receipt of an envelope what its signer may not read now.
+///
+/// Signing is not reading: an admin or a counterparty completes others' actions, a group's operator seals its members, and a retry
+/// may come after the signer has lost its roles.
+pub(crate) fn restrict(backend: &dyn Backend, envelope: &[u8], mut receipt: Receipt) -> Receipt {
+    if !backend.is_private() {
+        return receipt;
+    }
+    let envelope = Envelope::from_bytes(envelope).ok();
+    let reader = envelope
+        .as_ref()
+        .map_or(Reader::Anonymous, |envelope| Reader::Key(envelope.signer));
+    let ledger = status::read(backend.ledger());
+    let reads = |asset: &AssetId| reader.reads(&ledger, Part::Whole, asset);
+    let is_shown = match &mut receipt.outcome {
+        Outcome::EpochSealed { seals, held, .. } => {
+            if !reader.reads_all(&ledger) {
+                *seals = seals.iter().filter(|seal| reads(&seal.asset)).cloned().collect();
+                held.retain(|held| reads(&held.asset));
+            }
+            true
+        }
+        Outcome::Sealed { seal, .. } => reads(&seal.asset),
+        Outcome::Contract { contract, .. } | Outcome::ContractFrom { contract, .. } => {
+            reader.reads_contract(&ledger, &contract.terms)
+        }
+        Outcome::MeritOrder { contracts, .. } | Outcome::MeritOrderFrom { contracts, .. } => {
+            contracts.iter().all(|contract| reads(&contract.terms.asset))
+        }
+        Outcome::Reading { meter, .. } => reader.reads(&ledger, Part::Values, meter),
+        Outcome::Settled { .. } | Outcome::Totals { .. } => {
+            envelope.is_some_and(|envelope| reads_meters(&ledger, reader, &envelope.action))
+        }
+        // These have nothing of an asset but what the signer sent, or the parties that it has to ask.
+        Outcome::Refused { .. }
+        | Outcome::Pending { .. }
+        | Outcome::Began { .. }
+        | Outcome::Asset { .. }
+        | Outcome::AssetFrom { .. }
+        | Outcome::Batch { .. }
+        | Outcome::Roster { .. }
+        | Outcome::AuditRule { .. }
+        | Outcome::Approved { .. }
+        | Outcome::Rules { .. }
+        | Outcome::Node { .. }
+        | Outcome::Access { .. } => true,
+    };
+    if !is_shown {
+        // This outcome has nothing but the index.
+        let index = receipt.outcome.index().unwrap_or(receipt.index);
+        receipt.outcome = Outcome::Access { index };
+    }
+    receipt
+}
+
+/// Whether the reader may read the values of every meter that an action books.
+fn reads_meters(ledger: &Ledger, reader: Reader, action: &Action) -> bool {
+    let reads = |meter: &AssetId| reader.reads(ledger, Part::Values, meter);
+    match action {
+        Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
+            settlements.iter().all(|settlement| reads(&settlement.meter))
+        }
+        Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
+            let roster = ledger.roster(&batch.roster);
+            let meter = |place: u32| roster?.get(place as usize);
+            batch.rows.iter().all(|row| meter(row.place).is_some_and(reads))
+        }
+        _ => false,
+    }
+}

@@ -1,0 +1,149 @@
+//! Who is reading, and which assets and contracts its grants let it see.
+//!
+//! A [`Reader`] is only a key. Every question takes the ledger, so that the grants of that moment decide.
+
+use std::collections::BTreeSet;
+
+use ledger::model::asset::Asset;
+use ledger::model::contract::Terms;
+use ledger::{AssetId, Ledger, PublicKey, ROOT, Role, Scope, Statement};
+
+/// On whose behalf a response is written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reader {
+    /// Any client of a cluster whose reads are not private.
+    Unrestricted,
+    /// A client of a private cluster that has not been identified. It sees no asset.
+    Anonymous,
+    /// The key that signed the request's token or envelope.
+    Key(PublicKey),
+}
+
+/// How much of an asset is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Part {
+    /// Everything: its journals, seals and contracts.
+    Whole,
+    /// Its description and what its own meter measured.
+    Values,
+}
+
+impl Part {
+    fn roles(self) -> &'static [Role] {
+        match self {
+            Part::Whole => &[Role::Operator, Role::Reader, Role::Auditor],
+            Part::Values => &[Role::Metering, Role::Operator, Role::Reader, Role::Auditor],
+        }
+    }
+}
+
+impl Reader {
+    /// The key, if reads are private and the client is identified.
+    pub(crate) fn key(self) -> Option<PublicKey> {
+        match self {
+            Reader::Key(key) => Some(key),
+            Reader::Unrestricted | Reader::Anonymous => None,
+        }
+    }
+
+    /// Whether its key passes a test. A revoked key passes none, even if an audit rule still lists it.
+    pub(crate) fn passes(self, ledger: &Ledger, test: impl FnOnce(&PublicKey) -> bool) -> bool {
+        match self {
+            Reader::Unrestricted => true,
+            Reader::Anonymous => false,
+            Reader::Key(key) => !is_revoked(ledger, &key) && test(&key),
+        }
+    }
+
+    /// Whether it has one of these roles on `*`.
+    pub(crate) fn has_everywhere(self, ledger: &Ledger, roles: &[Role]) -> bool {
+        self.passes(ledger, |key| {
+            let holds = |role: &Role| ledger.access().holds_on(key, *role, &Scope::All {});
+            roles.iter().any(holds)
+        })
+    }
+
+    /// Whether it may read the whole of every asset.
+    pub(crate) fn reads_all(self, ledger: &Ledger) -> bool {
+        self.has_everywhere(ledger, Part::Whole.roles())
+    }
+
+    /// Whether it may read this part of an asset, which need not exist.
+    pub(crate) fn reads(self, ledger: &Ledger, part: Part, asset: &AssetId) -> bool {
+        // The root's journal has everybody's values, so a prefix that happens to match its id must not open it.
+        if *asset == *ROOT {
+            return self.reads_all(ledger);
+        }
+        self.passes(ledger, |key| {
+            let holds = |role: &Role| ledger.access().holds(key, *role, asset);
+            part.roles().iter().any(holds) || ledger.audits(key, asset)
+        })
+    }
+
+    /// Whether it may read either side of a contract.
+    pub(crate) fn reads_contract(self, ledger: &Ledger, terms: &Terms) -> bool {
+        self.reads(ledger, Part::Whole, &terms.asset) || self.reads(ledger, Part::Whole, &terms.partner)
+    }
+
+    /// Whether a statement is in a journal that it may read.
+    pub(crate) fn reads_statement(self, ledger: &Ledger, statement: &Statement) -> bool {
+        let meters = |meter| self.reads(ledger, Part::Values, meter);
+        self.reads(ledger, Part::Whole, &statement.from)
+            || self.reads(ledger, Part::Whole, &statement.to)
+            || statement.meter().is_some_and(meters)
+    }
+
+    /// [`Reader::reads`] for all assets at once, so that a long list can be filtered without holding the ledger.
+    pub(crate) fn readable(self, ledger: &Ledger, part: Part) -> Readable {
+        let mut readable = Readable {
+            all: self.reads_all(ledger),
+            ..Readable::default()
+        };
+        let Some(key) = self.key().filter(|key| !readable.all && !is_revoked(ledger, key)) else {
+            return readable;
+        };
+        let roles = part.roles().iter();
+        for scope in roles.flat_map(|role| ledger.access().scopes(&key, *role)) {
+            match scope {
+                Scope::Asset { asset } => drop(readable.assets.insert(asset.clone())),
+                wide => readable.wide.push(wide.clone()),
+            }
+        }
+        let audited = audited(ledger, &key).map(|asset| asset.id.clone());
+        readable.assets.extend(audited);
+        readable
+    }
+}
+
+/// The assets that a reader could read at some moment.
+#[derive(Debug, Default)]
+pub(crate) struct Readable {
+    all: bool,
+    wide: Vec<Scope>,
+    assets: BTreeSet<AssetId>,
+}
+
+impl Readable {
+    pub(crate) fn has(&self, asset: &AssetId) -> bool {
+        let is_listed = || self.assets.contains(asset) || self.wide.iter().any(|scope| scope.contains(asset));
+        self.all || (*asset != *ROOT && is_listed())
+    }
+}
+
+pub(crate) fn is_revoked(ledger: &Ledger, key: &PublicKey) -> bool {
+    ledger.access().revoked().contains(key) || ledger.revoked_keys().contains(key)
+}
+
+/// Whether the key is an admin's or a node's, has a grant, or is in an audit rule.
+pub(crate) fn is_known(ledger: &Ledger, key: &PublicKey) -> bool {
+    let access = ledger.access();
+    access.has_grants(key)
+        || access.admins().contains(key)
+        || ledger.is_node(key)
+        || audited(ledger, key).next().is_some()
+}
+
+/// The assets whose audit rules list the key.
+fn audited<'a>(ledger: &'a Ledger, key: &'a PublicKey) -> impl Iterator<Item = &'a Asset> {
+    ledger.assets().filter(|asset| asset.audit.auditors.contains(key))
+}

@@ -1,0 +1,333 @@
+//! Every action, signed by every kind of key. The expected results follow "Who may do what" in `docs/rules.md`.
+
+use std::collections::BTreeSet;
+
+use ledger::base::canonical::{Canonical as _, DecodeError};
+use ledger::model::contract::{Change, ContractId, Status};
+use ledger::model::roster::{Row, Rows, roster_id};
+use ledger::{Action, AssetUpsert, Ledger, NewContract, Role, RosterBatch};
+
+use super::*;
+
+/// The results of some actors, and the refusal of all others.
+type Expected = (&'static [(&'static [Actor], &'static str)], &'static str);
+
+const OPERATORS: &[Actor] = &[Operator, OperatorOfAll];
+const METERS: &[Actor] = &[Metering, MeteringOfAll];
+const SIDES: &[Actor] = &[Operator, Counterparty];
+
+const BY_OPERATOR: Expected = (&[(OPERATORS, "done")], "missing_role");
+const BY_METERING: Expected = (&[(METERS, "done")], "missing_role");
+const BY_EITHER_SIDE: Expected = (&[(SIDES, "done"), (&[OperatorOfAll], "done")], "missing_role");
+const BY_ADMINS: Expected = (&[(&[Admin], "pending")], "not_admin");
+const BY_OPERATOR_OR_ADMINS: Expected = (&[(OPERATORS, "done"), (&[Admin], "pending")], "missing_role");
+const NEEDS_COUNTERPARTY: Expected = (
+    &[(&[Operator], "pending"), (&[OperatorOfAll], "done")],
+    "missing_role",
+);
+const NEEDS_BOTH_SIDES: Expected = (
+    &[(SIDES, "needs_both_sides"), (&[OperatorOfAll], "done")],
+    "missing_role",
+);
+
+fn contract(name: &str) -> ContractId {
+    name.parse().expect("an id")
+}
+
+fn assets() -> Vec<(Action, Expected)> {
+    let rule_from = |at| Action::UpsertAssetFrom {
+        asset: id("coop/roof"),
+        kind: None,
+        rule: Some(Rule::default()),
+        metadata: Default::default(),
+        valid_from: epoch(at),
+    };
+    let order_from = |at| Action::SetMeritOrderFrom {
+        asset: id("coop/roof"),
+        contracts: vec![contract("deal")],
+        valid_from: epoch(at),
+    };
+    let item = |name| AssetUpsert {
+        asset: id(name),
+        kind: None,
+        rule: None,
+        metadata: Default::default(),
+        valid_from: None,
+    };
+    let batch = |names: [&'static str; 2]| Action::UpsertAssets {
+        assets: names.map(item).into(),
+    };
+    let order = Action::SetMeritOrder {
+        asset: id("coop/roof"),
+        contracts: vec![contract("deal")],
+    };
+    vec![
+        (upsert("coop/new", None, ""), BY_OPERATOR),
+        (
+            upsert("far/new", under("coop/house"), ""),
+            (&[(&[Joiner, OperatorOfAll], "done")], "missing_role"),
+        ),
+        (rule_from(FUTURE), BY_OPERATOR),
+        (rule_from(SEALED), NEEDS_COUNTERPARTY),
+        (batch(["coop/a", "coop/b"]), BY_OPERATOR),
+        (
+            batch(["coop/a", "city/b"]),
+            (&[(&[OperatorOfAll], "done")], "missing_role"),
+        ),
+        (order, BY_OPERATOR),
+        (order_from(FUTURE), BY_OPERATOR),
+        (order_from(SEALED), NEEDS_COUNTERPARTY),
+    ]
+}
+
+fn contracts() -> Vec<(Action, Expected)> {
+    let own = |from| terms("new", "coop/roof", "coop/house", from);
+    let foreign = terms("new", "coop/roof", "city/shop", FUTURE);
+    let batch = |terms| {
+        let (status, priority) = (Status::Active, 1);
+        let contracts = vec![NewContract {
+            terms,
+            status,
+            priority,
+        }];
+        Action::AddContracts { contracts }
+    };
+    let change = |name, change| Action::ChangeContract {
+        contract: contract(name),
+        change,
+    };
+    let cancel_from = |at| Action::ChangeContractFrom {
+        contract: contract("deal"),
+        change: Change::Cancel,
+        valid_from: epoch(at),
+    };
+    let confirm = |notice| Action::ConfirmContract {
+        contract: contract("offer"),
+        terms: offer().digest(notice),
+    };
+    vec![
+        (add(own(FUTURE)), BY_OPERATOR),
+        (add(own(SEALED)), NEEDS_COUNTERPARTY),
+        (add(foreign.clone()), NEEDS_BOTH_SIDES),
+        (batch(own(FUTURE)), BY_OPERATOR),
+        (batch(foreign.clone()), NEEDS_BOTH_SIDES),
+        (propose(foreign), BY_EITHER_SIDE),
+        (
+            confirm(0),
+            (&[(OPERATORS, "done"), (CITY, "needs_both_sides")], "missing_role"),
+        ),
+        (
+            confirm(1),
+            (
+                &[(OPERATORS, "terms_differ"), (CITY, "needs_both_sides")],
+                "missing_role",
+            ),
+        ),
+        (change("offer", Change::Confirm), NEEDS_BOTH_SIDES),
+        (change("offer", Change::Cancel), BY_EITHER_SIDE),
+        (change("deal", Change::Suspend), BY_EITHER_SIDE),
+        (cancel_from(FUTURE), BY_EITHER_SIDE),
+        (
+            cancel_from(0),
+            (&[(SIDES, "pending"), (&[OperatorOfAll], "done")], "missing_role"),
+        ),
+    ]
+}
+
+fn values_and_seals() -> Vec<(Action, Expected)> {
+    let packed = || {
+        let mut rows = Rows::with_capacity(1);
+        let (place, consumption, co2eq) = (0, 9, 0);
+        rows.push(Row {
+            place,
+            consumption,
+            co2eq,
+        });
+        RosterBatch {
+            roster: roster_id(&[id("coop/roof")]),
+            epoch: epoch(OPEN),
+            label: "l".parse().expect("a label"),
+            rows,
+        }
+    };
+    let mut sealing = values("coop/roof", OPEN, 9);
+    sealing[0].autoseal = Some(0);
+    let (asset, meters) = (|| id("coop/roof"), vec![id("coop/roof"), id("coop/house")].into());
+    let seal = |at| Action::Seal {
+        asset: asset(),
+        epoch: epoch(at),
+    };
+    vec![
+        (settle("coop/roof", OPEN, 9), BY_METERING),
+        // Older than the correction window.
+        (
+            settle("coop/roof", 5, 9),
+            (&[(METERS, "pending")], "missing_role"),
+        ),
+        // Nobody here has both roles.
+        (Action::Settle { settlements: sealing }, (&[], "missing_role")),
+        (
+            Action::SetTotals {
+                totals: values("coop/roof", OPEN, 9),
+            },
+            BY_METERING,
+        ),
+        (Action::AddRoster { meters }, BY_METERING),
+        (Action::SettleRoster { batch: packed() }, BY_METERING),
+        (Action::SetRosterTotals { batch: packed() }, BY_METERING),
+        (reading("coop/roof", 5_550_200), BY_METERING),
+        (seal(OPEN), BY_OPERATOR),
+        (seal(NOW), (&[(OPERATORS, "epoch_not_ended")], "missing_role")),
+        (
+            Action::Correct {
+                asset: asset(),
+                epoch: epoch(SEALED),
+            },
+            BY_OPERATOR,
+        ),
+        (seal_epoch(OPEN, Some("coop/house")), BY_OPERATOR),
+        (
+            seal_epoch(OPEN, None),
+            (
+                &[(&[OperatorOfAll], "done"), (&[Node], "not_due")],
+                "missing_role",
+            ),
+        ),
+        (
+            seal_epoch(NOW - 10, None),
+            (&[(&[OperatorOfAll, Node], "done")], "missing_role"),
+        ),
+        (
+            Action::Approve {
+                asset: asset(),
+                epoch: epoch(OPEN),
+            },
+            (&[(&[Listed], "done")], "not_auditor"),
+        ),
+    ]
+}
+
+fn administration() -> Vec<(Action, Expected)> {
+    let new = public(&key(50));
+    let give = |role, scope| Action::Grant {
+        grant: grant(new, role, scope),
+    };
+    let take = |actor: Actor, role| Action::Revoke {
+        grant: grant(actor.public(), role, "coop/"),
+    };
+    let audit = Action::SetAuditRule {
+        asset: id("coop/roof"),
+        approvals: 1,
+        auditors: [new].into(),
+    };
+    vec![
+        (give(Role::Reader, "coop/roof"), BY_OPERATOR_OR_ADMINS),
+        (give(Role::Member, "coop/"), BY_OPERATOR_OR_ADMINS),
+        (
+            give(Role::Reader, "*"),
+            (
+                &[(&[OperatorOfAll], "done"), (&[Admin], "pending")],
+                "missing_role",
+            ),
+        ),
+        (give(Role::Operator, "coop/roof"), BY_ADMINS),
+        (give(Role::Metering, "coop/roof"), BY_ADMINS),
+        (give(Role::Auditor, "coop/roof"), BY_ADMINS),
+        (take(Reader, Role::Reader), BY_OPERATOR_OR_ADMINS),
+        (take(Metering, Role::Metering), BY_ADMINS),
+        (audit, BY_ADMINS),
+        (Action::SetAdmins { admins: [new].into() }, BY_ADMINS),
+        (
+            Action::ReplaceKey {
+                old: Operator.public(),
+                new: Some(new),
+            },
+            BY_ADMINS,
+        ),
+        (policy(1), BY_ADMINS),
+        (Action::AdoptRules { rules: 2 }, BY_ADMINS),
+        (
+            Action::RegisterNode {
+                node: 2,
+                key: new,
+                peer: None,
+            },
+            BY_ADMINS,
+        ),
+        (Action::PromoteNode { node: NODE }, BY_ADMINS),
+        (Action::RevokeNode { node: NODE }, BY_ADMINS),
+        (
+            Action::KnowRules { node: NODE, rules: 2 },
+            (
+                &[(&[Node], "done"), (&[Listed, Stranger], "unknown_signer")],
+                "bad_signature",
+            ),
+        ),
+        (
+            Action::Withdraw {
+                action: policy(77).digest(),
+            },
+            (
+                &[(&[Admin], "done"), (&[Listed, Node, Stranger], "unknown_signer")],
+                "unknown_pending",
+            ),
+        ),
+    ]
+}
+
+fn table() -> Vec<(Action, Expected)> {
+    [assets(), contracts(), values_and_seals(), administration()].concat()
+}
+
+#[test]
+fn every_kind_of_action_has_a_row() {
+    let is_action = |tag: &u8| !matches!(Action::from_bytes(&[*tag]), Err(DecodeError::Invalid { .. }));
+    let all: BTreeSet<u8> = (0..=u8::MAX).filter(is_action).collect();
+    let listed = table().into_iter().map(|(action, _)| action.to_bytes()[0]);
+    assert_eq!(listed.collect::<BTreeSet<u8>>(), all);
+}
+
+#[test]
+fn every_action_with_every_key() {
+    let client = Client::joint();
+    let (snapshot, index) = (
+        client.solo.ledger.read().snapshot(),
+        client.solo.state.lock().index,
+    );
+    let reset = || {
+        *client.solo.ledger.write() = Ledger::restore(&snapshot).expect("its own snapshot");
+        client.solo.state.lock().index = index;
+    };
+    reset();
+    let (contents, access) = (client.contents(), client.solo.ledger.read().access().clone());
+    for (action, (listed, otherwise)) in table() {
+        for actor in ACTORS {
+            let expected = match listed.iter().find(|(actors, _)| actors.contains(&actor)) {
+                Some((_, result)) => *result,
+                None if actor == Revoked => "signer_revoked",
+                None if actor == NoKey => "bad_signature",
+                None => otherwise,
+            };
+            reset();
+            let (got, request) = (client.act(actor, action.clone()), format!("{action:?}"));
+            assert_eq!(got.result(), expected, "{actor:?} signs {request}: {}", got.body);
+            actor.markers_in(&got, &request);
+            if expected != "done" {
+                assert!(
+                    client.contents() == contents,
+                    "{actor:?} changed something: {request}"
+                );
+                let is_recorded = *client.solo.ledger.read().access() != access;
+                assert_eq!(is_recorded, expected == "pending", "{actor:?} signs {request}");
+            }
+            if expected == "missing_role" {
+                let names = |part| got.message().contains(part);
+                assert!(
+                    names("the role `") && names("the admins can grant"),
+                    "{}",
+                    got.body
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! What filtered reads leave out, and that their counts and pages don't give it away.
+
+use serde_json::json;
+
+use super::*;
+use crate::api::guard;
+use crate::api::http::Route;
+
+fn names<'a>(list: &'a Value, field: &str) -> Vec<&'a str> {
+    let items = list.as_array().expect("a list").iter();
+    items.map(|item| item[field].as_str().expect("a name")).collect()
+}
+
+#[test]
+fn lists_are_paged_after_they_are_filtered() {
+    let client = Client::joint();
+    let page = |offset| client.read_as(Reader, "asset.find", &json!({ "limit": 1, "offset": offset }));
+    assert_eq!(names(&page(0).body, "assetId"), ["coop/house"]);
+    assert_eq!(page(0).headers["gridseal-next"], "1");
+    assert_eq!(names(&page(1).body, "assetId"), ["coop/roof"]);
+    assert!(!page(1).headers.contains_key("gridseal-next"));
+    let contracts = client.read_as(Listed, "contract.list", &json!({ "limit": 2 }));
+    assert_eq!(names(&contracts.body, "contractId"), ["deal", "offer"]);
+    assert!(!contracts.headers.contains_key("gridseal-next"));
+}
+
+#[test]
+fn metering_sees_a_journal_of_only_its_values() {
+    let client = Client::joint();
+    let journal = |actor, asset, limit| {
+        let body = json!({ "assetId": asset, "epoch": SEALED, "limit": limit });
+        client.read_as(actor, "balancing.journal", &body)
+    };
+    let own = journal(Metering, "coop/roof", 2);
+    assert_eq!(names(&own.body["statements"], "kind"), ["metered", "metered"]);
+    assert_eq!(own.body["watermark"], 1, "the second is late");
+    assert!(!own.headers.contains_key("gridseal-next"));
+    let first = journal(Metering, "coop/roof", 1);
+    assert_eq!(first.body["statements"], json!([own.body["statements"][0]]));
+    assert_eq!(first.headers["gridseal-next"], "1");
+    assert!(names(&journal(Reader, "coop/roof", 99).body["statements"], "kind").contains(&"contract"));
+    // The group's journal has the values of a member that it doesn't meter.
+    assert_eq!(journal(Metering, "coop/house", 99).body["statements"], json!([]));
+}
+
+#[test]
+fn figures_of_trades_and_of_the_whole_ledger_are_left_out() {
+    let client = Client::joint();
+    let course = |actor| {
+        client
+            .read_as(actor, "balancing.course", &json!({ "assetId": "coop/roof" }))
+            .body
+    };
+    assert!(course(Reader)[1]["gave"].is_number());
+    assert_eq!(
+        course(Metering)[1],
+        json!({ "epoch": SEALED, "time": SEALED * EPOCH_MS })
+    );
+    let epochs = |actor| client.read_as(actor, "balancing.epochs", &json!({})).body;
+    assert!(epochs(ReaderOfAll)[0]["statements"].is_number());
+    assert_eq!(
+        epochs(Operator)[0],
+        json!({ "epoch": OPEN, "time": OPEN * EPOCH_MS, "archived": false, "certified": false })
+    );
+}
+
+#[test]
+fn a_prefix_of_the_roots_id_does_not_open_its_journal() {
+    let client = Client::joint();
+    let grant = grant(Stranger.public(), Role::Operator, "e*");
+    client.by_admins(Action::Grant { grant });
+    let body = json!({ "assetId": ledger::ROOT.as_str(), "epoch": SEALED });
+    let got = client.read_as(Stranger, "balancing.journal", &body);
+    assert_eq!(
+        (got.result(), &got.body["error"]["scope"]),
+        ("missing_role", &json!("*"))
+    );
+    assert_eq!(client.read_as(Stranger, "asset.find", &json!({})).body, json!([]));
+}
+
+#[test]
+fn a_route_without_a_scope_is_closed() {
+    let client = Client::joint();
+    for route in [Route::READ, Route::READ_SEALED, Route::LOCAL] {
+        let refused = guard::token(&*client.solo, &route, &Default::default()).err();
+        assert_eq!(refused.map(|error| error.status().1), Some("route_closed"));
+    }
+}

@@ -1,0 +1,52 @@
+// What waits for the signed-in key's confirmation or approval, each with the command that gives it. The page itself can't sign.
+
+import { assetLink, energy, flow, genesis, h, moment, plural, read, section, span, table } from './base.js'
+
+export async function readWaiting() {
+  const [{ epoch_ms: ms }, lists] = await Promise.all([genesis(), read('access.pending')])
+  return { ...lists, ms }
+}
+
+/** Another party chose these ids, and the command is pasted into a shell. */
+const quoted = text => /^[\w./:=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+
+const command = text => h('code', {}, `gridseal ${text}`)
+const approve = id => command(id.startsWith('-') ? `approve --key FILE -- ${quoted(id)}` : `approve ${quoted(id)} --key FILE`)
+
+function terms(proposal, ms) {
+  const { delivery, price, notice, valid_from: first, valid_until: last } = proposal
+  return [
+    `${delivery === 'firm' ? '' : 'up to '}${energy(proposal.energy)} per epoch (${delivery})`,
+    `${(price / 1e6).toLocaleString(undefined, { minimumFractionDigits: 2, maximumFractionDigits: 6 })} per kWh`,
+    Number.isInteger(first) && `from ${moment(first * ms)}`,
+    Number.isInteger(last) ? `until ${moment((last + 1) * ms)}` : 'without an end',
+    `notice of ${plural(notice, 'epoch')}`,
+  ].filter(Boolean).join(', ')
+}
+
+function proposalRow(proposal, ms) {
+  const { contractId, assetId, partnerId, direction } = proposal
+  return [contractId, direction === 'to' ? flow(assetId, partnerId) : flow(partnerId, assetId), terms(proposal, ms), approve(contractId)]
+}
+
+function actionRow({ digest, summary, signers, expires }) {
+  return [summary, plural(signers.length, 'signature'), moment(expires), approve(digest)]
+}
+
+function sealRow({ assetId, epoch }, ms) {
+  return [assetLink(assetId, epoch), span(epoch, ms), command(`call audit.approve ${quoted(`assetId=${assetId}`)} epoch=${epoch} --key FILE`)]
+}
+
+function list(title, head, rows) {
+  return rows.length > 0 && [h('h3', {}, title), table([...head, 'command'], rows, title)]
+}
+
+export function waiting({ proposals, actions, approvals, next, ms }) {
+  const isEmpty = proposals.length + actions.length + approvals.length === 0
+  return section('Waiting for you',
+    h('p', { class: 'soft' }, isEmpty ? 'Nothing waits for your confirmation or approval.' : 'To agree, run the command on the machine that has your key.'),
+    list('Proposed contracts', ['contract', 'from → to', 'terms'], proposals.map(proposal => proposalRow(proposal, ms))),
+    list('Actions that lack your signature', ['action', 'has', 'expires'], actions.map(actionRow)),
+    list('Seals that lack your approval', ['asset', 'epoch'], approvals.map(seal => sealRow(seal, ms))),
+    Number.isInteger(next) && h('p', { class: 'soft' }, 'There is more: ', command('pending --key FILE'), ' lists it all.'))
+}
