@@ -52,9 +52,9 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
     let at = |epoch: u64| json!({ "assetId": "coop/roof", "epoch": epoch });
     let root = json!({ "assetId": ledger::ROOT.as_str(), "epoch": SEALED });
     let seal = client.read_as(
-        Reader,
+        ReaderOfAll,
         "balancing.balance",
-        &json!({ "assetId": "coop/house", "epoch": SEALED }),
+        &json!({ "assetId": "ann/flat", "epoch": SEALED }),
     );
     let period = json!({ "consumption": 1, "startTime": 0, "endTime": 1 });
     vec![
