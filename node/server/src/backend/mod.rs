@@ -123,7 +123,7 @@ pub trait Backend: Send + Sync + 'static {
     /// The key with which this node signs.
     fn node_key(&self) -> PublicKey;
 
-    /// This node's signature. Asked for only once [`Backend::signed`] said yes.
+    /// This node's signature: of its own reader tokens, and of a seal's token once [`Backend::signed`] said yes.
     fn sign(&self, message: &[u8]) -> Signature;
 
     /// 128 random bits, for ids that the edge makes.

@@ -58,17 +58,29 @@ pub enum TokenError {
 /// Signs a token that is valid until `expires`, rounded down to a second.
 #[must_use]
 pub fn issue(key: &SigningKey, cluster: ClusterId, expires: Timestamp) -> String {
+    issue_with(&public(key), cluster, expires, |input| {
+        Signature(key.sign(input).to_bytes())
+    })
+}
+
+/// [`issue`] for a key that is held elsewhere.
+pub(crate) fn issue_with(
+    key: &PublicKey,
+    cluster: ClusterId,
+    expires: Timestamp,
+    sign: impl FnOnce(&[u8]) -> Signature,
+) -> String {
     let header = Header {
         alg: "EdDSA".to_owned(),
         typ: TYPE.to_owned(),
     };
     let claims = Claims {
         aud: cluster.to_string(),
-        sub: key_x(&public(key)),
+        sub: key_x(key),
         exp: expires.get() / 1000,
     };
     let input = format!("{}.{}", encode(&header), encode(&claims));
-    format!("{input}.{}", base64url(&key.sign(input.as_bytes()).to_bytes()))
+    format!("{input}.{}", base64url(&sign(input.as_bytes()).0))
 }
 
 /// Returns the key that signed a token, and when the token expires.

@@ -17,7 +17,7 @@ export async function read(action, parameters = {}) {
 
 /** Reads a document that needn't be JSON. */
 export async function readFile(action, parameters) {
-  const answer = await fetch(`/api/${action.replace('.', '/')}?${new URLSearchParams(parameters)}`, { signal: AbortSignal.timeout(60000) }).catch(silent)
+  const answer = await request(`/api/${action.replace('.', '/')}?${new URLSearchParams(parameters)}`, { signal: AbortSignal.timeout(60000) }).catch(silent)
   if (!answer.ok) throw refused(await answer.json())
   return answer.blob()
 }

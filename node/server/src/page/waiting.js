@@ -11,7 +11,11 @@ export async function readWaiting() {
 const quoted = text => /^[\w./:=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 
 const command = text => h('code', {}, `gridseal ${text}`)
-const approve = id => command(id.startsWith('-') ? `approve --key FILE -- ${quoted(id)}` : `approve ${quoted(id)} --key FILE`)
+
+function approve(id, ...options) {
+  const all = [...options, '--key', 'FILE'].map(quoted).join(' ')
+  return command(id.startsWith('-') ? `approve ${all} -- ${quoted(id)}` : `approve ${quoted(id)} ${all}`)
+}
 
 function terms(proposal, ms) {
   const { delivery, price, notice, valid_from: first, valid_until: last } = proposal
@@ -20,13 +24,19 @@ function terms(proposal, ms) {
     `${(price / 1e6).toLocaleString(undefined, { minimumFractionDigits: 2, maximumFractionDigits: 6 })} per kWh`,
     Number.isInteger(first) && `from ${moment(first * ms)}`,
     Number.isInteger(last) ? `until ${moment((last + 1) * ms)}` : 'without an end',
+    proposal.share && `a share of ${proposal.share}`,
+    proposal.load_min > 0 && `no booking below ${energy(proposal.load_min)}`,
+    Number.isInteger(proposal.load_max) && `at most ${energy(proposal.load_max)} per epoch`,
+    Number.isInteger(proposal.energy_total) && `at most ${energy(proposal.energy_total)} in all`,
     `notice of ${plural(notice, 'epoch')}`,
   ].filter(Boolean).join(', ')
 }
 
 function proposalRow(proposal, ms) {
   const { contractId, assetId, partnerId, direction } = proposal
-  return [contractId, direction === 'to' ? flow(assetId, partnerId) : flow(partnerId, assetId), terms(proposal, ms), approve(contractId)]
+  const sides = direction === 'to' ? flow(assetId, partnerId) : flow(partnerId, assetId)
+  // Without --terms, an id that looks like a digest would name a pending action.
+  return [contractId, sides, terms(proposal, ms), approve(contractId, '--terms', proposal.terms)]
 }
 
 function actionRow({ digest, summary, signers, expires }) {

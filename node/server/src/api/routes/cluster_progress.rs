@@ -6,12 +6,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::api::http::spec::{optional, schema};
+use crate::api::http::spec::{ReadScope, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 use crate::client;
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "cluster.certifiedEpochs",
+    scope: ReadScope::KnownKey,
     about: "For each node of this node's cluster file, the newest epoch whose seals that node knows to be certified. `epoch` is null \
             if there is none, or if the node couldn't be asked; `error` then says why.",
     params: &[

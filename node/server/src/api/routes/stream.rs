@@ -181,12 +181,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 }
                 StreamRequest::Envelope(bytes) => ("stream.envelope", envelope(&state, &bytes).await),
             };
-            let (status, reply) = match result {
-                Ok(receipt) => (StatusCode::OK, done(&receipt)),
+            let (status, response) = match result {
+                Ok(receipt) => (StatusCode::OK, reply(&receipt)),
                 Err(error) => (error.status().0, failed(&state, &error)),
             };
             state.metrics.answered(name, status.as_u16(), started.elapsed());
-            (number, bytes, reply)
+            (number, bytes, response)
         }));
     }
 
@@ -254,8 +254,19 @@ fn bounded(state: &AppState, count: usize) -> Result<(), ApiError> {
     Ok(())
 }
 
-fn done(receipt: &Receipt) -> StreamResponse {
+fn reply(receipt: &Receipt) -> StreamResponse {
     let (first, count) = match &receipt.outcome {
+        // `done` would say that the values are booked.
+        Outcome::Pending { action, .. } => {
+            return StreamResponse::Failed {
+                status: StatusCode::ACCEPTED.as_u16(),
+                now: receipt.now,
+                code: "pending".to_owned(),
+                message: format!(
+                    "the signature was recorded, but action {action} takes effect only once others have signed it"
+                ),
+            };
+        }
         Outcome::Settled { first, count, .. } | Outcome::Totals { first, count, .. } => (*first, *count),
         _ => (0, 0),
     };

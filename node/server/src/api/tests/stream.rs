@@ -78,7 +78,7 @@ fn open_within(solo: &Arc<Solo>, limits: Limits) -> DuplexStream {
 }
 
 /// Sends all, closes, and reads all answers, by number.
-async fn converse(solo: &Arc<Solo>, sent: Vec<u8>) -> Vec<(u64, StreamResponse)> {
+pub(super) async fn converse(solo: &Arc<Solo>, sent: Vec<u8>) -> Vec<(u64, StreamResponse)> {
     let (mut reading, mut writing) = tokio::io::split(open(solo));
     let writing = async move {
         // The node may have closed already, for what came before.
@@ -99,7 +99,7 @@ async fn converse(solo: &Arc<Solo>, sent: Vec<u8>) -> Vec<(u64, StreamResponse)>
     replies
 }
 
-fn sent(questions: &[(u64, StreamRequest)]) -> Vec<u8> {
+pub(super) fn sent(questions: &[(u64, StreamRequest)]) -> Vec<u8> {
     let mut out = BytesMut::new();
     for (number, question) in questions {
         question.put(*number, &mut out);

@@ -65,6 +65,7 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
         ("cluster.voters", json!({}), Who::Anybody),
         ("settlement.retrieve", period, Who::Anybody),
         ("cluster.nodes", json!({}), Who::KnownKeys),
+        ("cluster.certifiedEpochs", json!({}), Who::KnownKeys),
         ("cluster.blocks", json!({}), Who::KnownKeys),
         (
             "balancing.decodeSeal",
@@ -258,10 +259,9 @@ fn only_an_admin_gives_a_node_orders_and_nobody_injects_faults() {
             "{actor:?}: {}",
             got.body
         );
-        assert_eq!(
-            client.read_as(actor, "break", &json!({})).result(),
-            "route_closed"
-        );
+        for path in ["break", "live"] {
+            assert_eq!(client.read_as(actor, path, &json!({})).result(), "route_closed");
+        }
     }
     assert!(client.get("/api/openapi.json").status.is_success());
 }

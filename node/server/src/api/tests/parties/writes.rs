@@ -4,6 +4,8 @@ use ledger::model::contract::Change;
 use serde_json::json;
 
 use super::*;
+use crate::api::tests::stream::{converse, sent};
+use crate::base::stream_protocol::{StreamRequest, StreamResponse};
 
 fn sealed(got: &Got) -> Vec<&str> {
     let seals = got.body["seals"].as_array().expect("seals").iter();
@@ -92,4 +94,27 @@ fn a_replayed_envelope_shows_no_more_than_its_signer_may_read_now() {
         client.by_admins(Action::ReplaceKey { old, new });
         assert!(!shows(), "{envelope:?}");
     }
+}
+
+#[tokio::test]
+async fn the_binary_stream_reports_a_pending_action_and_hides_what_a_cosigner_completed() {
+    let client = Client::joint();
+    let action = settle("coop/roof", 5, 9);
+    let send = async |actor| {
+        let envelope = client.signed_by(actor, action.clone()).to_bytes();
+        let request = sent(&[(1, StreamRequest::Envelope(envelope.into()))]);
+        converse(&client.solo, request).await.remove(0).1
+    };
+    let waiting = send(Metering).await;
+    assert!(
+        matches!(&waiting, StreamResponse::Failed { status: 202, code, .. } if code == "pending"),
+        "{waiting:?}"
+    );
+    client.must(&key(2), action.clone());
+    let done = send(Admin).await;
+    assert!(matches!(done, StreamResponse::Done { count: 0, .. }), "{done:?}");
+    assert_eq!(
+        client.solo.ledger.read().journal_len(&id("coop/roof"), epoch(5)),
+        1
+    );
 }
