@@ -6,7 +6,7 @@ use crate::cli::up::UpDirectory;
 use crate::common::gridseal;
 
 /// A Python that can drive a browser; says so if there is none.
-fn python() -> Option<String> {
+pub fn python() -> Option<String> {
     let named = std::env::var("GRIDSEAL_PYTHON");
     let python = named.clone().unwrap_or_else(|_| "python3".to_owned());
     let has = |what: &str| {
@@ -24,7 +24,7 @@ fn python() -> Option<String> {
 
 /// Runs a script that lies beside this file.
 #[track_caller]
-fn walk(python: &str, script: &str, arguments: &[&str]) {
+pub fn walk(python: &str, script: &str, arguments: &[&str]) {
     let script = format!("{}/tests/{script}", env!("CARGO_MANIFEST_DIR"));
     let walked = Command::new(python).arg(script).args(arguments).output();
     let walked = walked.expect("Python runs");

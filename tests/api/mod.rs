@@ -1,6 +1,6 @@
 //! What a client sees: the HTTP API, the binary stream, certificates and the web page.
 
-mod browser;
+pub mod browser;
 mod certificates;
 mod errors;
 mod production;

@@ -2,6 +2,7 @@
 
 mod audit;
 mod founding;
+mod reads;
 
 use ed25519_dalek::SigningKey;
 use ledger::{Action, Epoch, GramsCo2, Role, Settlement, Wh};

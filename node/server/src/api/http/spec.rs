@@ -69,7 +69,6 @@ pub(crate) enum ReadScope {
     /// Whoever may read `*`.
     All,
     /// Whoever has this role on `*`.
-    #[allow(dead_code, reason = "for routes that show the log itself")]
     Role(Role),
 }
 

@@ -3,7 +3,7 @@
 //! The rule and the approvals are in the log; the auditing itself is external. An auditor inspects the open balance at any time and
 //! approves it, and nodes never call auditors. An approval applies to the next seal only.
 
-use ledger::{Action, PublicKey};
+use ledger::{Action, PublicKey, Role};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -18,6 +18,7 @@ use crate::api::wire::{Object, outcome};
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "audit.log",
+        scope: ReadScope::Role(Role::Auditor),
         about: "One chunk of the whole log, for `gridseal audit`, if the cluster keeps its log.",
         params: &[required("chunk", schema::COUNT, "its number, from 0")],
         response: schema::of::<LogChunk>,

@@ -149,9 +149,9 @@ fn expected(actor: Actor, who: Who) -> (u16, &'static str) {
 #[test]
 fn every_route_has_a_row() {
     let reads = reads(&Client::joint()).into_iter().map(|(name, ..)| name);
-    // These two carry their own signatures: see `actions`, and the test of orders below.
-    let signed = ["envelope.submit", "cluster.order"];
-    let listed: BTreeSet<&str> = reads.chain(WRITES.iter().copied()).chain(signed).collect();
+    // These have tests of their own: in `actions`, and below.
+    let special = ["envelope.submit", "cluster.order", "audit.log"];
+    let listed: BTreeSet<&str> = reads.chain(WRITES.iter().copied()).chain(special).collect();
     assert_eq!(listed, routes::all().map(|route| route.name).collect());
 }
 
@@ -264,4 +264,17 @@ fn only_an_admin_gives_a_node_orders_and_nobody_injects_faults() {
         }
     }
     assert!(client.get("/api/openapi.json").status.is_success());
+}
+
+#[test]
+fn only_an_auditor_of_everything_reads_the_log() {
+    let client = Client::joint();
+    for actor in ACTORS {
+        let got = client.read_as(actor, "audit.log", &json!({ "chunk": 0 }));
+        match expected(actor, Who::Only(&[&[AuditorOfAll]])) {
+            // This backend has no log.
+            (200, _) => assert_eq!(got.status, 404, "{}", got.body),
+            refusal => assert_eq!((got.status.as_u16(), got.result()), refusal, "{actor:?}"),
+        }
+    }
 }

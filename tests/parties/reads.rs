@@ -1,0 +1,150 @@
+//! Private reads with real nodes: the page in a browser, the nodes' own tokens, and an import with only the role `metering`.
+
+use ed25519_dalek::SigningKey;
+use gridseal::keys::{identity, reader_token};
+use ledger::base::canonical::Canonical as _;
+use ledger::crypto::jws::base64url;
+use ledger::model::contract::{Delivery, Direction, Terms};
+use ledger::{Action, Epoch, GramsCo2, Grant, MicroCurrency, Role, Settlement, Timestamp, Wh};
+use serde_json::json;
+
+use crate::api::browser::{python, walk};
+use crate::common::parties::Parties;
+
+fn values(meter: &str, epoch: Epoch, energy: i64) -> Action {
+    let settlements = vec![Settlement {
+        meter: meter.parse().expect("an id"),
+        epoch,
+        consumption: Wh::new(energy).expect("small"),
+        label: "l".parse().expect("a label"),
+        co2eq: GramsCo2::ZERO,
+        autoseal: None,
+    }];
+    Action::Settle { settlements }
+}
+
+fn reader_of(key: &SigningKey, scope: &str) -> Grant {
+    let (key, scope) = (identity::public(key), scope.parse().expect("a scope"));
+    Grant {
+        key,
+        role: Role::Reader,
+        scope,
+    }
+}
+
+fn offer(valid_from: Epoch) -> Terms {
+    Terms {
+        id: "<img src=x onerror=alert(1)>'; $(id)".parse().expect("an id"),
+        asset: "factory/hall".parse().expect("an id"),
+        partner: "coop/roof".parse().expect("an id"),
+        direction: Direction::From,
+        delivery: Delivery::Matched,
+        energy: Wh::new(2000).expect("small"),
+        load_min: Wh::ZERO,
+        load_max: None,
+        energy_total: None,
+        valid_from: Some(valid_from),
+        valid_until: None,
+        price: MicroCurrency::new(400_000).expect("small"),
+    }
+}
+
+#[test]
+fn the_page_signs_in_and_lists_what_waits() {
+    let Some(python) = python() else { return };
+    let parties = Parties::start("");
+    let [coop, factory, grid] = &parties.all;
+    let [operator, reader, buyer, auditor] =
+        ["operator", "reader", "buyer", "auditor"].map(|name| coop.key(name));
+    parties.grant(&operator, Role::Operator, "coop/");
+    parties.grant(&operator, Role::Metering, "coop/");
+    parties.grant(&buyer, Role::Operator, "factory/");
+    parties.grant(&auditor, Role::Auditor, "*");
+    let (cluster, now) = (coop.genesis().cluster(), coop.now());
+    let [epoch, future] =
+        [now.get() / 900_000 - 1, now.get() / 900_000 + 9].map(|at| Epoch::new(at).expect("an epoch"));
+    let (asset, grant) = (
+        "coop/roof".parse().expect("an id"),
+        reader_of(&reader, "coop/roof"),
+    );
+    for action in [
+        values("coop/roof", epoch, 4321),
+        values("coop/cellar", epoch, 1),
+        Action::Seal { asset, epoch },
+        Action::Grant { grant: grant.clone() },
+    ] {
+        coop.submit(&operator, action).ok();
+    }
+    let (terms, priority, notice) = (offer(future), 1, 4);
+    factory
+        .submit(
+            &buyer,
+            Action::ProposeContract {
+                terms,
+                priority,
+                notice,
+            },
+        )
+        .ok();
+    let waiting = Action::Grant {
+        grant: reader_of(&buyer, "*"),
+    };
+    coop.submit(&coop.admin(), waiting.clone()).ok();
+
+    let token = |key| reader_token::issue(key, cluster, now.plus(3_600_000));
+    let envelope = |nonce: u8, action| {
+        let envelope = identity::sign_envelope(&operator, cluster, [nonce; 16], now.plus(840_000), action);
+        base64url(&envelope.to_bytes())
+    };
+    let admin = grid.admin();
+    let given = json!({
+        "url": format!("http://{}", coop.api),
+        "tokens": {
+            "operator": token(&operator), "reader": token(&reader), "auditor": token(&auditor), "admin": token(&admin),
+            "expired": reader_token::issue(&reader, cluster, Timestamp::ZERO),
+        },
+        "envelopes": { "late": envelope(1, values("coop/roof", epoch, 765)), "revoke": envelope(2, Action::Revoke { grant }) },
+        "contract": offer(future).id.as_str(),
+        "terms": offer(future).digest(notice),
+        "digest": waiting.digest(),
+    });
+    let file = parties.dir.path().join("given.json");
+    std::fs::write(&file, given.to_string()).expect("written");
+    walk(&python, "browser_parties.py", &[&file.display().to_string()]);
+    // Every token begins with this.
+    assert!(!coop.log().contains("eyJ"), "{}", coop.log());
+}
+
+#[test]
+fn nodes_ask_each_other_with_their_own_tokens() {
+    let parties = Parties::start("");
+    let coop = &parties.all[0];
+    let nodes = coop
+        .read(&coop.admin(), "cluster.certifiedEpochs", &json!({}))
+        .ok();
+    assert_eq!(
+        nodes,
+        json!([1, 2, 3].map(|node| json!({"node": node, "epoch": null})))
+    );
+}
+
+/// With this many meters and epochs, an import that may read everything looks its values up in their upstreams' journals.
+#[test]
+fn an_import_with_the_role_metering_finds_its_own_values() {
+    let parties = Parties::start("");
+    let coop = &parties.all[0];
+    parties.grant(&coop.key("meter.key"), Role::Metering, "AT*");
+    let row = |n: u32| {
+        let clock = |quarter: u32| format!("{:02}:{:02}", quarter / 4, quarter % 4 * 15);
+        let (meter, from, to) = (n / 6, clock(n % 6), clock(n % 6 + 1));
+        format!("AT002000000000000000000000009990{meter};01.06.2026;{from};{to};0,1\n")
+    };
+    let file = "Zählpunkt;Datum;Zeit von;Zeit bis;Verbrauch [kWh]\n".to_owned()
+        + &(0..30).map(row).collect::<String>();
+    std::fs::write(coop.dir.join("day.csv"), file).expect("written");
+    for (new, known) in [(30, 0), (0, 30)] {
+        let summary = coop.ok(&["import", "day.csv", "--key", "meter.key", "--json"]);
+        let summary: serde_json::Value = summary.parse().expect("JSON");
+        assert_eq!([&summary["new"], &summary["known"]], [new, known], "{summary}");
+    }
+}
