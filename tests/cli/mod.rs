@@ -4,5 +4,6 @@ mod bench;
 mod bill;
 mod commands;
 mod fault_injection;
+mod live;
 mod study;
 pub mod up;

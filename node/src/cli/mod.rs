@@ -3,6 +3,7 @@
 //! Data goes to standard output and everything else to standard error. An error is one line, and the exit code gives its kind
 //! (`--help` lists them). Subcommands reach a running cluster only over HTTP, like any other client.
 
+mod audit;
 mod backup;
 mod bench;
 mod bill;
@@ -67,6 +68,7 @@ enum Command {
     Status(status::Status),
     Bill(bill::Command),
     Verify(verify::Verify),
+    Audit(audit::Audit),
     Keys(keys::Keys),
     Member(member::Member),
     Rules(rules::Rules),
@@ -210,6 +212,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Status(command) => command.run().await,
         Command::Bill(command) => command.run().await,
         Command::Verify(command) => command.run(),
+        Command::Audit(command) => command.run().await,
         Command::Keys(command) => command.run().await,
         Command::Member(command) => command.run().await,
         Command::Rules(command) => command.run().await,

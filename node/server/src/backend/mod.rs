@@ -24,6 +24,7 @@ use raft::DiskWork;
 use serde::{Deserialize, Serialize};
 
 use crate::archive::ArchiveStatus;
+use crate::audit::kept_log::Part;
 use crate::base::config::Sealing;
 use crate::bill::{Draft, Period, Proof, Query, TooLarge};
 use crate::fault_injection::ParentChannel;
@@ -55,6 +56,11 @@ pub trait Backend: Send + Sync + 'static {
         LedgerStatus::of(&self.ledger().read())
     }
 
+    /// Whether reads need a token, as in a jointly founded cluster. A node knows this before it has applied the genesis.
+    fn is_private(&self) -> bool {
+        self.ledger().read().access().is_joint()
+    }
+
     /// Fetches what an epoch's journals are read from, if it is in the archive. It stays for a while, not for ever.
     fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), RequestError>>;
 
@@ -76,6 +82,11 @@ pub trait Backend: Send + Sync + 'static {
         Box::pin(std::future::ready(
             proof.transpose().ok_or(RequestError::NoLeader),
         ))
+    }
+
+    /// The chunk of the kept log with this number; `None` after the last, and if the cluster keeps no log.
+    fn kept_log(&self, _chunk: usize) -> BoxFuture<'_, Result<Option<Part>, RequestError>> {
+        Box::pin(std::future::ready(Ok(None)))
     }
 
     /// What happens here, for those who listen. Nothing, where nobody tells.
@@ -133,7 +144,7 @@ pub trait Backend: Send + Sync + 'static {
     /// The key with which this node signs.
     fn node_key(&self) -> PublicKey;
 
-    /// This node's signature. Asked for only once [`Backend::signed`] said yes.
+    /// This node's signature: of its own reader tokens, and of a seal's token once [`Backend::signed`] said yes.
     fn sign(&self, message: &[u8]) -> Signature;
 
     /// 128 random bits, for ids that the edge makes.

@@ -7,13 +7,14 @@ use ledger::query::trust::Trust;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::http::spec::schema;
+use crate::api::http::spec::{ReadScope, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::wire::{Hex, Object};
 use crate::backend::RequestError;
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "cluster.unlinked",
+    scope: ReadScope::Public,
     about: "The sets of voters, present and past, that a verifier can't link to the genesis. `gridseal member endorse` signs them.",
     response: schema::of::<Unlinked>,
     handler: |request| Box::pin(unlinked(request)),

@@ -8,6 +8,7 @@ mod balancing;
 mod cluster;
 mod cluster_links;
 mod cluster_nodes;
+mod cluster_progress;
 mod contract;
 mod demometer;
 mod envelope;
@@ -45,6 +46,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         cluster::ROUTES,
         cluster_links::ROUTES,
         cluster_nodes::ROUTES,
+        cluster_progress::ROUTES,
         envelope::ROUTES,
     ];
     SERVICES.iter().copied().flatten()

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::api::http::parse::{self, ParseError};
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, optional, schema};
+use crate::api::http::spec::{ASSET, ReadScope, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route};
 use crate::api::wire::Object;
 use crate::backend::RequestError;
@@ -21,6 +21,7 @@ const MOST_BYTES: u64 = 128 << 20;
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "balancing.bill",
+    scope: ReadScope::Asset,
     about: "An asset's bill: metered energy, and each contract's energy and amount, with a proof that `gridseal verify` checks \
             against the genesis. The period is a `month`, or `from` and `to`: at most 36,000 epochs and 300,000 statements.",
     params: &[
