@@ -13,6 +13,7 @@ pub mod archive;
 pub mod audit;
 pub mod backend;
 pub mod base;
+pub mod bill;
 pub mod byzantine;
 pub mod client;
 pub mod cluster;

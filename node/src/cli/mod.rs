@@ -6,10 +6,12 @@
 mod audit;
 mod backup;
 mod bench;
+mod bill;
 mod r#break;
 mod call;
 mod children;
 mod demo;
+mod endorse;
 mod fault_controller;
 mod import;
 mod keys;
@@ -64,6 +66,7 @@ enum Command {
     Node(node::Node),
     Call(call::Call),
     Status(status::Status),
+    Bill(bill::Command),
     Verify(verify::Verify),
     Audit(audit::Audit),
     Keys(keys::Keys),
@@ -207,6 +210,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Node(command) => command.run().await,
         Command::Call(command) => command.run().await,
         Command::Status(command) => command.run().await,
+        Command::Bill(command) => command.run().await,
         Command::Verify(command) => command.run(),
         Command::Audit(command) => command.run().await,
         Command::Keys(command) => command.run().await,

@@ -13,6 +13,7 @@ mod admin_commands;
 mod archive_budget;
 mod backend_impl;
 mod batcher;
+mod billing;
 mod coalescer;
 mod delivery;
 mod entry_builder;
@@ -112,6 +113,8 @@ pub(crate) struct Inner {
     pub(crate) gateway_key: Option<SigningKey>,
     /// Whether clients may leave the signing to this node.
     pub(crate) signs_for_all: bool,
+    /// Whether reads need a token.
+    pub(crate) is_private: bool,
     /// Up to when this node is known not to have been behind.
     pub(crate) freshness: Freshness,
     /// Whether a majority answers this node.
@@ -141,9 +144,10 @@ pub(crate) struct Inner {
 
 impl Gateway {
     pub(crate) fn new(inner: Inner) -> Self {
-        Gateway {
-            inner: Arc::new(inner),
-        }
+        let inner = Arc::new(inner);
+        // A service belongs to one gateway.
+        let _ = inner.peers.gateway.set(Arc::downgrade(&inner));
+        Gateway { inner }
     }
 
     /// Lets the parent process inject faults into this node.
