@@ -15,6 +15,7 @@ fn every_vector_passes_step_by_step() {
     let mut files: Vec<_> = std::fs::read_dir(folder)
         .expect("the vectors are here")
         .map(|entry| entry.expect("readable").path())
+        .filter(|path| path.is_file())
         .collect();
     files.sort();
     assert!(files.len() >= 10, "the vectors are missing");

@@ -21,6 +21,7 @@ pub mod gateway;
 pub mod keys;
 pub mod metrics;
 pub mod runtime;
+mod signing;
 pub mod start;
 pub(crate) mod state_machine;
 

@@ -228,7 +228,9 @@ pub(crate) fn all() -> Vec<(String, Value)> {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/vectors");
     let mut found: Vec<(String, Value)> = std::fs::read_dir(folder)
         .expect("the vectors are here")
-        .map(|entry| std::fs::read_to_string(entry.expect("an entry").path()).expect("readable"))
+        .map(|entry| entry.expect("an entry").path())
+        .filter(|path| path.is_file())
+        .map(|path| std::fs::read_to_string(path).expect("readable"))
         .map(|text| serde_json::from_str::<Value>(&text).expect("JSON"))
         .filter(|vector| vector["rules"] == 2)
         .map(|vector| (vector["name"].as_str().expect("a name").to_owned(), vector))

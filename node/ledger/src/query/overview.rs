@@ -125,6 +125,32 @@ impl Ledger {
         held.collect()
     }
 
+    /// The ended epochs of assets whose next seal lacks approvals, oldest first. With an auditor, only those it has yet to approve.
+    pub fn awaiting_approval(
+        &self,
+        auditor: Option<crate::PublicKey>,
+    ) -> impl Iterator<Item = (&AssetId, Epoch)> {
+        let is_audited = |handle: &u32| {
+            let rule = &self.assets.get(*handle).asset.audit;
+            rule.approvals > 0 && auditor.is_none_or(|key| rule.auditors.contains(&key))
+        };
+        let handles = self.assets.ordered().map(|(_, handle)| handle);
+        let audited: Vec<u32> = handles.filter(is_audited).collect();
+        let ended = self.epochs.iter().filter(|(epoch, _)| **epoch < self.epoch_now());
+        ended.flat_map(move |(&epoch, book)| {
+            let waits = move |handle: &u32| {
+                let given = book.approvals.get(handle).zip(auditor);
+                book.open.contains(*handle)
+                    && !given.is_some_and(|(given, key)| given.contains(&key))
+                    && self.check_approvals(*handle, epoch).is_err()
+            };
+            let waiting: Vec<u32> = audited.iter().copied().filter(waits).collect();
+            waiting
+                .into_iter()
+                .map(move |handle| (self.assets.id(handle), epoch))
+        })
+    }
+
     /// What contracts delivered in an epoch, in watt-hours, most first, at most `limit`; and how many delivered.
     pub fn deliveries(&self, epoch: Epoch, limit: usize) -> (Vec<(ContractId, i128)>, usize) {
         let mut delivered = BTreeMap::<u32, i128>::new();

@@ -13,7 +13,7 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         403,
         "unsigned_refused",
-        "unsigned requests are disabled, because the cluster accepts only signed envelopes or the node has no gateway.key; use envelope.submit",
+        "unsigned requests are disabled, because the cluster accepts only signed envelopes or the node has no gateway.key; sign with a key (`--key FILE`), or send an envelope to envelope.submit",
     ),
     (
         403,
@@ -27,7 +27,37 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
         "fault injection is not available; the message says why",
     ),
     (403, "bad_signature", "the envelope's signature is invalid"),
-    (403, "unknown_signer", "the envelope's signer is unknown"),
+    (
+        403,
+        "unknown_signer",
+        "the envelope's signer is unknown; an admin gives it a role with access.grant",
+    ),
+    (
+        403,
+        "missing_role",
+        "the signer lacks the `role` on the `scope`; the message says who can grant it",
+    ),
+    (
+        403,
+        "needs_both_sides",
+        "one side can't make or confirm this contract alone; use contract.propose, and contract.confirm with `terms`",
+    ),
+    (403, "signer_revoked", "the envelope's key was revoked"),
+    (
+        409,
+        "epoch_not_ended",
+        "an operator may seal only epochs that have ended",
+    ),
+    (
+        409,
+        "not_due",
+        "a node may seal only epochs that are due under the sealing policy",
+    ),
+    (
+        409,
+        "too_many_pending",
+        "the signer has too many pending actions; withdraw some with access.withdraw",
+    ),
     (403, "not_admin", "only an admin may do this"),
     (403, "not_auditor", "the signer is not an auditor of the asset"),
     (
@@ -57,7 +87,7 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         409,
         "member_too_old",
-        "the members in `nodes` run a build that can't read asset and contract batches; upgrade them, or send single items",
+        "the members in `nodes` run a build that can't read this action (batches of assets or contracts, roles, proposals); upgrade them, or send a batch as single items",
     ),
     (
         413,
@@ -139,7 +169,7 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         503,
         "member_version_unknown",
-        "the members in `nodes` don't respond and may be unable to read asset and contract batches; the request had no effect; see Retry-After",
+        "the members in `nodes` don't respond and may be unable to read this action; the request had no effect; see Retry-After",
     ),
     (503, "stopping", "the node is stopping; the request had no effect"),
     (

@@ -19,6 +19,7 @@ mod error_codes;
 mod http;
 mod openapi;
 mod routes;
+pub(crate) mod signable;
 #[cfg(test)]
 mod tests;
 mod wire;
@@ -43,6 +44,7 @@ use http::{ApiError, ApiRequest, ApiResponse, AppState, Route, csrf, ids};
 use routes::{events, fault_injection, health, stream, web_page};
 
 pub use routes::takes_text;
+pub use wire::summary::{details, summary, terms_in_words};
 
 /// Whether `service.action` is read-only. False for an action that this build doesn't know.
 pub fn reads(name: &str) -> bool {
@@ -137,7 +139,7 @@ async fn perform(state: &AppState, route: &'static Route, request: Request) -> R
     }
     let (mut request, consistency) = ApiRequest::read(request, route.params, route.body, state).await?;
     request.await_consistency(route.access, consistency).await?;
-    let (params, batch) = (&mut request.params, &mut request.batch);
+    let (params, batch) = (&mut request.input.params, &mut request.input.batch);
     ids::normalize_params(&*state.backend, params, batch, route.access).await?;
     (route.handler)(request).await
 }

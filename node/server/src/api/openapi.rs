@@ -267,6 +267,8 @@ fn may_return(route: &Route, code: &str) -> bool {
         _ if route.refusals.contains(&code) => true,
         "bad_signature" | "unknown_signer" => route.body == Body::Bytes,
         "not_admin" | "not_auditor" | "unknown_contract" => false,
+        "missing_role" | "needs_both_sides" | "signer_revoked" | "epoch_not_ended" | "not_due"
+        | "too_many_pending" => false,
         "unsigned_refused" | "foreign_page" | "nonce_reused" | "expired" | "action_too_large"
         | "outcome_unknown" => writes,
         "prefetch" => writes && route.methods.list().contains(&Method::GET),

@@ -165,7 +165,8 @@ pub enum RequestError {
     },
     /// Certainly without effect: the cluster takes no unsigned requests, or this node lacks the key to sign them with.
     #[error(
-        "unsigned requests are disabled: the cluster accepts only signed envelopes, or the node has no gateway.key"
+        "unsigned requests are disabled: the cluster accepts only signed envelopes, or the node has no gateway.key; sign with your key \
+         (`--key FILE`, or GRIDSEAL_KEY), or send an envelope to envelope.submit"
     )]
     UnsignedRefused,
     /// Certainly without effect: it has more bytes than a log entry may have.
@@ -208,8 +209,8 @@ pub enum RequestError {
     ChangeRefused(ChangeRefusal),
     /// Certainly without effect: members run a build that can't read the action's log entry.
     #[error(
-        "nodes {nodes:?} run an older build that can't read asset and contract batches; upgrade them, or send the items one by one \
-         with asset.upsert and contract.add"
+        "nodes {nodes:?} run an older build that can't read this action; upgrade them. Roles and proposals need that; a batch \
+         can be sent one by one with asset.upsert and contract.add"
     )]
     MemberTooOld {
         /// Those members.
@@ -217,8 +218,8 @@ pub enum RequestError {
     },
     /// Certainly without effect: members that may run an older build don't respond. Another node may know their build.
     #[error(
-        "nodes {nodes:?} don't respond and may run an older build that can't read asset and contract batches; start or remove them, \
-         or send the items one by one with asset.upsert and contract.add"
+        "nodes {nodes:?} don't respond and may run an older build that can't read this action; start or remove them. Roles and \
+         proposals need that; a batch can be sent one by one with asset.upsert and contract.add"
     )]
     MemberVersionUnknown {
         /// Those members.

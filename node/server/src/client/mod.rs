@@ -21,8 +21,12 @@
 //! [`Client::call`] retries only network failures, timeouts, 429, 503 and 504; a refusal is returned at once. [`Client::send`]
 //! makes one attempt and doesn't parse the body. [`stream::StreamClient`] pipelines requests without HTTP's overhead.
 //!
+//! A client made [`with_key`](Client::with_key) signs every write itself and sends a reader token with every request. A write may
+//! then be *pending*, waiting for others' signatures: [`ApiResponse::done`] treats that as an error, and [`ApiResponse::ok`] doesn't.
+//!
 //! TLS, redirects, proxies and cookies are not supported: the cluster serves plain HTTP on a trusted interface.
 
+pub(crate) mod credentials;
 mod endpoint;
 mod error;
 mod request;
@@ -37,8 +41,9 @@ use tokio::time::{Instant, sleep, timeout};
 
 pub use error::Error;
 pub use request::ApiRequest;
-pub use response::{ApiResponse, RawResponse};
+pub use response::{ApiResponse, RawResponse, missing_in_words};
 
+use credentials::{CallState, Credentials};
 use endpoint::Endpoint;
 
 #[doc(hidden)]
@@ -60,6 +65,7 @@ pub struct Client {
     /// How long to go on trying.
     patience: Duration,
     progress: Option<Progress>,
+    credentials: Credentials,
 }
 
 /// The progress callback.
@@ -78,6 +84,7 @@ impl Client {
             nodes: nodes.into_iter().map(Endpoint::new).collect(),
             patience,
             progress: None,
+            credentials: Credentials::None,
         }
     }
 
@@ -88,6 +95,20 @@ impl Client {
             progress: Some(Progress(Box::new(progress))),
             ..self
         }
+    }
+
+    /// Sends this reader token with every request. It doesn't sign writes.
+    #[must_use]
+    pub fn with_token(self, token: impl Into<String>) -> Self {
+        self.with_credentials(Credentials::Token(token.into()))
+    }
+
+    pub(crate) fn with_credentials(self, credentials: Credentials) -> Self {
+        Self { credentials, ..self }
+    }
+
+    pub(crate) fn credentials(&self) -> &Credentials {
+        &self.credentials
     }
 
     /// How many nodes it knows.
@@ -115,9 +136,12 @@ impl Client {
     /// [`Error::Impossible`] if there is no such request.
     pub async fn call(&self, first: usize, request: &ApiRequest) -> Result<ApiResponse, Error> {
         let started = Instant::now();
-        let mut tried = 0usize;
+        let (mut tried, mut state) = (0usize, CallState::default());
         loop {
-            let last = match self.request_with_progress(first + tried, request).await? {
+            let last = match self
+                .request_with_progress(first + tried, request, &mut state)
+                .await?
+            {
                 Ok(answer) if !matches!(answer.status, 429 | 503 | 504) => return Ok(answer),
                 Ok(answer) => format!("{} answered {} {}", answer.node, answer.status, answer.code()),
                 Err(silence) => silence,
@@ -130,7 +154,7 @@ impl Client {
             }
             if started.elapsed() >= self.patience {
                 // A signed envelope has its nonce in place of a key.
-                let writes = request.key.is_some() || request.action == "envelope.submit";
+                let writes = request.key.is_some() || state.uncertain || request.action == "envelope.submit";
                 let outcome = if writes { "; it may have taken effect" } else { "" };
                 return Err(Error::NoAnswer(format!(
                     "{}: no answer: {last}{outcome}",
@@ -148,11 +172,15 @@ impl Client {
         &self,
         node: usize,
         request: &ApiRequest,
+        state: &mut CallState,
     ) -> Result<Result<ApiResponse, String>, Error> {
+        let mut asked = std::pin::pin!(async {
+            let reply = self.attempt(node, request, state).await?;
+            Ok(reply.map(|reply| ApiResponse::of(reply, self.address(node))))
+        });
         let Some(Progress(progress)) = &self.progress else {
-            return self.request(node, request).await;
+            return asked.await;
         };
-        let mut asked = std::pin::pin!(self.request(node, request));
         loop {
             if let Ok(answer) = timeout(LONG, &mut asked).await {
                 return answer;
@@ -202,8 +230,35 @@ impl Client {
         node: usize,
         request: &ApiRequest,
     ) -> Result<Result<RawResponse, String>, Error> {
+        self.attempt(node, request, &mut CallState::default()).await
+    }
+
+    async fn attempt(
+        &self,
+        node: usize,
+        request: &ApiRequest,
+        state: &mut CallState,
+    ) -> Result<Result<RawResponse, String>, Error> {
+        match &self.credentials {
+            Credentials::None => self.transmit(node, request, None).await,
+            Credentials::Token(token) => self.transmit(node, request, Some(token)).await,
+            Credentials::Key(signer) => signer.attempt(self, node, request, state).await,
+        }
+    }
+
+    /// Sends a request as it is.
+    pub(crate) async fn transmit(
+        &self,
+        node: usize,
+        request: &ApiRequest,
+        token: Option<&str>,
+    ) -> Result<Result<RawResponse, String>, Error> {
         let endpoint = &self.nodes[node % self.nodes.len()];
-        let http = request.to_http(endpoint.address())?;
+        let mut http = request.to_http(endpoint.address())?;
+        if let Some(token) = token {
+            http.headers_mut()
+                .insert(hyper::header::AUTHORIZATION, credentials::bearer(token)?);
+        }
         let reply = endpoint.send(http, ATTEMPT).await;
         Ok(reply.map_err(|error| format!("{}: {error}", endpoint.address())))
     }

@@ -60,6 +60,28 @@ impl ApiResponse {
         self.body["error"]["code"].as_str().unwrap_or_default()
     }
 
+    /// If the write was recorded but waits for more signatures: whose, in words.
+    #[must_use]
+    pub fn pending(&self) -> Option<String> {
+        let digest = self.body["pending"].as_str()?;
+        // An asset's metadata may have a field of that name.
+        let is_write = self.body["missing"]["parties"].is_array() && self.body["assetId"].is_null();
+        is_write.then(|| {
+            format!(
+                "signed, but not in effect: it waits for {}, who sign with `gridseal approve {digest} --key FILE`",
+                missing_in_words(&self.body["missing"])
+            )
+        })
+    }
+
+    /// The body of a write that has taken effect; else the refusal, or what it waits for, in words.
+    pub fn done(self, what: &str) -> Result<Value, Error> {
+        match self.pending() {
+            Some(waiting) => Err(Error::Refused(format!("{what}: {waiting}"))),
+            None => self.ok(what),
+        }
+    }
+
     /// The body of a 2xx; else the refusal in words.
     pub fn ok(self, what: &str) -> Result<Value, Error> {
         if self.is_ok() {
@@ -74,6 +96,27 @@ impl ApiResponse {
             self.code(),
             self.node
         )))
+    }
+}
+
+/// Whose signatures a pending action lacks, from the `missing` of a response.
+#[must_use]
+pub fn missing_in_words(missing: &Value) -> String {
+    let parties = missing["parties"].as_array().into_iter().flatten();
+    let parties: Vec<String> = parties
+        .filter_map(Value::as_str)
+        .map(|party| format!("`{party}`"))
+        .collect();
+    let operators = (!parties.is_empty()).then(|| format!("the operators of {}", parties.join(", ")));
+    let admins = match missing["admins"].as_u64().unwrap_or(0) {
+        0 => None,
+        1 => Some("1 more admin".to_owned()),
+        admins => Some(format!("{admins} more admins")),
+    };
+    match (operators, admins) {
+        (Some(operators), Some(admins)) => format!("{operators}, or else {admins}"),
+        (Some(only), None) | (None, Some(only)) => only,
+        (None, None) => "one of its signers to sign it again".to_owned(),
     }
 }
 

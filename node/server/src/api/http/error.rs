@@ -387,6 +387,11 @@ fn refusal_message(refusal: &Refusal) -> String {
                 refusal_message(refusal)
             )
         }
+        Refusal::UnknownSigner {} => {
+            format!(
+                "{refusal}; sign with another key, or ask an admin to give this one a role with `access.grant`"
+            )
+        }
         _ => refusal.to_string(),
     }
 }
@@ -426,13 +431,18 @@ fn refused(refusal: &Refusal) -> StatusCode {
 /// The fields that identify a refusal's subject.
 fn refusal_data(refusal: &Refusal) -> Value {
     match refusal {
-        Refusal::MissingRole { role, scope } => json!({ "role": role.as_str(), "scope": scope.to_string() }),
+        Refusal::MissingRole { role, scope } | Refusal::UnknownGrant { role, scope } => {
+            json!({ "role": role.as_str(), "scope": scope.to_string() })
+        }
         Refusal::UnknownAsset { asset } | Refusal::SameParty { asset } | Refusal::NotAuditor { asset } => {
             json!({ "assetId": asset })
         }
         Refusal::UnknownContract { contract }
         | Refusal::ContractExists { contract }
+        | Refusal::NotAParty { contract }
+        | Refusal::TermsDiffer { contract }
         | Refusal::RepeatedContract { contract } => json!({ "contractId": contract }),
+        Refusal::NeedsBothSides { contract, other } => json!({ "contractId": contract, "assetId": other }),
         Refusal::UnknownRoster { roster } => json!({ "roster": roster }),
         Refusal::RulesGoForward { rules } => json!({ "rules": rules }),
         Refusal::RulesUnknownTo { rules, nodes } => json!({ "rules": rules, "nodes": nodes }),

@@ -14,8 +14,8 @@ use super::spec::Access;
 use crate::backend::Backend;
 use crate::runtime::status;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Kind {
     Asset,
     Contract,
     /// An asset's, or any other text to look for.
@@ -26,7 +26,7 @@ impl Kind {
     /// Of what a parameter has ids, if it has any.
     fn of(parameter: &str) -> Option<Kind> {
         match parameter {
-            "assetId" | "partnerId" | "meterId" | "under" | "balancerule" => Some(Kind::Asset),
+            "assetId" | "partnerId" | "meterId" | "under" | "balancerule" | "scope" => Some(Kind::Asset),
             "contractId" | "mol" => Some(Kind::Contract),
             "q" => Some(Kind::Search),
             _ => None,
@@ -48,7 +48,7 @@ pub(crate) fn has_ids(parameter: &str) -> bool {
 }
 
 /// The normalized form of an id; `None` if it already has it.
-pub(super) fn normalized(id: &str) -> Option<String> {
+pub(crate) fn normalized(id: &str) -> Option<String> {
     // Nearly all ids are of this kind, and each settlement has one.
     if let [first, .., last] = id.as_bytes()
         && first.is_ascii_graphic()
@@ -81,6 +81,17 @@ fn in_json(kind: Kind, json: &mut Json, each: &mut dyn FnMut(Kind, &mut String))
     }
 }
 
+/// Calls `each` with every id in a request's parameters and in the items of its batch.
+pub(crate) fn each_id(params: &mut Params, batch: &mut [Params], each: &mut dyn FnMut(Kind, &mut String)) {
+    for params in std::iter::once(params).chain(batch) {
+        for (name, value) in params.declared_mut() {
+            if let Some(kind) = Kind::of(name) {
+                in_json(kind, value, each);
+            }
+        }
+    }
+}
+
 /// Normalizes every id in a request's parameters and in the items of its batch.
 pub(crate) async fn normalize_params(
     backend: &dyn Backend,
@@ -88,17 +99,8 @@ pub(crate) async fn normalize_params(
     batch: &mut [Params],
     access: Access,
 ) -> Result<(), ApiError> {
-    let mut each_id = |each: &mut dyn FnMut(Kind, &mut String)| {
-        for params in std::iter::once(&mut *params).chain(&mut *batch) {
-            for (name, value) in params.declared_mut() {
-                if let Some(kind) = Kind::of(name) {
-                    in_json(kind, value, each);
-                }
-            }
-        }
-    };
     let mut any = false;
-    each_id(&mut |_, id| any |= normalized(id).is_some());
+    each_id(params, batch, &mut |_, id| any |= normalized(id).is_some());
     if !any {
         return Ok(());
     }
@@ -107,7 +109,7 @@ pub(crate) async fn normalize_params(
         backend.barrier().await?;
     }
     let ledger = status::read(backend.ledger());
-    each_id(&mut |kind, id| {
+    each_id(params, batch, &mut |kind, id| {
         if let Some(normalized) = replacement(&ledger, kind, id) {
             *id = normalized;
         }
@@ -152,6 +154,7 @@ fn first_unnormalized(
                 check(Kind::Asset, settlement.meter.as_str(), &field)
             })
         }
+        Action::Grant { grant } => check(Kind::Asset, &grant.scope.to_string(), &|| name("scope")),
         Action::UpdateReading { meter, .. } => asset(meter, "meterId"),
         Action::AddRoster { meters } => meters.iter().enumerate().find_map(|(place, meter)| {
             let field = || format!("meters[{place}]");

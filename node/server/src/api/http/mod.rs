@@ -24,7 +24,7 @@ pub(crate) mod suggest;
 pub(crate) use error::ApiError;
 pub(crate) use json::Json;
 pub(crate) use paging::Page;
-pub(crate) use request::ApiRequest;
+pub(crate) use request::{ApiRequest, Input};
 pub(crate) use response::ApiResponse;
 pub(crate) use route::Route;
 pub(crate) use state::AppState;

@@ -56,6 +56,13 @@ impl Page {
         begin..self.offset.saturating_add(self.limit).min(len)
     }
 
+    /// The items of this page, and the next page's offset if there are more.
+    pub(crate) fn take<T>(self, items: impl Iterator<Item = T>) -> (Vec<T>, Option<usize>) {
+        let mut items = items.skip(self.offset);
+        let page = items.by_ref().take(self.limit).collect();
+        (page, items.next().map(|_| self.offset.saturating_add(self.limit)))
+    }
+
     pub(crate) fn offset_and_limit(self) -> (usize, usize) {
         (self.offset, self.limit)
     }

@@ -10,7 +10,7 @@ use ledger::base::units::{DecimalError, EPOCHS, MAX_FIGURE, MAX_SETTLEMENT, roun
 use ledger::model::asset::AssetId;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{ContractId, WHOLE_SHARE};
-use ledger::{Epoch, GramsCo2, Label, MicroCurrency, PublicKey, Wh};
+use ledger::{Digest, Epoch, GramsCo2, Label, MicroCurrency, PublicKey, Scope, Wh};
 
 use super::error::ApiError;
 use super::json::Json;
@@ -320,4 +320,22 @@ pub(crate) fn public_key(json: &Json) -> Result<PublicKey, ParseError> {
         Some(key) => Ok(key),
         None => expected("an Ed25519 public key: 64 hexadecimal digits, or 43 characters of base64url"),
     }
+}
+
+pub(crate) fn digest(json: &Json) -> Result<Digest, ParseError> {
+    let bytes = hex::decode(json.as_text().unwrap_or_default()).unwrap_or_default();
+    bytes
+        .try_into()
+        .map(Digest)
+        .or_else(|_| expected("a digest: 64 hexadecimal digits"))
+}
+
+pub(crate) fn scope(json: &Json) -> Result<Scope, ParseError> {
+    const WHAT: &str = "an asset's id, a prefix such as `coop/` or `meter-*`, or `*` for every asset";
+    let text = match json {
+        Json::Text(text) => text.clone(),
+        number => named::<AssetId>(number, WHAT)?.to_string(),
+    };
+    text.parse()
+        .or_else(|error| expected(format_args!("{WHAT}; {error}")))
 }

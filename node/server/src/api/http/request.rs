@@ -29,8 +29,8 @@ pub(crate) const IDEMPOTENCY_KEY: &str = "idempotency-key";
 /// A body that is understood takes so many times the memory of its text: a settlement of 75 bytes takes about a kilobyte.
 const PARSED_SIZE_FACTOR: usize = 16;
 
-pub(crate) struct ApiRequest {
-    pub(crate) backend: Arc<dyn Backend>,
+/// What a client sent, parsed. It needs no node, so a client that signs builds its action from the same thing.
+pub(crate) struct Input {
     /// The parameters; empty for a batch.
     pub(crate) params: Params,
     pub(crate) batch: Vec<Params>,
@@ -41,36 +41,40 @@ pub(crate) struct ApiRequest {
     pub(crate) limits: Limits,
     /// From the Idempotency-Key, if one was given.
     pub(crate) nonce: Option<Nonce>,
+}
+
+/// Turns a write's input into its action.
+pub(crate) type ToAction = fn(&Input) -> Result<Action, ApiError>;
+
+pub(crate) struct ApiRequest {
+    pub(crate) backend: Arc<dyn Backend>,
+    pub(crate) input: Input,
     pub(crate) cluster_nodes: Arc<ClusterNodes>,
     _permit: Permit,
 }
 
-impl ApiRequest {
-    /// Parses a request for a route with these parameters and this kind of body.
-    pub(crate) async fn read(
-        request: Request,
+impl std::ops::Deref for ApiRequest {
+    type Target = Input;
+
+    fn deref(&self) -> &Input {
+        &self.input
+    }
+}
+
+impl Input {
+    /// Parses a body, and the query's `fields`, for a route with these parameters and this kind of body.
+    pub(crate) fn parse(
+        headers: &HeaderMap,
+        mut fields: BTreeMap<String, Json>,
+        body: Bytes,
         declared: &'static [Param],
         kind: Body,
-        state: &AppState,
-    ) -> Result<(ApiRequest, Consistency), ApiError> {
-        let limits = state.limits;
-        let (parts, body) = request.into_parts();
-        let mut fields = query::parse(parts.uri.query().unwrap_or_default())?;
-        let consistency = Consistency::take(&mut fields)?;
-        let nonce = idempotency(&parts.headers)?;
-        let arriving = state
-            .budget
-            .acquire_timeout(body::announced(&body, limits.body_bytes))
-            .await?;
-        let body = body::read(body, limits.body_bytes, &parts.headers).await?;
-        drop(arriving);
-        let permit = state
-            .budget
-            .acquire_timeout(body.len() * PARSED_SIZE_FACTOR)
-            .await?;
+        limits: Limits,
+    ) -> Result<Input, ApiError> {
+        let nonce = idempotency(headers)?;
         let mut batch = Vec::new();
         let (mut bytes, mut settlements) = (None, None);
-        match (Media::of(&parts.headers), kind) {
+        match (Media::of(headers), kind) {
             _ if body.is_empty() => {}
             (Media::Json, Body::Batch) => match plain_batch::parse(&body, declared, limits) {
                 None => batch = items(&body)?,
@@ -84,7 +88,7 @@ impl ApiRequest {
                 let text = std::str::from_utf8(&body).map_err(|_| form_is_not_text())?;
                 fields.extend(query::parse(text)?);
             }
-            (media, _) => return Err(media.refused_by(kind, &parts.headers)),
+            (media, _) => return Err(media.refused_by(kind, headers)),
         }
         if batch.len() > limits.batch {
             return Err(ApiError::BatchTooLarge {
@@ -106,14 +110,56 @@ impl ApiRequest {
             });
         }
         let params = Params::new(declared, kind, String::new(), fields, limits.epoch_ms)?;
-        let request = ApiRequest {
-            backend: Arc::clone(&state.backend),
+        Ok(Input {
             params,
             batch,
             settlements,
             bytes,
             limits,
             nonce,
+        })
+    }
+
+    /// Reads the items of a batch of `what`, of which there must be at least one.
+    pub(crate) fn items<T>(
+        &self,
+        what: &str,
+        mut read: impl FnMut(usize, &Params) -> Result<T, ApiError>,
+    ) -> Result<Vec<T>, ApiError> {
+        if self.batch.is_empty() {
+            let expected = format!("a JSON array of {what}, or NDJSON, with at least one");
+            return Err(ApiError::missing("body", expected));
+        }
+        let items = self.batch.iter().enumerate();
+        items.map(|(position, params)| read(position, params)).collect()
+    }
+}
+
+impl ApiRequest {
+    /// Parses a request for a route with these parameters and this kind of body.
+    pub(crate) async fn read(
+        request: Request,
+        declared: &'static [Param],
+        kind: Body,
+        state: &AppState,
+    ) -> Result<(ApiRequest, Consistency), ApiError> {
+        let limits = state.limits;
+        let (parts, body) = request.into_parts();
+        let mut fields = query::parse(parts.uri.query().unwrap_or_default())?;
+        let consistency = Consistency::take(&mut fields)?;
+        let arriving = state
+            .budget
+            .acquire_timeout(body::announced(&body, limits.body_bytes))
+            .await?;
+        let body = body::read(body, limits.body_bytes, &parts.headers).await?;
+        drop(arriving);
+        let permit = state
+            .budget
+            .acquire_timeout(body.len() * PARSED_SIZE_FACTOR)
+            .await?;
+        let request = ApiRequest {
+            backend: Arc::clone(&state.backend),
+            input: Input::parse(&parts.headers, fields, body, declared, kind, limits)?,
             cluster_nodes: Arc::clone(&state.cluster_nodes),
             _permit: permit,
         };
@@ -138,20 +184,6 @@ impl ApiRequest {
         Ok(())
     }
 
-    /// Reads the items of a batch of `what`, of which there must be at least one.
-    pub(crate) fn items<T>(
-        &self,
-        what: &str,
-        mut read: impl FnMut(usize, &Params) -> Result<T, ApiError>,
-    ) -> Result<Vec<T>, ApiError> {
-        if self.batch.is_empty() {
-            let expected = format!("a JSON array of {what}, or NDJSON, with at least one");
-            return Err(ApiError::missing("body", expected));
-        }
-        let items = self.batch.iter().enumerate();
-        items.map(|(position, params)| read(position, params)).collect()
-    }
-
     /// Submits an action; a refusal is an error.
     pub(crate) async fn submit(&self, action: Action) -> Result<Receipt, ApiError> {
         self.submit_as(action, self.nonce).await
@@ -164,13 +196,8 @@ impl ApiRequest {
 
     /// Submits one of several actions of a request. The Idempotency-Key covers each under its number.
     pub(crate) async fn submit_part(&self, action: Action, part: u64) -> Result<Receipt, ApiError> {
-        let derive = |nonce: Nonce| {
-            half(&digest(
-                "request-part",
-                &[&nonce[..], &part.to_be_bytes()].concat(),
-            ))
-        };
-        self.submit_as(action, self.nonce.map(derive)).await
+        self.submit_as(action, self.nonce.map(|nonce| part_nonce(nonce, part)))
+            .await
     }
 
     async fn submit_as(&self, action: Action, nonce: Option<Nonce>) -> Result<Receipt, ApiError> {
@@ -290,6 +317,14 @@ fn idempotency(headers: &HeaderMap) -> Result<Option<Nonce>, ApiError> {
         ));
     };
     Ok(Some(half(&digest("idempotency-key", key.as_bytes()))))
+}
+
+/// The nonce of one of a request's several actions.
+pub(crate) fn part_nonce(nonce: Nonce, part: u64) -> Nonce {
+    half(&digest(
+        "request-part",
+        &[&nonce[..], &part.to_be_bytes()].concat(),
+    ))
 }
 
 /// The first 128 bits.

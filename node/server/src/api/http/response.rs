@@ -28,6 +28,8 @@ pub(crate) struct ApiResponse {
     body: Content,
     /// The ledger's time, where the action knows it better than the edge.
     pub(crate) now: Option<Timestamp>,
+    /// The next page's offset, for a response that is not streamed.
+    next: Option<usize>,
 }
 
 enum Content {
@@ -57,11 +59,19 @@ impl ApiResponse {
             bytes: rows.saturating_mul(ROW),
             write: Box::new(|out| write(out).boxed()),
         };
-        ApiResponse { body, now: None }
+        ApiResponse {
+            body,
+            now: None,
+            next: None,
+        }
     }
 
     pub(crate) fn at(self, now: Option<Timestamp>) -> ApiResponse {
         ApiResponse { now, ..self }
+    }
+
+    pub(crate) fn with_next(self, next: Option<usize>) -> ApiResponse {
+        ApiResponse { next, ..self }
     }
 
     /// Builds the HTTP response once its first chunks exist. For a write that is already `done`, it waits for memory without a
@@ -74,7 +84,13 @@ impl ApiResponse {
     ) -> Result<Response, ApiError> {
         let now = || self.now.unwrap_or_else(&now);
         let (bytes, write) = match self.body {
-            Content::Value(body) => return Ok(json(StatusCode::OK, body, now())),
+            Content::Value(body) => {
+                let mut response = json(StatusCode::OK, body, now());
+                response
+                    .headers_mut()
+                    .extend(self.next.map(|next| (NEXT, HeaderValue::from(next))));
+                return Ok(response);
+            }
             Content::Streamed { bytes, write } => (bytes, write),
         };
         let permit = match done {
@@ -113,6 +129,7 @@ impl From<Value> for ApiResponse {
         ApiResponse {
             body: Content::Value(body),
             now: None,
+            next: None,
         }
     }
 }

@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use schemars::{Schema, SchemaGenerator};
 
 use super::error::ApiError;
-use super::request::ApiRequest;
+use super::request::{ApiRequest, ToAction};
 use super::response::ApiResponse;
 use super::spec::{Access, Body, Methods, Param, schema};
 
@@ -27,6 +27,8 @@ pub(crate) struct Route {
     pub(crate) response: fn(&mut SchemaGenerator) -> Schema,
     /// Error codes that it may return besides those of every route.
     pub(crate) refusals: &'static [&'static str],
+    /// For a write that is one action: how its handler builds it. Clients that sign use the same function.
+    pub(crate) to_action: Option<ToAction>,
     pub(crate) handler: Handler,
 }
 
@@ -49,6 +51,7 @@ impl Route {
             params: &[],
             response: schema::of::<()>,
             refusals: &[],
+            to_action: None,
             handler: |_| Box::pin(async { Ok(ApiResponse::json(())) }),
         }
     }

@@ -128,6 +128,8 @@ pub(crate) mod schema {
     }
 
     pub(crate) const ID: &str = r#"{"type":"string","minLength":1,"maxLength":128}"#;
+    pub(crate) const KEY: &str = r#"{"type":"string","pattern":"^([0-9a-fA-F]{64}|[A-Za-z0-9_-]{43})$"}"#;
+    pub(crate) const DIGEST: &str = r#"{"type":"string","pattern":"^[0-9a-fA-F]{64}$"}"#;
     pub(crate) const TEXT: &str = r#"{"type":"string","maxLength":256}"#;
     pub(crate) const EPOCH: &str = r#"{"type":"integer","minimum":0,"maximum":1099511627775}"#;
     /// An epoch, or a date in it.

@@ -16,7 +16,7 @@ use crate::api::http::spec::{
     ASSET, Body, EPOCH, Methods, Param, VALID_FROM, limit_param, optional, required, schema,
 };
 use crate::api::http::suggest::nearest;
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route, parse};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Json, Page, Route, parse};
 use crate::api::routes::asset_filter::pattern;
 use crate::api::wire::{self, outcome};
 
@@ -53,7 +53,8 @@ pub(crate) const ROUTES: &[Route] = &[
         params: UPSERT,
         response: schema::of::<outcome::Written>,
         refusals: UPSERT_REFUSALS,
-        handler: |request| Box::pin(upsert(request)),
+        to_action: Some(upsert),
+        handler: |request| Box::pin(outcome::write(request, upsert)),
         ..Route::WRITE
     },
     Route {
@@ -63,7 +64,8 @@ pub(crate) const ROUTES: &[Route] = &[
         params: UPSERT,
         response: schema::of::<outcome::AcceptedItems>,
         refusals: UPSERT_REFUSALS,
-        handler: |request| Box::pin(upsert_many(request)),
+        to_action: Some(upsert_many),
+        handler: |request| Box::pin(outcome::write(request, upsert_many)),
         ..Route::WRITE
     },
     Route {
@@ -115,13 +117,13 @@ pub(crate) const ROUTES: &[Route] = &[
     },
 ];
 
-async fn upsert(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    outcome::submit(&request, read_upsert(&request.params)?.into()).await
+fn upsert(input: &Input) -> Result<Action, ApiError> {
+    Ok(read_upsert(&input.params)?.into())
 }
 
-async fn upsert_many(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let assets = request.items("assets", |_, params| read_upsert(params))?;
-    outcome::submit(&request, Action::UpsertAssets { assets }).await
+fn upsert_many(input: &Input) -> Result<Action, ApiError> {
+    let assets = input.items("assets", |_, params| read_upsert(params))?;
+    Ok(Action::UpsertAssets { assets })
 }
 
 fn read_upsert(params: &Params) -> Result<AssetUpsert, ApiError> {

@@ -11,9 +11,11 @@ use serde_json::{Value, json};
 use crate::api::http::parse::{self, list, public_key, whole};
 use crate::api::http::request::require_asset;
 use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route};
 use crate::api::wire::sealed::audit_id;
 use crate::api::wire::{Object, outcome};
+
+const AUDITORS: &str = "a list of Ed25519 public keys, in hexadecimal or base64url";
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
@@ -42,6 +44,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         response: schema::of::<outcome::Written>,
         refusals: &["audit_rule_unsatisfiable", "not_admin"],
+        to_action: Some(|input| rule(input, None)),
         handler: |request| Box::pin(set_rule(request)),
         ..Route::WRITE
     },
@@ -51,7 +54,8 @@ pub(crate) const ROUTES: &[Route] = &[
         params: ASSET_AND_EPOCH,
         response: schema::of::<outcome::Approved>,
         refusals: &["not_auditor"],
-        handler: |request| Box::pin(approve(request)),
+        to_action: Some(approve),
+        handler: |request| Box::pin(outcome::write(request, approve)),
         ..Route::WRITE
     },
 ];
@@ -101,23 +105,25 @@ async fn request_approval(request: ApiRequest) -> Result<ApiResponse, ApiError> 
 }
 
 async fn set_rule(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let keys = list(
-        "a list of Ed25519 public keys, in hexadecimal or base64url",
-        public_key,
-    );
-    let auditors = match request.params.optional("auditors", &keys)? {
-        Some(given) => given,
-        None => match gateways(&request).await? {
-            Some(gateways) => gateways,
-            None => request.params.required("auditors", &keys)?,
-        },
+    let default = match request.params.optional("auditors", list(AUDITORS, public_key))? {
+        Some(_) => None,
+        None => gateways(&request).await?,
     };
-    let action = Action::SetAuditRule {
-        asset: request.params.required("assetId", parse::asset)?,
-        approvals: u32::try_from(request.params.required("approvals", whole(0, 1000))?).unwrap_or(u32::MAX),
+    outcome::submit(&request, rule(&request, default)?).await
+}
+
+/// Without `default` auditors, the parameter is required.
+fn rule(input: &Input, default: Option<Vec<PublicKey>>) -> Result<Action, ApiError> {
+    let keys = list(AUDITORS, public_key);
+    let auditors = match input.params.optional("auditors", &keys)?.or(default) {
+        Some(auditors) => auditors,
+        None => input.params.required("auditors", &keys)?,
+    };
+    Ok(Action::SetAuditRule {
+        asset: input.params.required("assetId", parse::asset)?,
+        approvals: u32::try_from(input.params.required("approvals", whole(0, 1000))?).unwrap_or(u32::MAX),
         auditors: auditors.into_iter().collect(),
-    };
-    outcome::submit(&request, action).await
+    })
 }
 
 /// The gateways' keys, in a development cluster. A node that has just joined has to learn first which cluster it is.
@@ -131,7 +137,7 @@ async fn gateways(request: &ApiRequest) -> Result<Option<Vec<PublicKey>>, ApiErr
     Ok(development.map(|genesis| genesis.gateways.clone()))
 }
 
-async fn approve(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let (asset, epoch) = request.params.asset_and_epoch()?;
-    outcome::submit(&request, Action::Approve { asset, epoch }).await
+fn approve(input: &Input) -> Result<Action, ApiError> {
+    let (asset, epoch) = input.params.asset_and_epoch()?;
+    Ok(Action::Approve { asset, epoch })
 }

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::api::http::paging::OFFSET;
 use crate::api::http::parse::{flag, string, whole};
 use crate::api::http::spec::{Methods, limit_param, optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Page, Route};
 use crate::api::routes::access::{Jwk, KeyId, key_id};
 use crate::api::routes::health;
 use crate::api::wire::{self, Hex, outcome};
@@ -107,7 +107,8 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[required("rules", schema::COUNT, "the rules version: 2")],
         response: schema::of::<outcome::Rules>,
         refusals: &["rules_go_forward", "rules_unknown_to", "not_admin"],
-        handler: |request| Box::pin(adopt_rules(request)),
+        to_action: Some(adopt_rules),
+        handler: |request| Box::pin(outcome::write(request, adopt_rules)),
         ..Route::WRITE
     },
 ];
@@ -382,8 +383,8 @@ async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     Ok(ApiResponse::json(Obeyed { leader, snapshot }))
 }
 
-async fn adopt_rules(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let rules = request.params.required("rules", whole(1, NEWEST.into()))?;
+fn adopt_rules(input: &Input) -> Result<Action, ApiError> {
+    let rules = input.params.required("rules", whole(1, NEWEST.into()))?;
     let rules = u32::try_from(rules).unwrap_or(NEWEST);
-    outcome::submit(&request, Action::AdoptRules { rules }).await
+    Ok(Action::AdoptRules { rules })
 }

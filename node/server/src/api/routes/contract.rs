@@ -10,11 +10,12 @@ use ledger::{Action, NewContract, Nonce, Outcome, Refusal, Wh};
 use crate::api::http::paging::OFFSET;
 use crate::api::http::params::Params;
 use crate::api::http::parse::{self, rounded, whole, word};
-use crate::api::http::request::half;
+use crate::api::http::request::{ToAction, half};
 use crate::api::http::route::Handler;
 use crate::api::http::spec::{Body, EPOCH, Param, VALID_FROM, limit_param, optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Page, Route};
 use crate::api::wire::{self, outcome};
+use crate::backend::Receipt;
 
 /// Contracts per response.
 const LIMIT: usize = 10_000;
@@ -69,6 +70,28 @@ const ADD: &[Param] = &[
     optional("lastClearedEpoch", schema::ANY, "EAF's; ignored"),
 ];
 
+const PROPOSE: &[Param] = &{
+    let notice = optional(
+        "notice",
+        schema::COUNT,
+        "the notice period: one side alone can suspend or cancel it only this many epochs after the next one; default 0",
+    );
+    let mut all = [notice; ADD.len() + 1];
+    let mut place = 0;
+    while place < ADD.len() {
+        all[place] = ADD[place];
+        place += 1;
+    }
+    all[STATUS_PLACE] = optional(
+        "status",
+        r#"{"type":"string","enum":["proposed"]}"#,
+        "always `proposed`",
+    );
+    all
+};
+/// Of `status` in [`ADD`].
+const STATUS_PLACE: usize = 5;
+
 const ADD_REFUSALS: &[&str] = &[
     "contract_exists",
     "same_party",
@@ -78,13 +101,14 @@ const ADD_REFUSALS: &[&str] = &[
 
 const CONTRACT: &[Param] = &[required("contractId", schema::ID, "the contract"), VALID_FROM];
 
-const fn change(name: &'static str, about: &'static str, handler: Handler) -> Route {
+const fn change(name: &'static str, about: &'static str, to_action: ToAction, handler: Handler) -> Route {
     Route {
         name,
         about,
         params: CONTRACT,
         response: schema::of::<wire::WrittenContract>,
         refusals: &["unknown_contract", "contract_status", "rules_too_old"],
+        to_action: Some(to_action),
         handler,
         ..Route::WRITE
     }
@@ -97,7 +121,26 @@ pub(crate) const ROUTES: &[Route] = &[
         params: ADD,
         response: schema::of::<wire::WrittenContract>,
         refusals: ADD_REFUSALS,
-        handler: |request| Box::pin(add(request)),
+        to_action: Some(|input| add(input, &|| input.nonce.unwrap_or_default())),
+        handler: |request| Box::pin(create(request, add)),
+        ..Route::WRITE
+    },
+    Route {
+        name: "contract.propose",
+        about: "Offers a contract to the other side, whose operator confirms it with contract.confirm and the digest `terms`. \
+                Without `valid_from` it begins with the epoch after its confirmation.",
+        params: PROPOSE,
+        response: schema::of::<wire::WrittenContract>,
+        refusals: &[
+            "contract_exists",
+            "same_party",
+            "root_is_no_party",
+            "rules_too_old",
+            "member_too_old",
+            "member_version_unknown",
+        ],
+        to_action: Some(|input| propose(input, &|| input.nonce.unwrap_or_default())),
+        handler: |request| Box::pin(create(request, propose)),
         ..Route::WRITE
     },
     Route {
@@ -107,7 +150,8 @@ pub(crate) const ROUTES: &[Route] = &[
         params: ADD,
         response: schema::of::<outcome::AcceptedContracts>,
         refusals: ADD_REFUSALS,
-        handler: |request| Box::pin(add_many(request)),
+        to_action: Some(|input| add_many(input, &|| input.nonce.unwrap_or_default())),
+        handler: |request| Box::pin(create(request, add_many)),
         ..Route::WRITE
     },
     Route {
@@ -134,25 +178,49 @@ pub(crate) const ROUTES: &[Route] = &[
         handler: |request| Box::pin(list(request)),
         ..Route::READ
     },
-    change(
-        "contract.confirm",
-        "A proposed contract becomes active.",
-        |request| Box::pin(apply_change(request, Change::Confirm)),
-    ),
+    Route {
+        name: "contract.confirm",
+        about: "A proposed contract becomes active. The side that it was offered to names the `terms` that it accepts; without \
+                them, the signer must act for both sides.",
+        params: &[
+            CONTRACT[0],
+            VALID_FROM,
+            optional(
+                "terms",
+                schema::DIGEST,
+                "the digest of the terms, as contract.get shows it",
+            ),
+        ],
+        response: schema::of::<wire::WrittenContract>,
+        refusals: &[
+            "unknown_contract",
+            "contract_status",
+            "rules_too_old",
+            "terms_differ",
+            "member_too_old",
+            "member_version_unknown",
+        ],
+        to_action: Some(confirm),
+        handler: |request| Box::pin(outcome::write(request, confirm)),
+        ..Route::WRITE
+    },
     change(
         "contract.suspend",
         "An active contract is not served for now.",
-        |request| Box::pin(apply_change(request, Change::Suspend)),
+        suspend,
+        |request| Box::pin(outcome::write(request, suspend)),
     ),
     change(
         "contract.activate",
         "A suspended contract is served again.",
-        |request| Box::pin(apply_change(request, Change::Activate)),
+        activate,
+        |request| Box::pin(outcome::write(request, activate)),
     ),
     change(
         "contract.cancel",
         "A contract is never served again.",
-        |request| Box::pin(apply_change(request, Change::Cancel)),
+        cancel,
+        |request| Box::pin(outcome::write(request, cancel)),
     ),
 ];
 
@@ -190,40 +258,81 @@ fn read_contract(params: &Params, id_seed: impl FnOnce() -> Vec<u8>) -> Result<N
     })
 }
 
-async fn add_many(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let nonce = id_nonce(&request);
-    let contracts = request.items("contracts", |position, params| {
-        read_contract(params, || [&nonce[..], &(position as u64).to_be_bytes()].concat())
-    })?;
-    // The ledger remembers only the count. A retry has the same ids, or it would be refused as another action.
-    let contract_ids = contracts.iter().map(|item| item.terms.id.to_string()).collect();
-    let receipt = request.submit(Action::AddContracts { contracts }).await?;
-    let Outcome::Batch { index, count } = receipt.outcome else {
-        return outcome::response(&request, receipt).await;
-    };
-    let body = outcome::AcceptedContracts {
-        index,
-        accepted: count,
-        contract_ids,
-    };
-    Ok(ApiResponse::json(body).at(Some(receipt.now)))
+/// Returns what generated ids derive from. A retry with the same Idempotency-Key makes the same ids, or it would be another action.
+type IdNonce<'a> = &'a dyn Fn() -> Nonce;
+
+fn add(input: &Input, nonce: IdNonce) -> Result<Action, ApiError> {
+    Ok(read_contract(&input.params, || nonce().to_vec())?.into())
 }
 
-async fn add(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let contract = read_contract(&request.params, || id_nonce(&request).to_vec())?;
-    let receipt = request.submit(contract.into()).await?;
-    let (Outcome::Contract { index, contract } | Outcome::ContractFrom { index, contract, .. }) =
-        &receipt.outcome
-    else {
-        return outcome::response(&request, receipt).await;
+fn add_many(input: &Input, nonce: IdNonce) -> Result<Action, ApiError> {
+    let nonce = nonce();
+    let contracts = input.items("contracts", |position, params| {
+        read_contract(params, || [&nonce[..], &(position as u64).to_be_bytes()].concat())
+    })?;
+    Ok(Action::AddContracts { contracts })
+}
+
+fn propose(input: &Input, nonce: IdNonce) -> Result<Action, ApiError> {
+    let params = &input.params;
+    params.optional("status", word(&[Status::Proposed], Status::as_str))?;
+    let NewContract { terms, priority, .. } = read_contract(params, || nonce().to_vec())?;
+    let notice = params.optional("notice", whole(0, parse::LAST_EPOCH))?;
+    Ok(Action::ProposeContract {
+        terms,
+        priority,
+        notice: notice.map_or(0, i64::unsigned_abs),
+    })
+}
+
+async fn create(
+    request: ApiRequest,
+    to_action: fn(&Input, IdNonce) -> Result<Action, ApiError>,
+) -> Result<ApiResponse, ApiError> {
+    let action = to_action(&request, &|| {
+        request.nonce.unwrap_or_else(|| request.backend.nonce())
+    })?;
+    let ids = new_ids(&action);
+    created(&request, request.submit(action).await?, ids).await
+}
+
+/// The ids of the contracts that an action creates. The ledger remembers only a batch's count.
+pub(super) fn new_ids(action: &Action) -> Vec<String> {
+    match action {
+        Action::AddContract { terms, .. } | Action::ProposeContract { terms, .. } => {
+            vec![terms.id.to_string()]
+        }
+        Action::AddContracts { contracts } => {
+            contracts.iter().map(|item| item.terms.id.to_string()).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// The response to an action that creates the contracts with these ids.
+pub(super) async fn created(
+    request: &ApiRequest,
+    receipt: Receipt,
+    contract_ids: Vec<String>,
+) -> Result<ApiResponse, ApiError> {
+    let response = match &receipt.outcome {
+        &Outcome::Batch { index, count } => ApiResponse::json(outcome::AcceptedContracts {
+            index,
+            accepted: count,
+            contract_ids,
+        }),
+        Outcome::Contract { index, contract } | Outcome::ContractFrom { index, contract, .. } => {
+            let ledger = request.ledger();
+            ApiResponse::json(wire::WrittenContract {
+                fields: wire::contract_fields(contract, None),
+                index: *index,
+                note: note(contract, ledger.list_contracts_of(&contract.terms.partner)),
+                offer: wire::offer(&ledger, &contract.terms),
+            })
+        }
+        _ => return outcome::response(request, receipt).await,
     };
-    let partners = request.ledger().list_contracts_of(&contract.terms.partner);
-    let body = wire::WrittenContract {
-        fields: wire::contract_fields(contract, None),
-        index: *index,
-        note: note(contract, partners),
-    };
-    Ok(ApiResponse::json(body).at(Some(receipt.now)))
+    Ok(response.at(Some(receipt.now)))
 }
 
 /// Warnings for the client that created this contract; `partners` are the partner's own contracts.
@@ -265,11 +374,6 @@ fn delivery(params: &Params) -> Result<Delivery, ApiError> {
     }
 }
 
-/// What generated ids derive from. A retry with the same Idempotency-Key makes the same ids, or it would be another action.
-fn id_nonce(request: &ApiRequest) -> Nonce {
-    request.nonce.unwrap_or_else(|| request.backend.nonce())
-}
-
 /// 16 url-safe characters.
 fn generate_id(params: &Params, seed: &[u8]) -> Result<ContractId, ApiError> {
     let id = base64url(&half(&digest("contract-id", seed))[..12]);
@@ -281,7 +385,7 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let epoch = request.params.terms_of()?;
     let ledger = request.ledger();
     match ledger.contract_in(&id, epoch.unwrap_or_else(|| ledger.epoch_now())) {
-        Some(contract) => Ok(wire::contract(&contract, None, ledger.contract_age(&id)).into()),
+        Some(contract) => Ok(ApiResponse::json(wire::offered(&ledger, &contract))),
         None => Err(Refusal::UnknownContract { contract: id }.into()),
     }
 }
@@ -308,20 +412,48 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 && status.is_none_or(|status| record.status_in(epoch) == status)
         });
         out.list(page, found.len(), move |out, place| {
-            out.item(&wire::listed(&found, place, epoch));
+            let contract = found.at(place).as_of(epoch);
+            let shown = serde_json::json!(wire::offered(&request.ledger(), &contract));
+            out.item(&shown);
         })
     }))
 }
 
-async fn apply_change(request: ApiRequest, change: Change) -> Result<ApiResponse, ApiError> {
-    let contract = request.params.required("contractId", parse::contract)?;
-    let action = match request.params.valid_from()? {
+fn confirm(input: &Input) -> Result<Action, ApiError> {
+    let params = &input.params;
+    let Some(terms) = params.optional("terms", parse::digest)? else {
+        return read_change(input, Change::Confirm);
+    };
+    if params.valid_from()?.is_some() {
+        return Err(params.invalid(
+            "valid_from",
+            "none, because the `terms` say when the contract begins",
+        ));
+    }
+    let contract = params.required("contractId", parse::contract)?;
+    Ok(Action::ConfirmContract { contract, terms })
+}
+
+fn suspend(input: &Input) -> Result<Action, ApiError> {
+    read_change(input, Change::Suspend)
+}
+
+fn activate(input: &Input) -> Result<Action, ApiError> {
+    read_change(input, Change::Activate)
+}
+
+fn cancel(input: &Input) -> Result<Action, ApiError> {
+    read_change(input, Change::Cancel)
+}
+
+fn read_change(input: &Input, change: Change) -> Result<Action, ApiError> {
+    let contract = input.params.required("contractId", parse::contract)?;
+    Ok(match input.params.valid_from()? {
         None => Action::ChangeContract { contract, change },
         Some(valid_from) => Action::ChangeContractFrom {
             contract,
             change,
             valid_from,
         },
-    };
-    outcome::submit(&request, action).await
+    })
 }

@@ -2,26 +2,39 @@
 //!
 //! The envelope has its own nonce, so an Idempotency-Key is ignored. The response is that of the signed action.
 
-use ledger::Envelope;
 use ledger::base::canonical::Canonical;
 use ledger::crypto::jws::base64url_decode;
+use ledger::{Envelope, Outcome};
 
+use super::contract;
 use crate::api::http::parse::ParseError;
 use crate::api::http::request::{accepted, admit};
 use crate::api::http::spec::{Body, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route, batch_errors, parse};
-use crate::api::wire::outcome::{self, Submitted};
+use crate::api::wire::outcome::{self, Detail, Submitted};
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "envelope.submit",
     body: Body::Bytes,
     about: "Submits an action that its client signed: the envelope's canonical bytes (application/octet-stream), or JSON \
             with them in base64url. Returns that action's response.",
-    params: &[optional(
-        "envelope",
-        r#"{"type":"string","contentEncoding":"base64url"}"#,
-        "the canonical bytes",
-    )],
+    params: &[
+        optional(
+            "envelope",
+            r#"{"type":"string","contentEncoding":"base64url"}"#,
+            "the canonical bytes",
+        ),
+        optional(
+            "batch",
+            schema::FLAG,
+            "respond as to a batch even if there is only one settlement",
+        ),
+        optional(
+            "brief",
+            schema::FLAG,
+            "for a whole epoch: return only each seal's name and digest",
+        ),
+    ],
     response: schema::of::<outcome::AnyWritten>,
     refusals: &[
         "bad_signature",
@@ -31,6 +44,12 @@ pub(crate) const ROUTES: &[Route] = &[Route {
         "node_exists",
         "unknown_node",
         "bad_address",
+        "missing_role",
+        "needs_both_sides",
+        "signer_revoked",
+        "epoch_not_ended",
+        "not_due",
+        "too_many_pending",
     ],
     handler: |request| Box::pin(submit(request)),
     ..Route::WRITE
@@ -50,11 +69,20 @@ async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     };
     let envelope = Envelope::from_bytes(&bytes)
         .map_err(|error| ApiError::invalid_bytes("envelope", &bytes, format!("{EXPECTED} ({error})")))?;
-    let settled = Submitted::signed(&envelope.action);
+    let settled = match request.params.optional("batch", parse::flag)? {
+        Some(true) => Submitted::many(&envelope.action),
+        _ => Submitted::signed(&envelope.action),
+    };
+    let brief = request.params.optional("brief", parse::flag)?.unwrap_or(false);
+    let contracts = contract::new_ids(&envelope.action);
     admit(&*request.backend, request.limits, &envelope.action).await?;
     let receipt = accepted(request.backend.submit_envelope(envelope).await?).map_err(|error| {
         let again = || Envelope::from_bytes(&bytes).ok().map(|envelope| envelope.action);
         batch_errors::locate(error, &*request.backend, batch_errors::in_batch, again)
     })?;
-    outcome::settlement_response(&request, receipt, settled).await
+    match receipt.outcome {
+        Outcome::EpochSealed { .. } if brief => outcome::epoch_sealed(&request, receipt, Detail::Brief).await,
+        _ if !contracts.is_empty() => contract::created(&request, receipt, contracts).await,
+        _ => outcome::settlement_response(&request, receipt, settled).await,
+    }
 }

@@ -7,7 +7,7 @@ use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::parse::{self, ParseError, list};
 use crate::api::http::request::require_asset;
 use crate::api::http::spec::{ASSET, EPOCH, VALID_FROM, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Json, Page, Route};
 use crate::api::wire::{self, outcome};
 
 pub(crate) const ROUTES: &[Route] = &[
@@ -38,7 +38,8 @@ pub(crate) const ROUTES: &[Route] = &[
             "repeated_contract",
             "rules_too_old",
         ],
-        handler: |request| Box::pin(set(request)),
+        to_action: Some(set),
+        handler: |request| Box::pin(outcome::write(request, set)),
         ..Route::WRITE
     },
 ];
@@ -71,12 +72,12 @@ fn named(json: &Json) -> Result<ContractId, ParseError> {
     }
 }
 
-async fn set(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let asset = request.params.required("assetId", parse::asset)?;
-    let contracts = request
+fn set(input: &Input) -> Result<Action, ApiError> {
+    let asset = input.params.required("assetId", parse::asset)?;
+    let contracts = input
         .params
         .required("mol", list("a list of contracts or contract ids", named))?;
-    let action = match request.params.valid_from()? {
+    let action = match input.params.valid_from()? {
         None => Action::SetMeritOrder { asset, contracts },
         Some(valid_from) => Action::SetMeritOrderFrom {
             asset,
@@ -84,5 +85,5 @@ async fn set(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             valid_from,
         },
     };
-    outcome::submit(&request, action).await
+    Ok(action)
 }

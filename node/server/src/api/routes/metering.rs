@@ -9,7 +9,7 @@ use ledger::{Action, AssetId, Ledger, Timestamp, Wh};
 
 use super::asset::search_pattern;
 use crate::api::http::spec::{optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, batch_errors, epochs, parse};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route, batch_errors, epochs, parse};
 use crate::api::wire::{self, outcome};
 use crate::backend::RequestError;
 
@@ -37,6 +37,7 @@ pub(crate) const ROUTES: &[Route] = &[
             "rules_too_old",
             "archive_busy",
         ],
+        to_action: Some(reading),
         handler: |request| Box::pin(update(request)),
         ..Route::WRITE
     },
@@ -91,14 +92,18 @@ fn stage(ledger: &Ledger, action: &Action, most_archived: usize) -> Option<Actio
     })
 }
 
-async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let params = &request.params;
-    let action = Action::UpdateReading {
+fn reading(input: &Input) -> Result<Action, ApiError> {
+    let params = &input.params;
+    Ok(Action::UpdateReading {
         meter: params.required("meterId", parse::asset)?,
         time: params.optional("time", epochs::moment)?,
         reading: params.required("reading", parse::energy)?,
         stage: false,
-    };
+    })
+}
+
+async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let action = reading(&request)?;
     // The previous reading may have come through another node.
     request.backend.barrier().await?;
     let mut most_archived = usize::MAX;

@@ -15,9 +15,12 @@ pub(super) mod fault_injection;
 pub(super) mod health;
 mod meritorder;
 mod metering;
+mod parties;
 mod settlement;
 pub(super) mod stream;
 pub(super) mod web_page;
+
+pub(super) use balancing::seal_many::requested as requested_epochs;
 
 use crate::api::http::Route;
 use crate::api::http::suggest::nearest;
@@ -40,6 +43,8 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         demometer::ROUTES,
         settlement::ROUTES,
         access::ROUTES,
+        parties::rights::ROUTES,
+        parties::pending::ROUTES,
         cluster::ROUTES,
         cluster_nodes::ROUTES,
         envelope::ROUTES,

@@ -23,6 +23,13 @@ pub(super) fn good(action: &str) -> Value {
         | "contract.cancel" => {
             json!({ "contractId": "c" })
         }
+        "contract.propose" => json!({ "assetId": "a", "partnerId": "b", "direction": "to", "energy": 1 }),
+        "access.grant" | "access.revoke" => json!({ "key": "11".repeat(32), "role": "reader", "scope": "a" }),
+        "access.setAdmins" => json!({ "admins": ["11".repeat(32)] }),
+        "access.replaceKey" => json!({ "old": "11".repeat(32) }),
+        "access.setSealPolicy" => json!({ "auto": true, "grace_epochs": 1, "correction_epochs": 9 }),
+        "access.withdraw" => json!({ "digest": "11".repeat(32) }),
+        "access.list" | "access.pending" => json!({}),
         "meritorder.set" => json!({ "assetId": "a", "mol": ["c"] }),
         "balancing.addSettlement" => json!({ "meterId": "a", "epoch": 1, "consumption": 1, "label": "x" }),
         "metering.updateReading" => json!({ "meterId": "a", "reading": 1 }),

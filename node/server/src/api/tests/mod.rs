@@ -17,6 +17,7 @@ mod refusals;
 mod retries;
 mod rules;
 mod schemas;
+mod signing;
 mod stream;
 mod terms;
 mod totals;

@@ -208,6 +208,7 @@ fn every_answer_is_as_promised() {
         seen.push(action);
     }
     let client = Client::newest();
+    let grant = json!({ "key": super::public(&key(9)), "role": "reader", "scope": "g" });
     let total = json!({ "meterId": "m", "epoch": 3, "drawn": 7, "label": "x" });
     for (action, body) in [
         ("balancing.setSettlement", total.clone()),
@@ -228,14 +229,32 @@ fn every_answer_is_as_promised() {
         ("meritorder.set", json!({ "assetId": "g", "mol": ["k"] })),
         ("balancing.sealEpoch", json!({ "epoch": 3 })),
         ("balancing.journal", json!({ "assetId": "g", "epoch": 3 })),
+        (
+            "contract.propose",
+            json!({ "contractId": "p", "assetId": "g", "partnerId": "m", "direction": "to", "energy": 9, "notice": 4 }),
+        ),
+        ("contract.list", json!({})),
+        ("access.pending", json!({})),
+        ("access.grant", grant.clone()),
+        (
+            "access.setSealPolicy",
+            json!({ "auto": false, "grace_epochs": 1, "correction_epochs": 9 }),
+        ),
+        ("access.list", json!({})),
+        ("access.revoke", grant),
+        (
+            "access.setAdmins",
+            json!({ "admins": [super::public(&key(2)), super::public(&key(8))] }),
+        ),
+        ("access.replaceKey", json!({ "old": super::public(&key(8)) })),
     ] {
         self::check(&client, action, body);
         seen.push(action);
     }
     for route in routes::all() {
-        // envelope.submit is held against the actions' own answers elsewhere.
+        // These need a signature, and are checked with the signing tests.
         assert!(
-            seen.contains(&route.name) || route.name == "envelope.submit",
+            seen.contains(&route.name) || ["envelope.submit", "access.withdraw"].contains(&route.name),
             "{} is not checked",
             route.name
         );

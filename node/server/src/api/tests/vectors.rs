@@ -79,6 +79,7 @@ fn all_vectors_through_http() {
     let mut paths: Vec<_> = std::fs::read_dir(folder)
         .expect("the vectors")
         .map(|entry| entry.expect("an entry").path())
+        .filter(|path| path.is_file())
         .collect();
     paths.sort();
     assert!(paths.len() >= 10);

@@ -6,5 +6,6 @@ pub(crate) mod outcome;
 pub(crate) mod peers;
 mod records;
 pub(crate) mod sealed;
+pub(crate) mod summary;
 
 pub(crate) use records::*;

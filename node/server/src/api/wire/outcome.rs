@@ -15,6 +15,7 @@ use super::records::{self, Booking, Contract, CounterReading, Hex, WrittenContra
 use super::sealed::{self, Sealed};
 use crate::api::http::error::ErrorDetail;
 use crate::api::http::json_writer::JsonWriter;
+use crate::api::http::request::ToAction;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, request};
 use crate::backend::{Backend, Receipt, RequestError};
 
@@ -43,7 +44,7 @@ pub(crate) struct Pending<'a> {
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Missing<'a> {
-    /// The assets whose operators have yet to sign.
+    /// The assets whose operators have yet to sign; at most 16 are listed.
     parties: Vec<&'a str>,
     /// This many more admins would suffice instead; 0 if admins can't complete the action.
     admins: u32,
@@ -52,7 +53,12 @@ pub(crate) struct Missing<'a> {
 impl<'a> From<&'a ledger::log::outcome::Missing> for Missing<'a> {
     fn from(missing: &'a ledger::log::outcome::Missing) -> Self {
         Missing {
-            parties: missing.parties.iter().map(|party| party.as_str()).collect(),
+            parties: missing
+                .parties
+                .iter()
+                .take(ledger::log::outcome::Missing::LISTED)
+                .map(|party| party.as_str())
+                .collect(),
             admins: missing.admins,
         }
     }
@@ -183,6 +189,7 @@ pub(crate) enum AnyWritten<'a> {
     MeritOrder(Vec<Contract<'a>>),
     Settled(Settled<'a>),
     Accepted(Accepted<'a>),
+    AcceptedContracts(AcceptedContracts),
     Sealed(Box<Sealed<'a>>),
     EpochSealed(EpochSealed<'a>),
     Set(Set<'a>),
@@ -235,6 +242,11 @@ pub(crate) async fn submit(request: &ApiRequest, action: Action) -> Result<ApiRe
     response(request, request.submit(action).await?).await
 }
 
+/// Handles a write that is one action other than settlements.
+pub(crate) async fn write(request: ApiRequest, to_action: ToAction) -> Result<ApiResponse, ApiError> {
+    submit(&request, to_action(&request)?).await
+}
+
 pub(crate) async fn response(request: &ApiRequest, receipt: Receipt) -> Result<ApiResponse, ApiError> {
     settlement_response(request, receipt, Submitted::Many(0, BTreeSet::new())).await
 }
@@ -266,8 +278,13 @@ pub(crate) async fn settlement_response(
             ApiResponse::json(Written { index, valid_from })
         }
         Outcome::Contract { contract, .. } | Outcome::ContractFrom { contract, .. } => {
-            let (fields, note) = (records::contract_fields(contract, valid_from), None);
-            ApiResponse::json(WrittenContract { fields, index, note })
+            let (fields, note, offer) = (records::contract_fields(contract, valid_from), None, None);
+            ApiResponse::json(WrittenContract {
+                fields,
+                index,
+                note,
+                offer,
+            })
         }
         Outcome::MeritOrder { contracts, .. } | Outcome::MeritOrderFrom { contracts, .. } => {
             ApiResponse::list(

@@ -7,7 +7,7 @@ use ledger::model::contract::{self, Delivery, Record, WHOLE_SHARE};
 use ledger::model::reading::Reading;
 use ledger::model::statement::KindName;
 use ledger::query::listing::Listing;
-use ledger::{AssetId, ContractId, Digest, Epoch, MicroCurrency, Statement, StatementId, Wh};
+use ledger::{AssetId, ContractId, Digest, Epoch, Ledger, MicroCurrency, Statement, StatementId, Wh};
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 use serde_json::{Map, Value, json};
@@ -105,6 +105,41 @@ pub(crate) struct Contract<'a> {
     /// Its number in the order in which contracts were added, from 0. Sellers with the same claim take turns by it.
     #[serde(skip_serializing_if = "Option::is_none")]
     age: Option<u32>,
+    #[serde(flatten)]
+    offer: Option<Offer>,
+}
+
+/// What a contract has besides if it was made with `contract.propose`.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Offer {
+    /// The notice period, in epochs.
+    notice: u64,
+    /// The digest of the terms and the notice period, which a confirmation names.
+    terms: Hex,
+    /// The side that confirms.
+    offered_to: String,
+    /// Whether it has. `status` stays `proposed` until the contract's first epoch.
+    confirmed: bool,
+}
+
+pub(crate) fn offer(ledger: &Ledger, terms: &contract::Terms) -> Option<Offer> {
+    let agreement = ledger.access().agreement(&terms.id)?;
+    Some(Offer {
+        notice: agreement.notice,
+        terms: Hex(terms.digest(agreement.notice)),
+        offered_to: agreement.offered_to.to_string(),
+        confirmed: agreement.confirmation.is_some(),
+    })
+}
+
+/// A [`Contract`] with its [`Offer`], if it has one.
+pub(crate) fn offered<'a>(ledger: &Ledger, contract: &'a contract::Contract) -> Contract<'a> {
+    Contract {
+        fields: contract_fields(contract, None),
+        age: ledger.contract_age(&contract.terms.id),
+        offer: offer(ledger, &contract.terms),
+    }
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -115,6 +150,8 @@ pub(crate) struct WrittenContract<'a> {
     /// A warning about effects of this contract that may be unexpected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) note: Option<String>,
+    #[serde(flatten)]
+    pub(crate) offer: Option<Offer>,
 }
 
 /// A contract with what it has booked so far. `changed_from` replaces `valid_from` in the response to a change.
@@ -153,7 +190,11 @@ pub(crate) fn contract(
     age: Option<u32>,
 ) -> Value {
     let fields = contract_fields(contract, changed_from);
-    json!(Contract { fields, age })
+    json!(Contract {
+        fields,
+        age,
+        offer: None
+    })
 }
 
 /// A [`Contract`] of a list, with its terms in an epoch.

@@ -3,7 +3,7 @@
 use ledger::Action;
 
 use crate::api::http::spec::{ASSET_AND_EPOCH, Methods, optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route, parse};
 use crate::api::wire::outcome::{self, Detail};
 use crate::api::wire::sealed;
 
@@ -22,7 +22,8 @@ pub(crate) const ROUTES: &[Route] = &[
             "approval_missing",
             "out_of_range",
         ],
-        handler: |request| Box::pin(seal(request)),
+        to_action: Some(seal),
+        handler: |request| Box::pin(outcome::write(request, seal)),
         ..Route::WRITE
     },
     Route {
@@ -38,7 +39,8 @@ pub(crate) const ROUTES: &[Route] = &[
             "approval_missing",
             "out_of_range",
         ],
-        handler: |request| Box::pin(correct(request)),
+        to_action: Some(correct),
+        handler: |request| Box::pin(outcome::write(request, correct)),
         ..Route::WRITE
     },
     Route {
@@ -58,26 +60,32 @@ pub(crate) const ROUTES: &[Route] = &[
             ),
         ],
         response: schema::of::<outcome::EpochSealed>,
+        to_action: Some(whole_epoch),
         handler: |request| Box::pin(epoch(request)),
         ..Route::WRITE
     },
 ];
 
-async fn seal(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let (asset, epoch) = request.params.asset_and_epoch()?;
-    outcome::submit(&request, Action::Seal { asset, epoch }).await
+fn seal(input: &Input) -> Result<Action, ApiError> {
+    let (asset, epoch) = input.params.asset_and_epoch()?;
+    Ok(Action::Seal { asset, epoch })
 }
 
-async fn correct(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let (asset, epoch) = request.params.asset_and_epoch()?;
-    outcome::submit(&request, Action::Correct { asset, epoch }).await
+fn correct(input: &Input) -> Result<Action, ApiError> {
+    let (asset, epoch) = input.params.asset_and_epoch()?;
+    Ok(Action::Correct { asset, epoch })
+}
+
+fn whole_epoch(input: &Input) -> Result<Action, ApiError> {
+    let epoch = input.params.required("epoch", parse::epoch)?;
+    let under = input.params.optional("under", parse::asset)?;
+    Ok(Action::SealEpoch { epoch, under })
 }
 
 async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let epoch = request.params.required("epoch", parse::epoch)?;
-    let under = request.params.optional("under", parse::asset)?;
+    let action = whole_epoch(&request)?;
     let brief = request.params.optional("brief", parse::flag)?.unwrap_or(false);
-    let receipt = request.submit(Action::SealEpoch { epoch, under }).await?;
+    let receipt = request.submit(action).await?;
     let detail = if brief { Detail::Brief } else { Detail::Full };
     outcome::epoch_sealed(&request, receipt, detail).await
 }

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::api::http::spec::{required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route, parse};
 use crate::backend::{Receipt, RequestError};
 
 /// Epochs that one request seals.
@@ -52,12 +52,19 @@ struct HeldAsset {
     code: &'static str,
 }
 
-async fn seal_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let params = &request.params;
+/// The epochs of a request that may be sealed in it.
+pub(crate) fn requested(input: &Input) -> Result<Vec<Epoch>, ApiError> {
+    let params = &input.params;
     let mut epochs = params.required("epochs", parse::list("a list of epochs", parse::epoch))?;
     if epochs.is_empty() || !epochs.is_sorted_by(|one, next| one < next) {
         return Err(params.invalid("epochs", "at least one epoch, each later than the one before"));
     }
+    epochs.truncate(MOST_EPOCHS);
+    Ok(epochs)
+}
+
+async fn seal_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let mut epochs = requested(&request)?;
     // A cap or an audit rule may have been added through another node.
     request.backend.barrier().await?;
     let at_once = {
@@ -108,7 +115,7 @@ fn fitting(ledger: &Ledger, epochs: &[Epoch]) -> usize {
         };
         statements <= MOST_STATEMENTS
     };
-    epochs.iter().take(MOST_EPOCHS).take_while(fits).count().max(1)
+    epochs.iter().take_while(fits).count().max(1)
 }
 
 fn summary(epoch: Epoch, receipt: Receipt) -> Result<EpochResult, ApiError> {

@@ -6,7 +6,7 @@ use ledger::{Action, GramsCo2, RosterBatch, Settlement};
 use crate::api::http::params::Params;
 use crate::api::http::parse::{LAST_EPOCH, list, whole};
 use crate::api::http::spec::{Body, Methods, Param, optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, batch_errors, parse};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route, batch_errors, parse};
 use crate::api::wire::outcome::{self, Submitted};
 
 const PARAMS: &[Param] = &[
@@ -54,6 +54,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: PARAMS,
         response: schema::of::<outcome::Settled>,
         refusals: REFUSALS,
+        to_action: Some(|input| Ok((ADD.listed)(vec![(ADD.read)(&input.params)?]))),
         handler: |request| Box::pin(one(request, ADD)),
         ..Route::WRITE
     },
@@ -66,6 +67,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: PARAMS,
         response: schema::of::<outcome::Accepted>,
         refusals: &["root_is_no_meter", "out_of_range", "unknown_roster"],
+        to_action: Some(|input| batch(input, ADD)),
         handler: |request| Box::pin(many(request, ADD)),
         ..Route::WRITE
     },
@@ -76,6 +78,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: TOTAL,
         response: schema::of::<outcome::Set>,
         refusals: &["root_is_no_meter", "out_of_range", "rules_too_old"],
+        to_action: Some(|input| Ok((SET.listed)(vec![(SET.read)(&input.params)?]))),
         handler: |request| Box::pin(one(request, SET)),
         ..Route::WRITE
     },
@@ -92,6 +95,7 @@ pub(crate) const ROUTES: &[Route] = &[
             "unknown_roster",
             "rules_too_old",
         ],
+        to_action: Some(|input| batch(input, SET)),
         handler: |request| Box::pin(many(request, SET)),
         ..Route::WRITE
     },
@@ -106,7 +110,8 @@ pub(crate) const ROUTES: &[Route] = &[
         )],
         response: schema::of::<outcome::Roster>,
         refusals: &["root_is_no_meter"],
-        handler: |request| Box::pin(roster(request)),
+        to_action: Some(roster),
+        handler: |request| Box::pin(outcome::write(request, roster)),
         ..Route::WRITE
     },
 ];
@@ -172,14 +177,14 @@ async fn many(request: ApiRequest, mode: Mode) -> Result<ApiResponse, ApiError> 
 }
 
 /// What was sent, in whichever encoding.
-fn batch(request: &ApiRequest, mode: Mode) -> Result<Action, ApiError> {
-    if let Some(bytes) = &request.bytes {
-        return Ok((mode.packed)(packed(bytes, request.limits.batch)?));
+fn batch(input: &Input, mode: Mode) -> Result<Action, ApiError> {
+    if let Some(bytes) = &input.bytes {
+        return Ok((mode.packed)(packed(bytes, input.limits.batch)?));
     }
-    if let Some(settlements) = &request.settlements {
+    if let Some(settlements) = &input.settlements {
         return Ok((mode.listed)(settlements.clone()));
     }
-    let settlements = request.items("settlements", |_, params| (mode.read)(params))?;
+    let settlements = input.items("settlements", |_, params| (mode.read)(params))?;
     Ok((mode.listed)(settlements))
 }
 
@@ -193,18 +198,14 @@ fn packed(bytes: &[u8], limit: usize) -> Result<RosterBatch, ApiError> {
     }
 }
 
-async fn roster(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let meters = request
+fn roster(input: &Input) -> Result<Action, ApiError> {
+    let meters = input
         .params
         .required("meters", list("a list of meters' ids", parse::asset))?;
     if meters.is_empty() {
         return Err(ApiError::missing("meters", "at least one meter"));
     }
-    outcome::submit(
-        &request,
-        Action::AddRoster {
-            meters: meters.into(),
-        },
-    )
-    .await
+    Ok(Action::AddRoster {
+        meters: meters.into(),
+    })
 }

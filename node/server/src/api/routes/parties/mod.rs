@@ -1,0 +1,4 @@
+//! The actions of `access` for clusters with several parties: who may do what, and what waits for whom.
+
+pub(super) mod pending;
+pub(super) mod rights;

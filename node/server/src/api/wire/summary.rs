@@ -1,0 +1,332 @@
+//! Actions in plain words, for those who are asked to sign them.
+
+use std::fmt::Display;
+
+use ledger::crypto::jws::base64url;
+use ledger::model::balancing_rule::Rule;
+use ledger::model::contract::{Delivery, Direction, Terms};
+use ledger::{Action, AssetId, Epoch, PublicKey, ROOT, RosterBatch, Settlement};
+
+/// A sentence names this many items of a list.
+const NAMED: usize = 8;
+
+/// One sentence that says what an action does. Of long lists it names only the first items; [`details`] has them all.
+#[must_use]
+pub fn summary(action: &Action) -> String {
+    let sentence = match action {
+        Action::UpsertAsset {
+            asset,
+            kind,
+            rule,
+            metadata,
+        } => upsert(asset, kind.as_deref(), rule.as_ref(), metadata.len()),
+        Action::UpsertAssetFrom {
+            asset,
+            kind,
+            rule,
+            metadata,
+            valid_from,
+        } => {
+            let change = upsert(asset, kind.as_deref(), rule.as_ref(), metadata.len());
+            format!("{change}, from epoch {valid_from} on")
+        }
+        Action::UpsertAssets { assets } => {
+            format!(
+                "Create or update the assets {}",
+                quoted(assets.iter().map(|item| &item.asset))
+            )
+        }
+        Action::AddContract {
+            terms,
+            status,
+            priority,
+        } => format!(
+            "Add the contract `{}` as {status}, with priority {priority}: {}",
+            terms.id,
+            terms_in_words(terms)
+        ),
+        Action::AddContracts { contracts } => {
+            format!(
+                "Add the contracts {}",
+                quoted(contracts.iter().map(|item| &item.terms.id))
+            )
+        }
+        Action::ProposeContract {
+            terms,
+            priority,
+            notice,
+        } => format!(
+            "Propose the contract `{}`, with priority {priority} and a notice of {notice} epochs: {}",
+            terms.id,
+            terms_in_words(terms)
+        ),
+        Action::ConfirmContract { contract, terms } => {
+            format!("Confirm the contract `{contract}` with the terms {terms}")
+        }
+        Action::ChangeContract { contract, change } => format!("{change} the contract `{contract}`"),
+        Action::ChangeContractFrom {
+            contract,
+            change,
+            valid_from,
+        } => {
+            format!("{change} the contract `{contract}` from epoch {valid_from} on")
+        }
+        Action::SetMeritOrder { asset, contracts } => {
+            format!(
+                "Serve the contracts of `{asset}` in the order {}",
+                quoted(contracts.iter())
+            )
+        }
+        Action::SetMeritOrderFrom {
+            asset,
+            contracts,
+            valid_from,
+        } => format!(
+            "Serve the contracts of `{asset}` in the order {}, from epoch {valid_from} on",
+            quoted(contracts.iter())
+        ),
+        Action::Settle { settlements } => format!("Book {}", values(settlements)),
+        Action::SetTotals { totals } => format!("Replace what is booked with {}", values(totals)),
+        Action::SettleRoster { batch } => format!("Book {}", packed(batch)),
+        Action::SetRosterTotals { batch } => format!("Replace what is booked with {}", packed(batch)),
+        Action::AddRoster { meters } => format!("Register a roster of the meters {}", quoted(meters.iter())),
+        Action::UpdateReading {
+            meter, time, reading, ..
+        } => {
+            let time = time.and_then(|time| jiff::Timestamp::from_millisecond(time.get().cast_signed()).ok());
+            let when = time.map_or_else(|| "now".to_owned(), |time| format!("at {time}"));
+            format!(
+                "Record that the register of `{meter}` shows {reading} Wh {when}, and book the consumption since its last reading"
+            )
+        }
+        Action::Seal { asset, epoch } => format!("Seal epoch {epoch} of `{asset}`"),
+        Action::Correct { asset, epoch } => format!("Correct the seal of `{asset}` in epoch {epoch}"),
+        Action::SealEpoch { epoch, under: None } => format!("Seal all that is open in epoch {epoch}"),
+        Action::SealEpoch {
+            epoch,
+            under: Some(asset),
+        } => {
+            format!("Seal epoch {epoch} of `{asset}` and of everything downstream of it")
+        }
+        Action::SetAuditRule {
+            asset, approvals: 0, ..
+        } => format!("Let `{asset}` be sealed without approvals"),
+        Action::SetAuditRule {
+            asset,
+            approvals,
+            auditors,
+        } => format!(
+            "Require for each seal of `{asset}` the approval of {approvals} of the auditors {}",
+            listed(auditors.iter().map(key))
+        ),
+        Action::Approve { asset, epoch } => format!("Approve the next seal of `{asset}` in epoch {epoch}"),
+        Action::RegisterNode { node, key: new, peer } => {
+            let at = peer.as_ref().map(|peer| format!(" at {peer:?}"));
+            format!(
+                "Register node {node} with the key {}{}",
+                key(new),
+                at.unwrap_or_default()
+            )
+        }
+        Action::PromoteNode { node } => format!("Give node {node} a vote"),
+        Action::RevokeNode { node } => format!("Remove node {node} and revoke its key for good"),
+        Action::KnowRules { node, rules } => format!("Announce that node {node} supports rules {rules}"),
+        Action::AdoptRules { rules } => format!("Switch the cluster to rules {rules} for good"),
+        Action::Grant { grant } => {
+            format!(
+                "Grant the role `{}` on `{}` to the key {}",
+                grant.role,
+                grant.scope,
+                key(&grant.key)
+            )
+        }
+        Action::Revoke { grant } => {
+            format!(
+                "Take the role `{}` on `{}` from the key {}",
+                grant.role,
+                grant.scope,
+                key(&grant.key)
+            )
+        }
+        Action::SetAdmins { admins } => format!("Replace all admins with {}", listed(admins.iter().map(key))),
+        Action::ReplaceKey { old, new: None } => format!("Revoke the key {} for good", key(old)),
+        Action::ReplaceKey { old, new: Some(new) } => {
+            format!(
+                "Revoke the key {} for good and pass its rights to {}",
+                key(old),
+                key(new)
+            )
+        }
+        Action::SetSealPolicy { policy } => format!(
+            "Turn automatic sealing {}, with a grace of {} epochs and a correction window of {} epochs",
+            if policy.auto { "on" } else { "off" },
+            policy.grace_epochs,
+            policy.correction_epochs
+        ),
+        Action::Withdraw { action } => format!("Withdraw the signature of the pending action {action}"),
+    };
+    let mut letters = sentence.chars();
+    let first = letters.next().map(|first| first.to_ascii_uppercase());
+    first.into_iter().chain(letters).chain(['.']).collect()
+}
+
+/// What the [`summary`] leaves out, one line per item.
+#[must_use]
+pub fn details(action: &Action) -> Vec<String> {
+    fn if_long(items: impl ExactSizeIterator<Item: Display>) -> Vec<String> {
+        let long = items.len() > NAMED;
+        items.filter(|_| long).map(|item| item.to_string()).collect()
+    }
+    match action {
+        Action::UpsertAsset { metadata, .. } | Action::UpsertAssetFrom { metadata, .. } => metadata
+            .iter()
+            .map(|(name, json)| format!("{name:?} = {json:?}"))
+            .collect(),
+        Action::UpsertAssets { .. } | Action::AddContracts { .. } => action
+            .items()
+            .flat_map(|item| std::iter::once(summary(&item)).chain(details(&item)))
+            .collect(),
+        Action::Settle { settlements } | Action::SetTotals { totals: settlements }
+            if settlements.len() > 1 =>
+        {
+            settlements.iter().map(value).collect()
+        }
+        Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
+            let rows = batch.rows.iter();
+            rows.map(|row| {
+                format!(
+                    "{} Wh and {} g CO2 for the meter at place {}",
+                    row.consumption, row.co2eq, row.place
+                )
+            })
+            .collect()
+        }
+        Action::SetMeritOrder { contracts, .. } | Action::SetMeritOrderFrom { contracts, .. } => {
+            if_long(contracts.iter())
+        }
+        Action::AddRoster { meters } => if_long(meters.iter()),
+        Action::SetAdmins { admins: keys } | Action::SetAuditRule { auditors: keys, .. } => {
+            if_long(keys.iter().map(key))
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// All terms of a contract except its id, as a clause.
+#[must_use]
+pub fn terms_in_words(terms: &Terms) -> String {
+    let (verb, preposition) = match terms.direction {
+        Direction::To => ("sells", "to"),
+        Direction::From => ("buys", "from"),
+    };
+    let bound = if terms.delivery == Delivery::Firm {
+        ""
+    } else {
+        "up to "
+    };
+    let mut parts = vec![
+        format!(
+            "`{}` {verb} {bound}{} Wh per epoch {preposition} `{}` at {} per kWh",
+            terms.asset,
+            terms.energy,
+            terms.partner,
+            millionths(terms.price.get())
+        ),
+        format!("delivery `{}`", terms.delivery),
+    ];
+    if let Delivery::Shared { share: Some(share) } = terms.delivery {
+        parts.push(format!("a share of {}", millionths(share.into())));
+    }
+    parts.extend((terms.load_min.get() != 0).then(|| format!("no booking below {} Wh", terms.load_min)));
+    parts.extend(terms.load_max.map(|most| format!("at most {most} Wh per epoch")));
+    parts.extend(terms.energy_total.map(|most| format!("at most {most} Wh in all")));
+    parts.extend(terms.valid_from.map(|first| format!("from epoch {first}")));
+    parts.push(terms.valid_until.map_or_else(
+        || "without an end".to_owned(),
+        |last| format!("through epoch {last}"),
+    ));
+    parts.join(", ")
+}
+
+/// With two to six decimals.
+fn millionths(figure: i64) -> String {
+    let (sign, size) = (if figure < 0 { "-" } else { "" }, figure.unsigned_abs());
+    let decimals = format!("{:06}", size % 1_000_000);
+    format!(
+        "{sign}{}.{:0<2}",
+        size / 1_000_000,
+        decimals.trim_end_matches('0')
+    )
+}
+
+fn key(key: &PublicKey) -> String {
+    base64url(&key.0)
+}
+
+fn upsert(asset: &AssetId, kind: Option<&str>, rule: Option<&Rule>, fields: usize) -> String {
+    let mut parts = vec![format!("Create or update the asset `{asset}`")];
+    parts.extend(kind.map(|kind| format!("of type {:?}", kind.chars().take(256).collect::<String>())));
+    parts.extend(rule.map(|rule| {
+        let [from, to] = [&rule.from, &rule.to].map(|side| side.as_ref().unwrap_or(&ROOT).to_string());
+        format!("drawing from `{from}` and delivering to `{to}`")
+    }));
+    parts.extend((fields > 0).then(|| format!("with {fields} other fields")));
+    parts.join(", ")
+}
+
+fn value(value: &Settlement) -> String {
+    let seal = value
+        .autoseal
+        .map(|back| format!(", and seal the epoch {back} before it"));
+    format!(
+        "{} Wh and {} g CO2 for `{}` in epoch {} under `{}`{}",
+        value.consumption,
+        value.co2eq,
+        value.meter,
+        value.epoch,
+        value.label,
+        seal.unwrap_or_default()
+    )
+}
+
+fn values(all: &[Settlement]) -> String {
+    if let [only] = all {
+        return value(only);
+    }
+    let epochs = || all.iter().map(|value| value.epoch);
+    let (first, last): (Epoch, Epoch) = (
+        epochs().min().unwrap_or_default(),
+        epochs().max().unwrap_or_default(),
+    );
+    let meters: std::collections::BTreeSet<_> = all.iter().map(|value| &value.meter).collect();
+    let sum: i128 = all.iter().map(|value| value.consumption.wide()).sum();
+    format!(
+        "{} values of {sum} Wh in all for {} in epochs {first} to {last}",
+        all.len(),
+        quoted(meters.into_iter())
+    )
+}
+
+fn packed(batch: &RosterBatch) -> String {
+    let sum: i128 = batch.rows.iter().map(|row| i128::from(row.consumption)).sum();
+    format!(
+        "{} values of {sum} Wh in all for meters of the roster {} in epoch {} under `{}`",
+        batch.rows.len(),
+        batch.roster,
+        batch.epoch,
+        batch.label
+    )
+}
+
+fn quoted(ids: impl ExactSizeIterator<Item: Display>) -> String {
+    listed(ids.map(|id| format!("`{id}`")))
+}
+
+fn listed(items: impl ExactSizeIterator<Item = String>) -> String {
+    let more = items.len().saturating_sub(NAMED);
+    let named = items.take(NAMED).collect::<Vec<_>>().join(", ");
+    match more {
+        0 => named,
+        more => format!("{named} and {more} more"),
+    }
+}

@@ -1,0 +1,393 @@
+//! A [`Client`] with a key: it builds each write's action with the API's own parsers, signs it, and submits the envelope.
+//!
+//! A node supplies only the ledger's time and, without a local genesis, the cluster's id and epoch length.
+//!
+//! All attempts of a call have the same nonce and `not_after`. The ledger forgets a nonce after its `not_after`, so that is renewed
+//! only while no attempt can have taken effect.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use ed25519_dalek::SigningKey;
+use futures::future::BoxFuture;
+use ledger::base::canonical::Canonical as _;
+use ledger::log::envelope::LIFETIME_MS;
+use ledger::{Action, ClusterId, Digest, Genesis, Nonce, PublicKey, Timestamp};
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use crate::api::signable::{SentId, Signable, Write};
+use crate::client::credentials::{Attempt, CallState, Credentials, Signer};
+use crate::client::{ApiRequest, Client, Error, RawResponse};
+use crate::keys::identity::{os_entropy, public, sign_envelope};
+use crate::keys::reader_token;
+
+/// An envelope's lifetime. The margin allows for a node that is behind the one that told the time.
+const ENVELOPE_MS: u64 = LIFETIME_MS - 30_000;
+/// A token expires at the second next multiple of this, so that many requests carry the same one and nodes verify it once.
+const TOKEN_STEP_MS: u64 = 5 * 60 * 1000;
+/// After so long without a response, the ledger's time is fetched again.
+const STALE: Duration = Duration::from_secs(30);
+
+impl Client {
+    /// Signs every write with this key, and sends a reader token with every request. A node of another cluster than that of
+    /// `genesis` is refused; without a genesis, the first node that responds says which cluster it is.
+    ///
+    /// Writes must be named `service.action`, not by a path.
+    #[must_use]
+    pub fn with_key(self, key: SigningKey, genesis: Option<&Genesis>) -> Self {
+        let known = Known {
+            cluster: genesis.map(|genesis| (genesis.cluster(), genesis.epoch_ms)),
+            ..Known::default()
+        };
+        let known = Mutex::new(known);
+        self.with_credentials(Credentials::Key(Box::new(KeySigner { key, known })))
+    }
+
+    /// The public key with which it signs, if it has one.
+    #[must_use]
+    pub fn signer(&self) -> Option<PublicKey> {
+        match self.credentials() {
+            Credentials::Key(signer) => Some(signer.public()),
+            _ => None,
+        }
+    }
+
+    /// A reader token for other programs, such as a browser, valid for this long from the ledger's time.
+    ///
+    /// # Errors
+    /// If the client has no key, or no node of its cluster responds.
+    pub async fn token(&self, lifetime: Duration) -> Result<String, Error> {
+        let Credentials::Key(signer) = self.credentials() else {
+            return Err(Error::Impossible("a token needs a key to sign it".to_owned()));
+        };
+        let lifetime_ms = u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX);
+        signer.token(self, lifetime_ms).await
+    }
+
+    /// Signs and submits an action, with the retries of [`Client::call`].
+    ///
+    /// # Errors
+    /// As [`Client::call`]; [`Error::Impossible`] if the client has no key.
+    pub async fn submit(&self, action: &Action) -> Result<crate::client::ApiResponse, Error> {
+        if self.signer().is_none() {
+            return Err(Error::Impossible("an action needs a key to sign it".to_owned()));
+        }
+        let request = ApiRequest::bytes(BUILT_ACTION, "", action.to_bytes().into());
+        self.call(0, &request).await
+    }
+}
+
+/// The name of a request whose body is an action's canonical bytes. It is never sent.
+const BUILT_ACTION: &str = "signed action";
+
+struct KeySigner {
+    key: SigningKey,
+    known: Mutex<Known>,
+}
+
+#[derive(Default)]
+struct Known {
+    /// Its id and epoch length.
+    cluster: Option<(ClusterId, u64)>,
+    /// The addresses that are known to belong to it.
+    checked: BTreeSet<String>,
+    /// The ledger's time, and when a response last told it.
+    time: Option<(Timestamp, Instant)>,
+}
+
+/// What signing depends on.
+#[derive(Clone, Copy)]
+struct Context {
+    cluster: ClusterId,
+    epoch_ms: u64,
+    now: Timestamp,
+}
+
+/// One attempt at one node.
+struct Exchange<'a> {
+    signer: &'a KeySigner,
+    client: &'a Client,
+    node: usize,
+    context: Context,
+}
+
+impl Signer for KeySigner {
+    fn public(&self) -> PublicKey {
+        public(&self.key)
+    }
+
+    fn attempt<'a>(
+        &'a self,
+        client: &'a Client,
+        node: usize,
+        request: &'a ApiRequest,
+        state: &'a mut CallState,
+    ) -> BoxFuture<'a, Attempt> {
+        Box::pin(async move {
+            let write = Write::find(&request.action);
+            let is_built = request.action == BUILT_ACTION;
+            let context = match self.context(client, node).await? {
+                Ok(context) => context,
+                // A node that has no genesis yet can still report its status.
+                Err(Ok(_)) if write.is_none() && !is_built => {
+                    return client.transmit(node, request, None).await;
+                }
+                Err(failed) => return Ok(failed),
+            };
+            let mut exchange = Exchange {
+                signer: self,
+                client,
+                node,
+                context,
+            };
+            match write {
+                Some(write) => exchange.write(write, request, state).await,
+                None if is_built => exchange.submit_built(request, state).await,
+                None => exchange.send(request).await,
+            }
+        })
+    }
+
+    fn token<'a>(&'a self, client: &'a Client, lifetime_ms: u64) -> BoxFuture<'a, Result<String, Error>> {
+        Box::pin(async move {
+            let request = ApiRequest::new("cluster.genesis", &json!({}));
+            client.call(0, &request).await?.ok(&request.action)?;
+            let known = self.known.lock();
+            let ((cluster, _), (now, _)) = known
+                .cluster
+                .zip(known.time)
+                .ok_or_else(|| Error::NoAnswer("no node reported the ledger's time".to_owned()))?;
+            Ok(reader_token::issue(&self.key, cluster, now.plus(lifetime_ms)))
+        })
+    }
+}
+
+impl KeySigner {
+    /// Checks the node's cluster and fetches the time, where these aren't known. The inner error is the attempt's result.
+    async fn context(
+        &self,
+        client: &Client,
+        node: usize,
+    ) -> Result<Result<Context, Result<RawResponse, String>>, Error> {
+        let address = client.address(node);
+        {
+            let known = self.known.lock();
+            if let Some(((cluster, epoch_ms), (now, told))) = known.cluster.zip(known.time)
+                && told.elapsed() < STALE
+                && known.checked.contains(address)
+            {
+                return Ok(Ok(Context {
+                    cluster,
+                    epoch_ms,
+                    now,
+                }));
+            }
+        }
+        let request = ApiRequest::new("cluster.genesis", &json!({}));
+        let response = match client.transmit(node, &request, None).await? {
+            Ok(response) if response.is_ok() => response,
+            failed => return Ok(Err(failed)),
+        };
+        let genesis = parsed(&response);
+        let id = genesis["cluster"]
+            .as_str()
+            .and_then(|id| hex::decode(id).ok()?.try_into().ok());
+        let (Some(theirs), Some(epoch_ms), Some(now)) =
+            (id.map(Digest), genesis["epoch_ms"].as_u64(), response.now)
+        else {
+            return Ok(Err(Err(format!(
+                "{address}: its response to cluster.genesis is not a node's"
+            ))));
+        };
+        let (cluster, epoch_ms) = *self.known.lock().cluster.get_or_insert((theirs, epoch_ms));
+        if theirs != cluster {
+            return Err(Error::Impossible(format!(
+                "{address} belongs to cluster {theirs}, not to {cluster}; check the node's address and which genesis.json is used"
+            )));
+        }
+        let now = self.observe(now);
+        self.known.lock().checked.insert(address.to_owned());
+        Ok(Ok(Context {
+            cluster,
+            epoch_ms,
+            now,
+        }))
+    }
+
+    /// Records the time of a response, and returns it.
+    fn observe(&self, now: u64) -> Timestamp {
+        let now = Timestamp::ZERO.plus(now);
+        self.known.lock().time = Some((now, Instant::now()));
+        now
+    }
+}
+
+impl Exchange<'_> {
+    fn token(&self) -> String {
+        let expires = (self.context.now.get() / TOKEN_STEP_MS + 2).saturating_mul(TOKEN_STEP_MS);
+        reader_token::issue(
+            &self.signer.key,
+            self.context.cluster,
+            Timestamp::ZERO.plus(expires),
+        )
+    }
+
+    /// Sends a request with a token, and once more if the node's time calls for another token.
+    async fn send(&mut self, request: &ApiRequest) -> Attempt {
+        let token = self.token();
+        let reply = self.send_with(request, &token).await?;
+        if reply.as_ref().is_ok_and(|response| response.status == 401) && self.token() != token {
+            return self.send_with(request, &self.token()).await;
+        }
+        Ok(reply)
+    }
+
+    async fn send_with(&mut self, request: &ApiRequest, token: &str) -> Attempt {
+        let reply = self.client.transmit(self.node, request, Some(token)).await?;
+        if let Ok(RawResponse { now: Some(now), .. }) = reply {
+            self.context.now = self.signer.observe(now);
+        }
+        Ok(reply)
+    }
+
+    async fn write(&mut self, write: Write, request: &ApiRequest, state: &mut CallState) -> Attempt {
+        if !write.can_be_signed() {
+            return Err(Error::Impossible(format!(
+                "{} can't be signed, because the node chooses what it books; it is for development clusters, without a key",
+                request.action
+            )));
+        }
+        let key = match &request.key {
+            Some(key) => key.clone(),
+            None => hex::encode(random_nonce(state)?),
+        };
+        let Context { epoch_ms, now, .. } = self.context;
+        let parse = |keep: &BTreeSet<SentId>| {
+            let body = request.body.clone().unwrap_or_default();
+            write
+                .parse(request.content_type, body, &key, epoch_ms, keep)
+                .map_err(|invalid| {
+                    let (status, body) = invalid.response(now);
+                    let now = Some(now.get());
+                    RawResponse { status, body, now }
+                })
+        };
+        let mut keep = BTreeSet::new();
+        let mut signable = parse(&keep);
+        // An id from before ids were normalized must not turn into a second asset.
+        for sent @ (action, parameter, id) in signable.iter().flat_map(|signable| &signable.normalized) {
+            match self
+                .send(&ApiRequest::new(action, &json!({ *parameter: id })))
+                .await?
+            {
+                Ok(found) if found.status == 429 || found.status >= 500 => return Ok(Ok(found)),
+                Ok(found) => keep.extend((parsed(&found)[*parameter] == *id).then(|| sent.clone())),
+                silence => return Ok(silence),
+            }
+        }
+        if !keep.is_empty() {
+            signable = parse(&keep);
+        }
+        match signable {
+            Err(invalid) => Ok(Ok(invalid)),
+            Ok(signable) if write.seals_epochs() => self.seal_epochs(signable, state).await,
+            Ok(Signable { actions, query, .. }) => {
+                let (nonce, action) = &actions[0];
+                self.submit(*nonce, action, query, state).await
+            }
+        }
+    }
+
+    async fn submit_built(&mut self, request: &ApiRequest, state: &mut CallState) -> Attempt {
+        let action = Action::from_bytes(request.body.as_deref().unwrap_or_default());
+        let action = action.map_err(|error| Error::Impossible(format!("not an action: {error}")))?;
+        self.submit(random_nonce(state)?, &action, "", state).await
+    }
+
+    /// Seals the epochs one after the other. Like the route, it stops at a held epoch, and leaves an error to the next request.
+    async fn seal_epochs(&mut self, signable: Signable, state: &mut CallState) -> Attempt {
+        let mut results = Vec::new();
+        for (nonce, action) in &signable.actions {
+            let Action::SealEpoch { epoch, .. } = action else {
+                break;
+            };
+            let sealed = match self.submit(*nonce, action, signable.query, state).await? {
+                Ok(response) if response.is_ok() => parsed(&response),
+                failed if results.is_empty() => return Ok(failed),
+                _ => break,
+            };
+            let seals = sealed["seals"].as_array().map_or(0, Vec::len);
+            results.push(json!({"epoch": epoch.get(), "index": sealed["index"], "seals": seals, "held": sealed["held"]}));
+            if sealed["held"] != json!([]) {
+                break;
+            }
+        }
+        Ok(Ok(RawResponse {
+            status: 200,
+            body: Value::from(results).to_string().into(),
+            now: Some(self.context.now.get()),
+        }))
+    }
+
+    async fn submit(
+        &mut self,
+        nonce: Nonce,
+        action: &Action,
+        mut query: &str,
+        state: &mut CallState,
+    ) -> Attempt {
+        let mut renewed = false;
+        loop {
+            let not_after = *state.not_after.get_or_insert(self.context.now.plus(ENVELOPE_MS));
+            let envelope = sign_envelope(
+                &self.signer.key,
+                self.context.cluster,
+                nonce,
+                not_after,
+                action.clone(),
+            );
+            let path = format!("/api/envelope/submit{query}");
+            let request = ApiRequest::bytes(&path, "application/octet-stream", envelope.to_bytes().into());
+            let reply = self.send(&request).await?;
+            state.uncertain |= !reply.as_ref().is_ok_and(|response| response.status != 504);
+            let refusal = reply
+                .as_ref()
+                .ok()
+                .filter(|response| !response.is_ok())
+                .map(parsed);
+            match refusal
+                .as_ref()
+                .and_then(|refusal| refusal["error"]["code"].as_str())
+            {
+                Some("expired") if state.uncertain => {
+                    return Err(Error::NoAnswer(
+                        "the signature expired while no node answered; the write may have taken effect"
+                            .to_owned(),
+                    ));
+                }
+                Some("expired" | "not_after_too_far") if !renewed && !state.uncertain => {
+                    (renewed, state.not_after) = (true, None);
+                }
+                // An older node doesn't have the parameters that shape the response.
+                Some("unknown_parameter") if !query.is_empty() => query = "",
+                _ => return Ok(reply),
+            }
+        }
+    }
+}
+
+/// The same for all attempts of a call.
+fn random_nonce(state: &mut CallState) -> Result<Nonce, Error> {
+    if let Some(nonce) = state.nonce {
+        return Ok(nonce);
+    }
+    let mut nonce = Nonce::default();
+    os_entropy(&mut nonce).map_err(|error| Error::Impossible(error.to_string()))?;
+    Ok(*state.nonce.insert(nonce))
+}
+
+fn parsed(response: &RawResponse) -> Value {
+    serde_json::from_slice(&response.body).unwrap_or_default()
+}
