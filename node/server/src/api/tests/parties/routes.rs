@@ -45,6 +45,13 @@ const WRITES: &[&str] = &[
     "metering.updateReading",
     "demometer.populate24h",
     "cluster.adoptRules",
+    "contract.propose",
+    "access.grant",
+    "access.revoke",
+    "access.setAdmins",
+    "access.replaceKey",
+    "access.setSealPolicy",
+    "access.withdraw",
 ];
 
 fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
@@ -66,6 +73,13 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
         ("settlement.retrieve", period, Who::Anybody),
         ("cluster.nodes", json!({}), Who::KnownKeys),
         ("cluster.certifiedEpochs", json!({}), Who::KnownKeys),
+        ("access.list", json!({}), Who::KnownKeys),
+        ("access.pending", json!({}), Who::KnownKeys),
+        (
+            "access.pending",
+            json!({ "key": Operator.public() }),
+            Who::KnownKeys,
+        ),
         ("cluster.blocks", json!({}), Who::KnownKeys),
         (
             "balancing.decodeSeal",
