@@ -17,6 +17,9 @@ use crate::backend::{Backend, Receipt, RequestError};
 use crate::keys::reader_token::{self, TokenError};
 use crate::runtime::status;
 
+/// How long a node's own token lasts, in milliseconds. The node that gets it may be well ahead of this one.
+const NODE_TOKEN_MS: u64 = 60 * 60 * 1000;
+
 /// A request's token, not yet verified. It has no `Debug`, which keeps it out of logs.
 pub(crate) struct Token(String);
 
@@ -41,6 +44,17 @@ pub(crate) fn token(
         ReadScope::Closed => Err(Denial::Closed.into()),
         _ => Ok(Some(bearer(headers)?)),
     }
+}
+
+/// The token with which this node reads from the others, if it needs one. A node's key is known, but reads no asset.
+pub(crate) fn node_token(backend: &dyn Backend) -> Option<String> {
+    backend.is_private().then(|| {
+        let ledger = backend.glance();
+        let expires = ledger.now.plus(NODE_TOKEN_MS);
+        reader_token::issue_with(&backend.node_key(), ledger.cluster, expires, |input| {
+            backend.sign(input)
+        })
+    })
 }
 
 fn bearer(headers: &HeaderMap) -> Result<Token, Denial> {

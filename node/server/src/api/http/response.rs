@@ -30,6 +30,8 @@ pub(crate) struct ApiResponse {
     body: Content,
     /// The ledger's time, where the action knows it better than the edge.
     pub(crate) now: Option<Timestamp>,
+    /// The next page's offset, for a response that is not streamed.
+    next: Option<usize>,
 }
 
 enum Content {
@@ -67,7 +69,11 @@ impl ApiResponse {
             bytes: rows.saturating_mul(ROW),
             write: Box::new(|out| write(out).boxed()),
         };
-        ApiResponse { body, now: None }
+        ApiResponse {
+            body,
+            now: None,
+            next: None,
+        }
     }
 
     /// A response of any media type that is made in one piece, once `bytes` of memory are available.
@@ -85,6 +91,10 @@ impl ApiResponse {
         ApiResponse { now, ..self }
     }
 
+    pub(crate) fn with_next(self, next: Option<usize>) -> ApiResponse {
+        ApiResponse { next, ..self }
+    }
+
     /// Builds the HTTP response once its first chunks exist. For a write that is already `done`, it waits for memory without a
     /// timeout.
     pub(crate) async fn respond(
@@ -95,7 +105,13 @@ impl ApiResponse {
     ) -> Result<Response, ApiError> {
         let now = || self.now.unwrap_or_else(&now);
         let (bytes, write) = match self.body {
-            Content::Value(body) => return Ok(json(StatusCode::OK, body, now())),
+            Content::Value(body) => {
+                let mut response = json(StatusCode::OK, body, now());
+                response
+                    .headers_mut()
+                    .extend(self.next.map(|next| (NEXT, HeaderValue::from(next))));
+                return Ok(response);
+            }
             Content::Streamed { bytes, write } => (bytes, write),
             Content::Document { media, bytes, make } => {
                 let permit = budget.acquire_timeout(bytes).await?;
@@ -138,6 +154,7 @@ impl From<Value> for ApiResponse {
         ApiResponse {
             body: Content::Value(body),
             now: None,
+            next: None,
         }
     }
 }

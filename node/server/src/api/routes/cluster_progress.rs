@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::api::guard;
 use crate::api::http::spec::{ReadScope, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 use crate::client;
@@ -62,11 +63,12 @@ async fn certified_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> 
     }
     let ask = &client::ApiRequest::new("cluster.certifiedEpochs", &body).local();
     let nodes = &request.cluster_nodes;
+    let token = &guard::node_token(&*request.backend);
     let answers = nodes.ids.iter().enumerate().map(|(place, &node)| async move {
         if node == here {
             return own();
         }
-        let answer = nodes.fetch(place, ask).await;
+        let answer = nodes.fetch(place, ask, token.as_deref()).await;
         let answer =
             answer.and_then(|list| CertifiedEpoch::deserialize(&list[0]).map_err(|error| error.to_string()));
         answer.unwrap_or_else(|error| CertifiedEpoch {

@@ -86,3 +86,77 @@ fn a_route_without_a_scope_is_closed() {
         assert_eq!(refused.map(|error| error.status().1), Some("route_closed"));
     }
 }
+
+/// The actors that get a nonempty list in this field.
+fn shown_to(client: &Client, action: &str, body: &Value, field: &str) -> Vec<Actor> {
+    let is_shown = |actor: &Actor| !client.read_as(*actor, action, body).body[field][0].is_null();
+    ACTORS.into_iter().filter(is_shown).collect()
+}
+
+#[test]
+fn what_waits_is_shown_only_to_those_concerned() {
+    let client = Client::joint();
+    let late = settle("coop/roof", 5, 9);
+    client.must(&Metering.key(), late.clone());
+    client.by_admins(Action::SetAuditRule {
+        asset: id("coop/house"),
+        approvals: 1,
+        auditors: [FarAuditor.public()].into(),
+    });
+    client.must(&Metering.key(), settle("coop/house", OPEN, 1));
+    let shown = |body: Value, field| shown_to(&client, "access.pending", &body, field);
+    let concerned = [Operator, Metering, OperatorOfAll, Counterparty, Admin];
+    assert_eq!(shown(json!({ "digest": late.digest() }), "actions"), concerned);
+    assert_eq!(
+        shown(json!({ "key": Counterparty.public() }), "actions"),
+        concerned
+    );
+    // Without `key`, each gets what waits for itself.
+    assert_eq!(
+        shown(json!({}), "actions"),
+        [Operator, OperatorOfAll, Counterparty, Admin]
+    );
+    assert_eq!(shown(json!({}), "proposals"), [Operator, OperatorOfAll]);
+    assert_eq!(shown(json!({}), "approvals"), [FarAuditor]);
+    assert_eq!(
+        shown(json!({ "key": Operator.public() }), "proposals"),
+        [
+            Operator,
+            Reader,
+            Auditor,
+            OperatorOfAll,
+            ReaderOfAll,
+            AuditorOfAll,
+            Counterparty,
+            Listed
+        ]
+    );
+    assert_eq!(
+        shown(json!({ "key": FarAuditor.public() }), "approvals"),
+        [
+            Operator,
+            Reader,
+            Auditor,
+            FarAuditor,
+            OperatorOfAll,
+            ReaderOfAll,
+            AuditorOfAll
+        ]
+    );
+}
+
+#[test]
+fn a_grant_is_shown_to_its_holder_its_operators_the_admins_and_readers_of_everything() {
+    let body = json!({ "key": Metering.public() });
+    assert_eq!(
+        shown_to(&Client::joint(), "access.list", &body, "grants"),
+        [
+            Operator,
+            Metering,
+            OperatorOfAll,
+            ReaderOfAll,
+            AuditorOfAll,
+            Admin
+        ]
+    );
+}
