@@ -10,7 +10,6 @@ import shutil
 import sys
 import time
 import urllib.request
-from urllib.parse import parse_qsl, urlsplit
 
 from playwright.sync_api import Locator, Page, expect, sync_playwright
 
@@ -81,11 +80,20 @@ def bill(page: Page, url: str) -> None:
     expect(page.get_by_role("heading", level=1)).to_have_text("shed")
     offer = page.get_by_role("region", name="Bill")
     expect(offer).to_contain_text(f"June 2016 ({ZONE})")
+    files = {}
     for kind in ("html", "csv", "json"):
-        with page.expect_request(re.compile("/api/balancing/bill")) as asked:
+        with page.expect_request(re.compile("/api/balancing/bill")) as asked, page.expect_download() as download:
             offer.get_by_role("button", name=kind).click()
+        # Only a fetch can carry a reader's token.
         assert asked.value.resource_type == "fetch"
-        assert dict(parse_qsl(urlsplit(asked.value.url).query)) == {"assetId": "shed", "month": "2016-06", "zone": ZONE, "format": kind}
+        assert download.value.suggested_filename == f"bill-shed-2016-06.{kind}"
+        files[kind] = download.value.path().read_text()
+    document = json.loads(files["json"])
+    period = document["bill"]["period"]
+    assert (period["zone"], period["epochs"], float(period["drawnKwh"])) == (ZONE, 30 * 96, 0.5), period
+    assert document["proof"]
+    assert "<table" in files["html"] and "<table" not in files["csv"], files
+    assert all(period["drawnKwh"] in text for text in files.values()), files
 
 
 def cut_and_recovery(page: Page, url: str) -> None:
