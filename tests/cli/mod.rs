@@ -3,5 +3,6 @@
 mod bench;
 mod commands;
 mod fault_injection;
+mod signing;
 mod study;
 pub mod up;

@@ -1,6 +1,7 @@
 //! Clusters that several parties found together.
 
 mod audit;
+mod clients;
 mod founding;
 
 use ed25519_dalek::SigningKey;

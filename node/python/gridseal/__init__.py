@@ -1,12 +1,30 @@
 """Studies of energy communities, with the results of `gridseal study`.
 
+`Client` calls a cluster's API and signs writes with your key.
+
 `gridseal.env` has a market for learning agents; it needs the extra `gridseal[agents]`.
 """
 
 from . import _native
+from ._client import Client, ClientError, Forbidden, Invalid, NoAnswer, NotFound, Pending, Refused
 from ._errors import StudyError, StudyWarning
 from ._meters import read_meters
 from ._study import Results, Study, study
 
-__all__ = ["Results", "Study", "StudyError", "StudyWarning", "read_meters", "study"]
+__all__ = [
+    "Client",
+    "ClientError",
+    "Forbidden",
+    "Invalid",
+    "NoAnswer",
+    "NotFound",
+    "Pending",
+    "Refused",
+    "Results",
+    "Study",
+    "StudyError",
+    "StudyWarning",
+    "read_meters",
+    "study",
+]
 __version__: str = _native.VERSION

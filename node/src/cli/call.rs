@@ -9,11 +9,12 @@ use hyper::body::Bytes;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 
-use super::Failure;
-use super::support::client::check_listening;
+use super::support::client::{Credentials, check_listening};
 pub(super) use super::support::client::{addresses, print, random_key};
+use super::support::program_name::as_called;
+use super::{Failure, text};
 use server::api;
-use server::client::{ApiRequest, Client};
+use server::client::ApiRequest;
 
 /// Seconds to go on trying.
 const PATIENCE: u64 = 20;
@@ -31,7 +32,8 @@ Examples: gridseal call asset.upsert assetId=pv1 balancerule.to=house1
           gridseal call balancing.balance assetId=house1 epoch=1337 --consistency local
 
 A call carries an Idempotency-Key, so it can be retried on the next node after a timeout without being applied twice;
---key reuses an earlier call's key, which nodes remember for 15 minutes. Exit codes: 0 success, 1 refused (the error is printed), 3 no response.")]
+--idempotency-key reuses an earlier call's, which nodes remember for 15 minutes. A --key that is no key file and doesn't end in .key
+does the same. Exit codes: 0 success, or signed and waiting for others (`pending`); 1 refused (the error is printed); 3 no response.")]
 pub(super) struct Call {
     /// SERVICE.ACTION, such as balancing.seal; /api/openapi.json on any node lists them.
     action: String,
@@ -49,7 +51,9 @@ pub(super) struct Call {
     consistency: String,
     /// The Idempotency-Key (up to 64 characters); random by default.
     #[arg(long, value_name = "KEY")]
-    key: Option<String>,
+    idempotency_key: Option<String>,
+    #[command(flatten)]
+    credentials: Credentials,
     /// Seconds to keep retrying. By default 20, but the call fails immediately if all nodes refuse connections.
     #[arg(long, value_name = "SECONDS")]
     patience: Option<u64>,
@@ -59,13 +63,21 @@ pub(super) struct Call {
 }
 
 impl Call {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(mut self) -> Result<(), Failure> {
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
         let (body, content_type) = body(&self.action, &self.parameters)?;
         if self.patience.is_none() {
             check_listening(&nodes).await?;
         }
-        let key = match self.key {
+        let no_file = self
+            .credentials
+            .key
+            .take_if(|key| self.idempotency_key.is_none() && !is_key_file(key));
+        let no_file = no_file.map(|key| key.to_string_lossy().into_owned());
+        let client = self
+            .credentials
+            .client(nodes, Duration::from_secs(self.patience.unwrap_or(PATIENCE)))?;
+        let key = match self.idempotency_key.or(no_file.clone()) {
             _ if api::reads(&self.action) => None,
             Some(key) => Some(key),
             None => Some(random_key()?),
@@ -77,12 +89,27 @@ impl Call {
             key,
             local: self.consistency == "local",
         };
-        let answer = Client::new(nodes, Duration::from_secs(self.patience.unwrap_or(PATIENCE)))
-            .call(0, &ask)
-            .await?;
+        let answer = client.call(0, &ask).await?;
         print(&answer.body, self.json)?;
+        if let Some(waiting) = answer.pending() {
+            text::note(&as_called(&format!("{}: {waiting}", ask.action)));
+        }
+        if let (Some(key), 401 | 403, None) = (no_file, answer.status, client.signer()) {
+            text::note(&format!(
+                "{key} is not a key file, so --key was taken as an Idempotency-Key"
+            ));
+        }
         Ok(answer.ok(&ask.action).map(drop)?)
     }
+}
+
+/// Whether `--key` names a key file. Anything else is an Idempotency-Key, as it was before clients signed.
+fn is_key_file(path: &Path) -> bool {
+    const START: &[u8] = b"gridseal-ed25519";
+    let mut start = [0; START.len()];
+    let mut read = || std::fs::File::open(path)?.read_exact(&mut start);
+    path.extension().is_some_and(|ending| ending == "key")
+        || (path.is_file() && read().is_ok() && start == START)
 }
 
 fn body(action: &str, parameters: &[String]) -> Result<(Bytes, &'static str), Failure> {

@@ -18,6 +18,7 @@ mod node;
 mod progress;
 mod recover;
 mod rules;
+mod signing;
 mod status;
 mod study;
 mod support;
@@ -63,6 +64,9 @@ enum Command {
     Up(up::Up),
     Node(node::Node),
     Call(call::Call),
+    Token(signing::Token),
+    Pending(signing::Pending),
+    Approve(signing::Approve),
     Status(status::Status),
     Verify(verify::Verify),
     Audit(audit::Audit),
@@ -206,6 +210,9 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Up(command) => command.run().await,
         Command::Node(command) => command.run().await,
         Command::Call(command) => command.run().await,
+        Command::Token(command) => command.run().await,
+        Command::Pending(command) => command.run().await,
+        Command::Approve(command) => command.run().await,
         Command::Status(command) => command.run().await,
         Command::Verify(command) => command.run(),
         Command::Audit(command) => command.run().await,

@@ -15,9 +15,12 @@ const PATIENCE: Duration = Duration::from_secs(60);
 pub(in crate::cli) const BATCH: usize = 4_000;
 
 /// A client of a cluster whose epochs are quarter-hours.
-pub(in crate::cli) async fn connect(nodes: Vec<String>) -> Result<Client, Failure> {
+pub(in crate::cli) async fn connect(
+    nodes: Vec<String>,
+    credentials: &client::Credentials,
+) -> Result<Client, Failure> {
     client::check_listening(&nodes).await?;
-    let client = Client::new(nodes, PATIENCE);
+    let client = credentials.client(nodes, PATIENCE)?;
     let ask = ApiRequest::new("cluster.genesis", &json!({}));
     let genesis = client.call(0, &ask).await?.ok(&ask.action)?;
     match genesis["epoch_ms"].as_i64() {
@@ -33,7 +36,7 @@ pub(in crate::cli) async fn connect(nodes: Vec<String>) -> Result<Client, Failur
 pub(in crate::cli) async fn set(client: &Client, totals: Vec<Value>) -> Result<Value, Failure> {
     let ask = ApiRequest::once("balancing.setSettlements", &totals.into(), client::random_key()?);
     // Under rules 1 the refusal names the command that adopts rules 2.
-    Ok(client.call(0, &ask).await?.ok(&ask.action)?)
+    Ok(client.call(0, &ask).await?.done(&ask.action)?)
 }
 
 /// Seals what an epoch has open, or has open below an asset; whether there was anything.
@@ -43,7 +46,7 @@ pub(in crate::cli) async fn seal(client: &Client, epoch: u64, under: Option<&str
         body["under"] = asset.into();
     }
     let ask = ApiRequest::once("balancing.sealEpoch", &body, client::random_key()?);
-    let answer = client.call(0, &ask).await?.ok(&ask.action)?;
+    let answer = client.call(0, &ask).await?.done(&ask.action)?;
     match answer["held"].as_array() {
         Some(held) if !held.is_empty() => Err(Failure::Refused(format!(
             "epoch {epoch} could not be sealed completely: {}",

@@ -10,11 +10,12 @@ use serde_json::json;
 
 use super::super::progress::Progress;
 use super::super::table::thousands;
-use super::super::{Failure, text, totals};
+use super::super::{Failure, text};
 use super::lookup::{AT_ONCE, Lookup};
 use super::plan::{Change, Labels, Planner};
 use super::sending::Sender;
 use super::window::{Entry, Files, Overruled, Window};
+use server::client::Client;
 
 /// What became of the values.
 #[derive(Clone, Copy, Debug, Default)]
@@ -65,15 +66,14 @@ impl fmt::Display for Booked {
 
 /// Books the files' values, one range of epochs after the other. `values` is how many they have.
 pub(super) async fn run(
-    nodes: Vec<String>,
+    client: &Client,
     files: &Files<'_>,
     (ranges, values): (&[RangeInclusive<u64>], u64),
     labels: &Labels,
     seal: bool,
 ) -> Result<Booked, Failure> {
-    let client = totals::connect(nodes).await?;
     let progress = Progress::new("values", values);
-    let mut sender = Sender::new(&client, &progress).await;
+    let mut sender = Sender::new(client, &progress).await;
     let mut planner = Planner::new(labels, files.options.flow.is_some());
     let mut values_left = values;
     for (place, epochs) in ranges.iter().enumerate() {
@@ -86,7 +86,7 @@ pub(super) async fn run(
                 files.clock.moment(*epochs.start())
             ),
         };
-        let lookup = Lookup::new(&client, &window).await?;
+        let lookup = Lookup::new(client, &window).await?;
         let changes = plan(&lookup, files, &window, &mut planner, &undone).await?;
         planner.known += window.repeated;
         // Before anything is replaced, in case the command is interrupted.

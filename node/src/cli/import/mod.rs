@@ -8,6 +8,7 @@ mod pace;
 mod plan;
 mod reading;
 mod review;
+mod seal_right;
 mod sending;
 mod window;
 
@@ -17,8 +18,9 @@ use std::path::PathBuf;
 use clap::Args;
 use meters::Report;
 
+use super::support::client::Credentials;
 use super::table::thousands;
-use super::{Failure, call, text};
+use super::{Failure, call, text, totals};
 use reading::{Reading, name};
 use review::Review;
 use server::outln;
@@ -65,6 +67,8 @@ pub(super) struct Import {
     /// The cluster file that names the nodes.
     #[arg(long, value_name = "FILE", conflicts_with = "dry_run")]
     cluster: Option<PathBuf>,
+    #[command(flatten, next_help_heading = "Signing")]
+    credentials: Credentials,
 }
 
 impl Import {
@@ -144,12 +148,14 @@ impl Import {
             return dry_run::run(&files, review.may_overlap.then_some(&ranges), self.json);
         }
         let nodes = call::addresses(&self.node, self.cluster.as_deref())?;
+        let client = totals::connect(nodes, &self.credentials).await?;
+        let seal = self.seal && seal_right::check(&client).await?;
         let booked = booking::run(
-            nodes,
+            &client,
             &files,
             (&ranges, counts.values().sum()),
             &self.labels,
-            self.seal,
+            seal,
         )
         .await?;
         if self.json {

@@ -115,6 +115,13 @@ impl<'a> Sender<'a> {
                 most = most.min(batch.len()).div_ceil(2);
                 continue;
             }
+            if let Some(waiting) = answer.pending() {
+                return Err(Failure::Refused(format!(
+                    "{} values were not booked, because some are older than the correction window. They are {waiting}. Then run \
+                     this import again for the values after them",
+                    batch.len()
+                )));
+            }
             // Under rules 1 the refusal names the command that adopts rules 2.
             let answer = answer.ok("balancing.setSettlements")?;
             let count = batch.iter().filter(|change| change.clear.is_none()).count();

@@ -35,6 +35,8 @@ pub(super) struct Status {
     /// Print JSON: a list with each node's response, its newest block, and its problems with their remedies.
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    credentials: client::Credentials,
 }
 
 /// What one node answered.
@@ -46,7 +48,7 @@ struct Report {
 impl Status {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
-        let client = Client::new(nodes, Duration::from_secs(2));
+        let client = self.credentials.client(nodes, Duration::from_secs(2))?;
         let answers = client.request_all(&ask()).await?;
         let reports = answers.into_iter().enumerate().map(|(node, answer)| Report {
             address: client.address(node).to_owned(),
@@ -183,6 +185,11 @@ fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
 fn status(answer: Result<ApiResponse, String>) -> Result<Value, String> {
     match answer? {
         answer if answer.is_ok() => Ok(answer.body),
+        answer if answer.status == 401 => Err(format!(
+            "{}: 401 {}; pass --key FILE or a valid --token",
+            answer.node,
+            answer.code()
+        )),
         answer => Err(format!("{}: {} {}", answer.node, answer.status, answer.code())),
     }
 }

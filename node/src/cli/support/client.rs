@@ -1,8 +1,10 @@
-//! What every subcommand that calls the API needs: node addresses, a connection check, idempotency keys and JSON output.
+//! What every subcommand that calls the API needs: node addresses, credentials, a connection check, idempotency keys and JSON output.
 
 use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use clap::Args;
 use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -10,10 +12,56 @@ use tokio::time::timeout;
 use super::cluster_file;
 use crate::cli::Failure;
 use server::base::output;
-use server::keys::identity::os_entropy;
+use server::client::Client;
+use server::keys::identity::{self, os_entropy};
 
 /// How long a node may take to accept or refuse a connection.
 const CONNECT: Duration = Duration::from_secs(1);
+
+// No comment of its own: the help would begin with it.
+#[derive(Debug, Clone, Default, Args)]
+pub(in crate::cli) struct Credentials {
+    /// Your key file, which signs writes and identifies you for reads; by default $GRIDSEAL_KEY.
+    #[arg(long, value_name = "FILE")]
+    pub(in crate::cli) key: Option<PathBuf>,
+    /// A token of `gridseal token`, to read without the key; by default $GRIDSEAL_TOKEN.
+    #[arg(long, value_name = "TOKEN")]
+    pub(in crate::cli) token: Option<String>,
+    /// The genesis of the only cluster to sign for; by default genesis.json beside the key, here or in data/, if there is one.
+    #[arg(long, value_name = "FILE")]
+    pub(in crate::cli) genesis: Option<PathBuf>,
+}
+
+impl Credentials {
+    /// A client of these nodes with the key or the token, if there is one. Options win over the environment, and a key over a token.
+    pub(in crate::cli) fn client(&self, nodes: Vec<String>, patience: Duration) -> Result<Client, Failure> {
+        let client = Client::new(nodes, patience);
+        let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty());
+        let inherited = || variable("GRIDSEAL_KEY").filter(|_| self.token.is_none());
+        let Some(path) = self.key.clone().or_else(|| inherited().map(PathBuf::from)) else {
+            let inherited = || Some(variable("GRIDSEAL_TOKEN")?.to_string_lossy().into_owned());
+            return Ok(match self.token.clone().or_else(inherited) {
+                Some(token) => client.with_token(token.trim()),
+                None => client,
+            });
+        };
+        let key = identity::read_key(&path)?;
+        let places = [
+            path.parent().unwrap_or(Path::new("")),
+            Path::new(""),
+            Path::new("data"),
+        ];
+        let found = || {
+            places
+                .into_iter()
+                .map(identity::genesis_path)
+                .find(|file| file.exists())
+        };
+        let genesis = self.genesis.clone().or_else(found);
+        let genesis = genesis.map(|file| identity::read_genesis(&file)).transpose()?;
+        Ok(client.with_key(key, genesis.as_ref()))
+    }
+}
 
 /// Fails if all of these nodes refuse connections, since there is then no cluster to wait for.
 pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Failure> {

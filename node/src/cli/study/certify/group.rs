@@ -44,7 +44,7 @@ async fn deliver(client: &Client, contract: Value) -> Result<(), Failure> {
     let ask = ApiRequest::once("contract.add", &contract, client::random_key()?);
     let answer = client.call(0, &ask).await?;
     if answer.code() != "contract_exists" {
-        answer.ok(&ask.action)?;
+        answer.done(&ask.action)?;
     }
     Ok(())
 }
@@ -61,9 +61,10 @@ pub(super) async fn enter(client: &Client, entry: &ManifestEntry) -> Result<(), 
 async fn ensure(client: &Client, [get, make, id]: [&str; 3], wanted: Value) -> Result<Value, Failure> {
     let look = ApiRequest::new(get, &json!({ id: wanted[id] }));
     let mut there = client.call(0, &look).await?;
-    if there.status == 404 {
+    // Where reads are private, a missing contract can't be told from somebody else's.
+    if matches!(there.status, 403 | 404) {
         let ask = ApiRequest::once(make, &wanted, client::random_key()?);
-        client.call(0, &ask).await?.ok(&ask.action)?;
+        client.call(0, &ask).await?.done(&ask.action)?;
         there = client.call(0, &look).await?;
     }
     let there = there.ok(get)?;

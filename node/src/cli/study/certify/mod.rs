@@ -44,6 +44,8 @@ pub(super) struct Certify {
     /// Certify the whole study.
     #[arg(long, requires = "certify", conflicts_with_all = ["day", "week"])]
     all: bool,
+    #[command(flatten)]
+    credentials: client::Credentials,
 }
 
 impl Certify {
@@ -54,7 +56,7 @@ impl Certify {
         };
         let epochs = self.epochs(study)?;
         let mut plan = Certification::new(study, epochs.clone())?;
-        let client = connect(cluster).await?;
+        let client = connect(cluster, &self.credentials).await?;
         let mut has_turns = false;
         for index in 0..plan.groups().len() {
             let ages = group::open(&client, &plan.groups()[index]).await?;
@@ -153,14 +155,14 @@ fn said(study: &Study, epochs: &Range<u64>) -> String {
 }
 
 /// The cluster that a file or an address names, if it can do this.
-async fn connect(named: &str) -> Result<Client, Failure> {
+async fn connect(named: &str, credentials: &client::Credentials) -> Result<Client, Failure> {
     let file = Path::new(named);
     let nodes = if named.contains(':') && !file.exists() {
         client::addresses(&[named.to_owned()], None)
     } else {
         client::addresses(&[], Some(file))
     };
-    let client = totals::connect(nodes?).await?;
+    let client = totals::connect(nodes?, credentials).await?;
     let status = client
         .call(0, &ApiRequest::new("cluster.status", &json!({})))
         .await?;

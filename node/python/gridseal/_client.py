@@ -1,0 +1,154 @@
+"""A client of a cluster's API. The `gridseal` program parses, signs and retries, so both always agree on what is signed."""
+
+import datetime
+import json
+import math
+import os
+import re
+import secrets
+import shutil
+import subprocess
+import sysconfig
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+_NO_ANSWER = 3
+
+
+class ClientError(Exception):
+    """A call failed. The message is that of the command line."""
+
+
+class Refused(ClientError):
+    """The call was refused and had no effect. `code` is stable, and `details` has the error's other fields, such as `field`."""
+
+    def __init__(self, message: str, status: int = 0, details: Mapping[str, Any] | None = None) -> None:
+        super().__init__(message)
+        self.status = status
+        self.details = dict(details or {})
+        self.code: str = self.details.get("code", "")
+
+
+class Forbidden(Refused):
+    """The key or token is missing or unknown, or lacks a role."""
+
+
+class NotFound(Refused):
+    """There is no such action, asset or contract."""
+
+
+class Invalid(Refused):
+    """A parameter is missing, unknown or invalid, or the request is too large."""
+
+
+class Pending(ClientError):
+    """The write is signed, but not in effect until the operators of `parties`, or else `admins` more admins, sign `digest`."""
+
+    def __init__(self, message: str, digest: str = "", parties: Iterable[str] = (), admins: int = 0) -> None:
+        super().__init__(message)
+        self.digest = digest
+        self.parties = list(parties)
+        self.admins = admins
+
+
+class NoAnswer(ClientError):
+    """No node answered. A write may have taken effect; repeating it with `idempotency_key` applies it once."""
+
+    def __init__(self, message: str, idempotency_key: str = "") -> None:
+        super().__init__(message)
+        self.idempotency_key = idempotency_key
+
+
+_BY_STATUS: dict[int, type[Refused]] = {401: Forbidden, 403: Forbidden, 404: NotFound}
+_BY_STATUS |= dict.fromkeys((400, 413, 415, 422), Invalid)
+
+
+class Client:
+    """Calls the nodes at `urls` in turn, for up to `patience` seconds per call.
+
+    With a `key` file it signs writes on this machine, and only for the cluster of `genesis`. A `token` only reads.
+    """
+
+    def __init__(
+        self,
+        urls: str | Iterable[str],
+        *,
+        key: str | os.PathLike[str] | None = None,
+        genesis: str | os.PathLike[str] | None = None,
+        token: str | None = None,
+        patience: float = 20,
+    ) -> None:
+        nodes = [urls] if isinstance(urls, str) else list(urls)
+        if not nodes:
+            raise ValueError("urls is empty; expected at least one node, as host:port")
+        if key is not None and token is not None:
+            raise ValueError("pass a key or a token, not both: a key makes its own tokens")
+        if not 0 <= patience < 2**32:
+            raise ValueError(f"patience is {patience}; expected a number of seconds")
+        self._program = _program()
+        self._options = [f"--node={node}" for node in nodes] + [f"--patience={math.ceil(patience)}", "--json"]
+        if genesis is not None:
+            self._options.append(f"--genesis={Path(genesis).absolute()}")
+        # Other users can see a process's arguments, but not its environment.
+        self._environment: dict[str, str] = {}
+        if key is not None:
+            self._environment = {"GRIDSEAL_KEY": str(Path(key).absolute())}
+        elif token is not None:
+            self._environment = {"GRIDSEAL_KEY": "", "GRIDSEAL_TOKEN": token}
+
+    def call(self, action: str, /, *, idempotency_key: str | None = None, **params: Any) -> Any:
+        """Calls `service.action` and returns its response. A write that returns has taken effect."""
+        return self._send(action, params, idempotency_key)
+
+    def batch(self, action: str, items: Iterable[Mapping[str, Any]], *, idempotency_key: str | None = None) -> Any:
+        """Calls an action that takes a list, such as `balancing.setSettlements`. All items take effect, or none."""
+        return self._send(action, [dict(item) for item in items], idempotency_key)
+
+    def _send(self, action: str, body: object, idempotency_key: str | None) -> Any:
+        once = secrets.token_hex(16) if idempotency_key is None else idempotency_key
+        done = subprocess.run(
+            [self._program, "call", *self._options, f"--idempotency-key={once}", "--", action, "@-"],
+            input=json.dumps(body, allow_nan=False, default=_plain),
+            env=os.environ | self._environment,
+            capture_output=True,
+            encoding="utf-8",
+            check=False,
+        )
+        message = done.stderr.strip().removeprefix("gridseal: ")
+        # A program that was killed may have sent the write.
+        if done.returncode == _NO_ANSWER or done.returncode < 0:
+            raise NoAnswer(message or f"gridseal ended with signal {-done.returncode}", once)
+        if done.returncode > 1 or not done.stdout:
+            raise ClientError(message)
+        response = json.loads(done.stdout)
+        if done.returncode:
+            found = re.search(rf"{re.escape(action)}: (\d{{3}}) ", message)
+            status = int(found[1]) if found else 0
+            details = response.get("error") if isinstance(response, dict) else None
+            raise _BY_STATUS.get(status, Refused)(message, status, details)
+        if isinstance(response, dict) and response.keys() >= {"pending", "missing"} and "assetId" not in response:
+            missing = response["missing"]
+            raise Pending(message, response["pending"], missing["parties"], missing["admins"])
+        return response
+
+
+def _plain(value: object) -> object:
+    """Converts what `json` doesn't know."""
+    if isinstance(value, datetime.datetime) and value.tzinfo is None:
+        raise ValueError(f"{value} has no time zone")
+    if isinstance(value, datetime.date):
+        return value.isoformat()
+    if isinstance(value, (np.integer, np.floating, np.bool_)):
+        return value.item()
+    raise TypeError(f"a parameter can't be of type {type(value).__name__}")
+
+
+def _program() -> str:
+    """The program that was installed with this package, or else the one on the PATH."""
+    found = shutil.which("gridseal", path=sysconfig.get_path("scripts")) or shutil.which("gridseal")
+    if found is None:
+        raise ClientError("the gridseal program is not on the PATH; it is installed with the package's wheel")
+    return found

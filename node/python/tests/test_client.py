@@ -1,0 +1,94 @@
+"""`gridseal.Client` against a real node that accepts only signed writes."""
+
+import datetime
+import socket
+import subprocess
+import types
+
+import numpy as np
+import pytest
+
+import gridseal
+
+
+def free_address():
+    with socket.socket() as listener:
+        listener.bind(("127.0.0.1", 0))
+        return f"127.0.0.1:{listener.getsockname()[1]}"
+
+
+def found(folder, command):
+    api, file, data = free_address(), folder / "cluster.toml", folder / "data"
+    file.write_text(f'development = false\n[[node]]\nid = 1\napi = "{api}"\npeer = "{free_address()}"\n')
+    command("keys", "init", "--cluster", file, "--data", data).check_returncode()
+    return api, file, data
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory, command):
+    folder = tmp_path_factory.mktemp("cluster")
+    api, file, data = found(folder, command)
+    with subprocess.Popen(["gridseal", "node", "--id", "1", "--cluster", file, "--data", data]) as process:
+        try:
+            admin = gridseal.Client(api, key=data / "admin.key", patience=60)
+            admin.call("access.list")
+
+            def holder(role, scope):
+                key = folder / f"{role}-{scope}"
+                public = command("keys", "new", key).stdout.strip()
+                admin.call("access.grant", key=public, role=role, scope=scope)
+                return gridseal.Client(api, key=key, genesis=data / "genesis.json")
+
+            yield types.SimpleNamespace(api=api, data=data, admin=admin, holder=holder)
+        finally:
+            process.kill()
+
+
+def test_a_repeated_write_acts_once_and_a_dead_node_is_skipped(node):
+    client = gridseal.Client([free_address(), f"http://{node.api}"], key=node.data / "gateway.key")
+    rows = [{"meterId": "Zähler", "epoch": np.int64(7), "consumption": np.float64(5), "label": "x"}]
+    first = client.batch("balancing.addSettlements", rows, idempotency_key="once")
+    assert first["accepted"] == 1
+    assert client.batch("balancing.addSettlements", rows, idempotency_key="once") == first
+    statements = client.call("balancing.journal", assetId="Zähler", epoch=7)["statements"]
+    assert [statement["energy"] for statement in statements] == [5]
+
+
+def test_refusals_have_types(node):
+    value = {"meterId": "other", "epoch": 1, "drawn": 1, "label": "x"}
+    with pytest.raises(gridseal.Forbidden, match="--key") as refusal:
+        gridseal.Client(node.api).call("balancing.setSettlement", **value)
+    assert refusal.value.code == "unsigned_refused"
+    with pytest.raises(gridseal.Forbidden) as refusal:
+        node.holder("metering", "mine").call("balancing.setSettlement", **value)
+    assert (refusal.value.code, refusal.value.details["scope"]) == ("missing_role", "other")
+    with pytest.raises(gridseal.Invalid) as refusal:
+        node.admin.batch("balancing.setSettlements", [value, value | {"drawn": "much"}])
+    assert refusal.value.details["field"] == "[1].drawn"
+    with pytest.raises(gridseal.NotFound):
+        node.admin.call("asset.get", assetId="other")
+    with pytest.raises(ValueError, match="time zone"):
+        node.admin.call("metering.updateReading", meterId="m", reading=1, time=datetime.datetime.fromisoformat("2026-01-01"))
+
+
+def test_a_write_that_waits_for_the_other_side_raises(node):
+    seller, buyer = node.holder("operator", "seller"), node.holder("operator", "buyer")
+    buyer.call("asset.upsert", assetId="buyer")
+    offer = seller.call("contract.propose", assetId="seller", partnerId="buyer", direction="to", energy=9)
+    buyer.call("contract.confirm", contractId=offer["contractId"], terms=offer["terms"])
+    cancel = {"contractId": offer["contractId"], "valid_from": datetime.date(2020, 1, 1)}
+    with pytest.raises(gridseal.Pending, match="not in effect") as pending:
+        seller.call("contract.cancel", **cancel)
+    assert pending.value.parties == ["buyer"]
+    assert buyer.call("contract.cancel", **cancel)["status"] == "cancelled"
+
+
+def test_another_cluster_a_missing_key_and_silence_are_told_apart(node, tmp_path, command):
+    other = found(tmp_path, command)[2] / "genesis.json"
+    with pytest.raises(gridseal.ClientError, match="belongs to cluster"):
+        gridseal.Client(node.api, key=node.data / "admin.key", genesis=other).call("asset.upsert", assetId="a")
+    with pytest.raises(gridseal.ClientError, match="nothing-here"):
+        gridseal.Client(node.api, key=tmp_path / "nothing-here").call("asset.upsert", assetId="a")
+    with pytest.raises(gridseal.NoAnswer) as silence:
+        gridseal.Client(free_address(), patience=0).call("asset.upsert", assetId="a")
+    assert silence.value.idempotency_key

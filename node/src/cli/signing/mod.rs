@@ -1,0 +1,72 @@
+//! Commands for a key's holder: `gridseal token`, `pending` and `approve`.
+
+mod approve;
+mod pending;
+mod shown;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+
+use super::support::client::{self, Credentials};
+use super::{Failure, text};
+use server::client::Client;
+use server::outln;
+
+pub(super) use approve::Approve;
+pub(super) use pending::Pending;
+
+const PATIENCE: Duration = Duration::from_secs(20);
+
+// No comment of its own: the help would begin with it.
+#[derive(Debug, Args)]
+struct Connection {
+    #[command(flatten)]
+    credentials: Credentials,
+    /// Nodes to try, in order, as host:port or http://host:port; by default those of the cluster file.
+    #[arg(long, value_name = "URL")]
+    node: Vec<String>,
+    /// The cluster file that names the nodes.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
+}
+
+impl Connection {
+    async fn open(&self, needs_key: bool) -> Result<Client, Failure> {
+        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+        let client = self.credentials.client(nodes.clone(), PATIENCE)?;
+        if needs_key && client.signer().is_none() {
+            return Err(Failure::Usage(
+                "this needs your key: pass --key FILE or set GRIDSEAL_KEY".to_owned(),
+            ));
+        }
+        client::check_listening(&nodes).await?;
+        Ok(client)
+    }
+}
+
+/// Prints a line that has other parties' text in it.
+fn say(line: &str) {
+    outln!("{}", text::printable(line));
+}
+
+/// Print a reader token, with which a browser or another program reads what your key may read.
+///
+/// Whoever has the token can read until it expires, but can't write. Send it as `Authorization: Bearer TOKEN`, or pass it with --token.
+#[derive(Debug, Args)]
+pub(super) struct Token {
+    /// How long it is valid, by the ledger's time; at most a day.
+    #[arg(long, value_name = "N", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=1440))]
+    minutes: u64,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+impl Token {
+    pub(super) async fn run(self) -> Result<(), Failure> {
+        let client = self.connection.open(true).await?;
+        outln!("{}", client.token(Duration::from_secs(self.minutes * 60)).await?);
+        Ok(())
+    }
+}

@@ -1,0 +1,164 @@
+//! `gridseal pending`: what waits for a key's signature.
+
+use clap::Args;
+use serde_json::{Value, json};
+
+use super::shown::{self, Proposal};
+use super::{Connection, say};
+use crate::cli::support::client;
+use crate::cli::support::program_name::{as_called, quoted};
+use crate::cli::{Failure, text};
+use server::api::summary;
+use server::client::{ApiRequest, missing_in_words};
+use server::keys::identity::key_x;
+
+/// Items of each kind that are listed.
+const LISTED: usize = 1000;
+
+/// List what waits for your confirmation or approval, each with the command that signs it.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct Pending {
+    /// List instead what you have signed or proposed, and others have not.
+    #[arg(long)]
+    signed: bool,
+    /// Print the response of access.pending.
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+impl Pending {
+    pub(in crate::cli) async fn run(self) -> Result<(), Failure> {
+        self.list().await.map_err(text::printable_failure)
+    }
+
+    async fn list(&self) -> Result<(), Failure> {
+        let client = self.connection.open(false).await?;
+        let key = client.signer().map(|key| key_x(&key));
+        let body = json!({"key": key, "signed": self.signed, "limit": LISTED});
+        let ask = ApiRequest::new("access.pending", &body);
+        let waiting = client.call(0, &ask).await?.ok(&ask.action)?;
+        if self.json {
+            return client::print(&waiting, false);
+        }
+        let [actions, proposals, approvals] = ["actions", "proposals", "approvals"]
+            .map(|list| waiting[list].as_array().map_or(&[][..], Vec::as_slice));
+        proposals
+            .iter()
+            .try_for_each(|proposal| self.show_proposal(proposal))?;
+        actions.iter().try_for_each(|action| self.show_action(action))?;
+        for approval in approvals {
+            let (asset, epoch) = (
+                string(&approval["assetId"]),
+                approval["epoch"].as_u64().unwrap_or_default(),
+            );
+            say(&format!(
+                "The seal of `{asset}` in epoch {epoch} waits for an auditor's approval."
+            ));
+            let asset = quoted(&format!("assetId={asset}"));
+            self.show_command("approve", &format!("call audit.approve {asset} epoch={epoch}"));
+        }
+        if actions.len() + proposals.len() + approvals.len() == 0 {
+            say(match (self.signed, key) {
+                (true, _) => "Nothing that you signed waits for others.",
+                (false, Some(_)) => "Nothing waits for this key.",
+                (false, None) => "Nothing waits.",
+            });
+        }
+        if !waiting["next"].is_null() {
+            say(&format!(
+                "There is more: only the first {LISTED} of each kind are listed."
+            ));
+        }
+        Ok(())
+    }
+
+    fn show_proposal(&self, shown: &Value) -> Result<(), Failure> {
+        let proposal = Proposal::read(shown)?;
+        let id = proposal.terms.id.as_str();
+        say(&proposal.in_words());
+        say(&format!(
+            "  It waits for the operator of `{}`.",
+            string(&shown["offeredTo"])
+        ));
+        let cancel = format!("call contract.cancel {}", quoted(&format!("contractId={id}")));
+        if self.signed {
+            self.show_command("withdraw", &cancel);
+        } else {
+            // The other side chose the id, which must not be taken for an option.
+            let (digest, word) = (proposal.digest, quoted(id));
+            let command = match id.starts_with('-') {
+                true => format!("approve --terms {digest}{} -- {word}", self.options()),
+                false => format!("approve {word} --terms {digest}{}", self.options()),
+            };
+            say(&as_called(&format!("  To confirm: gridseal {command}")));
+            self.show_command("decline", &cancel);
+        }
+        Ok(())
+    }
+
+    fn show_action(&self, shown: &Value) -> Result<(), Failure> {
+        let digest = string(&shown["digest"]);
+        match shown["action"].is_null() {
+            true => say(&format!(
+                "A large action; the node says: {}",
+                string(&shown["summary"])
+            )),
+            false => say(&summary(&shown::action(shown, digest)?)),
+        }
+        let signers: Vec<&str> = shown["signers"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(string)
+            .collect();
+        let expires = jiff::Timestamp::from_millisecond(shown["expires"].as_i64().unwrap_or_default());
+        say(&format!(
+            "  Signed by {}. It waits for {}, until {}.",
+            signers.join(", "),
+            missing_in_words(&shown["missing"]),
+            expires.unwrap_or_default().strftime("%Y-%m-%d %H:%M UTC")
+        ));
+        match self.signed {
+            true => self.show_command(
+                "withdraw",
+                &format!("call access.withdraw digest={}", quoted(digest)),
+            ),
+            false => self.show_command("approve", &format!("approve {}", quoted(digest))),
+        }
+        Ok(())
+    }
+
+    fn show_command(&self, purpose: &str, arguments: &str) {
+        say(&as_called(&format!(
+            "  To {purpose}: gridseal {arguments}{}",
+            self.options()
+        )));
+    }
+
+    /// The options that this command was given, for the commands that it prints.
+    fn options(&self) -> String {
+        let Connection {
+            credentials,
+            node,
+            cluster,
+        } = &self.connection;
+        let files = [
+            ("key", &credentials.key),
+            ("genesis", &credentials.genesis),
+            ("cluster", cluster),
+        ];
+        let files = files
+            .into_iter()
+            .filter_map(|(name, file)| Some((name, file.as_ref()?.display().to_string())));
+        let options = files.chain(node.iter().map(|node| ("node", node.clone())));
+        options
+            .map(|(name, value)| format!(" --{name} {}", quoted(&value)))
+            .collect()
+    }
+}
+
+fn string(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}

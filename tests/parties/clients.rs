@@ -1,0 +1,93 @@
+//! The commands with which the parties sign, each in its own directory.
+
+use serde_json::Value;
+
+use crate::common::parties::{Parties, Party};
+
+#[track_caller]
+fn ok(party: &Party, command: &str) -> String {
+    party.ok(&command.split(' ').collect::<Vec<_>>())
+}
+
+/// Runs the first command that `pending` prints for this purpose.
+#[track_caller]
+fn follow(party: &Party, key: &str, purpose: &str) -> String {
+    let listed = ok(party, &format!("pending --key {key}"));
+    let line = listed
+        .lines()
+        .find_map(|line| line.strip_prefix(&format!("  To {purpose}: ")));
+    ok(party, line.expect(&listed).split_once(' ').expect("a program").1)
+}
+
+#[test]
+fn admins_grant_a_meter_imports_and_a_buyer_confirms() {
+    let parties = Parties::start("");
+    let [coop, factory, grid] = &parties.all;
+    for (party, role, scope) in [
+        (coop, "operator", "coop/"),
+        (factory, "operator", "factory"),
+        (grid, "metering", "coop/"),
+    ] {
+        let key = format!("key={}", ok(party, "keys new own.key").trim());
+        let grant = format!("call access.grant {key} role={role} scope={scope} --key data/admin.key");
+        let (code, _, notice) = coop.run(&grant.split(' ').collect::<Vec<_>>());
+        assert!(
+            code == 0 && notice.contains("not in effect: it waits for 1 more admin"),
+            "{notice}"
+        );
+        let approved = follow(factory, "data/admin.key", "approve");
+        assert!(
+            approved.contains(&format!("Grant the role `{role}` on `{scope}`")),
+            "{approved}"
+        );
+        assert!(approved.contains("Signed, and in effect"), "{approved}");
+    }
+    ok(factory, "call asset.upsert assetId=factory --key own.key");
+    ok(
+        coop,
+        "call contract.propose assetId=coop/roof partnerId=factory direction=to energy=9 --key own.key",
+    );
+    assert!(follow(factory, "own.key", "confirm").contains("Signed, and in effect from epoch"));
+    assert_eq!(
+        ok(factory, "pending --key own.key"),
+        "Nothing waits for this key.\n"
+    );
+
+    let epoch = grid.now().get() / 900_000 - 2;
+    let time = |epoch: u64| jiff::Timestamp::from_second((epoch * 900).cast_signed()).expect("a time");
+    let values = format!(
+        "time,consumption (kWh)\n{},0.1\n{},0.2\n",
+        time(epoch),
+        time(epoch + 1)
+    );
+    std::fs::write(grid.dir.join("values.csv"), values).expect("written");
+    let import = [
+        "import",
+        "values.csv",
+        "--meter",
+        "coop/roof",
+        "--seal",
+        "--key",
+        "own.key",
+    ];
+    let (code, out, notes) = grid.run(&import);
+    assert!(
+        code == 0 && out.contains("2 values are new") && notes.contains("the nodes seal"),
+        "{out}{notes}"
+    );
+    assert!(
+        grid.ok(&import)
+            .contains("0 values are new, 0 changed, 2 were known")
+    );
+
+    let token = ok(coop, "token --key own.key --minutes 1440");
+    let read = format!(
+        "call balancing.journal assetId=coop/roof epoch={epoch} --token {}",
+        token.trim()
+    );
+    let journal: Value = serde_json::from_str(&ok(factory, &read)).expect("JSON");
+    assert_eq!(journal["statements"][0]["energy"], 100);
+    let status: Value =
+        serde_json::from_str(&grid.run(&["status", "--json", "--key", "own.key"]).1).expect("JSON");
+    assert_eq!(status[2]["status"]["node"], 3);
+}
