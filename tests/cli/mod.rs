@@ -4,5 +4,6 @@ mod bench;
 mod commands;
 mod fault_injection;
 mod live;
+mod signing;
 mod study;
 pub mod up;
