@@ -5,5 +5,6 @@ mod bill;
 mod commands;
 mod fault_injection;
 mod live;
+mod signing;
 mod study;
 pub mod up;
