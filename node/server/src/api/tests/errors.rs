@@ -64,6 +64,7 @@ pub(super) fn good(action: &str) -> Value {
         | "balancing.statements"
         | "balancing.peers"
         | "balancing.getUpstream" => json!({ "assetId": "a" }),
+        "audit.log" => json!({ "chunk": 0 }),
         "audit.setRule" => json!({ "assetId": "a", "approvals": 0 }),
         "demometer.populate24h" => json!({ "meterId": "d" }),
         "settlement.retrieve" => json!({ "consumption": 1000, "startTime": 0, "endTime": 1 }),

@@ -258,9 +258,10 @@ fn every_answer_is_as_promised() {
         seen.push(action);
     }
     for route in routes::all() {
-        // These need a signature, and are checked with the signing tests.
+        // These need a signature or a kept log, and are checked with the signing and audit tests.
         assert!(
-            seen.contains(&route.name) || ["envelope.submit", "access.withdraw"].contains(&route.name),
+            seen.contains(&route.name)
+                || ["envelope.submit", "access.withdraw", "audit.log"].contains(&route.name),
             "{} is not checked",
             route.name
         );

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use ledger::base::canonical::{Canonical as _, DecodeError};
+use ledger::log::voters::Voter;
 use ledger::model::contract::{Change, ContractId, Status};
 use ledger::model::roster::{Row, Rows, roster_id};
 use ledger::{Action, AssetUpsert, Ledger, NewContract, Role, RosterBatch};
@@ -215,6 +216,13 @@ fn administration() -> Vec<(Action, Expected)> {
     let take = |actor: Actor, role| Action::Revoke {
         grant: grant(actor.public(), role, "coop/"),
     };
+    let endorse = Action::Endorse {
+        voters: vec![Voter {
+            node: NODE,
+            key: Some(Node.public()),
+        }],
+        admins: [Admin.public(), public(&key(2)), public(&key(3))].into(),
+    };
     let audit = Action::SetAuditRule {
         asset: id("coop/roof"),
         approvals: 1,
@@ -245,6 +253,13 @@ fn administration() -> Vec<(Action, Expected)> {
             BY_ADMINS,
         ),
         (policy(1), BY_ADMINS),
+        (
+            endorse,
+            (
+                &[(&[Admin, Node], "done"), (&[Listed, Stranger], "unknown_signer")],
+                "not_admin",
+            ),
+        ),
         (Action::AdoptRules { rules: 2 }, BY_ADMINS),
         (
             Action::RegisterNode {

@@ -124,7 +124,7 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
         ("balancing.proof", at(SEALED), READERS),
         (
             "balancing.bill",
-            json!({ "assetId": at(SEALED)["assetId"], "from": SEALED, "to": SEALED }),
+            json!({ "assetId": "coop/roof", "from": SEALED, "to": SEALED }),
             READERS,
         ),
         ("audit.requestApproval", at(OPEN), READERS),
