@@ -2,7 +2,7 @@
 
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use ledger::Epoch;
 use serde::{Deserialize, Serialize};
 
@@ -121,7 +121,7 @@ fn epoch_from(time: Timestamp, epoch_ms: u64) -> Option<u64> {
 }
 
 fn epoch_of_day(day: Date, zone: &TimeZone, epoch_ms: u64) -> Option<u64> {
-    epoch_from(day.to_zoned(zone.clone()).ok()?.timestamp(), epoch_ms)
+    epoch_from(day.to_zoned_datetime(zone.clone()).ok()?.timestamp(), epoch_ms)
 }
 
 fn month_edges(month: &str, zone: &TimeZone, epoch_ms: u64) -> Option<(u64, u64)> {
@@ -171,9 +171,13 @@ pub(crate) struct Clock {
 }
 
 impl Clock {
-    fn start(&self, epoch: u64) -> Option<Zoned> {
+    fn start(&self, epoch: u64) -> Option<ZonedDateTime> {
         let ms = i64::try_from(epoch.checked_mul(self.epoch_ms)?).ok()?;
-        Some(Timestamp::from_millisecond(ms).ok()?.to_zoned(self.zone.clone()))
+        Some(
+            Timestamp::from_millisecond(ms)
+                .ok()?
+                .to_zoned_datetime(self.zone.clone()),
+        )
     }
 
     /// When an epoch of the period, or the one after it, begins. The offset tells repeated hours apart.
