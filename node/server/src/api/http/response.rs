@@ -84,7 +84,11 @@ impl ApiResponse {
     ) -> ApiResponse {
         let make = make.boxed();
         let body = Content::Document { media, bytes, make };
-        ApiResponse { body, now: None }
+        ApiResponse {
+            body,
+            now: None,
+            next: None,
+        }
     }
 
     pub(crate) fn at(self, now: Option<Timestamp>) -> ApiResponse {

@@ -164,6 +164,11 @@ pub fn summary(action: &Action) -> String {
             policy.correction_epochs
         ),
         Action::Withdraw { action } => format!("Withdraw the signature of the pending action {action}"),
+        Action::Endorse { voters, admins } => format!(
+            "Endorse a set of {} voters and {} admins",
+            voters.len(),
+            admins.len()
+        ),
     };
     let mut letters = sentence.chars();
     let first = letters.next().map(|first| first.to_ascii_uppercase());
