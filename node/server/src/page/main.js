@@ -47,6 +47,8 @@ async function show(again) {
     if (!views[kind]) throw new Error('Page not found.')
     page = await views[kind](...parts.map(part => part || undefined))
   } catch (error) {
+    // After a timeout, no event may come that would draw the view again.
+    if (error.message === 'This node is not responding.' || ['TimeoutError', 'AbortError'].includes(error.name)) soon()
     // What is shown may well come back.
     if (again && !needsToken(error)) return
     page = needsToken(error) ? signIn(error) : { title: 'Nothing to show', data: error.message, draw: () => [h('h1', {}, 'Nothing to show'), h('p', {}, error.message), h('p', {}, h('a', { href: '#/' }, 'Back to the overview'))] }
