@@ -1,7 +1,9 @@
 //! Clusters that several parties found together.
 
 mod audit;
+mod clients;
 mod founding;
+mod reads;
 
 use ed25519_dalek::SigningKey;
 use ledger::{Action, Epoch, GramsCo2, Role, Settlement, Wh};

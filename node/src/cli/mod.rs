@@ -6,10 +6,12 @@
 mod audit;
 mod backup;
 mod bench;
+mod bill;
 mod r#break;
 mod call;
 mod children;
 mod demo;
+mod endorse;
 mod fault_controller;
 mod import;
 mod keys;
@@ -18,6 +20,7 @@ mod node;
 mod progress;
 mod recover;
 mod rules;
+mod signing;
 mod status;
 mod study;
 mod support;
@@ -63,7 +66,11 @@ enum Command {
     Up(up::Up),
     Node(node::Node),
     Call(call::Call),
+    Token(signing::Token),
+    Pending(signing::Pending),
+    Approve(signing::Approve),
     Status(status::Status),
+    Bill(bill::Command),
     Verify(verify::Verify),
     Audit(audit::Audit),
     Keys(keys::Keys),
@@ -206,7 +213,11 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Up(command) => command.run().await,
         Command::Node(command) => command.run().await,
         Command::Call(command) => command.run().await,
+        Command::Token(command) => command.run().await,
+        Command::Pending(command) => command.run().await,
+        Command::Approve(command) => command.run().await,
         Command::Status(command) => command.run().await,
+        Command::Bill(command) => command.run().await,
         Command::Verify(command) => command.run(),
         Command::Audit(command) => command.run().await,
         Command::Keys(command) => command.run().await,

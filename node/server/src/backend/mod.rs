@@ -26,6 +26,7 @@ use serde::{Deserialize, Serialize};
 use crate::archive::ArchiveStatus;
 use crate::audit::kept_log::Part;
 use crate::base::config::Sealing;
+use crate::bill::{Draft, Period, Proof, Query, TooLarge};
 use crate::fault_injection::ParentChannel;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
@@ -55,6 +56,11 @@ pub trait Backend: Send + Sync + 'static {
         LedgerStatus::of(&self.ledger().read())
     }
 
+    /// Whether reads need a token, as in a jointly founded cluster. A node knows this before it has applied the genesis.
+    fn is_private(&self) -> bool {
+        self.ledger().read().access().is_joint()
+    }
+
     /// Fetches what an epoch's journals are read from, if it is in the archive. It stays for a while, not for ever.
     fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), RequestError>>;
 
@@ -62,6 +68,20 @@ pub trait Backend: Send + Sync + 'static {
     /// that. `None` if nobody can read it.
     fn exchanged<'a>(&'a self, _epoch: Epoch, _asset: &'a AssetId) -> BoxFuture<'a, Option<(i128, i128)>> {
         Box::pin(std::future::ready(None))
+    }
+
+    /// The proof of an asset's bill at the ledger's present state, confirmed by the voters that respond. Without an archive and
+    /// peers, it is read from the ledger and stays unconfirmed.
+    fn bill(
+        &self,
+        asset: AssetId,
+        period: Period,
+    ) -> BoxFuture<'_, Result<Result<Proof, TooLarge>, RequestError>> {
+        let ledger = self.ledger().read();
+        let proof = Draft::of_resident(&ledger, Query::now(&ledger, asset, period));
+        Box::pin(std::future::ready(
+            proof.transpose().ok_or(RequestError::NoLeader),
+        ))
     }
 
     /// The chunk of the kept log with this number; `None` after the last, and if the cluster keeps no log.
@@ -124,7 +144,7 @@ pub trait Backend: Send + Sync + 'static {
     /// The key with which this node signs.
     fn node_key(&self) -> PublicKey;
 
-    /// This node's signature. Asked for only once [`Backend::signed`] said yes.
+    /// This node's signature: of its own reader tokens, and of a seal's token once [`Backend::signed`] said yes.
     fn sign(&self, message: &[u8]) -> Signature;
 
     /// 128 random bits, for ids that the edge makes.
@@ -171,7 +191,8 @@ pub enum RequestError {
     },
     /// Certainly without effect: the cluster takes no unsigned requests, or this node lacks the key to sign them with.
     #[error(
-        "unsigned requests are disabled: the cluster accepts only signed envelopes, or the node has no gateway.key"
+        "unsigned requests are disabled: the cluster accepts only signed envelopes, or the node has no gateway.key; sign with your key \
+         (`--key FILE`, or GRIDSEAL_KEY), or send an envelope to envelope.submit"
     )]
     UnsignedRefused,
     /// Certainly without effect: it has more bytes than a log entry may have.
@@ -214,8 +235,8 @@ pub enum RequestError {
     ChangeRefused(ChangeRefusal),
     /// Certainly without effect: members run a build that can't read the action's log entry.
     #[error(
-        "nodes {nodes:?} run an older build that can't read asset and contract batches; upgrade them, or send the items one by one \
-         with asset.upsert and contract.add"
+        "nodes {nodes:?} run an older build that can't read this action; upgrade them. Roles and proposals need that; a batch \
+         can be sent one by one with asset.upsert and contract.add"
     )]
     MemberTooOld {
         /// Those members.
@@ -223,8 +244,8 @@ pub enum RequestError {
     },
     /// Certainly without effect: members that may run an older build don't respond. Another node may know their build.
     #[error(
-        "nodes {nodes:?} don't respond and may run an older build that can't read asset and contract batches; start or remove them, \
-         or send the items one by one with asset.upsert and contract.add"
+        "nodes {nodes:?} don't respond and may run an older build that can't read this action; start or remove them. Roles and \
+         proposals need that; a batch can be sent one by one with asset.upsert and contract.add"
     )]
     MemberVersionUnknown {
         /// Those members.

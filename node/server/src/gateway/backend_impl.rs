@@ -14,6 +14,7 @@ use super::{Gateway, admin_commands, coalescer};
 use crate::archive::ArchiveStatus;
 use crate::audit::kept_log::Part;
 use crate::backend::{Backend, Health, NodeStatus, Receipt, RequestError};
+use crate::bill::{Period, Proof, TooLarge};
 use crate::fault_injection::ParentChannel;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
@@ -119,6 +120,14 @@ impl Backend for Gateway {
         Box::pin(async move { self.inner.archive.exchanged(epoch, asset).await.ok() })
     }
 
+    fn bill(
+        &self,
+        asset: AssetId,
+        period: Period,
+    ) -> BoxFuture<'_, Result<Result<Proof, TooLarge>, RequestError>> {
+        Box::pin(self.make_bill(asset, period))
+    }
+
     fn events(&self) -> Events {
         self.inner.events.clone()
     }
@@ -159,6 +168,10 @@ impl Backend for Gateway {
 
     fn glance(&self) -> LedgerStatus {
         self.inner.status_cell.get()
+    }
+
+    fn is_private(&self) -> bool {
+        self.inner.is_private
     }
 
     fn health(&self) -> Health {

@@ -1,11 +1,16 @@
 // Addresses, and what moves: `#/`, `#/before/EPOCH`, `#/epoch/EPOCH/GROUP`, `#/asset/ID/EPOCH/VERSION`, `#/find/TEXT`.
 
-import { cluster, h, number, time } from './base.js'
+import { ZONE, cluster, h, number, time } from './base.js'
 import { asset } from './asset.js'
 import { epoch } from './epoch.js'
+import { isInGesture } from './gesture.js'
 import { find, health, overview } from './overview.js'
+import { subscribe } from './events.js'
+import { home } from './home.js'
+import { signIn } from './signin.js'
+import { needsToken } from './token.js'
 
-const views = { '': () => overview(), before: overview, epoch, asset, find }
+const views = { '': home, before: overview, epoch, asset, find }
 const element = id => document.getElementById(id)
 const view = element('view')
 
@@ -17,9 +22,10 @@ async function status() {
     const { bad, text } = health(await cluster())
     line.className = bad ? 'bad' : 'good'
     say(line, text)
-  } catch {
-    line.className = 'bad'
-    say(line, 'This node is not responding. Restart it, or open the page of another node.')
+  } catch (error) {
+    line.className = needsToken(error) ? '' : 'bad'
+    say(line, needsToken(error) ? 'Not signed in.' : 'This node is not responding. Restart it, or open the page of another node.')
+    if (needsToken(error)) show(true)
   }
   const behind = Math.max(0, Math.round((Date.now() - time.ledger) / 1000))
   say(element('clock'), time.ledger ? `Last ledger write: ${new Date(time.ledger).toLocaleString()}${behind > 5 ? `, ${number(behind)} s ago` : ''}.` : '')
@@ -41,13 +47,16 @@ async function show(again) {
     if (!views[kind]) throw new Error('Page not found.')
     page = await views[kind](...parts.map(part => part || undefined))
   } catch (error) {
+    // After a timeout, no event may come that would draw the view again.
+    if (error.message === 'This node is not responding.' || ['TimeoutError', 'AbortError'].includes(error.name)) soon()
     // What is shown may well come back.
-    if (again) return
-    page = { title: 'Nothing to show', data: error.message, draw: () => [h('h1', {}, 'Nothing to show'), h('p', {}, error.message), h('p', {}, h('a', { href: '#/' }, 'Back to the overview'))] }
+    if (again && !needsToken(error)) return
+    page = needsToken(error) ? signIn(error) : { title: 'Nothing to show', data: error.message, draw: () => [h('h1', {}, 'Nothing to show'), h('p', {}, error.message), h('p', {}, h('a', { href: '#/' }, 'Back to the overview'))] }
   }
   if (mine !== turn) return
   const data = JSON.stringify([hash, page.data])
   if (again && data === drawn) return
+  if (again && isInGesture()) return soon()
   drawn = data
   const [focused, place] = [key(document.activeElement), controls().indexOf(document.activeElement)]
   const open = [...view.querySelectorAll('details[open][id]')].map(details => details.id)
@@ -65,16 +74,20 @@ async function show(again) {
 }
 
 let due
+let refreshing
 /** Looks again soon, and not more than once a second. */
 function soon() {
   due ??= setTimeout(async () => {
+    // A newer refresh discards an older one, so on a slow node overlapping ones would never be drawn.
+    await Promise.allSettled([refreshing])
     due = undefined
-    if (!document.hidden) await Promise.all([status(), show(true)])
+    if (!document.hidden) refreshing = Promise.all([status(), show(true)])
   }, 1000)
 }
 
 addEventListener('hashchange', () => show(false))
 addEventListener('changed', soon)
+addEventListener('token', () => { listen(); status(); show(false) })
 document.addEventListener('visibilitychange', () => { listen(); soon() })
 element('find').addEventListener('submit', event => {
   event.preventDefault()
@@ -87,16 +100,17 @@ let events
 function listen() {
   events?.close()
   if (document.hidden) return
-  events = new EventSource('/api/events?kinds=epochs,certificate,leader,alarm')
+  events = subscribe('/api/events?kinds=epochs,certificate,leader,alarm')
   // Who leads is also told at the beginning.
   events.addEventListener('leader', status)
-  for (const kind of ['epochs', 'certificate', 'alarm', 'gap']) events.addEventListener(kind, soon)
+  for (const kind of ['epochs', 'certificate', 'alarm', 'gap', 'denied']) events.addEventListener(kind, soon)
 }
 // Nodes that fall silent say nothing. Only the overview shows them all.
 setInterval(() => {
   if (/^#?\/?(before\/|$)/.test(location.hash)) soon()
   else if (!document.hidden) status()
 }, 4000)
+element('zone').textContent = `Times are in ${ZONE}.`
 listen()
 status()
 show(false)

@@ -23,6 +23,13 @@ pub(super) fn good(action: &str) -> Value {
         | "contract.cancel" => {
             json!({ "contractId": "c" })
         }
+        "contract.propose" => json!({ "assetId": "a", "partnerId": "b", "direction": "to", "energy": 1 }),
+        "access.grant" | "access.revoke" => json!({ "key": "11".repeat(32), "role": "reader", "scope": "a" }),
+        "access.setAdmins" => json!({ "admins": ["11".repeat(32)] }),
+        "access.replaceKey" => json!({ "old": "11".repeat(32) }),
+        "access.setSealPolicy" => json!({ "auto": true, "grace_epochs": 1, "correction_epochs": 9 }),
+        "access.withdraw" => json!({ "digest": "11".repeat(32) }),
+        "access.list" | "access.pending" => json!({}),
         "meritorder.set" => json!({ "assetId": "a", "mol": ["c"] }),
         "balancing.addSettlement" => json!({ "meterId": "a", "epoch": 1, "consumption": 1, "label": "x" }),
         "metering.updateReading" => json!({ "meterId": "a", "reading": 1 }),
@@ -44,6 +51,7 @@ pub(super) fn good(action: &str) -> Value {
         | "cluster.status"
         | "cluster.blocks"
         | "cluster.nodes"
+        | "cluster.certifiedEpochs"
         | "cluster.genesis"
         | "cluster.voters"
         | "access.settings"
@@ -56,6 +64,7 @@ pub(super) fn good(action: &str) -> Value {
         | "balancing.statements"
         | "balancing.peers"
         | "balancing.getUpstream" => json!({ "assetId": "a" }),
+        "audit.log" => json!({ "chunk": 0 }),
         "audit.setRule" => json!({ "assetId": "a", "approvals": 0 }),
         "demometer.populate24h" => json!({ "meterId": "d" }),
         "settlement.retrieve" => json!({ "consumption": 1000, "startTime": 0, "endTime": 1 }),
