@@ -13,6 +13,7 @@ pub mod archive;
 pub mod audit;
 pub mod backend;
 pub mod base;
+pub mod bill;
 pub mod byzantine;
 pub mod client;
 pub mod cluster;
@@ -22,6 +23,7 @@ pub mod gateway;
 pub mod keys;
 pub mod metrics;
 pub mod runtime;
+mod signing;
 pub mod start;
 pub(crate) mod state_machine;
 

@@ -176,6 +176,11 @@ fn every_answer_is_as_promised() {
         ("balancing.peers", json!({ "assetId": "seller1" })),
         ("balancing.getUpstream", json!({ "assetId": "seller1" })),
         ("balancing.proof", of("seller1")),
+        (
+            "balancing.bill",
+            json!({ "assetId": "seller1", "from": 1336, "to": 1337 }),
+        ),
+        ("cluster.unlinked", json!({})),
         ("balancing.decodeSeal", json!({ "seal": seal["seal"] })),
         ("contract.confirm", json!({ "contractId": "ppa1" })),
         ("contract.cancel", json!({ "contractId": "ppa1" })),
@@ -196,6 +201,7 @@ fn every_answer_is_as_promised() {
         ("cluster.status", json!({})),
         ("cluster.adoptRules", json!({ "rules": 1 })),
         ("cluster.nodes", json!({})),
+        ("cluster.certifiedEpochs", json!({})),
         ("cluster.blocks", json!({})),
         ("cluster.genesis", json!({})),
         ("cluster.voters", json!({})),
@@ -208,6 +214,7 @@ fn every_answer_is_as_promised() {
         seen.push(action);
     }
     let client = Client::newest();
+    let grant = json!({ "key": super::public(&key(9)), "role": "reader", "scope": "g" });
     let total = json!({ "meterId": "m", "epoch": 3, "drawn": 7, "label": "x" });
     for (action, body) in [
         ("balancing.setSettlement", total.clone()),
@@ -228,14 +235,33 @@ fn every_answer_is_as_promised() {
         ("meritorder.set", json!({ "assetId": "g", "mol": ["k"] })),
         ("balancing.sealEpoch", json!({ "epoch": 3 })),
         ("balancing.journal", json!({ "assetId": "g", "epoch": 3 })),
+        (
+            "contract.propose",
+            json!({ "contractId": "p", "assetId": "g", "partnerId": "m", "direction": "to", "energy": 9, "notice": 4 }),
+        ),
+        ("contract.list", json!({})),
+        ("access.pending", json!({})),
+        ("access.grant", grant.clone()),
+        (
+            "access.setSealPolicy",
+            json!({ "auto": false, "grace_epochs": 1, "correction_epochs": 9 }),
+        ),
+        ("access.list", json!({})),
+        ("access.revoke", grant),
+        (
+            "access.setAdmins",
+            json!({ "admins": [super::public(&key(2)), super::public(&key(8))] }),
+        ),
+        ("access.replaceKey", json!({ "old": super::public(&key(8)) })),
     ] {
         self::check(&client, action, body);
         seen.push(action);
     }
     for route in routes::all() {
-        // envelope.submit is held against the actions' own answers elsewhere.
+        // These need a signature or a kept log, and are checked with the signing and audit tests.
         assert!(
-            seen.contains(&route.name) || route.name == "envelope.submit",
+            seen.contains(&route.name)
+                || ["envelope.submit", "access.withdraw", "audit.log"].contains(&route.name),
             "{} is not checked",
             route.name
         );
