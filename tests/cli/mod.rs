@@ -3,6 +3,7 @@
 mod bench;
 mod commands;
 mod fault_injection;
+mod live;
 mod signing;
 mod study;
 pub mod up;

@@ -55,6 +55,11 @@ pub trait Backend: Send + Sync + 'static {
         LedgerStatus::of(&self.ledger().read())
     }
 
+    /// Whether reads need a token, as in a jointly founded cluster. A node knows this before it has applied the genesis.
+    fn is_private(&self) -> bool {
+        self.ledger().read().access().is_joint()
+    }
+
     /// Fetches what an epoch's journals are read from, if it is in the archive. It stays for a while, not for ever.
     fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), RequestError>>;
 
@@ -124,7 +129,7 @@ pub trait Backend: Send + Sync + 'static {
     /// The key with which this node signs.
     fn node_key(&self) -> PublicKey;
 
-    /// This node's signature. Asked for only once [`Backend::signed`] said yes.
+    /// This node's signature: of its own reader tokens, and of a seal's token once [`Backend::signed`] said yes.
     fn sign(&self, message: &[u8]) -> Signature;
 
     /// 128 random bits, for ids that the edge makes.

@@ -39,7 +39,7 @@ pub struct ApiResponse {
 
 impl ApiResponse {
     /// A reply of the node at an address.
-    pub(super) fn of(reply: RawResponse, node: &str) -> Self {
+    pub(crate) fn of(reply: RawResponse, node: &str) -> Self {
         Self {
             status: reply.status,
             body: parse(reply.is_ok(), &reply.body),

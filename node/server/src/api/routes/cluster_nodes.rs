@@ -9,7 +9,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
-use crate::api::http::spec::schema;
+use crate::api::guard;
+use crate::api::http::spec::{ReadScope, schema};
 use crate::api::http::state::ClusterNodes;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::routes::cluster::{Status, status_json};
@@ -20,6 +21,7 @@ const CACHE_TTL: Duration = Duration::from_millis(500);
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "cluster.nodes",
+    scope: ReadScope::KnownKey,
     about: "All nodes of this node's cluster file, each with its own `cluster.status` or an `error`. `agreed` lists the nodes that \
             have the same seals up to the newest block that all have, and those that `differ`; `agreement` is the same as a sentence.",
     response: schema::of::<Nodes>,
@@ -47,13 +49,20 @@ struct Node<'a> {
 }
 
 impl ClusterNodes {
-    async fn fetch(&self, place: usize, request: &client::ApiRequest) -> Result<Value, String> {
-        match timeout(Self::TIMEOUT, self.client.request(place, request)).await {
+    pub(super) async fn fetch(
+        &self,
+        place: usize,
+        request: &client::ApiRequest,
+        token: Option<&str>,
+    ) -> Result<Value, String> {
+        match timeout(Self::TIMEOUT, self.client.transmit(place, request, token)).await {
             Err(_) => Err(format!("no response within {} ms", Self::TIMEOUT.as_millis())),
             Ok(Err(error)) => Err(error.to_string()),
             Ok(Ok(Err(error))) => Err(error),
-            Ok(Ok(Ok(response))) if response.is_ok() => Ok(response.body),
-            Ok(Ok(Ok(response))) => Err(format!("{} {}", response.status, response.code())),
+            Ok(Ok(Ok(response))) => match client::ApiResponse::of(response, self.client.address(place)) {
+                response if response.is_ok() => Ok(response.body),
+                response => Err(format!("{} {}", response.status, response.code())),
+            },
         }
     }
 
@@ -64,7 +73,7 @@ impl ClusterNodes {
             async move {
                 match own["node"] == *id {
                     true => Ok(own.clone()),
-                    false => self.fetch(place, status).await,
+                    false => self.fetch(place, status, None).await,
                 }
             }
         });
@@ -72,7 +81,12 @@ impl ClusterNodes {
     }
 
     /// The digest of each node's block at an index. It vouches for all blocks before, and so for all their seals.
-    async fn digests(&self, index: u64, newest: &[(usize, &Value)]) -> Vec<(NodeId, Value)> {
+    async fn digests(
+        &self,
+        index: u64,
+        newest: &[(usize, &Value)],
+        token: Option<&str>,
+    ) -> Vec<(NodeId, Value)> {
         let request =
             client::ApiRequest::new("cluster.blocks", &json!({ "from": index, "limit": 1 })).local();
         let requests = newest.iter().map(|(place, block)| {
@@ -80,7 +94,7 @@ impl ClusterNodes {
             async move {
                 let digest = match block["index"] == index {
                     true => block["digest"].clone(),
-                    false => self.fetch(*place, request).await.ok()?[0]["digest"].clone(),
+                    false => self.fetch(*place, request, token).await.ok()?[0]["digest"].clone(),
                 };
                 Some((self.ids[*place], digest))
             }
@@ -88,7 +102,7 @@ impl ClusterNodes {
         join_all(requests).await.into_iter().flatten().collect()
     }
 
-    async fn survey(&self, own: &Value) -> Value {
+    async fn survey(&self, own: &Value, token: Option<&str>) -> Value {
         let statuses = self.statuses(own).await;
         let newest: Vec<(usize, &Value)> = statuses
             .iter()
@@ -102,7 +116,7 @@ impl ClusterNodes {
             .min();
         let agreed = match common {
             None => None,
-            Some(index) => Some(Agreed::of(index, self.digests(index, &newest).await)),
+            Some(index) => Some(Agreed::of(index, self.digests(index, &newest, token).await)),
         };
         let agreement = agreed.as_ref().map_or_else(
             || "Nothing is sealed yet.".to_owned(),
@@ -195,7 +209,10 @@ async fn nodes(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         return Ok(value.clone().into());
     }
     let requested = Instant::now();
-    let value = cluster_nodes.survey(&status_json(&*request.backend)).await;
+    let token = guard::node_token(&*request.backend);
+    let value = cluster_nodes
+        .survey(&status_json(&*request.backend), token.as_deref())
+        .await;
     *cache = Some((requested, value.clone()));
     Ok(value.into())
 }

@@ -12,8 +12,11 @@ use crate::api::http::params::Params;
 use crate::api::http::parse::{self, rounded, whole, word};
 use crate::api::http::request::{ToAction, half};
 use crate::api::http::route::Handler;
-use crate::api::http::spec::{Body, EPOCH, Param, VALID_FROM, limit_param, optional, required, schema};
+use crate::api::http::spec::{
+    Body, EPOCH, Param, ReadScope, VALID_FROM, limit_param, optional, required, schema,
+};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Page, Route};
+use crate::api::reader::Part;
 use crate::api::wire::{self, outcome};
 use crate::backend::Receipt;
 
@@ -156,6 +159,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "contract.get",
+        scope: ReadScope::Contract,
         about: "A contract with what it has booked so far.",
         params: &[required("contractId", schema::ID, "the contract"), EPOCH],
         response: schema::of::<wire::Contract>,
@@ -165,6 +169,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "contract.list",
+        scope: ReadScope::Filtered,
         about: "The contracts, in id order.",
         params: &[
             optional("assetId", schema::ID, "only this owner's"),
@@ -398,11 +403,12 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let epoch = params.terms_of()?;
     let page = Page::within(params, 1000, LIMIT)?;
     Ok(ApiResponse::streamed(LIMIT, move |out| {
-        let (contracts, epoch) = {
+        let (contracts, epoch, readable) = {
             let ledger = request.ledger();
             (
                 ledger.list_contracts(),
                 epoch.unwrap_or_else(|| ledger.epoch_now()),
+                request.reader.readable(&ledger, Part::Whole),
             )
         };
         let found = contracts.only(|record| {
@@ -410,6 +416,7 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             asset.as_ref().is_none_or(|asset| terms.asset == *asset)
                 && partner.as_ref().is_none_or(|partner| terms.partner == *partner)
                 && status.is_none_or(|status| record.status_in(epoch) == status)
+                && (readable.has(&terms.asset) || readable.has(&terms.partner))
         });
         out.list(page, found.len(), move |out, place| {
             let contract = found.at(place).as_of(epoch);

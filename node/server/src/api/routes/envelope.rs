@@ -7,14 +7,16 @@ use ledger::crypto::jws::base64url_decode;
 use ledger::{Envelope, Outcome};
 
 use super::contract;
+use crate::api::guard;
 use crate::api::http::parse::ParseError;
 use crate::api::http::request::{accepted, admit};
-use crate::api::http::spec::{Body, optional, schema};
+use crate::api::http::spec::{Body, ReadScope, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route, batch_errors, parse};
 use crate::api::wire::outcome::{self, Detail, Submitted};
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "envelope.submit",
+    scope: ReadScope::Signer,
     body: Body::Bytes,
     about: "Submits an action that its client signed: the envelope's canonical bytes (application/octet-stream), or JSON \
             with them in base64url. Returns that action's response.",
@@ -80,6 +82,7 @@ async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let again = || Envelope::from_bytes(&bytes).ok().map(|envelope| envelope.action);
         batch_errors::locate(error, &*request.backend, batch_errors::in_batch, again)
     })?;
+    let receipt = guard::restrict(&*request.backend, &bytes, receipt);
     match receipt.outcome {
         Outcome::EpochSealed { .. } if brief => outcome::epoch_sealed(&request, receipt, Detail::Brief).await,
         _ if !contracts.is_empty() => contract::created(&request, receipt, contracts).await,

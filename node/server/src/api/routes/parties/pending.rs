@@ -10,8 +10,9 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::api::http::paging::OFFSET;
-use crate::api::http::spec::{limit_param, optional, schema};
+use crate::api::http::spec::{ReadScope, limit_param, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
+use crate::api::reader::{Part, Reader};
 use crate::api::wire::summary::summary;
 use crate::api::wire::{self, Hex, outcome};
 use crate::keys::identity::key_x;
@@ -21,13 +22,14 @@ const LISTED_BYTES: usize = 4096;
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "access.pending",
+    scope: ReadScope::Filtered,
     about: "What waits for a key: `actions` that lack its signature, `proposals` offered to its assets, and ended epochs whose seals \
             lack its audit `approvals`. `limit` and `offset` apply to each of the three lists.",
     params: &[
         optional(
             "key",
             schema::KEY,
-            "whose signature is awaited; anybody's by default",
+            "whose signature is awaited; by default the token's key, or anybody's where reads need no token",
         ),
         optional(
             "signed",
@@ -91,6 +93,16 @@ fn awaits(access: &Access, key: &PublicKey, pending: &Pending, missing: &Missing
             .any(|party| access.holds(key, Role::Operator, party))
 }
 
+/// A pending action may hold values or terms. It is shown to its signers, and to those who need its content to decide.
+fn may_see(ledger: &Ledger, reader: Reader, pending: &Pending, missing: &Missing) -> bool {
+    let access = ledger.access();
+    reader.passes(ledger, |key| {
+        access.admins().contains(key)
+            || pending.signers().any(|signer| signer == key)
+            || awaits(access, key, pending, missing)
+    })
+}
+
 /// The open proposals that were offered to the key, or that it has `signed`.
 fn proposals(ledger: &Ledger, key: Option<PublicKey>, signed: bool) -> impl Iterator<Item = &Contract> {
     let access = ledger.access();
@@ -108,13 +120,15 @@ fn proposals(ledger: &Ledger, key: Option<PublicKey>, signed: bool) -> impl Iter
 
 async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let params = &request.params;
-    let key = params.optional("key", parse::public_key)?;
+    let reader = request.reader;
+    let key = params.optional("key", parse::public_key)?.or(reader.key());
     let signed = params.optional("signed", parse::flag)?.unwrap_or(false);
     let wanted = params.optional("digest", parse::digest)?;
     let page = Page::within(params, 100, 1000)?;
     let ledger = request.ledger();
     let actions = ledger
         .pending_actions()
+        .filter(|(_, pending, missing)| may_see(&ledger, reader, pending, missing))
         .filter(|(digest, pending, missing)| match (wanted, key) {
             (Some(wanted), _) => *digest == wanted,
             (None, Some(key)) if signed => pending.signers().any(|signer| *signer == key),
@@ -122,9 +136,12 @@ async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             (None, None) => true,
         });
     let (actions, more_actions) = page.take(actions);
-    let (proposals, more_proposals) =
-        page.take(proposals(&ledger, key, signed).take_while(|_| wanted.is_none()));
-    let approvals = ledger.awaiting_approval(key);
+    let proposals =
+        proposals(&ledger, key, signed).filter(|contract| reader.reads_contract(&ledger, &contract.terms));
+    let (proposals, more_proposals) = page.take(proposals.take_while(|_| wanted.is_none()));
+    let approvals = ledger
+        .awaiting_approval(key)
+        .filter(|(asset, _)| reader.reads(&ledger, Part::Whole, asset));
     let (approvals, more_approvals) = page.take(approvals.take_while(|_| wanted.is_none() && !signed));
     let actions = actions.iter().map(|(digest, pending, missing)| {
         let bytes = pending.action().to_bytes();

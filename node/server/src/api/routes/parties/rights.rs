@@ -10,7 +10,7 @@ use crate::api::http::paging::OFFSET;
 use crate::api::http::parse::{self, LAST_EPOCH, public_key, whole, word};
 use crate::api::http::request::ToAction;
 use crate::api::http::route::Handler;
-use crate::api::http::spec::{Param, limit_param, optional, required, schema};
+use crate::api::http::spec::{Param, ReadScope, limit_param, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Page, Route};
 use crate::api::wire::outcome;
 use crate::keys::identity::key_x;
@@ -143,6 +143,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "access.list",
+        scope: ReadScope::Filtered,
         about: "The admins, gateways, grants and sealing policy in force. Keys are in base64url.",
         params: &[
             optional("key", schema::KEY, "only this key's grants"),
@@ -254,12 +255,21 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let ledger = request.ledger();
     let access = ledger.access();
     let texts = |keys: &BTreeSet<PublicKey>| keys.iter().map(key_x).collect();
-    let (grants, next) = page.take(
-        access
-            .grants()
-            .iter()
-            .filter(|grant| key.is_none_or(|key| grant.key == key)),
-    );
+    // Grants name assets, and tell who deals with whom.
+    let reads_all = request.reader.reads_all(&ledger);
+    let may_see = |grant: &&Grant| {
+        reads_all
+            || request.reader.passes(&ledger, |own| {
+                grant.key == *own
+                    || access.admins().contains(own)
+                    || access.holds_on(own, Role::Operator, &grant.scope)
+            })
+    };
+    let meant = access
+        .grants()
+        .iter()
+        .filter(|grant| key.is_none_or(|key| grant.key == key));
+    let (grants, next) = page.take(meant.filter(may_see));
     let grants = grants.into_iter().map(|grant| ListedGrant {
         key: key_x(&grant.key),
         role: grant.role.as_str(),
