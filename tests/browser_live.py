@@ -10,7 +10,6 @@ import shutil
 import sys
 import time
 import urllib.request
-from urllib.parse import parse_qsl, urlsplit
 
 from playwright.sync_api import Locator, Page, expect, sync_playwright
 
@@ -78,13 +77,23 @@ def bill(page: Page, url: str) -> None:
     epoch = MONDAY - 5 * 96
     book_and_seal(url, "shed", epoch)
     page.goto(f"{url}/#/asset/shed/{epoch}")
+    expect(page.get_by_role("heading", level=1)).to_have_text("shed")
     offer = page.get_by_role("region", name="Bill")
     expect(offer).to_contain_text(f"June 2016 ({ZONE})")
+    files = {}
     for kind in ("html", "csv", "json"):
-        with page.expect_request(re.compile("/api/balancing/bill")) as asked:
+        with page.expect_request(re.compile("/api/balancing/bill")) as asked, page.expect_download() as download:
             offer.get_by_role("button", name=kind).click()
+        # Only a fetch can carry a reader's token.
         assert asked.value.resource_type == "fetch"
-        assert dict(parse_qsl(urlsplit(asked.value.url).query)) == {"assetId": "shed", "month": "2016-06", "zone": ZONE, "format": kind}
+        assert download.value.suggested_filename == f"bill-shed-2016-06.{kind}"
+        files[kind] = download.value.path().read_text()
+    document = json.loads(files["json"])
+    period = document["bill"]["period"]
+    assert (period["zone"], period["epochs"], float(period["drawnKwh"])) == (ZONE, 30 * 96, 0.5), period
+    assert document["proof"]
+    assert "<table" in files["html"] and "<table" not in files["csv"], files
+    assert all(period["drawnKwh"] in text for text in files.values()), files
 
 
 def cut_and_recovery(page: Page, url: str) -> None:
@@ -99,7 +108,7 @@ def cut_and_recovery(page: Page, url: str) -> None:
     cut(page, 3)
     card(page, 3).get_by_role("button", name="Start live trading").click()
     expect(switch).to_be_checked()
-    expect(card(page, 3)).to_contain_text(re.compile(r"(?<!\d)([3-9]|\d\d) epochs behind"))
+    expect(card(page, 3).get_by_text(re.compile(r"^([3-9]|\d\d+) epochs behind$"))).to_be_visible()
     expect(card(page, 3).locator(".certified")).to_have_attribute("data-epoch", str(FIRST_LIVE - 1))
     for node in (1, 2):
         until_certified(page, node, FIRST_LIVE + 2)
@@ -116,6 +125,7 @@ def cut_and_recovery(page: Page, url: str) -> None:
     switch.click()
     expect(switch).not_to_be_checked()
     expect(page.get_by_text("no node is ahead")).to_have_count(3)
+    expect(card(page, 3).locator(".certified")).to_contain_text("Jun 2016")
     expect(page.locator("#agreement")).to_contain_text("are the same on nodes 1, 2 and 3")
 
 

@@ -6,10 +6,12 @@
 mod audit;
 mod backup;
 mod bench;
+mod bill;
 mod r#break;
 mod call;
 mod children;
 mod demo;
+mod endorse;
 mod fault_controller;
 mod import;
 mod keys;
@@ -68,6 +70,7 @@ enum Command {
     Pending(signing::Pending),
     Approve(signing::Approve),
     Status(status::Status),
+    Bill(bill::Command),
     Verify(verify::Verify),
     Audit(audit::Audit),
     Keys(keys::Keys),
@@ -214,6 +217,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Pending(command) => command.run().await,
         Command::Approve(command) => command.run().await,
         Command::Status(command) => command.run().await,
+        Command::Bill(command) => command.run().await,
         Command::Verify(command) => command.run(),
         Command::Audit(command) => command.run().await,
         Command::Keys(command) => command.run().await,

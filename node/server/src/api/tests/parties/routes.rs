@@ -70,6 +70,7 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
         ("cluster.status", json!({}), Who::Anybody),
         ("cluster.genesis", json!({}), Who::Anybody),
         ("cluster.voters", json!({}), Who::Anybody),
+        ("cluster.unlinked", json!({}), Who::Anybody),
         ("settlement.retrieve", period, Who::Anybody),
         ("cluster.nodes", json!({}), Who::KnownKeys),
         ("cluster.certifiedEpochs", json!({}), Who::KnownKeys),
@@ -121,6 +122,11 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
         ("balancing.unsealedBalance", at(OPEN), READERS),
         ("balancing.isSealed", at(SEALED), READERS),
         ("balancing.proof", at(SEALED), READERS),
+        (
+            "balancing.bill",
+            json!({ "assetId": "coop/roof", "from": SEALED, "to": SEALED }),
+            READERS,
+        ),
         ("audit.requestApproval", at(OPEN), READERS),
         (
             "balancing.peers",
