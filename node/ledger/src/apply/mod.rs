@@ -297,6 +297,11 @@ impl Ledger {
                 self.set_audit_rule(work, asset, rule)
             }
             Action::Approve { asset, epoch } => self.approve(work, envelope.signer, asset, *epoch),
+            Action::RegisterNode { key, .. }
+                if self.access.revoked.contains(key) || self.access.has_grants(key) =>
+            {
+                Err(Refusal::KeyTaken {})
+            }
             Action::RegisterNode { node, key, peer } => self
                 .membership
                 .register(*node, *key, peer.as_ref())

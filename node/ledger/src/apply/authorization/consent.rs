@@ -1,13 +1,12 @@
 //! Whose consent an action needs besides its author's role: nobody changes a contract or the past alone.
-//!
-//! The decision goes by who has contracts, never by allocating old epochs again.
 
-use crate::base::units::{EPOCHS, Epoch};
+use super::counterparties::Changed;
+use crate::base::units::Epoch;
 use crate::crypto::key::PublicKey;
 use crate::log::action::Action;
 use crate::log::batch::{AssetUpsert, NewContract};
 use crate::log::refusal::Refusal;
-use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
+use crate::model::asset::AssetId;
 use crate::model::balancing_rule::Rule;
 use crate::model::contract::{Change, ContractId, Delivery, Status, Terms};
 use crate::model::role::Role;
@@ -43,7 +42,7 @@ impl Ledger {
             Action::ConfirmContract { contract, terms } => {
                 let (terms, valid_from) = self.check_confirmation(contract, terms)?;
                 Consent {
-                    counterparties: self.if_begun([&terms.asset, &terms.partner], valid_from),
+                    counterparties: self.if_begun(terms, valid_from),
                     ..Consent::default()
                 }
             }
@@ -131,11 +130,11 @@ impl Ledger {
         }
         let cuts_firm =
             terms.delivery == Delivery::Firm && terms.valid_until.is_some_and(|last| valid_from <= last);
-        // A second cancellation moves the end, which can revive the contract.
-        if !ends || valid_from < earliest || cuts_firm || status == Status::Cancelled {
+        // Cancelling from a later epoch than before moves the end, which revives the contract in between.
+        if !ends || valid_from < earliest || cuts_firm || then == Status::Cancelled {
             consent.sides = [terms.asset.clone(), terms.partner.clone()].into();
         }
-        consent.counterparties = self.if_begun([&terms.asset, &terms.partner], valid_from);
+        consent.counterparties = self.if_begun(terms, valid_from);
         Ok(consent)
     }
 
@@ -145,60 +144,39 @@ impl Ledger {
         let (policy, now) = (self.access.policy.unwrap_or_else(initial), self.epoch_now());
         let old = values
             .into_iter()
-            .filter(|(_, epoch)| !policy.is_correctable(*epoch, now));
+            .filter(|(_, epoch)| !policy.is_correctable(*epoch, now))
+            .map(|(meter, epoch)| (Changed::only(meter), epoch));
         Consent {
             counterparties: self.counterparties_since_first(&old.collect::<Vec<_>>()),
             ..Consent::default()
         }
     }
 
-    fn if_begun(&self, assets: [&AssetId; 2], epoch: Epoch) -> BTreeSet<AssetId> {
+    fn if_begun(&self, terms: &Terms, epoch: Epoch) -> BTreeSet<AssetId> {
         match epoch <= self.epoch_now() {
-            true => self.counterparties(assets, epoch),
+            true => self.counterparties(sides(terms), epoch),
             false => BTreeSet::new(),
         }
     }
 
-    fn counterparties_since_first(&self, changes: &[(&AssetId, Epoch)]) -> BTreeSet<AssetId> {
+    fn counterparties_since_first(&self, changes: &[(Changed<'_>, Epoch)]) -> BTreeSet<AssetId> {
         let first = changes.iter().map(|(_, epoch)| *epoch).min().unwrap_or_default();
-        self.counterparties(changes.iter().map(|(asset, _)| *asset), first)
-    }
-
-    /// Both sides of every contract that is served from an epoch on, and has one of these assets or an upstream of theirs as a side.
-    /// Upstreams count because a roof that leaves its seller's group drains that seller's deliveries.
-    fn counterparties<'a>(
-        &self,
-        assets: impl IntoIterator<Item = &'a AssetId>,
-        since: Epoch,
-    ) -> BTreeSet<AssetId> {
-        let mut open: Vec<Handle> = assets
-            .into_iter()
-            .filter_map(|id| self.assets.handle(id.as_str()))
-            .collect();
-        let mut affected = BTreeSet::new();
-        while let Some(asset) = open.pop() {
-            if asset != ROOT_HANDLE && affected.insert(asset) {
-                let links = self.assets.links_within(asset, (since.get(), EPOCHS));
-                open.extend(links.into_iter().flat_map(|(links, _)| links.upstreams()));
-            }
-        }
-        if affected.is_empty() {
-            return BTreeSet::new();
-        }
-        let records = self.contracts.records().iter();
-        records
-            .filter(|record| affected.contains(&record.owner) || affected.contains(&record.partner))
-            .filter(|record| record.served_since(since))
-            .flat_map(|record| [&record.contract.terms.asset, &record.contract.terms.partner])
-            .cloned()
-            .collect()
+        self.counterparties(changes.iter().map(|(changed, _)| *changed), first)
     }
 }
 
+fn sides(terms: &Terms) -> Vec<Changed<'_>> {
+    vec![
+        Changed::and_below(&terms.asset),
+        Changed::and_below(&terms.partner),
+    ]
+}
+
 /// The assets whose terms a single action changes, and its `valid_from`.
-fn changed_terms(action: &Action) -> Option<(Vec<&AssetId>, Option<Epoch>)> {
-    fn ruled<'a>(asset: &'a AssetId, rule: &'a Rule) -> Vec<&'a AssetId> {
-        rule.from.iter().chain(&rule.to).chain([asset]).collect()
+fn changed_terms(action: &Action) -> Option<(Vec<Changed<'_>>, Option<Epoch>)> {
+    fn ruled<'a>(asset: &'a AssetId, rule: &'a Rule) -> Vec<Changed<'a>> {
+        let upstreams = rule.from.iter().chain(&rule.to).map(Changed::only);
+        upstreams.chain([Changed::and_below(asset)]).collect()
     }
     Some(match action {
         Action::UpsertAsset { asset, rule, .. } => (ruled(asset, rule.as_ref()?), None),
@@ -208,11 +186,11 @@ fn changed_terms(action: &Action) -> Option<(Vec<&AssetId>, Option<Epoch>)> {
             valid_from,
             ..
         } => (ruled(asset, rule.as_ref()?), Some(*valid_from)),
-        Action::AddContract { terms, .. } => (vec![&terms.asset, &terms.partner], terms.valid_from),
-        Action::SetMeritOrder { asset, .. } => (vec![asset], None),
+        Action::AddContract { terms, .. } => (sides(terms), terms.valid_from),
+        Action::SetMeritOrder { asset, .. } => (vec![Changed::only(asset)], None),
         Action::SetMeritOrderFrom {
             asset, valid_from, ..
-        } => (vec![asset], Some(*valid_from)),
+        } => (vec![Changed::only(asset)], Some(*valid_from)),
         _ => return None,
     })
 }

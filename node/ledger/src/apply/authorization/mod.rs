@@ -4,6 +4,7 @@
 //! only in a development cluster. Every other key needs a role (`roles`), and for some actions the consent of others (`consent`).
 
 mod consent;
+mod counterparties;
 mod roles;
 
 use crate::crypto::digest::Digest;
@@ -91,7 +92,8 @@ impl Ledger {
             Ok(()) => return self.decide(signer, action, &signers),
             Err(refusal) => refusal,
         };
-        if is_admin_action(action) {
+        let author = self.author(action, &signers);
+        if author.is_none() && is_admin_action(action) {
             return match (is_admin, self.missing_admins(&signers)) {
                 (false, _) => Err(refusal),
                 (true, 0) => Ok(alone),
@@ -102,7 +104,7 @@ impl Ledger {
             };
         }
         // Without the role, a signer can only consent to somebody else's action.
-        let Some(author) = self.author(action, &signers) else {
+        let Some(author) = author else {
             return Err(refusal);
         };
         let needs = self.consent(&author, action)?;
