@@ -81,7 +81,10 @@ impl Cluster {
             booked: Vec::new(),
             log: Vec::new(),
         };
-        cluster.apply(Body::Genesis { genesis });
+        cluster.apply(match genesis.is_joint() {
+            true => Body::founding(genesis),
+            false => Body::Genesis { genesis },
+        });
         cluster
     }
 

@@ -12,6 +12,7 @@ mod batches;
 pub mod cluster;
 pub mod log;
 mod market;
+mod parties;
 pub mod rng;
 
 pub use actions::ActionGenerator;

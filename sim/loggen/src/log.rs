@@ -24,16 +24,17 @@ pub struct Log {
     pub entries: BTreeMap<u64, Payload>,
     pub(crate) rng: Rng,
     pub(crate) generator: ActionGenerator,
-    sent: Vec<Envelope>,
+    pub(crate) sent: Vec<Envelope>,
 }
 
 impl Log {
-    /// The logs that one simulator run checks, each with its own seed: six general ones and two markets.
+    /// The logs that one simulator run checks, each with its own seed: six general ones, two markets and two of several parties.
     pub fn of_run(seed: u64) -> impl Iterator<Item = (u64, Log)> {
         let mut seeds = Rng(seed);
-        (0..8).map(move |place| match (place, seeds.roll()) {
+        (0..10).map(move |place| match (place, seeds.roll()) {
             (0..6, seed) => (seed, Log::draw(seed, 60)),
-            (_, seed) => (seed, Log::market(seed, 40)),
+            (6..8, seed) => (seed, Log::market(seed, 40)),
+            (_, seed) => (seed, Log::parties(seed, 120)),
         })
     }
 
@@ -118,7 +119,8 @@ impl Log {
             envelopes.push(envelope);
         }
         if self.rng.chance(15) {
-            envelopes.extend(self.in_bulk());
+            let actions = self.in_bulk();
+            envelopes.extend(actions.into_iter().map(|action| self.cluster.envelope(action)));
         }
         if self.rng.chance(15) {
             let batch = self.generator.batch(&mut self.rng);
@@ -129,7 +131,7 @@ impl Log {
     }
 
     /// A roster and settlements of it, or of one that nobody has given, or of a place that it doesn't have.
-    fn in_bulk(&mut self) -> Vec<Envelope> {
+    pub(crate) fn in_bulk(&mut self) -> Vec<Action> {
         let names = ["a0", "a1", "a2", "a3", ROOT.as_str()];
         let known = if self.rng.chance(90) { 4 } else { 5 };
         let meters: Vec<AssetId> = (0..1 + self.rng.below(4))
@@ -159,11 +161,7 @@ impl Log {
             meters: meters.into(),
         };
         let given = self.rng.chance(90).then_some(roster);
-        let actions: Vec<Action> = given.into_iter().chain([batch]).collect();
-        actions
-            .into_iter()
-            .map(|action| self.cluster.envelope(action))
-            .collect()
+        given.into_iter().chain([batch]).collect()
     }
 
     fn with_metadata(&mut self, action: Action) -> Action {
@@ -214,7 +212,7 @@ impl Log {
         });
     }
 
-    fn attest(&mut self) {
+    pub(crate) fn attest(&mut self) {
         let Some(head) = self.cluster.ledger.head() else {
             return;
         };

@@ -59,7 +59,7 @@ impl Log {
         log.finish()
     }
 
-    fn upstreams(&mut self) -> Action {
+    pub(crate) fn upstreams(&mut self) -> Action {
         let asset = self.generator.asset(&mut self.rng);
         Action::UpsertAsset {
             rule: Some(self.generator.rule(&mut self.rng, &asset)),
@@ -105,7 +105,7 @@ impl Log {
     }
 
     /// Settlements or totals for several meters; half of them feed in.
-    fn values(&mut self) -> Action {
+    pub(crate) fn values(&mut self) -> Action {
         let value = |_| {
             let mut settlement = self.generator.settlement(&mut self.rng);
             settlement.consumption = wh(self.rng.between(-600, 600));
@@ -126,7 +126,7 @@ impl Log {
     }
 
     /// Mostly a reading that follows the meter's last one, often into a sealed epoch. The others are not newer, lower, or out of range.
-    fn reading(&mut self, epoch_ms: u64) -> Action {
+    pub(crate) fn reading(&mut self, epoch_ms: u64) -> Action {
         let (rng, now) = (&mut self.rng, self.cluster.now);
         let meter = self.generator.asset(rng);
         let last = self.cluster.ledger.last_reading(&meter);

@@ -108,6 +108,9 @@ impl Subject for Product {
         if own.node_keys() != other.node_keys() || own.revoked_keys() != other.revoked_keys() {
             return Some("the node keys differ".to_owned());
         }
+        if own.access() != other.access() {
+            return Some("the roles, pending actions or signatures of contracts differ".to_owned());
+        }
         if own.members() != other.members() {
             return Some(format!(
                 "its members are {:?}, the other's {:?}",
@@ -233,6 +236,7 @@ fn code(refusal: &Refusal) -> String {
             let names: Vec<&str> = assets.iter().map(ledger::AssetId::as_str).collect();
             format!("downstream_open {}", names.join(" "))
         }
+        Refusal::MissingRole { role, scope } => format!("missing_role {role} {scope}"),
         Refusal::InBatch { item, refusal } => format!("{} in item {item}", code(refusal)),
         other => other.code().to_owned(),
     }
@@ -276,6 +280,10 @@ fn answer_of(outcome: &Outcome) -> String {
                 stage: reading.stage,
             };
             Answer::Reading(last, *processed).to_string()
+        }
+        Outcome::Pending { missing, .. } => {
+            let parties = missing.parties.iter().map(ToString::to_string).collect();
+            Answer::Pending(parties, missing.admins as usize).to_string()
         }
         Outcome::Rules { rules, .. } => format!("rules {rules}"),
         _ => "done".to_owned(),

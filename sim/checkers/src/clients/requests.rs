@@ -95,6 +95,9 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
         Action::AddRoster { meters, .. } => fields(request, [("meters", json!(meters))]),
         Action::UpdateReading { meter, .. } => fields(request, [("meterId", json!(meter))]),
         Action::AddContract { .. }
+        | Action::Propose { .. }
+        | Action::Confirm { .. }
+        | Action::Access(_)
         | Action::RegisterNode { .. }
         | Action::RevokeNode { .. }
         | Action::PromoteNode { .. }

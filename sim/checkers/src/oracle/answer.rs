@@ -36,6 +36,8 @@ pub enum Answer {
     Epoch(Vec<Seal>, Vec<(String, String)>),
     /// Approved; how many approvals there are now.
     Approved(usize),
+    /// Not done yet: the assets whose operators have to sign, and how many admins would do instead.
+    Pending(Vec<String>, usize),
 }
 
 impl Answer {
@@ -110,6 +112,7 @@ impl fmt::Display for Answer {
                 write!(f, "sealed: {seals:?}, held: {held:?}")
             }
             Answer::Approved(approvals) => write!(f, "approved: {approvals}"),
+            Answer::Pending(parties, admins) => write!(f, "pending: {parties:?} or {admins} admins"),
         }
     }
 }
@@ -120,7 +123,7 @@ fn refused(code: &str) -> Answer {
     Answer::Refused(code.to_owned())
 }
 
-/// Executes an action and returns its answer. Batches and actions on nodes are handled by [`super::book`].
+/// Executes an action and returns its answer. Batches and actions on nodes, keys and proposals are handled by [`super::book`].
 pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answer {
     let by_two = oracle.in_force == Rules::Two;
     let changed = |result: Result<u64, String>| match result {
@@ -241,6 +244,9 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
             }),
         // No wildcard: a new action must not be answered "done" by default.
         Action::Batch { .. }
+        | Action::Propose { .. }
+        | Action::Confirm { .. }
+        | Action::Access(_)
         | Action::RegisterNode { .. }
         | Action::RevokeNode { .. }
         | Action::PromoteNode { .. }

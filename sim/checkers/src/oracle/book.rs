@@ -9,6 +9,7 @@ use super::answer::{self, Answer};
 use super::digest::{self, Hash};
 use super::entry::{self, Action, Attestation, Body, Envelope, Genesis, Key, Nonce};
 use super::model::{Oracle, Rules, Seal, Statement};
+use super::parties::{Decision, Parties, Past, View};
 
 /// `not_after` may lie at most this far ahead, in milliseconds.
 const LIFETIME_MS: u64 = 15 * 60 * 1_000;
@@ -24,6 +25,10 @@ pub struct Book {
     pub cluster: Option<Hash>,
     /// The ledger's time.
     pub now: u64,
+    /// Keys, roles and pending actions.
+    pub parties: Parties,
+    /// Deliveries of the past that an action changed without the signatures of both sides.
+    pub unconsented: Vec<String>,
     genesis: Option<Genesis>,
     nonces: BTreeMap<(Key, Nonce), Remembered>,
     metadata: BTreeMap<String, BTreeMap<String, String>>,
@@ -106,6 +111,8 @@ pub struct Applied {
     pub certified: Vec<u64>,
     /// Signatures that were under way when their node's key was replaced.
     pub overtaken: u64,
+    /// What it reached of section 8, for coverage.
+    pub reached: Vec<&'static str>,
 }
 
 impl Book {
@@ -214,6 +221,10 @@ impl Book {
         if self.configs.is_empty() {
             self.configs = vec![self.voters.clone()];
         }
+        if genesis.rules == 2 {
+            self.oracle.in_force = Rules::Two;
+        }
+        self.parties = Parties::of(&genesis);
         self.genesis = Some(genesis);
     }
 
@@ -231,7 +242,7 @@ impl Book {
             ..answered(Answer::Refused(code.to_owned()), index, false)
         };
         if let Err(code) = self.admissible(envelope) {
-            return turned_away(code);
+            return turned_away(&code);
         }
         let action = digest::digest("action", &envelope.action_bytes);
         if let Some(known) = self.nonces.get_mut(&(envelope.signer, envelope.nonce)) {
@@ -241,7 +252,7 @@ impl Book {
             known.not_after = known.not_after.max(envelope.not_after);
             return answered(known.answer.clone(), known.index, true);
         }
-        let answer = self.execute(index, &envelope.action, &envelope.signer, applied);
+        let answer = self.perform(index, envelope, &action, applied);
         let remembered = Remembered {
             not_after: envelope.not_after,
             action,
@@ -253,63 +264,100 @@ impl Book {
     }
 
     /// Whether an envelope is let in: known signer (or name), right signature, in time.
-    fn admissible(&self, envelope: &Envelope) -> Result<(), &'static str> {
-        let (Some(genesis), Some(cluster)) = (&self.genesis, &self.cluster) else {
-            return Err("no_genesis");
+    fn admissible(&self, envelope: &Envelope) -> Result<(), String> {
+        let Some(cluster) = &self.cluster else {
+            return Err("no_genesis".into());
         };
-        let listed = genesis.admins.contains(&envelope.signer) || genesis.gateways.contains(&envelope.signer);
-        let audits = |asset: &str| {
-            let auditor = digest::hex(&envelope.signer);
-            self.oracle
-                .audit
-                .get(asset)
-                .is_some_and(|(_, auditors)| auditors.contains(&auditor))
+        let (signer, view) = (&envelope.signer, self.view());
+        let is_signed = || {
+            let message = [b"gridseal/envelope/v1\0", &cluster[..], &envelope.signed].concat();
+            digest::verifies(signer, &message, &envelope.signature)
         };
-        let known = listed
-            || match &envelope.action {
-                Action::Approve { asset, .. } => audits(asset),
-                Action::KnowRules { node, .. } => self.keys.get(node) == Some(&envelope.signer),
-                _ => false,
-            };
-        // An auditor who was replaced since still learns what became of his approval.
-        if !known && !self.nonces.contains_key(&(envelope.signer, envelope.nonce)) {
-            return Err("unknown_signer");
+        // A signer who has lost its rights since still learns what became of its request.
+        if !view.knows(signer, &envelope.action) && !self.nonces.contains_key(&(*signer, envelope.nonce)) {
+            return Err(view.refuse_stranger(signer, &envelope.action, is_signed));
         }
         let prepares = matches!(
             envelope.action,
             Action::KnowRules { .. } | Action::AdoptRules { .. }
         );
         if envelope.newer && !prepares && self.oracle.in_force == Rules::One {
-            return Err("rules_too_old");
+            return Err("rules_too_old".into());
         }
-        let message = [b"gridseal/envelope/v1\0", &cluster[..], &envelope.signed].concat();
-        if !digest::verifies(&envelope.signer, &message, &envelope.signature) {
-            return Err("bad_signature");
+        if !is_signed() {
+            return Err("bad_signature".into());
         }
         if envelope.not_after < self.now {
-            return Err("expired");
+            return Err("expired".into());
         }
         if envelope.not_after > self.now.saturating_add(LIFETIME_MS) {
-            return Err("not_after_too_far");
+            return Err("not_after_too_far".into());
         }
         Ok(())
     }
 
+    fn view(&self) -> View<'_> {
+        View {
+            parties: &self.parties,
+            oracle: &self.oracle,
+            nodes: &self.keys,
+        }
+    }
+
+    /// Executes an admitted action with this digest, or records its signature.
+    fn perform(&mut self, index: u64, envelope: &Envelope, action: &Hash, applied: &mut Applied) -> Answer {
+        let signer = &envelope.signer;
+        let allowed = match self.view().decide(signer, &envelope.action, action) {
+            Err(code) => return Answer::Refused(code),
+            Ok(Decision::Wait(parties, admins)) => {
+                let signed = self
+                    .parties
+                    .sign(signer, action, envelope.action_bytes.len(), self.now);
+                return signed.map_or_else(Answer::Refused, |()| Answer::Pending(parties, admins));
+            }
+            Ok(Decision::Execute(allowed)) => allowed,
+        };
+        let past = Past::before(&self.view(), &allowed);
+        let answer = self.execute(index, &allowed.action, &allowed.author, applied);
+        if answer.code().is_none() {
+            self.parties.forget(action);
+            applied.reached.extend(&allowed.reached);
+            for (contract, unsigned) in past.changed(&self.view(), &allowed) {
+                applied.reached.push("a past delivery changed");
+                let told = |side| {
+                    format!(
+                        "entry {index} changes a past delivery of {contract} without the operator of {side}"
+                    )
+                };
+                self.unconsented.extend(unsigned.map(told));
+            }
+        }
+        answer
+    }
+
     fn execute(&mut self, index: u64, action: &Action, signer: &Key, applied: &mut Applied) -> Answer {
         let refused = |code: &str| Answer::Refused(code.to_owned());
-        let admin = self
-            .genesis
-            .as_ref()
-            .is_some_and(|g| g.development || g.admins.contains(signer));
         match action {
-            Action::SetAuditRule { .. }
-            | Action::RegisterNode { .. }
-            | Action::RevokeNode { .. }
-            | Action::PromoteNode { .. }
-            | Action::AdoptRules { .. }
-                if !admin =>
-            {
-                return refused("not_admin");
+            Action::Access(change) => {
+                let of_nodes = self.all_keys.iter().map(|(_, key)| *key).collect();
+                let changed = self.parties.change(change, signer, &of_nodes, self.now);
+                return changed.map_or_else(Answer::Refused, |()| Answer::Done);
+            }
+            Action::Propose {
+                terms,
+                priority,
+                notice,
+            } => {
+                let proposed = self
+                    .parties
+                    .propose(&mut self.oracle, signer, terms, *priority, *notice);
+                return proposed.map_or_else(Answer::Refused, Answer::From);
+            }
+            Action::Confirm { contract, terms } => {
+                let from = self.view().confirmed_from(contract, terms);
+                let active =
+                    from.and_then(|from| self.oracle.change_contract(contract, "confirm", Some(from)));
+                return active.map_or_else(Answer::Refused, Answer::From);
             }
             Action::RegisterNode { node, key, .. } => return self.register(*node, *key),
             Action::PromoteNode { node } => {
@@ -430,6 +478,9 @@ impl Book {
     }
 
     fn register(&mut self, node: u64, key: Key) -> Answer {
+        if self.parties.revoked.contains(&key) || self.parties.has_grants(&key) {
+            return Answer::Refused("key_taken".to_owned());
+        }
         if self.removed.contains(&node) {
             return Answer::Refused("node_removed".to_owned());
         }

@@ -241,6 +241,7 @@ impl<S: Subject> Comparison<S> {
 
     /// Counts what a run should reach now and then at an entry; there were so many seals before.
     fn note(&mut self, index: u64, applied: book::Applied, sealed: usize) {
+        applied.reached.iter().for_each(|what| self.count(what));
         for (answered, asked) in applied.answers.iter().zip(applied.asked) {
             if answered.duplicate {
                 self.count("a retry that was a duplicate");
@@ -288,6 +289,7 @@ impl<S: Subject> Comparison<S> {
                 Answer::Reading(_, true) => self.count("a reading processed"),
                 Answer::Reading(_, false) => self.count("an older or lower reading ignored"),
                 Answer::Approved(_) => self.count("an approval"),
+                Answer::Pending(..) => self.count("a pending action"),
                 Answer::Settled(autoseals) if autoseals.iter().any(Result::is_ok) => {
                     self.count("a seal made by a settlement");
                 }
@@ -296,6 +298,9 @@ impl<S: Subject> Comparison<S> {
             match answered.answer.code() {
                 Some("expired") => self.count("an expired envelope"),
                 Some("nonce_reused") => self.count("a nonce used twice"),
+                Some("missing_role") => self.count("an action refused for a missing role"),
+                Some("needs_both_sides") => self.count("a contract refused to one side alone"),
+                Some("signer_revoked") => self.count("an envelope of a revoked key refused"),
                 Some("bad_signature" | "unknown_signer") => self.count("a forged envelope"),
                 Some("already_sealed") => self.count("a seal made twice, refused"),
                 Some("approval_missing") => self.count("a seal refused: approval missing"),
@@ -358,13 +363,17 @@ impl<S: Subject> Default for Comparison<S> {
 
 /// What about an answer of this code is.
 fn kind_of(told: &str) -> Kind {
+    if told.starts_with("pending: ") {
+        return Kind::Authority;
+    }
     match told
         .strip_prefix("refused: ")
         .and_then(|rest| rest.split(' ').next())
     {
-        Some("unknown_signer" | "bad_signature" | "expired" | "not_after_too_far" | "not_admin") => {
-            Kind::Authority
-        }
+        Some(
+            "unknown_signer" | "bad_signature" | "expired" | "not_after_too_far" | "not_admin"
+            | "missing_role" | "needs_both_sides" | "signer_revoked" | "epoch_not_ended" | "not_due",
+        ) => Kind::Authority,
         Some("nonce_reused") => Kind::Once,
         _ => Kind::Result,
     }

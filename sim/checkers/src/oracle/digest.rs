@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use ed25519_dalek::{Signature, VerifyingKey};
 use sha2::{Digest as _, Sha256};
 
-use super::model::{Seal, Statement};
+use super::model::{Seal, Statement, Terms};
 
 /// A SHA-256 value.
 pub type Hash = [u8; 32];
@@ -254,6 +254,37 @@ pub fn seal(cluster: &Hash, previous: &Hash, journal: &Hash, s: &Seal, approvals
         out.raw(key);
     });
     digest_of_version("seal", 1 + u8::from(s.standing.is_some()), &out.0)
+}
+
+/// The digest of a contract's terms and notice period.
+pub fn terms(terms: &Terms, notice: u64) -> Hash {
+    let mut out = Bytes::default();
+    for name in [
+        &terms.id,
+        &terms.asset,
+        &terms.partner,
+        &terms.direction,
+        &terms.delivery,
+    ] {
+        out.name(name);
+    }
+    let optional = |out: &mut Bytes, figure: Option<i128>| {
+        out.option(figure, |out, figure| {
+            out.int(figure);
+        });
+    };
+    if terms.delivery == "shared" {
+        optional(&mut out, terms.share.map(i128::from));
+    }
+    out.int(terms.energy.into()).int(terms.load_min.into());
+    for limit in [terms.load_max, terms.energy_total] {
+        optional(&mut out, limit.map(i128::from));
+    }
+    for epoch in [terms.valid_from, terms.valid_until] {
+        optional(&mut out, epoch.map(i128::from));
+    }
+    out.int(terms.price.into()).int(notice.into());
+    digest("terms", &out.0)
 }
 
 /// The digest of the voters in force: configurations, each a list of nodes and their keys.

@@ -7,6 +7,7 @@ use std::ops::Range;
 
 pub use super::digest::Key;
 use super::digest::{Hash, digest};
+use super::grant::{AccessChange, Grant, Policy, Scope};
 use super::model::Terms;
 
 /// What makes an envelope of a signer the same one.
@@ -51,6 +52,10 @@ pub struct Genesis {
     pub gateways: Vec<Key>,
     /// Whether gateways have every role.
     pub development: bool,
+    /// Whether several parties founded it.
+    pub joint: bool,
+    /// The version of the rules that it begins with.
+    pub rules: u64,
 }
 
 /// A signed action.
@@ -201,6 +206,16 @@ pub enum Action {
     Batch {
         items: Vec<Action>,
     },
+    Propose {
+        terms: Terms,
+        priority: i64,
+        notice: u64,
+    },
+    Confirm {
+        contract: String,
+        terms: Hash,
+    },
+    Access(AccessChange),
 }
 
 /// The entry of these bytes; `None` if they are none.
@@ -294,13 +309,22 @@ impl Reader<'_> {
             1 => Body::Envelopes(self.list(Self::envelope)?),
             2 => Body::Attestations(self.list(Self::attestation)?),
             3 => Body::Tick,
+            4 => {
+                let mut genesis = self.genesis()?;
+                genesis.rules = self.uint()?;
+                let expected = if genesis.joint { 4 } else { 3 };
+                let body = Body::Genesis(genesis);
+                return (version == expected).then_some(Entry { at, body });
+            }
             5 => return (version == 3).then_some(Entry { at, body: Body::Jump }),
             _ => return None,
         };
         // What is new stands under a higher version, and nothing else does.
         let newer = matches!(&body, Body::Envelopes(all) if all.iter().any(|envelope| envelope.newer));
         let is_batch = |envelope: &Envelope| matches!(envelope.action, Action::Batch { .. });
+        let of_parties = |envelope: &Envelope| envelope.action_bytes[0] >= 25;
         let expected = match &body {
+            Body::Envelopes(all) if all.iter().any(of_parties) => 4,
             Body::Envelopes(all) if all.iter().any(is_batch) => 3,
             _ => 1 + u8::from(newer),
         };
@@ -309,7 +333,7 @@ impl Reader<'_> {
 
     fn genesis(&mut self) -> Option<Genesis> {
         let (span, mut genesis) = self.spanned(|from| {
-            let (_salt, _created, epoch_ms) = (from.array::<32>()?, from.uint()?, from.uint()?);
+            let (salt, _created, epoch_ms) = (from.array::<32>()?, from.uint()?, from.uint()?);
             Some(Genesis {
                 bytes: Vec::new(),
                 epoch_ms,
@@ -317,6 +341,8 @@ impl Reader<'_> {
                 admins: from.list(Self::array)?,
                 gateways: from.list(Self::array)?,
                 development: from.flag()?,
+                joint: salt.starts_with(b"gs:rules") && salt[12..].starts_with(b"gs:joint"),
+                rules: 1,
             })
         })?;
         genesis.bytes = self.bytes[span].to_vec();
@@ -440,7 +466,43 @@ impl Reader<'_> {
                 reading: self.int()?,
                 stage: self.flag()?,
             },
+            25 => {
+                let terms = self.terms()?;
+                self.newer = true;
+                Action::Propose {
+                    terms,
+                    priority: self.int()?,
+                    notice: self.uint()?,
+                }
+            }
+            26 => Action::Confirm {
+                contract: self.name()?,
+                terms: self.array()?,
+            },
+            27 => Action::Access(AccessChange::Grant(self.grant()?)),
+            28 => Action::Access(AccessChange::Revoke(self.grant()?)),
+            29 => Action::Access(AccessChange::SetAdmins(self.list(Self::array)?)),
+            30 => Action::Access(AccessChange::ReplaceKey(self.array()?, self.option(Self::array)?)),
+            31 => Action::Access(AccessChange::SetPolicy(Policy {
+                auto: self.flag()?,
+                grace: self.uint()?,
+                window: self.uint()?,
+            })),
+            32 => Action::Access(AccessChange::Withdraw(self.array()?)),
             _ => return None,
+        })
+    }
+
+    fn grant(&mut self) -> Option<Grant> {
+        Some(Grant {
+            key: self.array()?,
+            role: self.name()?,
+            scope: match self.byte()? {
+                0 => Scope::All,
+                1 => Scope::Prefix(self.name()?),
+                2 => Scope::Asset(self.name()?),
+                _ => return None,
+            },
         })
     }
 

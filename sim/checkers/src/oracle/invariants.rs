@@ -13,6 +13,7 @@ pub fn check(book: &Book) -> Vec<(&'static str, String)> {
     found("conservation", conservation(&book.oracle))
         .chain(found("contract caps", caps(&book.oracle)))
         .chain(found("upstream", upstream(book)))
+        .chain(found("authority", book.unconsented.clone()))
         .collect()
 }
 

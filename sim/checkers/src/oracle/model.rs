@@ -163,6 +163,14 @@ impl Contract {
             && self.terms.valid_until.is_none_or(|last| epoch <= last)
     }
 
+    /// Whether it is valid in this epoch or a later one.
+    pub(super) fn is_valid_since(&self, epoch: u64) -> bool {
+        // It can only become valid where its status changes or its terms begin.
+        let changes = self.status.values().map(|(from, _)| from);
+        let mut candidates = changes.chain(self.terms.valid_from).chain([epoch]);
+        candidates.any(|from| from >= epoch && self.is_valid(from))
+    }
+
     pub(super) fn sells(&self) -> bool {
         self.terms.direction == "to"
     }
@@ -526,6 +534,11 @@ impl Oracle {
         for gone in self.statements.drain(len..) {
             self.by_epoch.entry(gone.epoch).or_default().pop();
         }
+    }
+
+    /// The epochs that have statements.
+    pub(super) fn epochs(&self) -> impl Iterator<Item = u64> {
+        self.by_epoch.keys().copied()
     }
 
     /// The statements of an epoch, in booking order.

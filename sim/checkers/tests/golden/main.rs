@@ -21,6 +21,7 @@ mod log;
 mod metrics;
 mod monitor;
 mod oracle;
+mod parties;
 #[path = "../../../src/harness/product.rs"]
 mod product;
 mod raft;

@@ -61,7 +61,7 @@ fn damaged(value: &Value, rng: &mut Rng) -> Value {
     }
 }
 
-fn histories() -> u64 {
+pub(super) fn histories() -> u64 {
     std::env::var("CHECKERS_HISTORIES")
         .ok()
         .and_then(|n| n.parse().ok())

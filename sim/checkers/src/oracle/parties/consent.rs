@@ -1,0 +1,244 @@
+//! Who has to sign an action besides its author, and from which epoch it applies.
+
+use std::collections::BTreeSet;
+
+use super::roles::View;
+use super::state::{EPOCHS, current_epoch};
+use crate::oracle::digest::{self, Hash, Key};
+use crate::oracle::entry::Action;
+use crate::oracle::model::{Contract, ROOT, Refused, Terms};
+
+/// What an action needs.
+pub(super) struct Needs {
+    /// The sides of a contract, for which nobody can stand in.
+    pub(super) sides: BTreeSet<String>,
+    /// Those whose past it touches, for which the admins can.
+    pub(super) counterparties: BTreeSet<String>,
+    /// The action, with the `valid_from` that applies.
+    pub(super) action: Action,
+}
+
+/// Assets that a change starts from.
+#[derive(Default)]
+struct Start {
+    alone: BTreeSet<String>,
+    with_those_below: BTreeSet<String>,
+}
+
+impl Start {
+    fn of_contract(terms: &Terms) -> Start {
+        Start {
+            with_those_below: [terms.asset.clone(), terms.partner.clone()].into(),
+            ..Start::default()
+        }
+    }
+
+    fn add(&mut self, other: Start) {
+        self.alone.extend(other.alone);
+        self.with_those_below.extend(other.with_those_below);
+    }
+}
+
+/// The items of a batch, or the action itself.
+fn items(action: &mut Action) -> &mut [Action] {
+    match action {
+        Action::Batch { items } => items,
+        single => std::slice::from_mut(single),
+    }
+}
+
+/// For an asset, a merit order or a new contract: what it changes of the terms, if anything, and its `valid_from`.
+fn terms_of(item: &mut Action) -> Option<(Option<Start>, &mut Option<u64>)> {
+    Some(match item {
+        Action::UpsertAsset {
+            asset,
+            rule,
+            valid_from,
+            ..
+        } => {
+            let start = rule.as_ref().map(|rule| Start {
+                alone: rule.iter().flatten().cloned().collect(),
+                with_those_below: [asset.clone()].into(),
+            });
+            (start, valid_from)
+        }
+        Action::SetMeritOrder {
+            asset, valid_from, ..
+        } => {
+            let start = Start {
+                alone: [asset.clone()].into(),
+                ..Start::default()
+            };
+            (Some(start), valid_from)
+        }
+        Action::AddContract { terms, .. } => (Some(Start::of_contract(terms)), &mut terms.valid_from),
+        _ => return None,
+    })
+}
+
+impl View<'_> {
+    /// What an action needs that its author's roles allow.
+    pub(super) fn needs(&self, author: &Key, action: &Action) -> Result<Needs, Refused> {
+        let current = current_epoch(self.oracle);
+        let mut action = action.clone();
+        let mut sides = BTreeSet::new();
+        // What it changes in epochs that have begun, and from when.
+        let mut past: Vec<(Start, u64)> = Vec::new();
+        match &mut action {
+            Action::Confirm { contract, terms } => {
+                let from = self.confirmed_from(contract, terms)?;
+                past.push((Start::of_contract(&self.contract(contract)?.terms), from));
+            }
+            Action::ChangeContract {
+                contract,
+                change,
+                valid_from,
+            } => {
+                let contract = self.contract(contract)?;
+                if change == "cancel" && contract.status(EPOCHS - 1) == "proposed" {
+                    valid_from.get_or_insert(0);
+                } else {
+                    let (from, needs_both) = self.change(contract, change, *valid_from)?;
+                    *valid_from = Some(from);
+                    let start = Start::of_contract(&contract.terms);
+                    if needs_both {
+                        sides.clone_from(&start.with_those_below);
+                    }
+                    past.push((start, from));
+                }
+            }
+            _ => {}
+        }
+        for (meter, epoch) in self.values(&action) {
+            if self.parties.is_beyond_window(epoch, current) {
+                let start = Start {
+                    alone: [meter].into(),
+                    ..Start::default()
+                };
+                past.push((start, epoch));
+            }
+        }
+        let mut undated = Start::default();
+        for (start, valid_from) in items(&mut action).iter_mut().filter_map(terms_of) {
+            match (start, *valid_from) {
+                (Some(start), Some(from)) => past.push((start, from)),
+                (Some(start), None) => undated.add(start),
+                (None, _) => {}
+            }
+        }
+        let is_foreign = |party: &String| !self.parties.operates(author, party);
+        if self.counterparties(undated, 0).iter().any(is_foreign) {
+            for (_, valid_from) in items(&mut action).iter_mut().filter_map(terms_of) {
+                valid_from.get_or_insert(current + 1);
+            }
+        }
+        let (mut all, mut since) = (Start::default(), current);
+        for (start, from) in past.into_iter().filter(|(_, from)| *from <= current) {
+            all.add(start);
+            since = since.min(from);
+        }
+        Ok(Needs {
+            sides,
+            counterparties: self.counterparties(all, since),
+            action,
+        })
+    }
+
+    /// The epoch from which a confirmation of these terms activates a contract.
+    pub(in crate::oracle) fn confirmed_from(&self, id: &str, terms: &Hash) -> Result<u64, Refused> {
+        let (contract, proposal) = (self.contract(id)?, self.parties.proposals.get(id));
+        if contract.status(EPOCHS - 1) != "proposed" {
+            return Err("contract_status".into());
+        }
+        if digest::terms(&contract.terms, self.notice(contract)) != *terms {
+            return Err("terms_differ".into());
+        }
+        let first = contract.terms.valid_from.unwrap_or(0);
+        Ok(match proposal {
+            Some(proposal) if !proposal.dated => first.max(current_epoch(self.oracle) + 1),
+            _ => first,
+        })
+    }
+
+    fn notice(&self, contract: &Contract) -> u64 {
+        let proposal = self.parties.proposals.get(&contract.terms.id);
+        proposal.map_or(0, |proposal| proposal.notice)
+    }
+
+    /// From when a change of a contract applies, and whether it needs both sides.
+    fn change(&self, contract: &Contract, change: &str, given: Option<u64>) -> Result<(u64, bool), Refused> {
+        let activates = change == "activate" || change == "confirm";
+        let notice = if activates { 0 } else { self.notice(contract) };
+        let default = (current_epoch(self.oracle) + 1 + notice).min(EPOCHS - 1);
+        let from = given.unwrap_or(default);
+        let status = contract.status(from);
+        let is_possible = match change {
+            "cancel" => true,
+            "confirm" => status == "proposed" || status == "active",
+            _ => status == "suspended" || status == "active",
+        };
+        if !is_possible {
+            return Err("contract_status".into());
+        }
+        let terms = &contract.terms;
+        let is_bound = terms.delivery == "firm" && terms.valid_until.is_some_and(|until| until >= from);
+        Ok((
+            from,
+            activates || from < default || is_bound || status == "cancelled",
+        ))
+    }
+
+    /// The sides of contracts that a chain of links reaches.
+    fn counterparties(&self, start: Start, since: u64) -> BTreeSet<String> {
+        if start.alone.is_empty() && start.with_those_below.is_empty() {
+            return BTreeSet::new();
+        }
+        // Pairs of an asset and an upstream of it.
+        let mut rules: BTreeSet<(&String, &String)> = BTreeSet::new();
+        for (asset, dated) in &self.oracle.rules {
+            let later = dated
+                .values()
+                .filter(|(from, _)| *from > since)
+                .map(|(_, rule)| rule);
+            let upstreams = later.chain([dated.at(since)]).flat_map(|rule| rule.names());
+            rules.extend(
+                upstreams
+                    .filter(|name| *name != ROOT)
+                    .map(|upstream| (asset, upstream)),
+            );
+        }
+        let valid = self
+            .oracle
+            .contracts
+            .values()
+            .filter(|contract| contract.is_valid_since(since));
+        let contracts: Vec<[&String; 2]> = valid
+            .map(|valid| [&valid.terms.asset, &valid.terms.partner])
+            .collect();
+
+        let mut reached: BTreeSet<&String> = start.alone.iter().collect();
+        let mut heads: BTreeSet<&String> = start.with_those_below.iter().collect();
+        let mut sides = BTreeSet::new();
+        loop {
+            let before = reached.len() + heads.len();
+            reached.extend(&heads);
+            for contract in &contracts {
+                if contract.iter().any(|side| reached.contains(side)) {
+                    sides.extend(*contract);
+                    heads.extend(*contract);
+                }
+            }
+            for (asset, upstream) in &rules {
+                if reached.contains(asset) {
+                    reached.insert(upstream);
+                }
+                if heads.contains(upstream) {
+                    heads.insert(asset);
+                }
+            }
+            if reached.len() + heads.len() == before {
+                return sides.into_iter().cloned().collect();
+            }
+        }
+    }
+}

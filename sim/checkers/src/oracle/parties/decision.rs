@@ -1,0 +1,109 @@
+//! Decides whether a signed action is refused, waits for more signatures, or is executed.
+
+use std::collections::BTreeSet;
+
+use super::roles::{View, is_for_admins};
+use crate::oracle::digest::{Hash, Key};
+use crate::oracle::entry::Action;
+use crate::oracle::grant::AccessChange;
+use crate::oracle::model::Refused;
+
+/// What becomes of an action that isn't refused.
+pub(in crate::oracle) enum Decision {
+    Execute(Box<Allowed>),
+    /// It lacks the operators of these assets, or so many admins.
+    Wait(Vec<String>, usize),
+}
+
+/// An action that has all signatures.
+pub(in crate::oracle) struct Allowed {
+    /// With the `valid_from` that applies.
+    pub(in crate::oracle) action: Action,
+    pub(in crate::oracle) author: Key,
+    /// What it shows about a run's coverage.
+    pub(in crate::oracle) reached: Vec<&'static str>,
+    pub(super) signers: BTreeSet<Key>,
+}
+
+impl View<'_> {
+    /// Decides on a signature of the action with this digest.
+    pub(in crate::oracle) fn decide(
+        &self,
+        signer: &Key,
+        action: &Action,
+        digest: &Hash,
+    ) -> Result<Decision, Refused> {
+        let parties = self.parties;
+        let is_admin = parties.admins.contains(signer);
+        let earlier = parties.signers(digest, self.oracle.clock.0);
+        let signers: BTreeSet<Key> = earlier.iter().chain([signer]).copied().collect();
+        let execute = |author: &Key, action: Action, why: Option<&'static str>| {
+            Ok(Decision::Execute(Box::new(Allowed {
+                reached: why.into_iter().chain(self.kind(author, &action)).collect(),
+                action,
+                author: *author,
+                signers: signers.clone(),
+            })))
+        };
+        if parties.is_gateway(signer) {
+            return match is_admin || parties.development || !is_for_admins(action) {
+                true => execute(signer, action.clone(), None),
+                false => Err("not_admin".into()),
+            };
+        }
+        let admins = parties.admins_lacking(&signers);
+        let own = self.may(signer, action);
+        let mut candidates = std::iter::once(signer).chain(&earlier);
+        let Some(author) = candidates.find(|key| self.may(key, action).is_ok()) else {
+            if !(is_admin && is_for_admins(action)) {
+                own?;
+            }
+            return match admins {
+                0 => execute(signer, action.clone(), Some("an action of the admins' majority")),
+                _ => Ok(Decision::Wait(Vec::new(), admins)),
+            };
+        };
+        let needs = self.needs(author, action)?;
+        let mut needed = needs.sides.union(&needs.counterparties);
+        if !is_admin && !needed.any(|party| parties.operates(signer, party)) {
+            own?;
+        }
+        let lacking = |keys: &BTreeSet<Key>, assets: &BTreeSet<String>| -> BTreeSet<String> {
+            let unsigned = |asset: &&String| !keys.iter().any(|key| parties.operates(key, asset));
+            assets.iter().filter(unsigned).cloned().collect()
+        };
+        let (sides, others) = (
+            lacking(&signers, &needs.sides),
+            lacking(&signers, &needs.counterparties),
+        );
+        let first = |assets: BTreeSet<String>| assets.into_iter().take(16).collect();
+        match (sides.is_empty(), others.is_empty() || admins == 0) {
+            (false, true) => return Ok(Decision::Wait(first(sides), 0)),
+            (false, false) => return Ok(Decision::Wait(first(&sides | &others), 0)),
+            (true, false) => return Ok(Decision::Wait(first(others), admins)),
+            (true, true) => {}
+        }
+        let alone = [*author].into();
+        let why = if !others.is_empty() {
+            Some("the past changed with the admins' consent")
+        } else if !lacking(&alone, &needs.sides).is_empty() {
+            Some("a contract changed by both sides")
+        } else if !lacking(&alone, &needs.counterparties).is_empty() {
+            Some("the past changed with the counterparties' consent")
+        } else {
+            None
+        };
+        execute(author, needs.action, why)
+    }
+
+    fn kind(&self, author: &Key, action: &Action) -> Option<&'static str> {
+        match action {
+            Action::Confirm { .. } => Some("a proposal confirmed"),
+            Action::Access(AccessChange::Revoke(_)) => Some("a grant revoked"),
+            Action::Access(AccessChange::ReplaceKey(..)) => Some("a key replaced"),
+            Action::Access(AccessChange::SetAdmins(_)) => Some("the admins replaced"),
+            Action::SealEpoch { .. } if self.is_node(author) => Some("an epoch sealed by a node's key"),
+            _ => None,
+        }
+    }
+}

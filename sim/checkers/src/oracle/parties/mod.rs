@@ -1,0 +1,15 @@
+//! Several parties (docs/rules.md, section 8).
+//!
+//! `state` holds keys, grants, proposals and pending actions. `roles` says what a key may ask for, `consent` who else has to sign, and
+//! `decision` combines both. `past` checks by allocation that the rules on consent are sufficient.
+
+mod consent;
+mod decision;
+mod past;
+mod roles;
+mod state;
+
+pub(super) use decision::Decision;
+pub(super) use past::Past;
+pub(super) use roles::View;
+pub use state::Parties;

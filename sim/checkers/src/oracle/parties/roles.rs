@@ -1,0 +1,202 @@
+//! What a key's own roles allow.
+
+use std::collections::BTreeMap;
+
+use super::state::{Parties, current_epoch};
+use crate::oracle::digest::{Key, hex};
+use crate::oracle::entry::Action;
+use crate::oracle::grant::{AccessChange, Scope};
+use crate::oracle::model::{Contract, Oracle, ROOT, Refused, Terms};
+
+/// All that authorization depends on.
+pub(in crate::oracle) struct View<'a> {
+    pub(in crate::oracle) parties: &'a Parties,
+    pub(in crate::oracle) oracle: &'a Oracle,
+    /// The nodes' keys in force.
+    pub(in crate::oracle) nodes: &'a BTreeMap<u64, Key>,
+}
+
+/// Whether the admins may take an action.
+pub(super) fn is_for_admins(action: &Action) -> bool {
+    match action {
+        Action::Access(change) => !matches!(change, AccessChange::Withdraw(_)),
+        Action::SetAuditRule { .. }
+        | Action::AdoptRules { .. }
+        | Action::RegisterNode { .. }
+        | Action::PromoteNode { .. }
+        | Action::RevokeNode { .. } => true,
+        _ => false,
+    }
+}
+
+impl View<'_> {
+    /// Whether an envelope of this key with this action may reach the log.
+    pub(in crate::oracle) fn knows(&self, key: &Key, action: &Action) -> bool {
+        let for_this = match action {
+            Action::Approve { asset, .. } => self.audits(key, asset),
+            Action::KnowRules { node, .. } => self.nodes.get(node) == Some(key),
+            Action::SealEpoch { under: None, .. } => self.is_node(key) && self.parties.policy.is_some(),
+            _ => false,
+        };
+        (for_this || self.parties.has_rights(key)) && !self.parties.revoked.contains(key)
+    }
+
+    /// The refusal of a key that isn't known. Only its holder learns which role it lacks.
+    pub(in crate::oracle) fn refuse_stranger(
+        &self,
+        key: &Key,
+        action: &Action,
+        is_signed: impl Fn() -> bool,
+    ) -> Refused {
+        match self.may(key, action) {
+            _ if self.parties.revoked.contains(key) => "signer_revoked".into(),
+            _ if self.parties.joint && !is_signed() => "bad_signature".into(),
+            Err(lacking) if self.parties.joint => lacking,
+            _ => "unknown_signer".into(),
+        }
+    }
+
+    /// Whether a key's roles allow an action.
+    pub(super) fn may(&self, key: &Key, action: &Action) -> Result<(), Refused> {
+        let on = |role: &str, asset: &str| self.role(key, role, Scope::Asset(asset.to_owned()));
+        let seals = |asset: &str, epoch: u64| on("operator", asset).and(self.has_ended(epoch));
+        let sides =
+            |terms: &Terms| [&terms.asset, &terms.partner].map(|side| self.parties.operates(key, side));
+        let both = |terms: &Terms| match sides(terms) {
+            [true, true] => Ok(()),
+            _ => Err("needs_both_sides".to_owned()),
+        };
+        match action {
+            Action::Batch { items } => items.iter().enumerate().try_for_each(|(place, item)| {
+                self.may(key, item)
+                    .map_err(|code| format!("{code} in item {place}"))
+            }),
+            Action::UpsertAsset { asset, rule, .. } => {
+                on("operator", asset)?;
+                let mut upstreams = rule.iter().flatten().flatten().filter(|name| *name != ROOT);
+                upstreams.try_for_each(|upstream| on("operator", upstream).or(on("member", upstream)))
+            }
+            Action::SetMeritOrder { asset, .. } => on("operator", asset),
+            Action::AddContract { terms, .. } | Action::Propose { terms, .. }
+                if sides(terms) == [false; 2] =>
+            {
+                on("operator", &terms.asset)
+            }
+            Action::AddContract { terms, .. } => both(terms),
+            Action::Propose { .. } => Ok(()),
+            Action::ChangeContract { contract, .. } | Action::Confirm { contract, .. } => {
+                let terms = &self.contract(contract)?.terms;
+                if sides(terms) == [false; 2] {
+                    // It names no side, which is not the signer's business.
+                    return Err("missing_role".into());
+                }
+                match (action, self.parties.proposals.get(contract)) {
+                    (Action::ChangeContract { change, .. }, _) if change != "confirm" => Ok(()),
+                    (Action::Confirm { .. }, Some(proposal))
+                        if self.parties.operates(key, &proposal.offered_to) =>
+                    {
+                        Ok(())
+                    }
+                    _ => both(terms),
+                }
+            }
+            Action::Settle { settlements: values } | Action::SetTotals { totals: values } => {
+                values.iter().try_for_each(|value| {
+                    on("metering", &value.meter)?;
+                    let sealed = value.autoseal.and_then(|back| value.epoch.checked_sub(back));
+                    sealed.map_or(Ok(()), |epoch| seals(&value.meter, epoch))
+                })
+            }
+            Action::AddRoster { meters, .. } => meters.iter().try_for_each(|meter| on("metering", meter)),
+            Action::SettleRoster { .. } => {
+                let values = self.values(action);
+                values.iter().try_for_each(|(meter, _)| on("metering", meter))
+            }
+            Action::UpdateReading { meter, .. } => on("metering", meter),
+            Action::Seal { asset, epoch } | Action::Correct { asset, epoch } => seals(asset, *epoch),
+            Action::SealEpoch { epoch, under } => match under.as_deref() {
+                None if self.is_node(key) => self.is_due(*epoch),
+                None | Some(ROOT) => self.role(key, "operator", Scope::All).and(self.has_ended(*epoch)),
+                Some(asset) => seals(asset, *epoch),
+            },
+            Action::Approve { asset, .. } if self.audits(key, asset) => Ok(()),
+            Action::Approve { .. } => Err("not_auditor".into()),
+            Action::KnowRules { .. } | Action::Access(AccessChange::Withdraw(_)) => Ok(()),
+            Action::Access(AccessChange::Grant(grant) | AccessChange::Revoke(grant))
+                if grant.role == "member" || grant.role == "reader" =>
+            {
+                self.role(key, "operator", grant.scope.clone())
+            }
+            Action::Access(_)
+            | Action::SetAuditRule { .. }
+            | Action::AdoptRules { .. }
+            | Action::RegisterNode { .. }
+            | Action::PromoteNode { .. }
+            | Action::RevokeNode { .. } => Err("not_admin".into()),
+        }
+    }
+
+    /// The meters for which an action books values, each with the epoch from which it does.
+    pub(super) fn values(&self, action: &Action) -> Vec<(String, u64)> {
+        match action {
+            Action::Settle { settlements: values } | Action::SetTotals { totals: values } => values
+                .iter()
+                .map(|value| (value.meter.clone(), value.epoch))
+                .collect(),
+            Action::SettleRoster {
+                roster, epoch, rows, ..
+            } => {
+                let meter = |place: u32| self.oracle.rosters.get(roster)?.get(place as usize);
+                let meters = rows.iter().filter_map(|(place, ..)| meter(*place));
+                meters.map(|meter| (meter.clone(), *epoch)).collect()
+            }
+            Action::UpdateReading { meter, .. } => {
+                let last = self.oracle.readings.get(meter).into_iter();
+                last.map(|last| (meter.clone(), last.time / self.oracle.clock.1))
+                    .collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    pub(super) fn contract(&self, id: &str) -> Result<&Contract, Refused> {
+        self.oracle
+            .contracts
+            .get(id)
+            .ok_or_else(|| "unknown_contract".into())
+    }
+
+    pub(super) fn is_node(&self, key: &Key) -> bool {
+        self.nodes.values().any(|own| own == key)
+    }
+
+    fn audits(&self, key: &Key, asset: &str) -> bool {
+        let rule = self.oracle.audit.get(asset);
+        rule.is_some_and(|(_, auditors)| auditors.contains(&hex(key)))
+    }
+
+    fn role(&self, key: &Key, role: &str, scope: Scope) -> Result<(), Refused> {
+        match self.parties.holds(key, role, &scope) {
+            true => Ok(()),
+            false => Err(format!("missing_role {role} {scope}")),
+        }
+    }
+
+    fn has_ended(&self, epoch: u64) -> Result<(), Refused> {
+        match epoch < current_epoch(self.oracle) {
+            true => Ok(()),
+            false => Err("epoch_not_ended".into()),
+        }
+    }
+
+    fn is_due(&self, epoch: u64) -> Result<(), Refused> {
+        match self.parties.policy {
+            Some(policy)
+                if policy.auto && epoch.saturating_add(policy.grace) < current_epoch(self.oracle) =>
+            {
+                Ok(())
+            }
+            _ => Err("not_due".into()),
+        }
+    }
+}

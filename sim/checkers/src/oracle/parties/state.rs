@@ -1,0 +1,248 @@
+//! Keys, grants, proposals and pending actions, and the actions that change them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::oracle::digest::{Hash, Key};
+use crate::oracle::entry::Genesis;
+use crate::oracle::grant::{AccessChange, Grant, Policy, Scope};
+use crate::oracle::model::{Oracle, Refused, Terms};
+
+const HOUR_MS: u64 = 3_600_000;
+const DAY_MS: u64 = 24 * HOUR_MS;
+/// Epochs and notice periods are below this.
+pub(super) const EPOCHS: u64 = 1 << 40;
+
+/// Who has which rights.
+#[derive(Clone, Debug, Default)]
+pub struct Parties {
+    /// Whether the cluster was founded jointly.
+    pub joint: bool,
+    /// The admins in force.
+    pub admins: BTreeSet<Key>,
+    /// The grants in force.
+    pub grants: BTreeSet<Grant>,
+    /// The keys that were replaced or revoked, except those of nodes.
+    pub revoked: BTreeSet<Key>,
+    pub(super) development: bool,
+    pub(super) gateways: BTreeSet<Key>,
+    pub(super) policy: Option<Policy>,
+    /// The correction window while there is no policy.
+    first_window: u64,
+    pub(super) proposals: BTreeMap<String, Proposal>,
+    pending: BTreeMap<Hash, Pending>,
+}
+
+/// What a proposal adds to its contract.
+#[derive(Clone, Debug)]
+pub(super) struct Proposal {
+    pub(super) notice: u64,
+    pub(super) offered_to: String,
+    /// Whether it named a `valid_from`.
+    pub(super) dated: bool,
+}
+
+#[derive(Clone, Debug)]
+struct Pending {
+    first_signed: u64,
+    bytes: usize,
+    signers: BTreeSet<Key>,
+}
+
+impl Pending {
+    fn is_open(&self, now: u64) -> bool {
+        now <= self.first_signed + 30 * DAY_MS && !self.signers.is_empty()
+    }
+}
+
+/// The epoch of the ledger's time.
+pub(super) fn current_epoch(oracle: &Oracle) -> u64 {
+    oracle.clock.0 / oracle.clock.1
+}
+
+fn require(holds: bool, otherwise: &str) -> Result<(), Refused> {
+    holds.then_some(()).ok_or_else(|| otherwise.to_owned())
+}
+
+impl Parties {
+    pub(in crate::oracle) fn of(genesis: &Genesis) -> Parties {
+        let epochs = |ms: u64| ms.div_ceil(genesis.epoch_ms.max(1));
+        let policy = Policy {
+            auto: true,
+            grace: epochs(HOUR_MS),
+            window: epochs(90 * DAY_MS),
+        };
+        Parties {
+            joint: genesis.joint,
+            admins: genesis.admins.iter().copied().collect(),
+            development: genesis.development,
+            gateways: genesis.gateways.iter().copied().collect(),
+            policy: genesis.joint.then_some(policy),
+            first_window: policy.window,
+            ..Parties::default()
+        }
+    }
+
+    /// Whether a key has a role on all of a scope.
+    pub fn holds(&self, key: &Key, role: &str, scope: &Scope) -> bool {
+        let mut grants = self.grants.iter();
+        grants.any(|grant| grant.key == *key && grant.role == role && grant.scope.includes(scope))
+    }
+
+    pub(super) fn operates(&self, key: &Key, asset: &str) -> bool {
+        self.holds(key, "operator", &Scope::Asset(asset.to_owned()))
+    }
+
+    /// Whether a key has any grant.
+    pub fn has_grants(&self, key: &Key) -> bool {
+        self.grants.iter().any(|grant| grant.key == *key)
+    }
+
+    /// Whether a key is an admin or a gateway, or has a grant.
+    pub fn has_rights(&self, key: &Key) -> bool {
+        self.admins.contains(key) || self.gateways.contains(key) || self.has_grants(key)
+    }
+
+    /// Whether a key may sign every action of a gateway.
+    pub(super) fn is_gateway(&self, key: &Key) -> bool {
+        self.gateways.contains(key) || (!self.joint && self.admins.contains(key))
+    }
+
+    /// How many admins besides these signers an admin action needs.
+    pub(super) fn admins_lacking(&self, signers: &BTreeSet<Key>) -> usize {
+        let signed = signers.iter().filter(|key| self.admins.contains(*key)).count();
+        let enough = |count: usize| count > 0 && (!self.joint || 2 * count > self.admins.len());
+        (0..).find(|more| enough(signed + more)).unwrap_or_default()
+    }
+
+    /// Whether values of an epoch are older than the correction window.
+    pub(super) fn is_beyond_window(&self, epoch: u64, current: u64) -> bool {
+        let window = self.policy.map_or(self.first_window, |policy| policy.window);
+        epoch.saturating_add(window) < current
+    }
+
+    /// Who has signed the pending action with this digest.
+    pub(super) fn signers(&self, action: &Hash, now: u64) -> BTreeSet<Key> {
+        let open = self.pending.get(action).filter(|pending| pending.is_open(now));
+        open.map(|pending| pending.signers.clone()).unwrap_or_default()
+    }
+
+    /// Records a signature of an action that has so many bytes.
+    pub(in crate::oracle) fn sign(
+        &mut self,
+        key: &Key,
+        action: &Hash,
+        bytes: usize,
+        now: u64,
+    ) -> Result<(), Refused> {
+        self.pending.retain(|_, pending| pending.is_open(now));
+        if !self.pending.contains_key(action) {
+            let own = || self.pending.values().filter(|own| own.signers.contains(key));
+            let all_bytes = bytes + own().map(|own| own.bytes).sum::<usize>();
+            require(own().count() < 256 && all_bytes <= 16 << 20, "too_many_pending")?;
+        }
+        let pending = self.pending.entry(*action).or_insert(Pending {
+            first_signed: now,
+            bytes,
+            signers: BTreeSet::new(),
+        });
+        pending.signers.insert(*key);
+        Ok(())
+    }
+
+    /// An action was executed, so its signatures are used up.
+    pub(in crate::oracle) fn forget(&mut self, action: &Hash) {
+        self.pending.remove(action);
+    }
+
+    /// Executes a change. `of_nodes` has every key that a node ever had.
+    pub(in crate::oracle) fn change(
+        &mut self,
+        change: &AccessChange,
+        signer: &Key,
+        of_nodes: &BTreeSet<Key>,
+        now: u64,
+    ) -> Result<(), Refused> {
+        let is_free = |key: &Key| !self.revoked.contains(key) && !of_nodes.contains(key);
+        match change {
+            AccessChange::Grant(grant) => {
+                require(is_free(&grant.key), "key_taken")?;
+                self.grants.insert(grant.clone());
+            }
+            AccessChange::Revoke(grant) => require(self.grants.remove(grant), "unknown_grant")?,
+            AccessChange::SetAdmins(admins) => {
+                require(!admins.is_empty(), "last_admin")?;
+                require(admins.iter().all(is_free), "key_taken")?;
+                self.admins = admins.iter().copied().collect();
+            }
+            AccessChange::ReplaceKey(old, new) => {
+                require(self.has_rights(old), "unknown_key")?;
+                require(
+                    new.is_none_or(|new| is_free(&new) && !self.has_rights(&new)),
+                    "key_taken",
+                )?;
+                self.replace(old, *new)?;
+            }
+            AccessChange::SetPolicy(policy) => self.policy = Some(*policy),
+            AccessChange::Withdraw(action) => {
+                let open = self
+                    .pending
+                    .get_mut(action)
+                    .filter(|pending| pending.is_open(now));
+                require(
+                    open.is_some_and(|pending| pending.signers.remove(signer)),
+                    "unknown_pending",
+                )?;
+            }
+        }
+        Ok(())
+    }
+
+    fn replace(&mut self, old: &Key, new: Option<Key>) -> Result<(), Refused> {
+        let successor = |key: &Key| if key == old { new } else { Some(*key) };
+        let admins: BTreeSet<Key> = self.admins.iter().filter_map(successor).collect();
+        require(!admins.is_empty(), "last_admin")?;
+        self.admins = admins;
+        self.gateways = self.gateways.iter().filter_map(successor).collect();
+        let passed_on = |grant: &Grant| {
+            let key = successor(&grant.key)?;
+            Some(Grant { key, ..grant.clone() })
+        };
+        self.grants = self.grants.iter().filter_map(passed_on).collect();
+        for pending in self.pending.values_mut() {
+            pending.signers.remove(old);
+        }
+        self.revoked.insert(*old);
+        Ok(())
+    }
+
+    /// Adds a proposed contract, and returns its `valid_from`.
+    pub(in crate::oracle) fn propose(
+        &mut self,
+        oracle: &mut Oracle,
+        signer: &Key,
+        terms: &Terms,
+        priority: i64,
+        notice: u64,
+    ) -> Result<u64, Refused> {
+        let offered_to = match self.is_gateway(signer) || self.operates(signer, &terms.asset) {
+            true => &terms.partner,
+            false => &terms.asset,
+        };
+        let stored = Terms {
+            valid_from: terms.valid_from.or(Some(current_epoch(oracle) + 1)),
+            ..terms.clone()
+        };
+        let mut tried = oracle.clone();
+        let valid_from = tried.add_contract(stored, "proposed", priority)?;
+        require(notice < EPOCHS, "out_of_range")?;
+        require(oracle.known(offered_to), "unknown_asset")?;
+        *oracle = tried;
+        let proposal = Proposal {
+            notice,
+            offered_to: offered_to.clone(),
+            dated: terms.valid_from.is_some(),
+        };
+        self.proposals.insert(terms.id.clone(), proposal);
+        Ok(valid_from)
+    }
+}

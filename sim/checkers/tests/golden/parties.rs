@@ -1,0 +1,75 @@
+//! Several parties: on generated logs, the ledger and the oracle agree, also after restores, and nobody's past changes without consent.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checkers::consensus::replay::{self, Files, Snapshots};
+use checkers::oracle::comparison::Payload;
+use checkers::oracle::invariants;
+use checkers::subject::Subject as _;
+use loggen::Log;
+
+use super::oracle::histories;
+use super::product::Product;
+
+#[test]
+fn the_ledger_and_the_oracle_agree_on_who_may_do_what() {
+    let (mut seen, mut codes) = (BTreeMap::<&str, u64>::new(), BTreeSet::new());
+    for seed in 0..histories() {
+        let log = Log::parties(seed, 120);
+        let (mut ledger, mut snapshots) = (Product::new(), Snapshots::new());
+        for (index, payload) in &log.entries {
+            let Payload::App(bytes) = payload else { continue };
+            ledger.apply(*index, bytes);
+            if index % 50 == seed % 50 {
+                snapshots.insert(*index, vec![(*index, ledger.snapshot().into())]);
+            }
+        }
+        let (comparison, restored) = replay::check::<Product>(&log.entries, &snapshots, &Files::new());
+        assert_eq!(comparison.differences.first(), None, "seed {seed}");
+        assert_eq!(restored, [""; 0], "seed {seed}");
+        assert_eq!(invariants::check(&comparison.book), [], "seed {seed}");
+        for (what, times) in comparison.seen {
+            *seen.entry(what).or_default() += times;
+        }
+        codes.extend(
+            comparison
+                .first_answers
+                .into_iter()
+                .filter_map(|first| first.code),
+        );
+    }
+    println!("{seen:#?}");
+    for what in [
+        "a pending action",
+        "an action of the admins' majority",
+        "a proposal confirmed",
+        "a contract changed by both sides",
+        "the past changed with the counterparties' consent",
+        "the past changed with the admins' consent",
+        "a past delivery changed",
+        "a grant revoked",
+        "a key replaced",
+        "the admins replaced",
+        "an envelope of a revoked key refused",
+        "an epoch sealed by a node's key",
+        "a contract served",
+    ] {
+        assert!(seen.get(what) >= Some(&10), "few logs reach {what}: {seen:?}");
+    }
+    for code in [
+        "missing_role",
+        "needs_both_sides",
+        "terms_differ",
+        "not_admin",
+        "not_due",
+        "epoch_not_ended",
+        "key_taken",
+        "last_admin",
+        "unknown_grant",
+        "unknown_key",
+        "unknown_pending",
+        "too_many_pending",
+    ] {
+        assert!(codes.contains(code), "no log has the refusal {code}: {codes:?}");
+    }
+}

@@ -1,0 +1,462 @@
+//! Logs of several parties: roles, proposals, co-signatures, and keys that are revoked or replaced, while time moves through the epochs
+//! in use. Most clusters are founded jointly; in the others the parties work beside a gateway.
+
+use ed25519_dalek::SigningKey;
+use ledger::base::units::{EPOCHS, Epoch, Timestamp};
+use ledger::model::contract::{Change, Status};
+use ledger::state::access::PENDING_MS;
+use ledger::{
+    Action, AssetId, Body, Digest, Envelope, Genesis, Grant, PublicKey, Role, Scope, SealPolicy, Signature,
+};
+
+use crate::actions::ActionGenerator;
+use crate::cluster::{ADMIN, GATEWAY, genesis, key, public};
+use crate::log::{AUDITORS, Log};
+use crate::rng::Rng;
+
+const DAY_MS: u64 = 24 * 3_600_000;
+/// The bytes that the keys are made of.
+const ADMINS: [u8; 5] = [ADMIN, 3, 4, 5, 6];
+const OPERATORS: [u8; 3] = [11, 12, 13];
+const METERING: u8 = 21;
+/// These begin without any right.
+const SPARE: [u8; 4] = [31, 32, 33, 34];
+const NODES: [u8; 2] = [101, 102];
+
+/// A log in the making, and every key that may sign in it.
+struct Parties {
+    log: Log,
+    keys: Vec<SigningKey>,
+    assets: u64,
+    epoch_ms: u64,
+    /// Every action that was ever pending, to sign again after it was executed or has expired.
+    waited: Vec<Action>,
+}
+
+fn epoch(number: u64) -> Epoch {
+    Epoch::new(number).expect("in range")
+}
+
+fn asset(name: &str) -> AssetId {
+    name.parse().expect("a name")
+}
+
+fn one_of<T: Clone>(rng: &mut Rng, all: &[T]) -> Option<T> {
+    let place = rng.roll().checked_rem(all.len() as u64)?;
+    all.get(usize::try_from(place).ok()?).cloned()
+}
+
+impl Log {
+    /// Generates a log of several parties: their grants and assets, and `entries` more steps.
+    pub fn parties(seed: u64, entries: usize) -> Log {
+        let mut rng = Rng(seed);
+        let (joint, epoch_ms) = (rng.chance(80), rng.pick(&[DAY_MS / 2, DAY_MS]));
+        let admins = &ADMINS[..rng.pick(&[1, 2, 3, 3, 3, 4, 5])];
+        let mut genesis = Genesis {
+            epoch_ms,
+            admins: admins.iter().map(|admin| public(&key(*admin))).collect(),
+            development: !joint && rng.chance(50),
+            ..genesis(3)
+        };
+        if joint {
+            genesis.gateways.clear();
+            genesis = genesis.jointly(2);
+        }
+        let assets = 5 + rng.below(8);
+        let mut generator = ActionGenerator::community(assets);
+        generator.rules = 2;
+        let bytes = [
+            &ADMINS[..],
+            &OPERATORS,
+            &[METERING, GATEWAY, AUDITORS[0]],
+            &SPARE,
+            &NODES,
+        ]
+        .concat();
+        let mut parties = Parties {
+            log: Log::new(genesis, rng, generator),
+            keys: bytes.into_iter().map(key).collect(),
+            assets,
+            epoch_ms,
+            waited: Vec::new(),
+        };
+        parties.log.cluster.now = epoch_ms * parties.log.rng.pick(&[5, 7, 8, 9]);
+        if !joint {
+            // Rules 1 know no roles.
+            let early = parties.grant();
+            parties.by_admins(vec![early]);
+            parties.log.adopt();
+        }
+        parties.found();
+        for _ in 0..entries {
+            parties.step();
+        }
+        if parties.log.rng.chance(5) {
+            parties.flood();
+        }
+        parties.log.finish()
+    }
+}
+
+impl Parties {
+    /// Divides the assets among the operators, and lets them begin to trade.
+    fn found(&mut self) {
+        let grant = |holder: u8, role, scope: &str| Action::Grant {
+            grant: Grant {
+                key: public(&key(holder)),
+                role,
+                scope: scope.parse().expect("a scope"),
+            },
+        };
+        let mut grants = vec![grant(METERING, Role::Metering, "*")];
+        for number in 0..self.assets {
+            let operator = self.log.rng.pick(&OPERATORS);
+            grants.push(grant(operator, Role::Operator, &format!("a{number}")));
+        }
+        for operator in OPERATORS {
+            let role = self.log.rng.pick(&[Role::Member, Role::Member, Role::Metering]);
+            grants.push(grant(operator, role, self.log.rng.pick(&["a*", "a0", "a1*"])));
+        }
+        grants.push(self.policy());
+        self.by_admins(grants);
+        for number in 0..self.assets {
+            self.submit(Action::UpsertAsset {
+                asset: asset(&format!("a{number}")),
+                kind: None,
+                rule: None,
+                metadata: Default::default(),
+            });
+            if self.log.rng.chance(50) {
+                let rule = self.log.upstreams();
+                self.submit(rule);
+            }
+        }
+        for _ in 0..self.log.rng.below(7) {
+            for make in [Self::proposal, Self::confirmation] {
+                let action = make(self);
+                self.submit(action);
+            }
+            let values = self.log.values();
+            self.submit(values);
+        }
+    }
+
+    fn step(&mut self) {
+        let action = match self.log.rng.below(100) {
+            0..24 => return self.cosign(),
+            24..42 => self.log.generator.action(&mut self.log.rng).0,
+            42..48 => self.log.values(),
+            48..54 => self.proposal(),
+            54..61 => self.confirmation(),
+            61..72 => self.contract_change(),
+            72..75 => self.backdated(),
+            75..77 => self.log.generator.batch(&mut self.log.rng),
+            77..79 => self.log.reading(self.epoch_ms),
+            79 => {
+                let actions = self.log.in_bulk();
+                return actions.into_iter().for_each(|action| self.submit(action));
+            }
+            80..92 => self.access(),
+            92..95 => return self.log.resend(),
+            95 => return self.log.attest(),
+            _ => return self.tick(),
+        };
+        self.submit(action);
+    }
+
+    /// To the last or the first millisecond of an epoch, or seldom of a pending action.
+    fn tick(&mut self) {
+        let (cluster, rng) = (&mut self.log.cluster, &mut self.log.rng);
+        let expiry = cluster
+            .ledger
+            .pending_actions()
+            .map(|(_, pending, _)| pending.expires().get());
+        let last = match expiry.min().filter(|_| rng.chance(8)) {
+            Some(expiry) => expiry,
+            None => (cluster.now / self.epoch_ms + 1) * self.epoch_ms - 1,
+        };
+        let is_far = last > cluster.now + PENDING_MS / 2;
+        cluster.now = last + u64::from(rng.chance(if is_far { 50 } else { 80 }));
+        cluster.apply(Body::Tick {});
+    }
+
+    /// Every admin signs each action until it is no longer pending.
+    fn by_admins(&mut self, mut actions: Vec<Action>) {
+        for admin in ADMINS {
+            let cluster = &mut self.log.cluster;
+            if actions.is_empty() {
+                return;
+            }
+            let admin = key(admin);
+            let envelopes = actions
+                .iter()
+                .map(|action| cluster.signed(&admin, action.clone()))
+                .collect();
+            cluster.apply(Body::Envelopes { envelopes });
+            let (access, now) = (cluster.ledger.access(), cluster.ledger.now());
+            actions.retain(|action| access.pending(&action.digest(), now).is_some());
+        }
+    }
+
+    /// Mostly a key that may sign the action and has not yet; otherwise any.
+    fn signer(&mut self, action: &Action) -> SigningKey {
+        let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
+        let pending = ledger.access().pending(&action.digest(), ledger.now());
+        let may_sign = |key: &&SigningKey| {
+            let probe = Envelope {
+                signer: public(key),
+                nonce: [0xff; 16],
+                not_after: Timestamp::ZERO,
+                action: action.clone(),
+                signature: Signature([0; 64]),
+            };
+            let has_signed = pending.is_some_and(|pending| pending.signers().any(|key| *key == probe.signer));
+            !has_signed && ledger.is_new_and_authorized(&probe)
+        };
+        let mut fitting: Vec<&SigningKey> = self.keys.iter().filter(may_sign).collect();
+        // Otherwise gateways and admins, who are many, would take most turns.
+        let has_role = |key: &&SigningKey| ledger.access().has_grants(&public(key));
+        if fitting.iter().any(has_role) && rng.chance(70) {
+            fitting.retain(has_role);
+        }
+        let is_former = |key: &&SigningKey| ledger.access().revoked().contains(&public(key));
+        match rng.below(100) {
+            0..4 => fitting = self.keys.iter().filter(is_former).collect(),
+            4..10 => fitting = self.keys.iter().filter(has_role).collect(),
+            10..15 => fitting.clear(),
+            _ => {}
+        }
+        let chosen = one_of(rng, &fitting).cloned();
+        chosen
+            .or_else(|| one_of(rng, &self.keys))
+            .expect("there are keys")
+    }
+
+    fn submit(&mut self, action: Action) {
+        let signer = self.signer(&action);
+        self.submit_by(&signer, action);
+    }
+
+    fn submit_by(&mut self, signer: &SigningKey, action: Action) {
+        let envelope = self.log.cluster.signed(signer, action.clone());
+        self.log.sent.push(envelope.clone());
+        let outcome = self.log.cluster.submit(envelope);
+        if matches!(outcome, ledger::Outcome::Pending { .. }) && !self.waited.contains(&action) {
+            self.waited.push(action);
+        }
+    }
+
+    /// Signs an action that is or was pending, or withdraws a signature of it.
+    fn cosign(&mut self) {
+        let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
+        let pending = |action: &Action| ledger.access().pending(&action.digest(), ledger.now());
+        let any = rng.chance(10);
+        let newest = self
+            .waited
+            .iter()
+            .rev()
+            .filter(|action| any || pending(action).is_some());
+        let newest: Vec<&Action> = newest.take(if any { 20 } else { 3 }).collect();
+        let Some(action) = one_of(rng, &newest).cloned() else {
+            return;
+        };
+        if !rng.chance(10) {
+            return self.submit(action);
+        }
+        let signers: Vec<PublicKey> = pending(&action)
+            .iter()
+            .flat_map(|own| own.signers().copied())
+            .collect();
+        let signer =
+            one_of(rng, &signers).and_then(|signer| self.keys.iter().find(|key| public(key) == signer));
+        let withdrawal = Action::Withdraw {
+            action: action.digest(),
+        };
+        match signer.filter(|_| rng.chance(80)).cloned() {
+            Some(signer) => self.submit_by(&signer, withdrawal),
+            None => self.submit(withdrawal),
+        }
+    }
+
+    fn proposal(&mut self) -> Action {
+        let rng = &mut self.log.rng;
+        let mut contract = self.log.generator.new_contract(rng);
+        contract.terms.valid_from = rng.maybe(60, |rng| epoch(6 + rng.below(4)));
+        contract.terms.valid_until = rng.maybe(30, |rng| epoch(8 + rng.below(8)));
+        if rng.chance(3) {
+            contract.terms.partner = asset("a99");
+        }
+        Action::ProposeContract {
+            terms: contract.terms,
+            priority: contract.priority,
+            notice: rng.pick(&[0, 0, 0, 0, 1, 1, 1, 2, 2, 5, EPOCHS - 1, EPOCHS]),
+        }
+    }
+
+    /// Mostly of a proposed contract, and mostly with its terms.
+    fn confirmation(&mut self) -> Action {
+        let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
+        let any = rng.chance(10);
+        let all = ledger.assets().flat_map(|asset| ledger.merit_order(&asset.id));
+        let proposed: Vec<_> = all.filter(|own| any || own.status == Status::Proposed).collect();
+        let Some(contract) = one_of(rng, &proposed) else {
+            return Action::ConfirmContract {
+                contract: "k0".parse().expect("a name"),
+                terms: Digest::ZERO,
+            };
+        };
+        let agreement = ledger.access().agreement(&contract.terms.id);
+        let notice = agreement.map_or(0, |agreement| agreement.notice);
+        Action::ConfirmContract {
+            contract: contract.terms.id.clone(),
+            terms: contract.terms.digest(notice + u64::from(rng.chance(8))),
+        }
+    }
+
+    /// A change of an existing contract: undated, or dated around the current epoch and the end of its notice.
+    fn contract_change(&mut self) -> Action {
+        let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
+        let all: Vec<_> = ledger
+            .assets()
+            .flat_map(|asset| ledger.merit_order(&asset.id))
+            .collect();
+        let Some(contract) = one_of(rng, &all).map(|contract| contract.terms.id.clone()) else {
+            return self.proposal();
+        };
+        let (suspend, activate) = (Change::Suspend, Change::Activate);
+        let change = rng.pick(&[
+            suspend,
+            suspend,
+            activate,
+            activate,
+            Change::Cancel,
+            Change::Confirm,
+        ]);
+        let valid_from = match rng.below(10) {
+            0..4 => return Action::ChangeContract { contract, change },
+            4 => rng.pick(&[0, EPOCHS - 1]),
+            _ => self.log.cluster.now / self.epoch_ms + rng.below(6) - 2,
+        };
+        Action::ChangeContractFrom {
+            contract,
+            change,
+            valid_from: epoch(valid_from),
+        }
+    }
+
+    /// A rule, or a contract that is often within one operator's assets, from one of the epochs in use.
+    fn backdated(&mut self) -> Action {
+        if self.log.rng.chance(40) {
+            let rule = self.log.upstreams();
+            return self.log.generator.newer(&mut self.log.rng, rule);
+        }
+        let (access, rng) = (self.log.cluster.ledger.access(), &mut self.log.rng);
+        let mut contract = self.log.generator.new_contract(rng);
+        let operator = public(&key(rng.pick(&OPERATORS)));
+        let all = (0..self.assets).map(|number| asset(&format!("a{number}")));
+        let own: Vec<AssetId> = all
+            .filter(|id| access.holds(&operator, Role::Operator, id))
+            .collect();
+        let terms = &mut contract.terms;
+        for side in [&mut terms.asset, &mut terms.partner] {
+            *side = one_of(rng, &own).unwrap_or_else(|| side.clone());
+        }
+        terms.id = format!("own{}", rng.below(100)).parse().expect("a name");
+        terms.valid_from = rng.maybe(70, |rng| epoch(7 + rng.below(3)));
+        contract.into()
+    }
+
+    fn any_key(&mut self) -> PublicKey {
+        public(&one_of(&mut self.log.rng, &self.keys).expect("there are keys"))
+    }
+
+    fn grant(&mut self) -> Action {
+        let key = self.any_key();
+        let rng = &mut self.log.rng;
+        let scope = match rng.below(10) {
+            0..4 => rng.pick(&["*", "a*", "a1*", "a1/"]).parse().expect("a scope"),
+            _ => Scope::Asset {
+                asset: self.log.generator.asset(rng),
+            },
+        };
+        let role = rng.pick(Role::ALL);
+        Action::Grant {
+            grant: Grant { key, role, scope },
+        }
+    }
+
+    fn policy(&mut self) -> Action {
+        let rng = &mut self.log.rng;
+        Action::SetSealPolicy {
+            policy: SealPolicy {
+                auto: rng.chance(85),
+                grace_epochs: rng.pick(&[0, 0, 1, 2, u64::MAX]),
+                correction_epochs: rng.pick(&[0, 1, 2, 3, u64::MAX]),
+            },
+        }
+    }
+
+    /// Something that the admins decide.
+    fn access(&mut self) -> Action {
+        let (some, other) = (self.any_key(), self.any_key());
+        let (access, rng) = (self.log.cluster.ledger.access(), &mut self.log.rng);
+        match rng.below(20) {
+            0..4 => {
+                let grants: Vec<&Grant> = access.grants().iter().collect();
+                let Some(mut grant) = one_of(rng, &grants).cloned() else {
+                    return self.grant();
+                };
+                if rng.chance(15) {
+                    grant.key = some;
+                }
+                Action::Revoke { grant }
+            }
+            4..8 => {
+                let spare = public(&key(rng.pick(&SPARE)));
+                let new = rng.pick(&[Some(spare), Some(spare), Some(other), None]);
+                let admin = access.admins().first().filter(|_| rng.chance(20));
+                let old = admin.copied().unwrap_or(some);
+                Action::ReplaceKey { old, new }
+            }
+            8 | 9 => {
+                let staying = access.admins().iter().copied().filter(|_| rng.chance(70));
+                let mut admins: std::collections::BTreeSet<_> = staying.collect();
+                admins.extend(rng.maybe(60, |_| some));
+                Action::SetAdmins { admins }
+            }
+            10 => self.policy(),
+            11 => Action::RegisterNode {
+                node: rng.pick(&[2, 4]),
+                key: some,
+                peer: None,
+            },
+            12 => Action::SetAuditRule {
+                asset: asset("a1"),
+                approvals: 1,
+                auditors: [some, public(&key(AUDITORS[0]))].into(),
+            },
+            13 => Action::Approve {
+                asset: asset("a1"),
+                epoch: self.log.generator.epoch(rng),
+            },
+            _ => self.grant(),
+        }
+    }
+
+    /// One admin starts more pending actions than a key may have.
+    fn flood(&mut self) {
+        let policy = |grace_epochs| Action::SetSealPolicy {
+            policy: SealPolicy {
+                auto: true,
+                grace_epochs,
+                correction_epochs: 77,
+            },
+        };
+        let signer = self.signer(&policy(0));
+        let cluster = &mut self.log.cluster;
+        let envelopes = (0..257)
+            .map(|grace| cluster.signed(&signer, policy(grace)))
+            .collect();
+        cluster.apply(Body::Envelopes { envelopes });
+    }
+}
