@@ -1,4 +1,4 @@
-//! Browser tests of a node's web page (`tests/browser.py`) and of a study's report (`tests/report.py`).
+//! Browser tests of a node's web page (`tests/browser.py`, `tests/browser_live.py`) and of a study's report (`tests/report.py`).
 
 use std::process::Command;
 
@@ -6,7 +6,7 @@ use crate::cli::up::UpDirectory;
 use crate::common::gridseal;
 
 /// A Python that can drive a browser; says so if there is none.
-fn python() -> Option<String> {
+pub fn python() -> Option<String> {
     let named = std::env::var("GRIDSEAL_PYTHON");
     let python = named.clone().unwrap_or_else(|_| "python3".to_owned());
     let has = |what: &str| {
@@ -24,7 +24,7 @@ fn python() -> Option<String> {
 
 /// Runs a script that lies beside this file.
 #[track_caller]
-fn walk(python: &str, script: &str, arguments: &[&str]) {
+pub fn walk(python: &str, script: &str, arguments: &[&str]) {
     let script = format!("{}/tests/{script}", env!("CARGO_MANIFEST_DIR"));
     let walked = Command::new(python).arg(script).args(arguments).output();
     let walked = walked.expect("Python runs");
@@ -46,6 +46,15 @@ fn a_newcomer_finds_the_lesson_and_breaks_the_cluster() {
         place.path("data/genesis.json"),
     );
     walk(&python, "browser.py", &[&url, &genesis.display().to_string()]);
+}
+
+#[test]
+fn live_trading_shows_a_cut_and_the_recovery() {
+    let Some(python) = python() else { return };
+    let place = UpDirectory::new();
+    let mut up = place.start(&["--demo-epochs", "60"]);
+    up.until("Ctrl-C stops the nodes");
+    walk(&python, "browser_live.py", &[&format!("http://{}", place.api(1))]);
 }
 
 #[test]

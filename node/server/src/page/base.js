@@ -1,16 +1,25 @@
 // What every view needs: asking the node, making elements, writing figures. Users' text only ever becomes text nodes.
 
+import { request } from './token.js'
+
 const silent = () => { throw new Error('This node is not responding.') }
 
 /** Asks the node to read something. Times out: a machine without power would never answer. */
 export async function read(action, parameters = {}) {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== null)
   const query = new URLSearchParams([...given, ['consistency', 'local']])
-  const answer = await fetch(`/api/${action.replace('.', '/')}?${query}`, { signal: AbortSignal.timeout(8000) }).catch(silent)
+  const answer = await request(`/api/${action.replace('.', '/')}?${query}`, { signal: AbortSignal.timeout(8000) }).catch(silent)
   const body = await answer.json()
   time.ledger = Number(answer.headers.get('gridseal-now')) || time.ledger
   if (!answer.ok) throw refused(body)
   return body
+}
+
+/** Reads a document that needn't be JSON. */
+export async function readFile(action, parameters) {
+  const answer = await request(`/api/${action.replace('.', '/')}?${new URLSearchParams(parameters)}`, { signal: AbortSignal.timeout(60000) }).catch(silent)
+  if (!answer.ok) throw refused(await answer.json())
+  return answer.blob()
 }
 
 /** What the API says against it, as a sentence. */
@@ -90,11 +99,13 @@ export const assetLink = (asset, epoch) => asset === ROOT ? name(asset) : h('a',
 /** A name that can be broken between its parts: on a phone its number stays whole. */
 const parted = text => text.split(/(?<=[_.:/])/).map((part, at) => [at > 0 && h('wbr'), part])
 
+/** The time zone of all times on the page: the browser's. */
+export const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'UTC'
 const CLOCK = { hour: '2-digit', minute: '2-digit' }
 /** A time in milliseconds, for people. */
 export const moment = ms => new Date(ms).toLocaleString(undefined, { weekday: 'short', day: 'numeric', month: 'short', year: 'numeric', ...CLOCK })
 /** When an epoch was. */
-export const span = (epoch, ms) => `${moment(epoch * ms)} – ${new Date((epoch + 1) * ms).toLocaleTimeString(undefined, CLOCK)}`
+export const span = (epoch, ms) => `${moment(epoch * ms)} – ${new Date((epoch + 1) * ms).toLocaleTimeString(undefined, { ...CLOCK, timeZoneName: 'short' })}`
 
 /** How far an epoch is, in a word, a letter and a sentence. */
 export function state(epoch) {

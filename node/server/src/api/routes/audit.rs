@@ -3,14 +3,14 @@
 //! The rule and the approvals are in the log; the auditing itself is external. An auditor inspects the open balance at any time and
 //! approves it, and nodes never call auditors. An approval applies to the next seal only.
 
-use ledger::{Action, PublicKey};
+use ledger::{Action, PublicKey, Role};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::api::http::parse::{self, list, public_key, whole};
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, optional, required, schema};
+use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, ReadScope, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::wire::sealed::audit_id;
 use crate::api::wire::{Object, outcome};
@@ -18,6 +18,7 @@ use crate::api::wire::{Object, outcome};
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "audit.log",
+        scope: ReadScope::Role(Role::Auditor),
         about: "One chunk of the whole log, for `gridseal audit`, if the cluster keeps its log.",
         params: &[required("chunk", schema::COUNT, "its number, from 0")],
         response: schema::of::<LogChunk>,
@@ -27,6 +28,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "audit.requestApproval",
+        scope: ReadScope::AssetOrAll,
         about: "The approvals that the next seal needs, and its audit id. `success` is true if it needs none, as in EAF without rules. \
                 The auditors in the payload approve with audit.approve.",
         params: &[
