@@ -103,6 +103,7 @@ impl Log {
             }
             76..88 => self.attest(),
             88..93 => self.membership(),
+            93..95 => self.endorse(),
             _ => self.member(),
         }
     }
@@ -240,6 +241,26 @@ impl Log {
             .apply_membership(self.cluster.index, configs.clone());
         self.entries
             .insert(self.cluster.index, Payload::Membership(configs));
+    }
+
+    /// A node, an admin or the gateway endorses present, past or incomplete voters.
+    fn endorse(&mut self) {
+        let ledger = &self.cluster.ledger;
+        let sets: Vec<_> = ledger.voter_sets().collect();
+        let mut voters = self.rng.pick(&sets).to_vec();
+        let mut admins = ledger.access().admins().clone();
+        match self.rng.below(6) {
+            0 => drop(voters.pop()),
+            1 => admins.clear(),
+            _ => {}
+        }
+        let signer = match self.rng.below(8) {
+            0 => key(ADMIN),
+            7 => key(GATEWAY),
+            node => node_key(node),
+        };
+        let envelopes = vec![self.cluster.signed(&signer, Action::Endorse { voters, admins })];
+        self.cluster.apply(Body::Envelopes { envelopes });
     }
 
     fn member(&mut self) {

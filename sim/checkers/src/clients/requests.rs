@@ -102,6 +102,7 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
         | Action::RevokeNode { .. }
         | Action::PromoteNode { .. }
         | Action::KnowRules { .. }
+        | Action::Endorse { .. }
         | Action::AdoptRules { .. } => None,
     }
 }

@@ -251,6 +251,7 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
         | Action::RevokeNode { .. }
         | Action::PromoteNode { .. }
         | Action::KnowRules { .. }
+        | Action::Endorse { .. }
         | Action::AdoptRules { .. } => Answer::Done,
     }
 }

@@ -279,7 +279,7 @@ impl Book {
         }
         let prepares = matches!(
             envelope.action,
-            Action::KnowRules { .. } | Action::AdoptRules { .. }
+            Action::KnowRules { .. } | Action::AdoptRules { .. } | Action::Endorse { .. }
         );
         if envelope.newer && !prepares && self.oracle.in_force == Rules::One {
             return Err("rules_too_old".into());
@@ -369,6 +369,7 @@ impl Book {
             }
             Action::RevokeNode { node } => return self.revoke(*node),
             Action::KnowRules { node, rules } => return self.know(*node, *rules, signer),
+            Action::Endorse { voters, admins } => return self.endorse(voters, admins, signer),
             Action::AdoptRules { rules } => return self.adopt(*rules),
             Action::Batch { items } => return self.batch(index, items, signer, applied),
             _ => {}
@@ -509,6 +510,26 @@ impl Book {
         self.removed.insert(node);
         self.revoked.insert(key);
         Answer::Done
+    }
+
+    fn endorse(&self, voters: &[(u64, Option<Key>)], admins: &[Key], signer: &Key) -> Answer {
+        if !self.parties.admins.contains(signer) && !self.keys.values().any(|key| key == signer) {
+            return Answer::Refused("not_admin".to_owned());
+        }
+        let keyed = |node: &u64| (*node, self.keys.get(node).copied());
+        let vote_now = self
+            .configs
+            .iter()
+            .any(|nodes| nodes.iter().map(keyed).eq(voters.iter().copied()));
+        let voted = self
+            .blocks
+            .values()
+            .flat_map(|block| &block.voters)
+            .any(|config| config == voters);
+        match (vote_now || voted) && self.parties.admins.iter().eq(admins) {
+            true => Answer::Done,
+            false => Answer::Refused("not_in_force".to_owned()),
+        }
     }
 
     fn know(&mut self, node: u64, rules: u64, signer: &Key) -> Answer {

@@ -216,6 +216,10 @@ pub enum Action {
         terms: Hash,
     },
     Access(AccessChange),
+    Endorse {
+        voters: Vec<(u64, Option<Key>)>,
+        admins: Vec<Key>,
+    },
 }
 
 /// The entry of these bytes; `None` if they are none.
@@ -489,6 +493,10 @@ impl Reader<'_> {
                 window: self.uint()?,
             })),
             32 => Action::Access(AccessChange::Withdraw(self.array()?)),
+            33 => Action::Endorse {
+                voters: self.list(|from| Some((from.uint()?, from.option(Self::array)?)))?,
+                admins: self.list(Self::array)?,
+            },
             _ => return None,
         })
     }

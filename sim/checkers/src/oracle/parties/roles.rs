@@ -35,6 +35,7 @@ impl View<'_> {
         let for_this = match action {
             Action::Approve { asset, .. } => self.audits(key, asset),
             Action::KnowRules { node, .. } => self.nodes.get(node) == Some(key),
+            Action::Endorse { .. } => self.is_node(key),
             Action::SealEpoch { under: None, .. } => self.is_node(key) && self.parties.policy.is_some(),
             _ => false,
         };
@@ -121,7 +122,9 @@ impl View<'_> {
             },
             Action::Approve { asset, .. } if self.audits(key, asset) => Ok(()),
             Action::Approve { .. } => Err("not_auditor".into()),
-            Action::KnowRules { .. } | Action::Access(AccessChange::Withdraw(_)) => Ok(()),
+            Action::KnowRules { .. } | Action::Endorse { .. } | Action::Access(AccessChange::Withdraw(_)) => {
+                Ok(())
+            }
             Action::Access(AccessChange::Grant(grant) | AccessChange::Revoke(grant))
                 if grant.role == "member" || grant.role == "reader" =>
             {
