@@ -54,6 +54,7 @@ ACTIONS = {
     30: "old:raw new:raw?",
     31: "auto:bool grace_epochs:int correction_epochs:int",
     32: "action:raw",
+    33: "voters:voter* admins:set",
 }
 
 

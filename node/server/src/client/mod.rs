@@ -24,8 +24,10 @@
 //! A client made [`with_key`](Client::with_key) signs every write itself and sends a reader token with every request. A write may
 //! then be *pending*, waiting for others' signatures: [`ApiResponse::done`] treats that as an error, and [`ApiResponse::ok`] doesn't.
 //!
-//! TLS, redirects, proxies and cookies are not supported: the cluster serves plain HTTP on a trusted interface.
+//! An address `https://host:port` uses TLS 1.3, and trusts the system's certificates and those of [`trust_ca_file`]. Redirects, proxies
+//! and cookies are not supported.
 
+mod connector;
 pub(crate) mod credentials;
 mod endpoint;
 mod error;
@@ -39,6 +41,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 
+pub use connector::{connect, trust_ca_file};
 pub use error::Error;
 pub use request::ApiRequest;
 pub use response::{ApiResponse, RawResponse, missing_in_words};
@@ -78,7 +81,7 @@ impl std::fmt::Debug for Progress {
 }
 
 impl Client {
-    /// A client of the nodes at `host:port`; `patience` bounds all attempts of a call together.
+    /// A client of the nodes at `host:port` or `https://host:port`; `patience` bounds all attempts of a call together.
     pub fn new(nodes: impl IntoIterator<Item = String>, patience: Duration) -> Self {
         Self {
             nodes: nodes.into_iter().map(Endpoint::new).collect(),

@@ -35,7 +35,7 @@ function card({ node, api, status }, newest, all, faults, { certified, live, ms 
     h('h3', {}, `Node ${node} `, h('span', { class: role[0] }, role[1])),
     h('p', { class: 'soft' }, !status ? 'no response' : status.alarms.length ? 'stopped signing' : (behind > 0 ? `${plural(behind, 'log entry', 'log entries')} behind` : 'up to date')),
     certifiedLines(node, certified, ms),
-    h('p', {}, h('a', { href: `http://${api}/` }, api)),
+    h('p', {}, h('a', { href: api.startsWith('https://') ? `${api}/` : `http://${api}/` }, api)),
     faults && controls(node, all, faults),
     suggestLive(node, faults, live))
 }

@@ -63,6 +63,10 @@ fn without_route(vector: &Value) -> Action {
         "RevokeNode" => Action::RevokeNode { node },
         "PromoteNode" => Action::PromoteNode { node },
         "KnowRules" => Action::KnowRules { node, rules: 2 },
+        "Endorse" => Action::Endorse {
+            voters: serde_json::from_value(fields["voters"].clone()).expect("voters"),
+            admins: serde_json::from_value(fields["admins"].clone()).expect("keys"),
+        },
         other => panic!("{other} has no call"),
     }
 }
