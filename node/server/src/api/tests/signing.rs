@@ -280,3 +280,15 @@ fn what_waits_is_listed_for_those_whose_signature_it_lacks() {
     assert_eq!((waiting(&auditor), waiting(&seller)), (nothing.clone(), nothing));
     assert_eq!(waiting(&buyer)["approvals"], held);
 }
+
+#[test]
+fn a_signed_reading_long_after_the_last_one_says_what_to_do() {
+    let client = Client::newest();
+    let first = json!({ "meterId": "m", "reading": 1, "time": "2020-01-01" });
+    client.done("metering.updateReading", first);
+    let body = (JSON, br#"{"meterId": "m", "reading": 9}"#.to_vec());
+    let (nonce, action) = parse("metering.updateReading", body, "k").actions.remove(0);
+    let envelope = ledger::crypto::jws::base64url(&client.solo.envelope(&key(3), nonce, action).to_bytes());
+    let got = client.post("envelope.submit", &json!({ "envelope": envelope }));
+    assert!(got.message().contains("send readings in between"), "{}", got.body);
+}
