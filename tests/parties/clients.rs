@@ -66,6 +66,7 @@ fn admins_grant_a_meter_imports_and_a_buyer_confirms() {
         "values.csv",
         "--meter",
         "coop/roof",
+        "--stamp=start",
         "--seal",
         "--key",
         "own.key",

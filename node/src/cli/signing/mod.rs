@@ -24,7 +24,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 struct Connection {
     #[command(flatten)]
     credentials: Credentials,
-    /// Nodes to try, in order, as host:port or http://host:port; by default those of the cluster file.
+    /// Nodes to try, in order, as host:port or https://host:port; by default those of the cluster file.
     #[arg(long, value_name = "URL")]
     node: Vec<String>,
     /// The cluster file that names the nodes.
