@@ -1,5 +1,29 @@
-//! Tells the compiler that `tokio_unstable` is a name on purpose: the library refuses to build without it.
-fn main() {
+//! Declares the `tokio_unstable` setting, which the library requires, and lists the example scenarios that are built in.
+
+use std::path::Path;
+use std::{env, fs, io};
+
+fn main() -> io::Result<()> {
     println!("cargo::rustc-check-cfg=cfg(tokio_unstable)");
     println!("cargo::rerun-if-changed=build.rs");
+    let out = env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("OUT_DIR is not set"))?;
+    for folder in ["scenarios", "communities"] {
+        println!("cargo::rerun-if-changed={folder}");
+        let mut examples = Vec::new();
+        for entry in fs::read_dir(folder)? {
+            let path = entry?.path();
+            if let Some(name) = path
+                .file_name()
+                .and_then(|name| name.to_str()?.strip_suffix(".toml"))
+            {
+                examples.push((name.to_owned(), fs::read_to_string(&path)?));
+            }
+        }
+        examples.sort();
+        fs::write(
+            Path::new(&out).join(folder).with_extension("rs"),
+            format!("&{examples:?}"),
+        )?;
+    }
+    Ok(())
 }

@@ -12,13 +12,14 @@ use crate::case::report::Report;
 use crate::case::{self, Case};
 use crate::harness::run::OutputArgs;
 use crate::harness::{disaster, raft_only, scenario};
-use crate::mutants;
 pub use crate::support::output::can_write;
 use crate::support::output::named;
+use crate::support::program;
 use crate::tools::bench::{self, BenchArgs};
 use crate::tools::explore::{self, ExploreArgs};
 use crate::tools::shrink::ShrinkArgs;
 use crate::tools::{html, text_report};
+use crate::{community, mutants};
 use server::outln;
 
 /// Arguments that select a seeded run.
@@ -106,12 +107,15 @@ pub struct ReplayArgs {
     /// Output options.
     #[command(flatten)]
     pub output: OutputArgs,
+    /// Options for a scenario with a community.
+    #[command(flatten)]
+    pub community: community::Options,
 }
 
 /// Arguments of `sim scenario`.
 #[derive(Args, Clone, Debug)]
 pub struct ScenarioArgs {
-    /// The scenario files; `sim/scenarios` has examples.
+    /// The scenario files; `--example NAME` writes one.
     #[arg(required = true)]
     pub files: Vec<PathBuf>,
     /// Prints one JSON object per file.
@@ -120,6 +124,9 @@ pub struct ScenarioArgs {
     /// Writes an HTML report with a timeline to this file; needs a single scenario.
     #[arg(long)]
     pub html: Option<PathBuf>,
+    /// Options for a scenario with a community.
+    #[command(flatten)]
+    pub community: community::Options,
 }
 
 /// Runs a case and writes the HTML report if requested.
@@ -194,8 +201,16 @@ pub fn mutants(args: &mutants::Options) -> io::Result<bool> {
     Ok(outcome.ok())
 }
 
-fn load(file: &Path) -> io::Result<Case> {
-    case::load(file).map_err(io::Error::other)
+const COMMUNITY_OPTIONS: &str =
+    "--seed, --nodes, --grace and --out need exactly one scenario, with a [community]";
+
+/// Reads a scenario without a community.
+fn load(file: &Path, options: &community::Options) -> io::Result<Case> {
+    let case = case::load(file).map_err(io::Error::other)?;
+    if *options != community::Options::default() {
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, COMMUNITY_OPTIONS));
+    }
+    Ok(case)
 }
 
 /// `sim explore`.
@@ -217,6 +232,11 @@ pub fn explore(args: &ExploreArgs) -> io::Result<bool> {
 
 /// `sim shrink`: fails if it does what it is for, as the promise is still broken.
 pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
+    if args.file.as_deref().is_some_and(community::is_scenario) {
+        let what =
+            "a scenario with a [community] can't be shrunk; narrow its `hours` and remove faults instead";
+        return Err(io::Error::other(what));
+    }
     let Some((small, out)) = args.run()? else {
         outln!("all checks passed: nothing to shrink (a scenario's expectations are ignored)");
         return Ok(true);
@@ -224,15 +244,26 @@ pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
     let report = OutputArgs::default().run(small.seed, || small.run())?;
     outln!("{}", text_report::render(&small, &report));
     outln!(
-        "\nwritten to {0}; run it again with `sim replay {0}`",
-        out.display()
+        "\nwritten to {}; run it again with `{} replay {}`",
+        out.display(),
+        program::name(),
+        program::quoted(&out.display().to_string())
     );
     Ok(report.ok)
 }
 
 /// `sim replay`.
 pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
-    let case = load(&args.file)?;
+    if community::is_scenario(&args.file) {
+        plant(args.plant.as_ref())?;
+        let output = community::Output {
+            args: &args.output,
+            html: args.html.as_deref(),
+            is_replay: true,
+        };
+        return community::execute(&args.file, &args.community, &output);
+    }
+    let case = load(&args.file, &args.community)?;
     plant(args.plant.as_ref())?;
     let report = run_case(&case, &[], &args.output, args.html.as_deref())?;
     let unmet = case.unmet(&report);
@@ -250,13 +281,25 @@ pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
 
 /// `sim scenario`: every file must be understood before the first is run.
 pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
-    let cases: Vec<Case> = args
-        .files
-        .iter()
-        .map(|file| load(file))
-        .collect::<io::Result<_>>()?;
-    if let [case] = &cases[..] {
-        return one_scenario(&args.files[0], case, args);
+    if let [file] = &args.files[..] {
+        let output = community::Output {
+            args: &OutputArgs::with_json(args.json),
+            html: args.html.as_deref(),
+            is_replay: false,
+        };
+        return match community::is_scenario(file) {
+            true => community::execute(file, &args.community, &output),
+            false => one_scenario(file, &load(file, &args.community)?, args),
+        };
+    }
+    if args.community != community::Options::default() {
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, COMMUNITY_OPTIONS));
+    }
+    for file in &args.files {
+        match community::is_scenario(file) {
+            true => drop(community::load(file, args.community.overrides).map_err(io::Error::other)?),
+            false => drop(load(file, &args.community)?),
+        }
     }
     if args.html.is_some() {
         return Err(io::Error::new(

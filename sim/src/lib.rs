@@ -1,7 +1,8 @@
 //! A deterministic simulator: runs the production node code under faults in virtual time and checks its guarantees.
 //!
 //! Each module uses only those listed after it:
-//! - [`commands`], [`tools`], [`chaos`]: the command line, seed exploration, shrinking, reports, and tests with real processes.
+//! - [`commands`], [`examples`], [`community`]: the command line, and scenarios in which a study's community trades.
+//! - [`tools`], [`chaos`]: seed exploration, shrinking, reports, and tests with real processes.
 //! - [`harness`]: runs one case and feeds the [`checkers`], which are a separate crate.
 //! - [`case`], [`mutants`]: scenario files, the result of a run, and the planted bugs.
 //! - [`workload`]: HTTP clients that record their requests and responses in a [`checkers::history`].
@@ -21,7 +22,9 @@ compile_error!(
 pub mod case;
 pub mod chaos;
 pub mod commands;
+pub mod community;
 pub mod env;
+pub mod examples;
 pub mod faults;
 pub mod harness;
 pub mod mutants;

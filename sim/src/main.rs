@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use sim::tools::{bench, explore, shrink};
-use sim::{chaos, commands, mutants};
+use sim::{chaos, commands, community, examples, mutants};
 
 /// A run takes and gives back millions of small pieces of memory; nothing of a trace depends on where they lie.
 #[global_allocator]
@@ -25,9 +25,18 @@ fn keep_memory() {
 
 /// Runs the production node code under faults, in virtual time, and checks its guarantees.
 #[derive(Parser)]
+#[command(
+    name = "gridseal-sim",
+    version,
+    arg_required_else_help = true,
+    args_conflicts_with_subcommands = true
+)]
 struct Cli {
+    /// Writes an example scenario into the working directory, such as `outage`. Without a name, lists them.
+    #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "")]
+    example: Option<String>,
     #[command(subcommand)]
-    command: Command,
+    command: Option<Command>,
 }
 
 #[derive(Subcommand)]
@@ -46,16 +55,17 @@ enum Command {
     Replay(commands::ReplayArgs),
     /// Runs scenario files and reports which expectations are met.
     Scenario(commands::ScenarioArgs),
+    /// Runs a community's scenario with several seeds, numbers of nodes and grace periods, and compares what the faults cost.
+    Sweep(community::sweep::SweepArgs),
     /// Measures the speed of the simulation.
     Bench(bench::BenchArgs),
     Chaos(chaos::Options),
-    /// Plants known bugs one at a time and checks that a checker detects each.
+    /// Plants known bugs one at a time and checks that a checker detects each. Needs a checkout of the sources.
     Mutants(mutants::Options),
 }
 
-fn main() -> ExitCode {
-    keep_memory();
-    let result = match Cli::parse().command {
+fn execute(command: Command) -> std::io::Result<bool> {
+    match command {
         Command::Run(args) => commands::run(&args),
         Command::Raft(args) => commands::raft(&args),
         Command::Disaster(args) => commands::disaster(&args),
@@ -63,15 +73,26 @@ fn main() -> ExitCode {
         Command::Shrink(args) => commands::shrink(&args),
         Command::Replay(args) => commands::replay(&args),
         Command::Scenario(args) => commands::scenario(&args),
+        Command::Sweep(args) => community::sweep::run(&args),
         Command::Bench(args) => commands::bench(&args),
         Command::Mutants(args) => commands::mutants(&args),
         Command::Chaos(options) => chaos::main(&options),
+    }
+}
+
+fn main() -> ExitCode {
+    keep_memory();
+    let cli = Cli::parse();
+    let result = match cli.command {
+        Some(command) => execute(command),
+        None => examples::write(&cli.example.unwrap_or_default()),
     };
     match result {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(e) => {
-            eprintln!("sim: {e}");
+            let called = std::path::PathBuf::from(std::env::args_os().next().unwrap_or_default());
+            eprintln!("{}: {e}", called.file_name().unwrap_or("sim".as_ref()).display());
             ExitCode::from(2)
         }
     }

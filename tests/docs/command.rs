@@ -11,11 +11,12 @@ pub(crate) struct Command {
 }
 
 /// How pages call the programs.
-const CALLS: [(&str, &str); 5] = [
+const CALLS: [(&str, &str); 6] = [
     ("gridseal", "gridseal"),
     ("target/release/gridseal", "gridseal"),
     ("cargo run --release --", "gridseal"),
     ("cargo run --release -p sim --", "sim"),
+    ("gridseal-sim", "sim"),
     ("sim", "sim"),
 ];
 

@@ -49,6 +49,7 @@ fn every_example_runs_and_prints_what_the_page_shows() {
     }
     if shell.has_simulator() {
         shell.run(&Page::read("docs/simulator.md"));
+        shell.run(&Page::read("docs/outages.md"));
     }
     if shell.has_notebooks() {
         archive(&cluster);

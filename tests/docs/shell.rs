@@ -10,8 +10,8 @@ use crate::common::Cluster;
 /// Between the outputs of two blocks.
 const MARK: &str = "--- the next block ---";
 
-/// `settled` waits until what was sealed is certified, for which someone who types is slow enough. `cargo run` means what the tests have
-/// built.
+/// `settled` waits until what was sealed is certified, for which someone who types is slow enough. `cargo run` and `gridseal-sim` mean
+/// what the tests have built.
 const BEFORE: &str = r#"
 set -euo pipefail
 trap 'jobs -p | xargs -r kill' EXIT
@@ -23,6 +23,7 @@ settled() {
     echo "there are seals without a certificate after a minute" >&2
     return 1
 }
+gridseal-sim() { (exec -a gridseal-sim sim "$@"); }
 cargo() {
     [[ "$1 $2 $3 $4 $5" == "run --release -p sim --" ]] || { echo "only the simulator is run: cargo $*" >&2; return 1; }
     sim "${@:6}"

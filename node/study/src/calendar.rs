@@ -43,6 +43,12 @@ impl Study {
         busiest.map_or_else(Date::default, |(date, _)| date)
     }
 
+    /// Returns the minutes after local midnight, as the clock shows them, at which an epoch starts.
+    pub fn minute_of_day(&self, epoch: u64) -> u64 {
+        let time = self.clock().at(epoch);
+        u64::from(time.hour().unsigned_abs()) * 60 + u64::from(time.minute().unsigned_abs())
+    }
+
     /// Formats an epoch's start in local time, as in `11 June 2026 10:00`.
     pub fn moment(&self, epoch: u64) -> String {
         self.clock().moment(epoch)

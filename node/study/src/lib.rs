@@ -2,7 +2,7 @@
 //!
 //! `input` reads the community file and the meter files, `trade` simulates each variant, `assessment` and [`indicators`] compare
 //! the variants, and `output` writes the tables, the report and the manifest. `ledger_setup` and `certify` express the variants in a
-//! ledger, and `verify` checks a folder of results.
+//! ledger, `replay` does so member by member for the simulator, and `verify` checks a folder of results.
 //!
 //! Energy and money are integers, and what one member pays another receives. The deliveries equal the ledger's, because
 //! agreements use the same allocation ([`allocation`]). HTTP, Raft and the layouts of meter files are outside this crate.
@@ -17,6 +17,7 @@ pub mod indicators;
 mod input;
 mod ledger_setup;
 mod output;
+mod replay;
 mod source;
 mod table;
 mod trade;
@@ -43,7 +44,9 @@ pub use input::quantity::{Intensity, Price, Share, WattHours};
 pub use input::variant::{BASELINE, Variant};
 pub use ledger_setup::{Contract, EpochAllocation, LedgerSetup, MemberQuantities};
 pub use output::frames::{Frame, FrameColumn};
+pub use replay::{Bills, MemberBill, Replay};
 pub use source::Source;
+pub use table::guarded as spreadsheet_text;
 pub use trade::outcome::{Account, Outcome, QuarterHour, Traded};
 pub use trade::stepping::{Action, Agent, Observation, Settlement, SteppedMarket};
 pub use verify::{InputsFound, Results};

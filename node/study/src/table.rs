@@ -91,7 +91,7 @@ impl Column {
 }
 
 /// Keeps a spreadsheet from evaluating a text as a formula, by a leading apostrophe.
-fn guarded(text: &str) -> String {
+pub fn guarded(text: &str) -> String {
     let is_formula = text.starts_with(['\t', '\r']) || text.trim_start().starts_with(['=', '+', '-', '@']);
     if is_formula {
         format!("'{text}")

@@ -33,7 +33,7 @@ pub(super) struct Layout {
 /// profile, or an old one would be tested.
 fn beside() -> io::Result<PathBuf> {
     let own = std::env::current_exe()?;
-    if std::env::var_os("CARGO").is_some()
+    if std::env::var_os("CARGO_MANIFEST_DIR").is_some_and(|package| package == env!("CARGO_MANIFEST_DIR"))
         && let Some(profile) = own.parent()
         && let Some(target) = profile.parent()
     {
@@ -57,7 +57,7 @@ impl Layout {
         };
         if !gridseal.is_file() {
             let what = format!(
-                "no gridseal at {}: build it (`cargo build`), or pass --gridseal PATH",
+                "no gridseal at {}: install or build it there, or pass --gridseal PATH",
                 gridseal.display()
             );
             return Err(io::Error::new(io::ErrorKind::NotFound, what));

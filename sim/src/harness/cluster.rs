@@ -187,7 +187,7 @@ pub struct ClusterSetup {
     seed: u64,
     /// How it is configured.
     pub cluster: Cluster,
-    genesis: Genesis,
+    pub(crate) genesis: Genesis,
     /// Nodes that are wrong. One whose ledger is must notice by itself.
     corrupt: BTreeMap<u64, ByzantineConfig>,
     /// How often each node was given a new key.

@@ -58,6 +58,11 @@ impl Outcome {
 
 /// Searches for the chosen bugs; `tell` is called with each verdict.
 pub fn run(options: &Options, tell: impl Fn(&Verdict) + Sync) -> io::Result<Outcome> {
+    if !crate::support::program::is_in_checkout() {
+        return Err(io::Error::other(
+            "`mutants` needs a checkout of GridSeal's sources and Rust; run `cargo run --release -p sim -- mutants` in one",
+        ));
+    }
     let mut chosen = list::choose(&options.only, options.families)?;
     let binary = match &options.binary {
         Some(binary) => binary.clone(),

@@ -3,6 +3,7 @@
 pub(crate) mod cargo;
 pub mod child;
 pub(crate) mod output;
+pub mod program;
 pub mod rng;
 pub mod trace;
 pub mod watchdog;

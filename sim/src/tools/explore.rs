@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use crate::faults::syntax;
 use crate::support::child::{self, Outcome};
+use crate::support::program;
 use crate::support::watchdog;
 
 /// So many seeds must reach everything.
@@ -43,7 +44,7 @@ pub struct ExploreArgs {
     pub json: bool,
 }
 
-fn read_range(text: &str) -> Result<Range<u64>, String> {
+pub(crate) fn read_range(text: &str) -> Result<Range<u64>, String> {
     let expected = || format!("invalid range `{text}`; expected a non-empty range such as `0..200`");
     let (from, to) = text.split_once("..").ok_or_else(expected)?;
     let range = from.parse().map_err(|_| expected())?..to.parse().map_err(|_| expected())?;
@@ -175,12 +176,14 @@ impl fmt::Display for Exploration {
         {
             Some(broken) if self.disasters => writeln!(
                 f,
-                "{n} seeds FAILED: `sim disaster --seed {}` runs the first again",
+                "{n} seeds FAILED: `{} disaster --seed {}` runs the first again",
+                program::name(),
                 broken.seed
             ),
             Some(broken) => writeln!(
                 f,
-                "{n} seeds FAILED: `sim shrink --seed {}` (with the same --virtual-s and --nodes) minimizes the first",
+                "{n} seeds FAILED: `{} shrink --seed {}` (with the same --virtual-s and --nodes) minimizes the first",
+                program::name(),
                 broken.seed
             ),
             None if n > 0 => writeln!(f, "{n} seeds did not finish; `--limit-s` sets the timeout"),
@@ -311,7 +314,7 @@ mod tests {
         assert!(
             found
                 .to_string()
-                .contains("2 seeds FAILED: `sim shrink --seed 3`")
+                .contains(&format!("2 seeds FAILED: `{} shrink --seed 3`", program::name()))
         );
         let mut late = Exploration::default();
         late.add(5, outcome([].into_iter(), &[watchdog::CHECKER]));

@@ -17,7 +17,7 @@ pub struct Group<'a> {
     pub(super) community: &'a Community,
     pub(super) record: GroupRecord,
     pub(super) setup: LedgerSetup,
-    pub(super) layout: Layout,
+    pub(crate) layout: Layout,
     /// By epoch.
     pub(super) energy: Vec<Energy>,
     first: u64,
@@ -36,7 +36,7 @@ pub struct Comparison {
 
 impl<'a> Group<'a> {
     /// `produces` says by member whether it produces anything in the study. The group has no id until [`Self::name`].
-    pub(super) fn new(
+    pub(crate) fn new(
         (variant, community): (usize, &'a Community),
         produces: impl Fn(usize) -> bool,
         (timeline, epochs): (&Timeline, &Range<u64>),
@@ -110,7 +110,7 @@ impl<'a> Group<'a> {
 
     /// Derives the id. With simple terms it depends on them alone, so new meter values correct the earlier seals. Otherwise it depends
     /// on the quantities too, because a firm delivery can't be changed, and equal contracts don't imply equal meter values.
-    pub(super) fn name(&mut self) {
+    pub(crate) fn name(&mut self) {
         let community = self.community;
         let layout = Layout::new(community, &self.record);
         let mut hasher = Hasher::default();
@@ -196,8 +196,14 @@ impl<'a> Group<'a> {
 
     /// Compares the seals of a certified epoch with the study.
     pub fn compare(&self, epoch: u64, seals: &Seals) -> Comparison {
-        let mut comparison = Comparison::default();
-        let sealed = match self.layout.read(epoch, seals) {
+        Comparison::of(&self.layout, epoch, seals, self.at(epoch))
+    }
+}
+
+impl Comparison {
+    pub(crate) fn of(layout: &Layout, epoch: u64, seals: &Seals, expected: &Energy) -> Self {
+        let mut comparison = Self::default();
+        let sealed = match layout.read(epoch, seals) {
             Ok(sealed) => sealed,
             Err(reason) => {
                 comparison.differences.push(reason);
@@ -205,10 +211,10 @@ impl<'a> Group<'a> {
             }
         };
         let mut amounts = std::collections::BTreeMap::new();
-        self.layout.quantities(&sealed, |whose, what, amount| {
+        layout.quantities(&sealed, |whose, what, amount| {
             amounts.insert(format!("{whose} {what}"), amount);
         });
-        self.layout.quantities(self.at(epoch), |whose, what, amount| {
+        layout.quantities(expected, |whose, what, amount| {
             let name = format!("{whose} {what}");
             comparison.count += 1;
             if amounts.get(&name) != Some(&amount) {

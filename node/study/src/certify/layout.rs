@@ -84,7 +84,7 @@ pub(super) fn asset(id: &str, from: Option<&str>, to: Option<&str>) -> Value {
 }
 
 /// Returns the parameters of `balancing.setSettlement`.
-pub(super) fn total(id: &str, epoch: u64, drawn: i64, co2: i64) -> Value {
+pub(crate) fn total(id: &str, epoch: u64, drawn: i64, co2: i64) -> Value {
     json!({"meterId": id, "epoch": epoch, "drawn": drawn, "label": LABEL, "co2eq": co2})
 }
 
@@ -127,6 +127,11 @@ impl Layout {
     /// Returns the id of one of a member's assets.
     fn of(&self, member: usize, part: &str) -> String {
         format!("{} / {} / {part}", self.id, self.shape.members[member].short)
+    }
+
+    /// Returns the ids under which a member may report values.
+    pub(crate) fn meters(&self, member: usize) -> [String; 6] {
+        ["drawn", "fed in", "house", "battery", "produced", "sharing"].map(|part| self.of(member, part))
     }
 
     /// Returns each agreement's seller and terms.
@@ -219,7 +224,7 @@ impl Layout {
     }
 
     /// Returns the firm contracts, valid for one epoch, that deliver the study's quantities.
-    pub(super) fn firm_deliveries(&self, epoch: u64, energy: &Energy) -> Vec<Value> {
+    pub(crate) fn firm_deliveries(&self, epoch: u64, energy: &Energy) -> Vec<Value> {
         let mut all = Vec::new();
         let mut add = |owner: String,
                        id: String,
@@ -251,7 +256,7 @@ impl Layout {
     }
 
     /// Returns the energy drawn and its CO2, for each asset whose seal is needed. A total of 0 makes sure that there is a seal.
-    pub(super) fn totals(&self, energy: &Energy) -> BTreeMap<String, (i64, i64)> {
+    pub(crate) fn totals(&self, energy: &Energy) -> BTreeMap<String, (i64, i64)> {
         let mut totals = BTreeMap::from([(self.id.clone(), (0, 0))]);
         for part in self.own_parts() {
             let drawn = if part == "pool" { energy.shortfall } else { 0 };

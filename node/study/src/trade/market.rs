@@ -59,6 +59,13 @@ impl Market {
         self.auction.as_ref()
     }
 
+    /// Leaves the orders of these members out of the auction.
+    pub(crate) fn exclude_bidders(&mut self, members: &[usize]) {
+        if let Some(auction) = &mut self.auction {
+            auction.excluded = members.to_vec();
+        }
+    }
+
     pub(crate) fn prices(&self) -> &PriceTable {
         &self.quarter.table
     }

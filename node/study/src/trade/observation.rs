@@ -8,6 +8,7 @@ use super::outcome::Account;
 use super::{Inputs, Market};
 use crate::CommunityError;
 use crate::input::community::{Community, Delivery};
+use crate::input::meter_values::MeterValues;
 
 /// A member's watt-hours and grams in one quarter-hour. Of signed amounts, a need or a purchase is positive.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -64,17 +65,27 @@ pub(crate) fn observe(
         market = Market::new(community, inputs.values, inputs.prices(community)?, ages)?;
         market.batteries = batteries;
     }
+    Ok(observe_market(market, community, inputs.values, epochs))
+}
+
+/// Like [`observe`], for a market before its first quarter-hour.
+pub(crate) fn observe_market(
+    mut market: Market,
+    community: &Community,
+    values: &MeterValues,
+    epochs: Range<u64>,
+) -> Observation {
     let index = |name: &str| community.member_index(name).expect("checked");
     let physical: Vec<[usize; 3]> = (community.ppa.iter().enumerate())
         .filter(|(_, ppa)| ppa.delivery != Delivery::Cfd)
         .map(|(number, ppa)| [number, index(&ppa.seller), index(&ppa.buyer)])
         .collect();
     // An empty run shows a forecast the day before.
-    let mut all = market.run(inputs.values, epochs.start..epochs.start);
+    let mut all = market.run(values, epochs.start..epochs.start);
     let (mut energy, mut books) = (Vec::new(), Vec::new());
     for epoch in epochs {
         let mut positions = Vec::new();
-        let totals = market.run_with(inputs.values, epoch..epoch + 1, |quarter| {
+        let totals = market.run_with(values, epoch..epoch + 1, |quarter| {
             positions.clone_from(&quarter.members);
         });
         let (mut now, mut traded) = (Energy::default(), vec![(0, 0); positions.len()]);
@@ -106,9 +117,9 @@ pub(crate) fn observe(
         energy.push(now);
         all.add(totals);
     }
-    Ok(Observation {
+    Observation {
         energy,
         books,
         accounts: all.finish(market.prices()).0.accounts,
-    })
+    }
 }

@@ -24,12 +24,12 @@ const TOO_LARGE: &str = "the amounts are too large to add up";
 
 /// A member's watt-hours, and its bill in millionths of the currency.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Bill {
-    pub(super) bought: i128,
-    pub(super) sold: i128,
-    pub(super) from_grid: i128,
-    pub(super) to_grid: i128,
-    pub(super) amount: i128,
+pub(crate) struct Bill {
+    pub(crate) bought: i128,
+    pub(crate) sold: i128,
+    pub(crate) from_grid: i128,
+    pub(crate) to_grid: i128,
+    pub(crate) amount: i128,
 }
 
 /// A member's trades in one quarter-hour.
@@ -54,7 +54,7 @@ struct Deal<'a> {
 }
 
 /// The bills of one variant.
-pub(super) struct Billing<'a> {
+pub(crate) struct Billing<'a> {
     community: &'a Community,
     prices: PriceTable,
     deals: Vec<Deal<'a>>,
@@ -64,6 +64,8 @@ pub(super) struct Billing<'a> {
     /// For `bill-sharing-period`: each member's energy and money in the pool, of purchases and of sales.
     pooled: [Vec<(i128, i128)>; 2],
     bills: Vec<Bill>,
+    /// Whether the seals may lack a member's fill, which is then not billed.
+    pub(crate) is_provisional: bool,
 }
 
 /// Returns `amount × part / whole`, rounded down.
@@ -77,7 +79,7 @@ fn value(energy: i64, price: i64) -> i128 {
 
 impl<'a> Billing<'a> {
     /// `series` has no meter values, only the series.
-    pub(super) fn new(
+    pub(crate) fn new(
         community: &'a Community,
         series: &MeterValues,
         timeline: &Arc<Timeline>,
@@ -110,6 +112,7 @@ impl<'a> Billing<'a> {
             auction: Auction::default(),
             pooled: [vec![(0, 0); count], vec![(0, 0); count]],
             bills: vec![Bill::default(); count],
+            is_provisional: false,
         })
     }
 
@@ -120,7 +123,7 @@ impl<'a> Billing<'a> {
 
     /// Bills a quarter-hour, and returns the energy traded, drawn from the grid and fed into it. A variant ignores the deliveries that
     /// its terms don't have, so one without trading can use the seals of any other.
-    pub(super) fn add(&mut self, epoch: u64, energy: &Energy, book: &[Order]) -> Result<[i128; 3], String> {
+    pub(crate) fn add(&mut self, epoch: u64, energy: &Energy, book: &[Order]) -> Result<[i128; 3], String> {
         let mut trades = vec![Trades::default(); self.bills.len()];
         self.agreements(epoch, energy, &mut trades);
         self.auction(epoch, &energy.members, book, &mut trades)?;
@@ -207,14 +210,17 @@ impl<'a> Billing<'a> {
         };
         let clearing = self.auction.clear(book, market.pricing(), epoch);
         let clearing = clearing.map_err(|error| format!("the orders are invalid: {error}"))?;
-        let mut fills = vec![0; members.len()];
+        let (mut fills, mut payments) = (vec![0; members.len()], vec![0; members.len()]);
         for ((order, fill), payment) in book.iter().zip(clearing.fills).zip(clearing.payments) {
             let member = order.member as usize;
             *fills.get_mut(member).ok_or("an order names an unknown member")? +=
                 if order.side == Side::Bid { *fill } else { -fill };
-            trades[member].amount += i128::from(*payment);
+            payments[member] += i128::from(*payment);
         }
         for (index, (member, fill)) in members.iter().zip(fills).enumerate() {
+            if self.is_provisional && member.fill == 0 && fill != 0 {
+                continue;
+            }
             if member.fill != fill {
                 let name = &self.community.member[index].name;
                 return Err(format!(
@@ -222,6 +228,7 @@ impl<'a> Billing<'a> {
                     member.fill
                 ));
             }
+            trades[index].amount += payments[index];
             trades[index].bought += fill.max(0);
             trades[index].sold -= fill.min(0);
         }
@@ -301,7 +308,7 @@ impl<'a> Billing<'a> {
     }
 
     /// Returns each member's bill, after the balancing payments of `bill-sharing-period`.
-    pub(super) fn finish(mut self) -> Result<Vec<Bill>, String> {
+    pub(crate) fn finish(mut self) -> Result<Vec<Bill>, String> {
         let sharing = self.community.sharing.as_ref();
         let rule = SharingPrice::Rule(PriceRule::BillSharingPeriod);
         let Some(sharing) = sharing.filter(|sharing| sharing.price == rule) else {

@@ -2,7 +2,7 @@
 //!
 //! The caller checks the seals' signatures. Every error is a sentence that says what is wrong.
 
-mod bills;
+pub(crate) mod bills;
 mod sealed;
 mod tables;
 

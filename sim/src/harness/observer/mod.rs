@@ -45,6 +45,8 @@ const UPKEEP_MS: u64 = 1_000;
 pub struct Observer {
     /// What it has seen.
     pub watch: Monitor,
+    /// What a correct clock shows at virtual time 0.
+    pub origin_ms: u64,
     seen: Shared,
     next_ms: u64,
     next_upkeep_ms: u64,
@@ -85,6 +87,7 @@ impl Observer {
         let founders = roster.lock().members.len() as u64;
         Observer {
             watch: Monitor::new(excused.clone(), wrong.clone()),
+            origin_ms: EPOCH_MS,
             seen,
             next_ms: 0,
             next_upkeep_ms: UPKEEP_MS,
@@ -194,7 +197,7 @@ impl Observer {
             {
                 self.watch.has_applied(host.id(), applied);
             }
-            newest = newest.max((time.get().saturating_sub(EPOCH_MS), host.id()));
+            newest = newest.max((time.get().saturating_sub(self.origin_ms), host.id()));
             if closely {
                 // Who sleeps can't tell anyone.
                 let waiting = match host.is_awake(now) {
@@ -449,7 +452,7 @@ impl Observer {
         (ledger_ms, node): (u64, u64),
     ) {
         let now = world.now_ms();
-        let clock = |host: &Host| (host.id(), host.clock().now_ms().saturating_sub(EPOCH_MS));
+        let clock = |host: &Host| (host.id(), host.clock().now_ms().saturating_sub(self.origin_ms));
         let clocks: BTreeMap<u64, u64> = world.nodes().iter().map(clock).collect();
         let views = statuses.iter().map(|(_, status)| &status.configs[..]);
         self.ceiling.look(now, &clocks, views);
@@ -482,7 +485,7 @@ impl Observer {
             term: status.term,
             clock_ms: majority_ms(&status.configs, &clocks),
             may_jump: members.all(|node| serving.contains(node)),
-            ledger_ms: ledger.now().get().saturating_sub(EPOCH_MS),
+            ledger_ms: ledger.now().get().saturating_sub(self.origin_ms),
             state: ledger.state().0,
         })
     }

@@ -11,8 +11,24 @@ use crate::tools::text_report;
 /// How it looks. Colours are told apart by those who see fewer of them, too.
 const STYLE: &str = include_str!("style.css");
 
+/// What a scenario with a community adds to the page.
+pub(crate) struct Additions {
+    /// HTML above the timeline.
+    pub(crate) lead: String,
+    /// The labels of the time axis, with their virtual milliseconds.
+    pub(crate) axis: Vec<(u64, String)>,
+    /// HTML below the timeline.
+    pub(crate) section: String,
+    /// The scenario file.
+    pub(crate) source: String,
+}
+
 /// The file.
 pub fn page(case: &Case, report: &Report) -> String {
+    page_with(case, report, None)
+}
+
+pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additions>) -> String {
     let mut out = String::new();
     let verdict = match (report.ok, case.unmet(report).len()) {
         (true, 0) => ("good", "all checks passed"),
@@ -35,7 +51,7 @@ pub fn page(case: &Case, report: &Report) -> String {
         add(&format!("<p class=\"about\">{}</p>", escaped(&case.about)));
     }
     add(&format!(
-        "<p><b class=\"{}\">{}</b> · seed {} · {} nodes · {} clients · {:.1} virtual seconds in {:.1} s · {} events · \
+        "<p><b class=\"{}\">{}</b> · seed {} · {} nodes · {} clients · {:.1} virtual seconds · {} events · \
          trace <code>{}</code></p>",
         verdict.0,
         verdict.1,
@@ -43,10 +59,10 @@ pub fn page(case: &Case, report: &Report) -> String {
         case.nodes,
         case.clients,
         report.virtual_s,
-        report.wall_s,
         report.events,
         report.trace.get(..16).unwrap_or(&report.trace)
     ));
+    additions.iter().for_each(|additions| add(&additions.lead));
     if !report.violations.is_empty() {
         add("<h2>Violations</h2>\n<ol class=\"broken\">");
         for violation in &report.violations {
@@ -59,8 +75,13 @@ pub fn page(case: &Case, report: &Report) -> String {
         add("</ol>");
     }
     add("<h2>Timeline</h2>");
-    add(&svg::draw(case, report));
+    add(&svg::draw(
+        case,
+        report,
+        additions.map(|additions| &additions.axis[..]),
+    ));
     add(LEGEND);
+    additions.iter().for_each(|additions| add(&additions.section));
     add("<h2>Expectations</h2>\n<ul class=\"expected\">");
     for (what, met) in case.judge(report) {
         let what = escaped(&what);
@@ -92,7 +113,7 @@ pub fn page(case: &Case, report: &Report) -> String {
     add("<details><summary>as a case file for replay</summary>");
     add(&format!(
         "<pre>{}</pre></details>\n</body>\n</html>",
-        escaped(&case.to_toml())
+        escaped(&additions.map_or_else(|| case.to_toml(), |additions| additions.source.clone()))
     ));
     out
 }
@@ -115,7 +136,7 @@ const LEGEND: &str = "<p class=\"legend\">\
 <span><i style=\"background:#e69f00;height:4px\"></i>certificates lag behind</span></p>";
 
 /// Text that HTML takes as text.
-fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
         match c {

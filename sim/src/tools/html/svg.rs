@@ -31,8 +31,8 @@ const GAP: f64 = 10.0;
 /// Height of the lane of seals.
 const SEALS: f64 = 44.0;
 
-/// Draws it.
-pub(super) fn draw(case: &Case, report: &Report) -> String {
+/// Draws it. With `labels` for the time axis, it has one scale and fits the page however long the run is.
+pub(super) fn draw(case: &Case, report: &Report, labels: Option<&[(u64, String)]>) -> String {
     let timeline = &report.timeline;
     let last = timeline
         .events
@@ -40,9 +40,14 @@ pub(super) fn draw(case: &Case, report: &Report) -> String {
         .map(|event| event.at_ms)
         .chain(report.violations.iter().map(|v| v.at_ms));
     let end_ms = last.max().unwrap_or(0).max(1_000);
-    let width = (number(end_ms) / 1_000.0 * SECOND).max(WIDTH - LEFT - 20.0);
+    let (second, least) = if labels.is_some() {
+        (0.0, 0.0)
+    } else {
+        (SECOND, SCENARIO)
+    };
+    let width = (number(end_ms) / 1_000.0 * second).max(WIDTH - LEFT - 20.0);
     let quiet_ms = case.duration_ms.min(end_ms);
-    let scenario = width * (number(quiet_ms) / number(end_ms)).max(SCENARIO);
+    let scenario = width * (number(quiet_ms) / number(end_ms)).max(least);
     let lanes_at = 34.0 + ROW * number(ROWS as u64);
     let nodes = timeline.nodes(case.nodes);
     let seals_at = lanes_at + number(nodes.len() as u64) * (LANE + GAP);
@@ -66,7 +71,7 @@ pub(super) fn draw(case: &Case, report: &Report) -> String {
         all_width * 0.7
     ));
     picture.add(PATTERNS);
-    picture.axis();
+    picture.axis(labels);
     for &node in &nodes {
         picture.lane(timeline, node);
     }
@@ -161,7 +166,7 @@ impl Canvas {
         ));
     }
 
-    fn axis(&mut self) {
+    fn axis(&mut self, labels: Option<&[(u64, String)]>) {
         let (quiet, bottom) = (self.quiet_ms / 1_000, self.bottom);
         let step = |scale: f64| {
             let mut steps = [1, 2, 5, 10, 30, 60].into_iter();
@@ -171,11 +176,18 @@ impl Canvas {
         };
         let (fine, coarse) = (step(self.scale()), step(self.scale_of_checks()));
         let marked = |at: &u64| at.is_multiple_of(if *at <= quiet { fine } else { coarse });
-        for at in (0..=self.end_ms / 1_000).filter(marked) {
-            let x = self.x(at * 1_000);
+        let in_seconds = (0..=self.end_ms / 1_000).filter(marked);
+        let in_seconds: Vec<_> = in_seconds.map(|at| (at * 1_000, format!("{at} s"))).collect();
+        let mut taken = 0.0;
+        for (at_ms, label) in labels.unwrap_or(&in_seconds) {
+            let x = self.x(*at_ms);
+            if labels.is_some() && x < taken {
+                continue;
+            }
+            taken = x + 40.0;
             self.add(&format!(
                 "<line x1=\"{x:.1}\" y1=\"22\" x2=\"{x:.1}\" y2=\"{bottom:.0}\" stroke=\"#e3e6eb\"/>\
-                 <text x=\"{x:.1}\" y=\"{:.0}\" text-anchor=\"middle\" fill=\"#59616b\">{at} s</text>",
+                 <text x=\"{x:.1}\" y=\"{:.0}\" text-anchor=\"middle\" fill=\"#59616b\">{label}</text>",
                 bottom + 16.0
             ));
         }

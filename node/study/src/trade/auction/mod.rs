@@ -32,6 +32,8 @@ pub(super) struct Auction {
     fills: Vec<i64>,
     /// By member: the need beyond what was expected.
     deviations: Vec<i64>,
+    /// The members whose orders are left out.
+    pub(super) excluded: Vec<usize>,
 }
 
 /// Returns a member's need, or its surplus, after agreements. What a firm seller lacks comes from its surplus or the supplier.
@@ -78,6 +80,7 @@ impl Auction {
             imbalance: imbalance.collect::<Result<_, CommunityError>>()?,
             fills: vec![0; count],
             deviations: vec![0; count],
+            excluded: Vec::new(),
         }))
     }
 
@@ -124,6 +127,9 @@ impl Auction {
     /// Clears the quarter-hour's book, books the payments, and limits what each member brings to sharing.
     pub(super) fn clear(&mut self, quarter: &mut Quarter, totals: &mut Totals) {
         self.bidding.place(quarter, &mut self.book, &mut self.deviations);
+        if !self.excluded.is_empty() {
+            (self.book).retain(|order| !self.excluded.contains(&(order.member as usize)));
+        }
         let clearing = self
             .engine
             .clear(&self.book, self.pricing, quarter.epoch)

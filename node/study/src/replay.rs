@@ -1,0 +1,229 @@
+//! Replays a period of one variant in a ledger, with each member reporting for itself, and bills whatever the ledger has sealed.
+//!
+//! The assets and contracts are those of `certify`, and the bills those of `verify`. The simulator uses this (docs/outages.md).
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use market::auction::Order;
+use serde_json::Value;
+
+use crate::certify::layout::{self, Layout};
+use crate::input::timeline::Timeline;
+use crate::trade::observation::{Energy, Observation, observe_market};
+use crate::trade::{Inputs, Market};
+use crate::verify::bills::Billing;
+use crate::{Community, CommunityError, Comparison, Error, Group, Seals, Study};
+
+/// A member's watt-hours over a period, and its bill in millionths of the currency.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
+pub struct MemberBill {
+    /// From other members.
+    pub bought: i64,
+    /// To other members.
+    pub sold: i64,
+    /// From the supplier.
+    pub from_grid: i64,
+    /// To the supplier.
+    pub to_grid: i64,
+    /// Negative if earned.
+    pub amount: i64,
+}
+
+/// The bills of a period.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Bills {
+    /// By member.
+    pub members: Vec<MemberBill>,
+    /// By epoch: the watt-hours that members delivered to each other.
+    pub traded: Vec<i64>,
+}
+
+/// A period of one variant. Methods that take an epoch panic if it is outside the period.
+#[derive(Clone)]
+pub struct Replay {
+    study: Arc<Study>,
+    variant: usize,
+    epochs: Range<u64>,
+    timeline: Arc<Timeline>,
+    /// Before its first quarter-hour.
+    market: Market,
+    layout: Layout,
+    assets: Vec<Value>,
+    contracts: Vec<Value>,
+    /// By epoch, without the orders that were [excluded](Self::exclude_bidders).
+    energy: Vec<Energy>,
+    books: Vec<Vec<Order>>,
+    in_study: Bills,
+}
+
+impl Replay {
+    /// Trades `epochs` again under the variant with this index. Fails if the study has no such variant or period.
+    pub fn new(study: Arc<Study>, variant: usize, epochs: Range<u64>) -> Result<Self, Error> {
+        let is_within = study.values.first <= epochs.start && epochs.end <= study.values.end;
+        let found = study.variants.get(variant);
+        let Some((chosen, outcome)) = found.filter(|_| is_within && !epochs.is_empty()) else {
+            return Err(CommunityError::new("the study has no such variant or period").into());
+        };
+        let community = &chosen.community;
+        let inputs = Inputs::new(&study.variants[0].0.community, &study.values)?;
+        let (market, timeline) = (inputs.market(community)?, Arc::clone(&inputs.timeline));
+        let Observation {
+            energy,
+            mut books,
+            accounts,
+        } = observe_market(market.clone(), community, &study.values, epochs.clone());
+        books.resize(energy.len(), Vec::new());
+        let produces = |member: usize| outcome.accounts[member].made > 0;
+        let mut group = Group::new(
+            (variant, community),
+            produces,
+            (&timeline, &epochs),
+            energy.clone(),
+        );
+        group.name();
+        let quarters = study.values.epochs().zip(&outcome.quarters);
+        let quarters = quarters.filter(|(epoch, _)| epochs.contains(epoch));
+        let members = accounts.iter().map(|account| MemberBill {
+            bought: account.bought,
+            sold: account.sold,
+            from_grid: account.from_grid,
+            to_grid: account.to_grid,
+            amount: account.bill,
+        });
+        Ok(Self {
+            in_study: Bills {
+                members: members.collect(),
+                traded: quarters.map(|(_, quarter)| quarter.traded).collect(),
+            },
+            assets: group.assets(),
+            contracts: [group.agreements(), group.shared_contracts()].concat(),
+            layout: group.layout,
+            study: Arc::clone(&study),
+            variant,
+            epochs,
+            timeline,
+            market,
+            energy,
+            books,
+        })
+    }
+
+    fn index(&self, epoch: u64) -> usize {
+        usize::try_from(epoch - self.epochs.start).unwrap_or(usize::MAX)
+    }
+
+    /// Returns the period.
+    pub fn epochs(&self) -> Range<u64> {
+        self.epochs.clone()
+    }
+
+    /// Returns the community under the variant.
+    pub fn community(&self) -> &Community {
+        &self.study.variants[self.variant].0.community
+    }
+
+    /// Whether the variant has an auction.
+    pub fn has_auction(&self) -> bool {
+        self.community().terms.market.is_some()
+    }
+
+    /// Returns the parameters of `asset.upsert`, each asset after its upstreams.
+    pub fn assets(&self) -> &[Value] {
+        &self.assets
+    }
+
+    /// Returns the parameters of `contract.add`, in the order in which they must be the ledger's first contracts.
+    pub fn contracts(&self) -> &[Value] {
+        &self.contracts
+    }
+
+    /// Returns the assets whose seals are needed, in every epoch.
+    pub fn sealed_assets(&self) -> Vec<String> {
+        self.layout.sealed_assets()
+    }
+
+    /// Whether a member has an order in an epoch's auction.
+    pub fn has_order(&self, epoch: u64, member: usize) -> bool {
+        let mut book = self.books[self.index(epoch)].iter();
+        book.any(|order| order.member as usize == member)
+    }
+
+    /// Trades an epoch again without the orders of these members. Its totals, deliveries and expected seals change accordingly.
+    pub fn exclude_bidders(&mut self, epoch: u64, members: &[usize]) {
+        let mut market = self.market.clone();
+        market.exclude_bidders(members);
+        let mut seen = observe_market(market, self.community(), &self.study.values, epoch..epoch + 1);
+        let index = self.index(epoch);
+        self.energy[index] = seen.energy.remove(0);
+        self.books[index] = seen.books.pop().unwrap_or_default();
+    }
+
+    /// Returns the parameters of `balancing.setSettlements` for an epoch: by member, and those that belong to no member.
+    pub fn totals(&self, epoch: u64) -> (Vec<Vec<Value>>, Vec<Value>) {
+        let mut totals = self.layout.totals(&self.energy[self.index(epoch)]);
+        let row = |(id, (drawn, co2)): (String, (i64, i64))| layout::total(&id, epoch, drawn, co2);
+        let of = |member: usize| {
+            let meters = self.layout.meters(member).into_iter();
+            meters
+                .filter_map(|id| totals.remove_entry(&id))
+                .map(row)
+                .collect()
+        };
+        let members = (0..self.community().member.len()).map(of).collect();
+        (members, totals.into_iter().map(row).collect())
+    }
+
+    /// Returns the watt-hours that a member drew or fed in during an epoch.
+    pub fn metered(&self, epoch: u64, member: usize) -> i64 {
+        let member = &self.energy[self.index(epoch)].members[member];
+        member.drawn + member.fed_in
+    }
+
+    /// Returns the parameters of `contract.add` for the quantities of an epoch that the ledger can't compute.
+    pub fn firm_deliveries(&self, epoch: u64) -> Vec<Value> {
+        self.layout
+            .firm_deliveries(epoch, &self.energy[self.index(epoch)])
+    }
+
+    /// Compares an epoch's seals with the study.
+    pub fn compare(&self, epoch: u64, seals: &Seals) -> Comparison {
+        Comparison::of(&self.layout, epoch, seals, &self.energy[self.index(epoch)])
+    }
+
+    /// Returns the study's bills, with all orders.
+    pub fn bills_in_study(&self) -> &Bills {
+        &self.in_study
+    }
+
+    /// Computes the bills from the seals of each epoch. An asset or a fill that isn't sealed counts as 0 Wh.
+    pub fn bills(&self, seals: &[Seals]) -> Result<Bills, String> {
+        if seals.len() != self.energy.len() {
+            return Err(format!("expected the seals of {} epochs", self.energy.len()));
+        }
+        let billing = Billing::new(self.community(), &self.study.values, &self.timeline);
+        let mut billing = billing.map_err(|error| error.to_string())?;
+        billing.is_provisional = true;
+        let narrow = |amount: i128| i64::try_from(amount).map_err(|_| "an amount is too large".to_owned());
+        let (assets, mut bills) = (self.sealed_assets(), Bills::default());
+        for ((epoch, seals), book) in self.epochs().zip(seals).zip(&self.books) {
+            let mut seals = seals.clone();
+            for asset in &assets {
+                seals.entry(asset.clone()).or_default();
+            }
+            let sums = billing.add(epoch, &self.layout.read(epoch, &seals)?, book);
+            let [traded, ..] = sums.map_err(|why| format!("epoch {epoch}: {why}"))?;
+            bills.traded.push(narrow(traded)?);
+        }
+        for bill in billing.finish()? {
+            bills.members.push(MemberBill {
+                bought: narrow(bill.bought)?,
+                sold: narrow(bill.sold)?,
+                from_grid: narrow(bill.from_grid)?,
+                to_grid: narrow(bill.to_grid)?,
+                amount: narrow(bill.amount)?,
+            });
+        }
+        Ok(bills)
+    }
+}

@@ -1,0 +1,302 @@
+//! The community's clients: a gateway per member, which uses one node, and an operator, which uses any.
+//!
+//! The operator creates the assets and contracts, closes each auction's gate, and books what the ledger can't compute.
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{try_join, try_join_all};
+use serde_json::{Value, json};
+use study::Replay;
+use tokio::sync::watch;
+
+use super::Scenario;
+use super::clock::Clock;
+use crate::env::clock::Time;
+use crate::env::host::Machine;
+use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
+use crate::support::rng::Rng;
+use crate::workload::http::Http;
+
+/// How long a node tries a request, in virtual milliseconds. Clients wait a little longer.
+pub(super) const REQUEST_MS: u64 = 1_000;
+/// The asset in whose journal members register their bids, and the operator the gate.
+const ORDER_BOOK: &str = "order book";
+const GATE: &str = "gate";
+const SET: &str = "balancing.setSettlements";
+const READ: &str = "balancing.journal";
+/// Assets or contracts in one request.
+const BATCH: usize = 1_000;
+/// Connections over which the operator adds firm deliveries.
+const CONNECTIONS: usize = 8;
+
+/// What the clients share with each other and with the run.
+pub(super) struct Shared {
+    pub(super) replay: RefCell<Replay>,
+    /// By epoch: the members whose bids missed the gate.
+    pub(super) missed: RefCell<BTreeMap<u64, Vec<usize>>>,
+    /// Whether every value has been acknowledged.
+    pub(super) is_done: Cell<bool>,
+    /// Members may report the epochs before this one: their contracts exist and their auctions are cleared.
+    cleared_until: watch::Sender<u64>,
+}
+
+impl Shared {
+    pub(super) fn new(replay: Replay) -> Self {
+        Shared {
+            replay: RefCell::new(replay),
+            missed: RefCell::default(),
+            is_done: Cell::new(false),
+            cleared_until: watch::Sender::new(0),
+        }
+    }
+}
+
+/// A connection that retries with exponential backoff and jitter, from one to five minutes of the community's time.
+struct Client<'a> {
+    name: String,
+    http: Http,
+    rng: Rng,
+    time: &'a Time,
+    clock: &'a Clock,
+    /// It moves on to the next after a failure.
+    nodes: Vec<u64>,
+    failures: u32,
+}
+
+impl Client<'_> {
+    async fn until(&self, at_ms: u64) {
+        tokio::time::sleep(Duration::from_millis(at_ms.saturating_sub(self.time.now_ms()))).await;
+    }
+
+    /// Waits until up to two minutes after an epoch's start.
+    async fn soon_after(&mut self, start_ms: u64) {
+        let delay = self.rng.within(0..=self.clock.to_virtual(120_000));
+        self.until(start_ms + delay).await;
+    }
+
+    /// Sends a request once. Returns `None`, after a pause, if it should be sent again; a refusal is an error.
+    async fn attempt(&mut self, what: &str, action: &str, body: &Value) -> Result<Option<Value>, String> {
+        let (key, node, asked_ms) = (format!("{}-{what}", self.name), self.nodes[0], self.time.now_ms());
+        let deadline = Duration::from_millis(REQUEST_MS + 200);
+        let nonce = Some(key.as_str()).filter(|_| action != READ);
+        let (heard, result) = match self.http.call(node, action, nonce, body, deadline).await {
+            Err(_) => (AttemptResult::NoResponse, Ok(None)),
+            Ok(response) => {
+                let code = response.body["error"]["code"].as_str().unwrap_or_default();
+                match response.status {
+                    // The key of an earlier attempt may have expired.
+                    409 if code == "contract_exists" => (AttemptResult::Done, Ok(Some(Value::Null))),
+                    200 => (AttemptResult::Done, Ok(Some(response.body))),
+                    status @ (429 | 500..) => (AttemptResult::Unsure(status), Ok(None)),
+                    // The clocks may have jumped since the node signed it.
+                    409 if code == "expired" => (AttemptResult::Refused(409, code.to_owned()), Ok(None)),
+                    status => (
+                        AttemptResult::Refused(status, code.to_owned()),
+                        Err(format!(
+                            "n{node} refused {action} ({key}): {}",
+                            response.body["error"]
+                        )),
+                    ),
+                }
+            }
+        };
+        timeline::note(EventKind::Attempt(Attempt {
+            key,
+            node,
+            action: action.to_owned(),
+            asked_ms,
+            heard,
+        }));
+        if result == Ok(None) {
+            let longest = self
+                .clock
+                .to_virtual((60_000 << self.failures.min(3)).min(300_000));
+            self.failures += 1;
+            self.nodes.rotate_left(1);
+            tokio::time::sleep(Duration::from_millis(self.rng.within(longest / 2..=longest))).await;
+        } else {
+            self.failures = 0;
+        }
+        result
+    }
+
+    /// Sends a request until it succeeds.
+    async fn send(&mut self, what: &str, action: &str, body: &Value) -> Result<Value, String> {
+        loop {
+            if let Some(response) = self.attempt(what, action, body).await? {
+                return Ok(response);
+            }
+        }
+    }
+}
+
+/// Runs all clients. It ends only if a request is refused.
+pub(super) async fn run(scenario: &Scenario, shared: &Shared, machine: Machine) -> Result<(), String> {
+    let network: Arc<dyn raft::Network> = Arc::new(machine.network);
+    let client = |name: String, nodes: Vec<u64>| Client {
+        rng: Rng::fork(scenario.case.seed, &format!("client {name}")),
+        http: Http::new(Arc::clone(&network)),
+        time: &machine.time,
+        clock: &scenario.clock,
+        failures: 0,
+        name,
+        nodes,
+    };
+    let operator = |name: &str| client(name.to_owned(), (1..=scenario.case.nodes).collect());
+    let members = || scenario.nodes.iter().enumerate();
+    let reports = members().map(|(n, node)| report(client(format!("m{}", n + 1), vec![*node]), n, shared));
+    let bids = members().map(|(n, node)| bid(client(format!("b{}", n + 1), vec![*node]), n, shared));
+    let work = async {
+        let mut pool: Vec<Client> = (0..CONNECTIONS).map(|_| operator("operator")).collect();
+        set_up(&mut pool[0], &scenario.replay).await?;
+        let members = try_join(try_join_all(reports), try_join_all(bids));
+        try_join(members, operate(pool, shared)).await?;
+        shared.is_done.set(true);
+        Ok(())
+    };
+    try_join(work, tick(operator("clock"))).await.map(drop)
+}
+
+async fn set_up(operator: &mut Client<'_>, replay: &Replay) -> Result<(), String> {
+    for (action, items) in [
+        ("asset.upsertMany", replay.assets()),
+        ("contract.addMany", replay.contracts()),
+    ] {
+        for (n, batch) in items.chunks(BATCH).enumerate() {
+            operator
+                .send(&format!("{action}-{n}"), action, &json!(batch))
+                .await?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes at the start of every quarter-hour. The ledger's time advances only with entries, and the entries that an idle leader writes
+/// by itself are hours apart in compressed time.
+async fn tick(mut operator: Client<'_>) -> Result<(), String> {
+    let mut epoch = operator.clock.epochs().start;
+    loop {
+        epoch += 1;
+        operator.until(operator.clock.start_ms(epoch) + 10).await;
+        if operator.time.now_ms() < operator.clock.start_ms(epoch + 1) {
+            let body = json!({"assetId": "clock", "quarter": epoch});
+            operator.send(&epoch.to_string(), "asset.upsert", &body).await?;
+        }
+    }
+}
+
+/// Reports each quarter-hour after its end. Each attempt carries all values that are not acknowledged yet.
+async fn report(mut client: Client<'_>, member: usize, shared: &Shared) -> Result<(), String> {
+    let (clock, mut cleared_until) = (client.clock, shared.cleared_until.subscribe());
+    let (mut next, end) = (clock.epochs().start, clock.epochs().end);
+    // The values of the epochs `next..queued`.
+    let (mut queue, mut queued) = (Vec::new(), next);
+    while next < end {
+        if queue.is_empty() {
+            client.soon_after(clock.start_ms(next + 1)).await;
+            let cleared = cleared_until.wait_for(|until| *until > next).await;
+            drop(cleared.map_err(|e| e.to_string())?);
+        }
+        // The first is due by now.
+        while queued == next
+            || (queued < *cleared_until.borrow() && clock.start_ms(queued + 1) <= client.time.now_ms())
+        {
+            queue.extend(shared.replay.borrow().totals(queued).0.swap_remove(member));
+            queued += 1;
+        }
+        let what = format!("{next}-{queued}");
+        if client.attempt(&what, SET, &json!(queue)).await?.is_some() {
+            queue.clear();
+            next = queued;
+        }
+    }
+    Ok(())
+}
+
+fn order_book_entry(epoch: u64, label: &str) -> Value {
+    json!([{"meterId": ORDER_BOOK, "epoch": epoch, "drawn": 0, "label": label}])
+}
+
+fn bid_label(member: usize) -> String {
+    format!("bid {}", member + 1)
+}
+
+/// Bids during the quarter-hour before each epoch, and gives up at the gate, which is the epoch's start.
+async fn bid(mut client: Client<'_>, member: usize, shared: &Shared) -> Result<(), String> {
+    for epoch in client.clock.epochs() {
+        if !shared.replay.borrow().has_order(epoch, member) {
+            continue;
+        }
+        let (gate_ms, body) = (
+            client.clock.start_ms(epoch),
+            order_book_entry(epoch, &bid_label(member)),
+        );
+        client.soon_after(gate_ms - client.clock.quarter_ms).await;
+        while client.time.now_ms() < gate_ms
+            && client.attempt(&epoch.to_string(), SET, &body).await?.is_none()
+        {}
+    }
+    Ok(())
+}
+
+/// At each epoch's start, clears its auction and books its firm deliveries and the totals that belong to no member.
+async fn operate(mut pool: Vec<Client<'_>>, shared: &Shared) -> Result<(), String> {
+    let (clock, has_auction) = (pool[0].clock, shared.replay.borrow().has_auction());
+    if !has_auction {
+        shared.cleared_until.send_replace(clock.epochs().end);
+    }
+    for epoch in clock.epochs() {
+        pool[0].until(clock.start_ms(epoch)).await;
+        if has_auction {
+            close_gate(&mut pool[0], epoch, shared).await?;
+            shared.cleared_until.send_replace(epoch + 1);
+        }
+        let deliveries = shared.replay.borrow().firm_deliveries(epoch);
+        // The other connections start with the node that has just worked.
+        let (deliveries, nodes) = (&deliveries, pool[0].nodes.clone());
+        let deliver = pool.iter_mut().enumerate().map(|(first, client)| {
+            client.nodes.clone_from(&nodes);
+            async move {
+                for (n, contract) in deliveries.iter().enumerate().skip(first).step_by(CONNECTIONS) {
+                    client
+                        .send(&format!("{epoch}-{n}"), "contract.add", contract)
+                        .await?;
+                }
+                Ok::<_, String>(())
+            }
+        });
+        try_join_all(deliver).await?;
+        // Last, so that an epoch that is already sealed is sealed again with the deliveries.
+        let totals = json!(shared.replay.borrow().totals(epoch).1);
+        pool[0].send(&epoch.to_string(), SET, &totals).await?;
+    }
+    Ok(())
+}
+
+/// Writes the gate into the order book's journal, and leaves out the bids that aren't before it.
+async fn close_gate(operator: &mut Client<'_>, epoch: u64, shared: &Shared) -> Result<(), String> {
+    let what = format!("{epoch}-{GATE}");
+    operator.send(&what, SET, &order_book_entry(epoch, GATE)).await?;
+    let journal = operator
+        .send(&what, READ, &json!({"assetId": ORDER_BOOK, "epoch": epoch}))
+        .await?;
+    let statements = journal["statements"].as_array().into_iter().flatten();
+    let labels: Vec<&str> = statements
+        .filter_map(|statement| statement["label"].as_str())
+        .collect();
+    let gate = labels.iter().position(|label| *label == GATE);
+    let gate = gate.ok_or_else(|| format!("the order book of epoch {epoch} lacks its acknowledged gate"))?;
+    let in_time: BTreeSet<&str> = labels[..gate].iter().copied().collect();
+    let mut replay = shared.replay.borrow_mut();
+    let missed: Vec<usize> = (0..replay.community().member.len())
+        .filter(|member| replay.has_order(epoch, *member) && !in_time.contains(&*bid_label(*member)))
+        .collect();
+    if !missed.is_empty() {
+        replay.exclude_bidders(epoch, &missed);
+        shared.missed.borrow_mut().insert(epoch, missed);
+    }
+    Ok(())
+}

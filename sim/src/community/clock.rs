@@ -1,0 +1,244 @@
+//! Converts between the community's clock and virtual time, in which a quarter-hour lasts a few seconds.
+
+use std::ops::Range;
+
+use crate::faults::duration::read_duration;
+
+/// A quarter-hour on the community's clock.
+pub(super) const QUARTER_MS: u64 = 900_000;
+const DAY_MINUTES: u64 = 24 * 60;
+/// Virtual time in which the cluster elects a leader and gets the assets and contracts.
+const SETUP_MS: u64 = 3_000;
+
+/// The simulated quarter-hours.
+#[derive(Clone, Debug)]
+pub(super) struct Clock {
+    first: u64,
+    /// By epoch: the minute of the day at which it starts. They repeat or skip an hour when daylight saving time changes.
+    minutes: Vec<u64>,
+    /// The virtual duration of a quarter-hour.
+    pub(super) quarter_ms: u64,
+}
+
+impl Clock {
+    /// `minutes` must not be empty.
+    pub(super) fn new(first: u64, minutes: Vec<u64>, quarter_ms: u64) -> Self {
+        Clock {
+            first,
+            minutes,
+            quarter_ms,
+        }
+    }
+
+    pub(super) fn epochs(&self) -> Range<u64> {
+        self.first..self.first + self.minutes.len() as u64
+    }
+
+    /// Returns the virtual time at which an epoch starts. One quarter-hour before the first is for its bids.
+    pub(super) fn start_ms(&self, epoch: u64) -> u64 {
+        SETUP_MS + (epoch + 1 - self.first) * self.quarter_ms
+    }
+
+    /// Returns the virtual times of the whole period.
+    pub(super) fn span_ms(&self) -> Range<u64> {
+        self.start_ms(self.first)..self.start_ms(self.epochs().end)
+    }
+
+    /// Returns what the nodes' clocks show at virtual time 0, so that the ledger's epochs are the study's. The allocation breaks ties
+    /// by the epoch's number.
+    pub(super) fn origin_ms(&self) -> Option<u64> {
+        (self.first * self.quarter_ms).checked_sub(self.start_ms(self.first))
+    }
+
+    pub(super) fn to_virtual(&self, community_ms: u64) -> u64 {
+        community_ms.saturating_mul(self.quarter_ms) / QUARTER_MS
+    }
+
+    pub(super) fn to_community(&self, virtual_ms: u64) -> u64 {
+        virtual_ms * QUARTER_MS / self.quarter_ms
+    }
+
+    fn end_minute(&self) -> u64 {
+        self.minutes.last().map_or(0, |last| last + 15)
+    }
+
+    /// Returns the virtual time at which the clock first shows this minute of the day.
+    pub(super) fn at(&self, minute: u64) -> Result<u64, String> {
+        let mut quarters = self.epochs().zip(&self.minutes);
+        if let Some((epoch, start)) = quarters.find(|(_, start)| (**start..**start + 15).contains(&minute)) {
+            return Ok(self.start_ms(epoch) + self.to_virtual((minute - start) * 60_000));
+        }
+        let (time, first, last) = (time(minute), time(self.minutes[0]), time(self.end_minute()));
+        if minute == self.end_minute() {
+            Ok(self.span_ms().end)
+        } else if (self.minutes[0]..self.end_minute()).contains(&minute) {
+            Err(format!("the clock skips {time} on this day; choose another time"))
+        } else {
+            Err(format!(
+                "{time} is outside the simulated hours; expected {first} to {last}"
+            ))
+        }
+    }
+
+    /// Returns the quarter-hours between two minutes of the day.
+    pub(super) fn between(&self, from: u64, until: u64) -> Result<Self, String> {
+        if !(from.is_multiple_of(15) && until.is_multiple_of(15)) {
+            return Err("expected whole quarter-hours, such as \"10:00 to 16:15\"".into());
+        }
+        let index = |minute| {
+            self.at(minute)
+                .map(|ms| (ms - self.span_ms().start) / self.quarter_ms)
+        };
+        let (from, until) = (index(from)?, index(until)?);
+        let minutes = (0..)
+            .zip(&self.minutes)
+            .filter(|(n, _)| (from..until).contains(n));
+        let minutes: Vec<u64> = minutes.map(|(_, minute)| *minute).collect();
+        match minutes.is_empty() {
+            true => Err("expected at least a quarter-hour".into()),
+            false => Ok(Clock::new(self.first + from, minutes, self.quarter_ms)),
+        }
+    }
+
+    /// Returns what the community's clock shows at a virtual time, from the first epoch on.
+    pub(super) fn shows(&self, virtual_ms: u64) -> String {
+        let passed = self.to_community(virtual_ms.saturating_sub(self.span_ms().start)) / 60_000;
+        let index = usize::try_from(passed / 15).unwrap_or(usize::MAX);
+        let minute = match self.minutes.get(index) {
+            Some(start) => start + passed % 15,
+            None => self.end_minute() + passed - 15 * self.minutes.len() as u64,
+        };
+        time(minute % DAY_MINUTES)
+    }
+}
+
+fn time(minute: u64) -> String {
+    format!("{:02}:{:02}", minute / 60, minute % 60)
+}
+
+/// Reads `12:00` or `12:00 to 15:00` as minutes of the day.
+pub(super) fn read_times(text: &str) -> Result<(u64, Option<u64>), String> {
+    let minute = |word: &str| {
+        let (hour, minute) = word.split_once(':')?;
+        let digits = hour
+            .bytes()
+            .chain(minute.bytes())
+            .all(|byte| byte.is_ascii_digit());
+        if !digits || hour.len() > 2 || minute.len() != 2 {
+            return None;
+        }
+        let (hour, minute): (u64, u64) = (hour.parse().ok()?, minute.parse().ok()?);
+        Some(hour * 60 + minute).filter(|total| minute < 60 && *total <= DAY_MINUTES)
+    };
+    let read = match text.split_whitespace().collect::<Vec<_>>()[..] {
+        [at] => minute(at).map(|at| (at, None)),
+        [from, "to", until] => minute(from)
+            .zip(minute(until))
+            .map(|(from, until)| (from, Some(until))),
+        _ => None,
+    };
+    match read {
+        Some((from, Some(until))) if until <= from => Err(format!(
+            "`{text}` doesn't end after it starts; expected times of one day, which ends at 24:00"
+        )),
+        Some(read) => Ok(read),
+        None => Err(format!(
+            "invalid time `{text}`; expected the community's clock, such as \"12:00\" or \"12:00 to 15:00\""
+        )),
+    }
+}
+
+/// Reads a grace period as a number of quarter-hours.
+pub(super) fn read_grace(text: &str) -> Result<u64, String> {
+    match read_duration(text) {
+        Ok(ms) if ms.is_multiple_of(QUARTER_MS) && ms <= 96 * QUARTER_MS => Ok(ms / QUARTER_MS),
+        _ => Err(format!(
+            "invalid grace period `{text}`; expected whole quarter-hours up to a day, such as `0m`, `45m` or `2h`"
+        )),
+    }
+}
+
+/// Formats a grace period as [`read_grace`] reads it.
+pub(super) fn grace(epochs: u64) -> String {
+    match epochs > 0 && epochs.is_multiple_of(4) {
+        true => format!("{}h", epochs / 4),
+        false => format!("{}m", epochs * 15),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::support::rng::Rng;
+
+    fn day(minutes: impl Iterator<Item = u64>) -> Clock {
+        Clock::new(1_000, minutes.step_by(15).collect(), 3_000)
+    }
+
+    #[test]
+    fn the_clock_and_virtual_time_correspond() {
+        let clock = day(0..1_440);
+        assert_eq!(clock.span_ms(), 6_000..294_000);
+        assert_eq!(clock.origin_ms(), Some(1_000 * 3_000 - 6_000));
+        assert_eq!(clock.at(12 * 60 + 5), Ok(6_000 + 48 * 3_000 + 1_000));
+        assert_eq!(clock.shows(6_000 + 48 * 3_000 + 1_000), "12:05");
+        assert_eq!(
+            (clock.at(1_440), clock.shows(297_000)),
+            (Ok(294_000), "00:15".into())
+        );
+        let noon = clock.between(720, 780).unwrap();
+        assert_eq!((noon.epochs(), noon.at(720)), (1_048..1_052, Ok(6_000)));
+        assert!(noon.at(719).unwrap_err().contains("expected 12:00 to 13:00"));
+    }
+
+    #[test]
+    fn daylight_saving_time_skips_or_repeats_an_hour() {
+        let spring = day((0..120).chain(180..1_440));
+        assert!(spring.at(150).unwrap_err().contains("skips 02:30"));
+        assert_eq!(spring.at(180), Ok(6_000 + 8 * 3_000));
+        let autumn = day((0..180).chain(120..1_440));
+        assert_eq!(autumn.at(120), Ok(6_000 + 8 * 3_000));
+        assert_eq!(autumn.at(180), Ok(6_000 + 16 * 3_000));
+    }
+
+    #[test]
+    fn any_text_gives_an_error_or_ordered_times_of_a_day() {
+        assert_eq!(read_times("9:05 to 24:00"), Ok((545, Some(1_440))));
+        for text in [
+            "",
+            "12",
+            "12:60",
+            "24:01",
+            "+1:00",
+            "5s",
+            "15:00 to 12:00",
+            "12:00-15:00",
+        ] {
+            assert!(read_times(text).is_err(), "{text}");
+        }
+        let (rng, clock, mut accepted) = (&mut Rng::new(1), day(0..1_440), 0);
+        let parts = [
+            "0",
+            "2",
+            "12",
+            "30",
+            ":",
+            "2:00",
+            "23:45",
+            " to ",
+            " ",
+            "-",
+            "ä",
+            "99999999999999999999",
+        ];
+        for _ in 0..50_000 {
+            let text: String = (0..rng.within(1..=5)).map(|_| *rng.pick(&parts)).collect();
+            if let Ok((from, Some(until))) = read_times(&text) {
+                assert!(from < until && until <= 1_440, "{text}");
+                accepted += usize::from(clock.between(from, until).is_ok());
+            }
+            assert!(read_grace(&text).is_err(), "{text} has no unit");
+        }
+        assert!(accepted > 0);
+    }
+}

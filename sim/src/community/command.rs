@@ -1,0 +1,125 @@
+//! Runs a community's scenario for `scenario` and `replay`, prints the result and writes the files.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use serde_json::{Value, json};
+use server::outln;
+
+use super::read::{Overrides, load};
+use super::{page, run, tables};
+use crate::harness::run::OutputArgs;
+use crate::support::output::{can_write, named};
+use crate::tools::text_report;
+
+/// The options of a scenario with a community.
+#[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
+pub struct Options {
+    /// Settings that replace those in the file.
+    #[command(flatten)]
+    pub overrides: Overrides,
+    /// With a community: the folder for the page and the tables. By default `NAME-results` beside the file, and none with --json.
+    #[arg(long)]
+    pub out: Option<PathBuf>,
+}
+
+/// How the calling command reports a run.
+pub struct Output<'a> {
+    /// JSON or text, and the trace.
+    pub args: &'a OutputArgs,
+    /// Replaces the page in the results' folder.
+    pub html: Option<&'a Path>,
+    /// Whether to report as `replay` does, with the timeline, or as `scenario` does.
+    pub is_replay: bool,
+}
+
+/// Returns the folder `NAME-suffix` beside a scenario file.
+pub(super) fn beside(file: &Path, suffix: &str) -> PathBuf {
+    let mut name = file.file_stem().unwrap_or_default().to_owned();
+    name.push(format!("-{suffix}"));
+    file.with_file_name(name)
+}
+
+/// Creates a folder, and checks that these files can be written in it.
+pub(super) fn prepare(folder: &Path, names: &[&str]) -> io::Result<()> {
+    let remedy = |e: io::Error| io::Error::new(e.kind(), format!("{e}; choose another folder with --out"));
+    std::fs::create_dir_all(folder).map_err(|e| remedy(named(folder, &e)))?;
+    names
+        .iter()
+        .try_for_each(|name| can_write(Some(&folder.join(name))).map_err(remedy))
+}
+
+pub(super) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
+    std::fs::write(path, content).map_err(|e| named(path, &e))
+}
+
+/// Runs a scenario, and returns whether all checks passed and all expectations are met.
+pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bool> {
+    let scenario = load(file, options.overrides).map_err(io::Error::other)?;
+    let (case, json) = (&scenario.case, output.args.json);
+    let folder = (options.out.clone()).or_else(|| (!json).then(|| beside(file, "results")));
+    let html = (output.html.map(Path::to_owned)).or_else(|| Some(folder.as_ref()?.join("report.html")));
+    let names = ["members.csv", "quarters.csv"];
+    folder.iter().try_for_each(|folder| prepare(folder, &names))?;
+    can_write(html.as_deref())?;
+    if !json {
+        outln!("{}\n{}\n", case.title, tables::setting(&scenario));
+    }
+    let (report, costs) = run::run(&scenario, output.args)?;
+    if let Some(path) = &html {
+        write(path, page::page(&scenario, &report, costs.as_ref()))?;
+    }
+    if let Some(folder) = &folder {
+        for (name, table) in names.into_iter().zip([tables::members_csv, tables::quarters_csv]) {
+            let path = folder.join(name);
+            match &costs {
+                Some(costs) => write(&path, table(costs)?)?,
+                // Those of an earlier run don't belong to this page.
+                None if path.exists() => std::fs::remove_file(&path).map_err(|e| named(&path, &e))?,
+                None => {}
+            }
+        }
+    }
+    let verdicts = case.judge(&report);
+    let ok = verdicts.iter().all(|(_, met)| met.is_ok());
+    if json {
+        let expectation = |(what, met): &(String, Result<(), String>)| json!({"what": what, "met": met.is_ok(), "why": met.as_ref().err()});
+        let mut object = match output.is_replay {
+            true => json!(report),
+            false => json!({"file": file.display().to_string(), "title": case.title, "report": report}),
+        };
+        object["ok"] = json!(ok);
+        object["unmet"] = json!(case.unmet(&report));
+        object["expectations"] = verdicts.iter().map(expectation).collect::<Value>();
+        object["costs"] = json!(costs);
+        outln!("{object}");
+        return Ok(ok);
+    }
+    if output.is_replay || !ok {
+        outln!("{}", text_report::render(case, &report));
+    }
+    if let Some(costs) = &costs {
+        outln!(
+            "{}\n{}\n",
+            tables::text(&tables::columns(costs)),
+            tables::summary(costs).join("\n")
+        );
+        let given = match costs.members.iter().any(|member| member.missed_bids > 0) {
+            true => ", without the missed bids",
+            false => "",
+        };
+        outln!("  ✓ the books equal the study's to the watt-hour{given}");
+    }
+    for (what, met) in &verdicts {
+        match met {
+            Ok(()) => outln!("  ✓ {what}"),
+            Err(why) => outln!("  ✗ {what}: {why}"),
+        }
+    }
+    if let Some((folder, html)) = folder.zip(html) {
+        let tables = costs.map(|_| format!("{} has the tables. ", folder.display()));
+        outln!("\n{}Report: {}", tables.unwrap_or_default(), html.display());
+    }
+    Ok(ok)
+}

@@ -1,0 +1,258 @@
+//! Bills a run's first and last seals, and checks the last against the study (the `books` checker).
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use study::{Bills, MemberBill, Replay, Seals};
+
+use super::Scenario;
+use crate::faults::timeline::{EventKind, Timeline};
+
+/// The names of a run's totals among its counters.
+pub(super) const FIGURES: [&str; 6] = [
+    "late values",
+    "missed bids",
+    "millionths corrected",
+    "millionths changed for good",
+    "mean seconds to a certificate",
+    "most seconds to a certificate",
+];
+
+/// What the healed cluster's ledger holds about an epoch.
+#[derive(Clone, Debug, Default)]
+pub(super) struct SealedEpoch {
+    /// The blocks with its seals: the log index, and the virtual time at which each was made.
+    pub(super) blocks: BTreeMap<u64, u64>,
+    /// The seals in the first of those blocks.
+    pub(super) first: Seals,
+    /// Each asset's newest seal.
+    pub(super) last: Seals,
+    /// By member: the log index of its values.
+    pub(super) booked: Vec<u64>,
+}
+
+/// What the faults did to one member. Times are on the community's clock.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct MemberCosts {
+    pub(super) name: String,
+    pub(super) node: u64,
+    /// Quarter-hours that were first sealed without its values, and the energy in them.
+    pub(super) late_values: u64,
+    pub(super) late_wh: i64,
+    pub(super) missed_bids: u64,
+    pub(super) fault_free: MemberBill,
+    pub(super) first_seal: MemberBill,
+    pub(super) corrected: MemberBill,
+    /// By epoch: from its end until the member's node had the certificate of a seal with its values.
+    #[serde(skip)]
+    pub(super) waits_s: Vec<u64>,
+    pub(super) mean_wait_s: u64,
+    pub(super) longest_wait_s: u64,
+}
+
+/// What the faults did to one quarter-hour.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct QuarterCosts {
+    pub(super) epoch: u64,
+    pub(super) start: String,
+    pub(super) late_values: u64,
+    pub(super) missed_bids: u64,
+    pub(super) first_sealed: String,
+    pub(super) last_sealed: String,
+    /// Watt-hours that members delivered to each other: without faults, at the first seal, and after corrections.
+    pub(super) traded_wh: [i64; 3],
+}
+
+/// The result of a run.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Costs {
+    pub(super) currency: String,
+    pub(super) has_auction: bool,
+    pub(super) members: Vec<MemberCosts>,
+    pub(super) quarters: Vec<QuarterCosts>,
+}
+
+impl MemberCosts {
+    /// What corrections added to the bill.
+    pub(super) fn correction(&self) -> i64 {
+        self.corrected.amount - self.first_seal.amount
+    }
+
+    /// What corrections added to the energy bought from and sold to other members.
+    pub(super) fn traded_correction(&self) -> i64 {
+        self.corrected.bought + self.corrected.sold - self.first_seal.bought - self.first_seal.sold
+    }
+
+    /// What the member pays beyond its fault-free bill in the end.
+    pub(super) fn loss(&self) -> i64 {
+        self.corrected.amount - self.fault_free.amount
+    }
+}
+
+/// Returns the bills after all corrections. Every quantity must equal the study's, given the bids that were left out; and if none was,
+/// so must the bills.
+fn check(replay: &Replay, last: &[Seals], has_all_bids: bool) -> Result<Bills, String> {
+    let comparisons = replay
+        .epochs()
+        .zip(last)
+        .map(|(epoch, seals)| replay.compare(epoch, seals));
+    let differences: Vec<String> = comparisons
+        .flat_map(|comparison| comparison.differences)
+        .collect();
+    if let Some(first) = differences.first() {
+        return Err(format!("{first} (differences in all: {})", differences.len()));
+    }
+    let bills = replay.bills(last)?;
+    let pairs = bills.members.iter().zip(&replay.bills_in_study().members);
+    let mut members = replay.community().member.iter().zip(pairs);
+    match members.find(|(_, (sealed, expected))| has_all_bids && sealed != expected) {
+        None => Ok(bills),
+        Some((member, (sealed, expected))) => Err(format!(
+            "the seals give {} {sealed:?}, but the study {expected:?}",
+            member.name
+        )),
+    }
+}
+
+/// Returns, by log index, when a node first had the certificates up to there.
+fn certificates(timeline: &Timeline, node: u64) -> BTreeMap<u64, u64> {
+    let mut times = BTreeMap::new();
+    for event in timeline.of(node) {
+        if let EventKind::Certified(index, _) = event.what
+            && times.last_key_value().is_none_or(|(newest, _)| *newest < index)
+        {
+            times.insert(index, event.at_ms);
+        }
+    }
+    times
+}
+
+fn mean(values: impl Iterator<Item = u64> + Clone) -> u64 {
+    values.clone().sum::<u64>() / (values.count() as u64).max(1)
+}
+
+impl Costs {
+    /// Fails if the books differ from the study's. `missed` has, by epoch, the members whose bids `replay` has left out.
+    pub(super) fn new(
+        scenario: &Scenario,
+        replay: &Replay,
+        epochs: &[SealedEpoch],
+        missed: &BTreeMap<u64, Vec<usize>>,
+        timeline: &Timeline,
+    ) -> Result<Self, String> {
+        let seals = |of: fn(&SealedEpoch) -> &Seals| epochs.iter().map(of).cloned().collect::<Vec<_>>();
+        let corrected = check(replay, &seals(|sealed| &sealed.last), missed.is_empty())?;
+        let (first, fault_free) = (
+            replay.bills(&seals(|sealed| &sealed.first))?,
+            replay.bills_in_study(),
+        );
+        let (clock, community) = (&scenario.clock, replay.community());
+        let is_late = |sealed: &SealedEpoch, index: u64| sealed.blocks.range(..index).next().is_some();
+        let mut members = Vec::new();
+        for (n, (member, &node)) in community.member.iter().zip(&scenario.nodes).enumerate() {
+            let certificates = certificates(timeline, node);
+            let (mut late, mut waits_s) = (Vec::new(), Vec::new());
+            for (epoch, sealed) in clock.epochs().zip(epochs) {
+                late.extend(is_late(sealed, sealed.booked[n]).then(|| replay.metered(epoch, n)));
+                let block = sealed.blocks.range(sealed.booked[n]..).next();
+                let (_, at_ms) = (block.and_then(|(block, _)| certificates.range(block..).next()))
+                    .ok_or_else(|| {
+                        format!("n{node} has no certificate for {} in epoch {epoch}", member.name)
+                    })?;
+                waits_s.push(clock.to_community(at_ms.saturating_sub(clock.start_ms(epoch + 1))) / 1_000);
+            }
+            members.push(MemberCosts {
+                name: member.name.clone(),
+                node,
+                late_values: late.len() as u64,
+                late_wh: late.iter().sum(),
+                missed_bids: missed.values().filter(|members| members.contains(&n)).count() as u64,
+                fault_free: fault_free.members[n],
+                first_seal: first.members[n],
+                corrected: corrected.members[n],
+                mean_wait_s: mean(waits_s.iter().copied()),
+                longest_wait_s: waits_s.iter().copied().max().unwrap_or(0),
+                waits_s,
+            });
+        }
+        let shown = |at_ms: Option<&u64>| at_ms.map(|at_ms| clock.shows(*at_ms)).unwrap_or_default();
+        let quarter = |(n, (epoch, sealed)): (usize, (u64, &SealedEpoch))| QuarterCosts {
+            epoch,
+            start: clock.shows(clock.start_ms(epoch)),
+            late_values: sealed
+                .booked
+                .iter()
+                .filter(|index| is_late(sealed, **index))
+                .count() as u64,
+            missed_bids: missed.get(&epoch).map_or(0, Vec::len) as u64,
+            first_sealed: shown(sealed.blocks.values().next()),
+            last_sealed: shown(sealed.blocks.values().next_back()),
+            traded_wh: [fault_free, &first, &corrected].map(|bills| bills.traded[n]),
+        };
+        Ok(Costs {
+            currency: community.currency.clone(),
+            has_auction: replay.has_auction(),
+            quarters: clock.epochs().zip(epochs).enumerate().map(quarter).collect(),
+            members,
+        })
+    }
+
+    /// Returns the [`FIGURES`]. Amounts of money are added up without their signs.
+    pub(super) fn figures(&self) -> Vec<(&'static str, u64)> {
+        let sum = |of: fn(&MemberCosts) -> u64| self.members.iter().map(of).sum();
+        let waits = self
+            .members
+            .iter()
+            .flat_map(|member| member.waits_s.iter().copied());
+        let values = [
+            sum(|member| member.late_values),
+            sum(|member| member.missed_bids),
+            sum(|member| member.correction().unsigned_abs()),
+            sum(|member| member.loss().unsigned_abs()),
+            mean(waits.clone()),
+            waits.max().unwrap_or(0),
+        ];
+        FIGURES.into_iter().zip(values).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use study::{SealFigures, Source};
+
+    use super::*;
+
+    #[test]
+    fn the_checker_notices_one_watt_hour_and_a_missing_seal() {
+        let folder = tempfile::tempdir().unwrap();
+        for (name, text) in study::EXAMPLE {
+            std::fs::write(folder.path().join(name), text).unwrap();
+        }
+        let source = Source::read(&folder.path().join("community.toml")).unwrap();
+        let study = source.run(|_, _| Ok(())).unwrap();
+        let epoch = study.values.epochs().start + 48;
+        // Without trading, a seal shows what was reported.
+        let replay = Replay::new(study.into(), 0, epoch..epoch + 1).unwrap();
+        let seal = |total: &serde_json::Value| {
+            let figures = SealFigures {
+                net: total["drawn"].as_i64().unwrap(),
+                co2: total["co2eq"].as_i64().unwrap(),
+                ..SealFigures::default()
+            };
+            (total["meterId"].as_str().unwrap().to_owned(), figures)
+        };
+        let mut seals = [replay
+            .totals(epoch)
+            .0
+            .iter()
+            .flatten()
+            .map(seal)
+            .collect::<Seals>()];
+        assert_eq!(check(&replay, &seals, true).as_ref(), Ok(replay.bills_in_study()));
+        seals[0].values_mut().next_back().unwrap().net += 1;
+        let error = check(&replay, &seals, true).unwrap_err();
+        assert!(error.contains("House_20 drew, Wh"), "{error}");
+        seals[0].pop_last();
+        assert!(check(&replay, &seals, true).unwrap_err().contains("is missing"));
+    }
+}

@@ -1,0 +1,123 @@
+//! Draws small line charts as SVG, without scripts.
+
+use crate::tools::html::escaped;
+
+const WIDTH: f64 = 400.0;
+const HEIGHT: f64 = 250.0;
+/// The margins of a chart.
+const LEFT: f64 = 48.0;
+const RIGHT: f64 = 22.0;
+const TOP: f64 = 50.0;
+const BOTTOM: f64 = 42.0;
+/// Colours that people with colour blindness tell apart, each with its own dashes.
+const STYLES: [(&str, &str); 6] = [
+    ("#0072b2", "none"),
+    ("#d55e00", "6 3"),
+    ("#009e73", "2 3"),
+    ("#cc79a7", "9 3 2 3"),
+    ("#e69f00", "12 4"),
+    ("#3b424b", "1 5"),
+];
+
+/// A line through points with ascending `x`.
+pub(super) struct Line {
+    pub(super) name: String,
+    /// `x`, and the least, mean and greatest `y`. None is negative.
+    pub(super) points: Vec<(f64, [f64; 3])>,
+}
+
+pub(super) struct Chart {
+    pub(super) title: String,
+    pub(super) x_title: &'static str,
+    /// Ascending; those that would overlap are left out.
+    pub(super) x_labels: Vec<(f64, String)>,
+    pub(super) lines: Vec<Line>,
+}
+
+/// Draws the charts side by side, each `stretch` times as wide as usual.
+pub(super) fn draw(charts: &[Chart], stretch: f64) -> String {
+    let (width, total) = (WIDTH * stretch, WIDTH * stretch * charts.len() as f64);
+    let mut out = format!(
+        "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{total}\" height=\"{HEIGHT}\" viewBox=\"0 0 {total} {HEIGHT}\" \
+         font-family=\"sans-serif\" font-size=\"12\" fill=\"#1b1f24\" role=\"img\">\n\
+         <rect width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n"
+    );
+    for (n, chart) in charts.iter().enumerate() {
+        let (x, drawn) = (n as f64 * width, chart.draw(width).join("\n"));
+        out.push_str(&format!("<g transform=\"translate({x})\">\n{drawn}\n</g>\n"));
+    }
+    out + "</svg>\n"
+}
+
+fn text(x: f64, y: f64, anchor: &str, text: &str) -> String {
+    format!(
+        "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\">{}</text>",
+        escaped(text)
+    )
+}
+
+/// Returns a round step, in hundredths, of which at most five reach `top`.
+fn step(top: f64) -> u64 {
+    let mut steps = (0..18).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_u64.pow(power)));
+    steps
+        .find(|step| *step as f64 * 5.0 >= top * 100.0)
+        .unwrap_or(u64::MAX)
+}
+
+impl Chart {
+    fn draw(&self, width: f64) -> Vec<String> {
+        let points = || self.lines.iter().flat_map(|line| &line.points);
+        let first = points().map(|(x, _)| *x).fold(f64::MAX, f64::min);
+        let last = points().map(|(x, _)| *x).fold(f64::MIN, f64::max);
+        let top = points().map(|(_, [.., most])| *most).fold(0.01, f64::max);
+        let step = step(top) as f64;
+        let steps = (1..5).find(|n| f64::from(*n) * step >= top * 100.0).unwrap_or(5);
+        let (right, floor) = (width - RIGHT, HEIGHT - BOTTOM);
+        let x = |value: f64| match last > first {
+            true => LEFT + 8.0 + (value - first) / (last - first) * (right - LEFT - 16.0),
+            false => (LEFT + right) / 2.0,
+        };
+        let y = |value: f64| floor - value * 100.0 / (f64::from(steps) * step) * (floor - TOP);
+        let mut out = vec![
+            format!(
+                "<g font-weight=\"bold\">{}</g>",
+                text(LEFT, 16.0, "start", &self.title)
+            ),
+            text((LEFT + right) / 2.0, HEIGHT - 6.0, "middle", self.x_title),
+        ];
+        for value in (0..=steps).map(|n| f64::from(n) * step / 100.0) {
+            out.push(format!(
+                "<path d=\"M{LEFT} {:.1}H{right}\" stroke=\"#e3e6eb\"/>",
+                y(value)
+            ));
+            out.push(text(LEFT - 6.0, y(value) + 4.0, "end", &value.to_string()));
+        }
+        let mut taken = f64::MIN;
+        for (value, label) in &self.x_labels {
+            if x(*value) >= taken {
+                out.push(text(x(*value), floor + 17.0, "middle", label));
+                taken = x(*value) + 8.0 * label.len() as f64 + 6.0;
+            }
+        }
+        let mut key = LEFT;
+        for (line, (colour, dashes)) in self.lines.iter().zip(STYLES.iter().cycle()) {
+            let path = line
+                .points
+                .iter()
+                .map(|(at, [_, mean, _])| format!("{:.1} {:.1}", x(*at), y(*mean)));
+            out.push(format!(
+                "<path d=\"M{key} 32h22M{}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"/>",
+                path.collect::<Vec<_>>().join("L")
+            ));
+            out.push(text(key + 27.0, 36.0, "start", &line.name));
+            key += 40.0 + 6.5 * line.name.len() as f64;
+            for (at, [least, mean, most]) in line.points.iter().filter(|_| line.points.len() <= 16) {
+                let (x, least, mean, most) = (x(*at), y(*least), y(*mean), y(*most));
+                out.push(format!(
+                    "<path d=\"M{x:.1} {least:.1}V{most:.1}\" stroke=\"{colour}\"/><circle cx=\"{x:.1}\" cy=\"{mean:.1}\" r=\"3\" fill=\"{colour}\"/>"
+                ));
+            }
+        }
+        out
+    }
+}

@@ -1,0 +1,38 @@
+//! Scenarios in which a study's community trades for a day under faults, and what the faults cost each member (docs/outages.md).
+//!
+//! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills and checks its seals.
+//! `tables` and `page` present the result, and `sweep` repeats a scenario with other settings.
+
+mod clients;
+mod clock;
+mod command;
+mod costs;
+mod figure;
+mod page;
+mod read;
+mod run;
+pub mod sweep;
+mod tables;
+
+use study::Replay;
+
+pub use self::command::{Options, Output, execute};
+pub use self::read::{Overrides, is_scenario, load};
+use crate::case::Case;
+
+/// A scenario file with a `[community]` table.
+#[derive(Clone)]
+pub struct Scenario {
+    /// The cluster, and the faults in virtual time.
+    case: Case,
+    /// The file as written.
+    text: String,
+    variant: String,
+    /// As in `9 June 2016 00:00 to 10 June 2016 00:00`.
+    period: String,
+    replay: Replay,
+    clock: clock::Clock,
+    grace_epochs: u64,
+    /// By member: the node that it reports through.
+    nodes: Vec<u64>,
+}

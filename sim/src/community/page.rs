@@ -1,0 +1,131 @@
+//! The run's HTML page, with the members' costs below the timeline.
+
+use super::Scenario;
+use super::costs::{Costs, MemberCosts};
+use super::figure::{self, Chart, Line};
+use super::tables;
+use crate::case::report::Report;
+use crate::tools::html::{self, Additions, escaped};
+
+const EXPLANATION: &str = "A quarter-hour is sealed once its grace period is over, with the values that have arrived. A late member \
+    counts as having used and produced nothing: its consumption isn't billed yet, and its solar power isn't shared. When its values \
+    arrive, the cluster corrects the seals. A negative bill is a credit. The time to a certificate runs from the end of a quarter-hour \
+    until the member's node has a certified seal with the member's values.";
+
+pub(super) fn page(scenario: &Scenario, report: &Report, costs: Option<&Costs>) -> String {
+    let (clock, epochs) = (&scenario.clock, scenario.clock.epochs());
+    let every = if epochs.end - epochs.start > 16 { ":00" } else { "" };
+    let starts = (epochs.start..=epochs.end + scenario.grace_epochs).map(|epoch| clock.start_ms(epoch));
+    let labels = starts.map(|at_ms| (at_ms, clock.shows(at_ms)));
+    let mut lead = format!(
+        "<p>{}. A quarter-hour lasts {} virtual seconds.</p>",
+        escaped(&tables::setting(scenario)),
+        clock.quarter_ms as f64 / 1e3
+    );
+    if let Some(costs) = costs {
+        let summary = escaped(&tables::summary(costs).join(" "));
+        lead += &format!("\n<p class=\"summary\">{summary} <a href=\"#costs\">Who paid what</a></p>");
+    }
+    let additions = Additions {
+        lead,
+        axis: labels.filter(|(_, label)| label.ends_with(every)).collect(),
+        section: costs.map(section).unwrap_or_default(),
+        source: scenario.text.clone(),
+    };
+    html::page_with(&scenario.case, report, Some(&additions))
+}
+
+fn section(costs: &Costs) -> String {
+    let auction = match costs.has_auction {
+        true => " Bids that miss the gate are left out, and no correction brings them back.",
+        false => "",
+    };
+    format!(
+        "<h2 id=\"costs\">Who paid what</h2>\n<p class=\"about\">{EXPLANATION}{auction}</p>\n<div class=\"wide\">{}</div>\n\
+         <h2>Energy traded among members</h2>\n<div class=\"wide\">{}</div>",
+        table(costs),
+        figure::draw(&[chart(costs)], 2.6)
+    )
+}
+
+/// A heading, and the amount that a bar shows.
+type Bars = (&'static str, fn(&MemberCosts) -> i64);
+
+fn table(costs: &Costs) -> String {
+    let columns = tables::columns(costs);
+    let mut bars: Vec<Bars> = vec![("at the first seal", |m| m.first_seal.amount - m.fault_free.amount)];
+    if costs.has_auction {
+        bars.push(("in the end", MemberCosts::loss));
+    }
+    let amounts = bars.iter().flat_map(|(_, of)| costs.members.iter().map(of));
+    let largest = amounts.map(i64::abs).max().unwrap_or(0).max(1) as f64;
+    let mut out = "<table class=\"costs\">\n<tr>".to_owned();
+    for group in columns.chunk_by(|a, b| a.0 == b.0) {
+        out += &format!(
+            "<th colspan=\"{}\" class=\"group\">{}</th>",
+            group.len(),
+            escaped(&group[0].0)
+        );
+    }
+    out += &format!(
+        "<th colspan=\"{}\" class=\"group\">billed too little (−) or too much (+), {}</th></tr>\n<tr>",
+        2 * bars.len(),
+        escaped(&costs.currency)
+    );
+    out.extend(columns.iter().map(|(_, name, _)| format!("<th>{name}</th>")));
+    out.extend(
+        bars.iter()
+            .map(|(name, _)| format!("<th colspan=\"2\" class=\"middle\">{name}</th>")),
+    );
+    for (n, member) in costs.members.iter().enumerate() {
+        out += match member.late_values + member.missed_bids {
+            0 => "</tr>\n<tr>",
+            _ => "</tr>\n<tr class=\"late\">",
+        };
+        out.extend(
+            columns
+                .iter()
+                .map(|(.., cells)| format!("<td>{}</td>", escaped(&cells[n]))),
+        );
+        for amount in bars.iter().map(|(_, of)| of(member)) {
+            let width = 50.0 * amount.abs() as f64 / largest;
+            let (class, left) = if amount > 0 {
+                ("more", 50.0)
+            } else {
+                ("less", 50.0 - width)
+            };
+            out += &format!(
+                "<td>{}</td><td class=\"bar\"><i class=\"{class}\" style=\"margin-left:{left:.1}%;width:{width:.1}%\"></i></td>",
+                tables::signed(tables::money(amount))
+            );
+        }
+    }
+    out + "</tr>\n</table>\n<p class=\"legend\">Members with late values or missed bids are shaded.</p>"
+}
+
+fn chart(costs: &Costs) -> Chart {
+    let quarters = || {
+        costs
+            .quarters
+            .iter()
+            .map(|quarter| (quarter.epoch as f64, quarter))
+    };
+    let line = |(n, name): (usize, &str)| Line {
+        name: name.to_owned(),
+        points: quarters()
+            .map(|(x, quarter)| (x, [quarter.traded_wh[n] as f64 / 1e3; 3]))
+            .collect(),
+    };
+    Chart {
+        title: "kWh per quarter-hour".into(),
+        x_title: "start of the quarter-hour",
+        x_labels: quarters()
+            .map(|(x, quarter)| (x, quarter.start.clone()))
+            .collect(),
+        lines: ["fault-free", "first seal", "final"]
+            .into_iter()
+            .enumerate()
+            .map(line)
+            .collect(),
+    }
+}

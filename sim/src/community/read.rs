@@ -1,0 +1,355 @@
+//! Parses a scenario with a `[community]` table and runs its study. Errors give the file, the line and the remedy.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::Arc;
+
+use clap::Args;
+use serde::Deserialize;
+use study::{Replay, Study};
+use toml::Spanned;
+
+use super::Scenario;
+use super::clock::{Clock, read_grace, read_times};
+use crate::case::{Case, CaseError, Expect};
+use crate::faults::duration::{DurationText, duration, read_duration};
+use crate::faults::syntax::{self, Step, TimedFault};
+use crate::faults::{Fault, Plan};
+
+/// Every node keeps the whole day's seals in memory.
+const MAX_MEMBERS: usize = 500;
+const DEFAULT_QUARTER_MS: u64 = 4_000;
+const DAY_MS: u64 = 86_400_000;
+/// Names that an error lists.
+const LISTED: usize = 20;
+
+/// Settings that replace those in the file.
+#[derive(Args, Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Overrides {
+    /// With a community: replaces the file's seed.
+    #[arg(long)]
+    pub seed: Option<u64>,
+    /// With a community: replaces the file's number of nodes.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9))]
+    pub nodes: Option<u64>,
+    /// With a community: replaces the file's grace period, as in `45m`.
+    #[arg(long, value_parser = read_grace)]
+    pub grace: Option<u64>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct File {
+    title: String,
+    #[serde(default)]
+    about: String,
+    #[serde(default)]
+    seed: u64,
+    nodes: Option<Spanned<u64>>,
+    #[serde(default)]
+    rough: bool,
+    #[serde(default)]
+    drawn: bool,
+    community: Table,
+    #[serde(default, rename = "fault")]
+    faults: Vec<Spanned<Step>>,
+    #[serde(default)]
+    expect: Vec<Spanned<String>>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Table {
+    file: Spanned<String>,
+    variant: Option<Spanned<String>>,
+    /// A TOML date, or a string.
+    day: Option<Spanned<toml::Value>>,
+    hours: Option<Spanned<String>>,
+    grace: Option<Spanned<DurationText>>,
+    quarter_hour: Option<Spanned<DurationText>>,
+    #[serde(default)]
+    members: BTreeMap<String, Spanned<u64>>,
+}
+
+/// An error at a byte of the file.
+type Located = (usize, String);
+
+fn at<T>(value: &Spanned<T>, what: impl ToString) -> Located {
+    (value.span().start, what.to_string())
+}
+
+/// Whether a file is a scenario with a community.
+pub fn is_scenario(path: &Path) -> bool {
+    let text = std::fs::read_to_string(path).unwrap_or_default();
+    text.parse::<toml::Table>()
+        .is_ok_and(|table| table.contains_key("community"))
+}
+
+/// Reads a scenario.
+pub fn load(path: &Path, overrides: Overrides) -> Result<Scenario, CaseError> {
+    load_each(path, &[overrides]).map(|mut all| all.remove(0))
+}
+
+/// Reads a scenario once for each of the settings, with one run of its study.
+pub(super) fn load_each(path: &Path, settings: &[Overrides]) -> Result<Vec<Scenario>, CaseError> {
+    let error = |line, what| CaseError {
+        file: path.display().to_string(),
+        line,
+        what,
+    };
+    let text = std::fs::read_to_string(path).map_err(|e| error(0, format!("can't read the file: {e}")))?;
+    let read = || {
+        let file: File = toml::from_str(&text)
+            .map_err(|e| (e.span().map_or(0, |span| span.start), e.message().to_owned()))?;
+        let base = file
+            .community
+            .read(path.parent().unwrap_or(Path::new("")), &text)?;
+        settings
+            .iter()
+            .map(|overrides| file.complete(base.clone(), *overrides))
+            .collect::<Result<Vec<_>, _>>()
+    };
+    let line = |byte| 1 + text.bytes().take(byte).filter(|byte| *byte == b'\n').count();
+    read().map_err(|(byte, what): Located| error(line(byte), what))
+}
+
+fn listed<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> String {
+    let more = if names.len() > LISTED { ", …" } else { "" };
+    let names: Vec<String> = names.take(LISTED).map(|name| format!("{name:?}")).collect();
+    names.join(", ") + more
+}
+
+impl Table {
+    /// Returns the scenario without its cluster and faults.
+    fn read(&self, folder: &Path, text: &str) -> Result<Scenario, Located> {
+        let grace = self.grace.as_ref();
+        let grace_epochs = grace.map_or(Ok(1), |text| {
+            read_grace(&text.get_ref().0).map_err(|e| at(text, e))
+        })?;
+        let path = folder.join(self.file.get_ref());
+        if !path.is_file() {
+            let what = format!(
+                "there is no community file {}; `file` is relative to this scenario, and `--example outage` writes both",
+                path.display()
+            );
+            return Err(at(&self.file, what));
+        }
+        let study = Arc::new(Study::run(&path).map_err(|e| at(&self.file, e))?);
+        let names = || study.variants.iter().map(|(variant, _)| &variant.name);
+        let variant = match &self.variant {
+            // The first is the baseline.
+            None => usize::from(study.variants.len() > 1),
+            Some(name) => names().position(|known| known == name.get_ref()).ok_or_else(|| {
+                at(
+                    name,
+                    format!(
+                        "unknown variant {:?}; expected one of {}",
+                        name.get_ref(),
+                        listed(names())
+                    ),
+                )
+            })?,
+        };
+        let count = study.variants[variant].0.community.member.len();
+        if count > MAX_MEMBERS {
+            let what =
+                format!("the community has {count} members; the simulator takes at most {MAX_MEMBERS}");
+            return Err(at(&self.file, what));
+        }
+        let clock = self.clock(&study, variant)?;
+        let epochs = clock.epochs();
+        Ok(Scenario {
+            case: Case::default(),
+            text: text.to_owned(),
+            variant: study.variants[variant].0.name.clone(),
+            period: format!("{} to {}", study.moment(epochs.start), study.moment(epochs.end)),
+            replay: Replay::new(study, variant, epochs).map_err(|e| at(&self.file, e))?,
+            clock,
+            grace_epochs,
+            nodes: Vec::new(),
+        })
+    }
+
+    fn clock(&self, study: &Study, variant: usize) -> Result<Clock, Located> {
+        let quarter_ms = match &self.quarter_hour {
+            None => DEFAULT_QUARTER_MS,
+            Some(text) => (read_duration(&text.get_ref().0).ok())
+                .filter(|ms| (2_000..=60_000).contains(ms))
+                .ok_or_else(|| {
+                    at(
+                        text,
+                        "invalid `quarter_hour`; expected `2s` to `60s` of virtual time",
+                    )
+                })?,
+        };
+        let epochs = match &self.day {
+            None => (study.days(study.busiest_day(variant), 1)).map_err(|e| at(&self.file, e))?,
+            Some(day) => {
+                let text = match day.get_ref() {
+                    toml::Value::String(text) => text.clone(),
+                    toml::Value::Datetime(date) => date.to_string(),
+                    other => other.to_string(),
+                };
+                let date = (text.parse().ok().filter(|_| text.len() == 10)).ok_or_else(|| {
+                    at(
+                        day,
+                        format!("invalid day `{text}`; expected a date such as 2016-06-09"),
+                    )
+                })?;
+                (study.days(date, 1)).map_err(|e| at(day, format!("{e}; choose a day among them")))?
+            }
+        };
+        let minutes = epochs.clone().map(|epoch| study.minute_of_day(epoch));
+        let mut clock = Clock::new(epochs.start, minutes.collect(), quarter_ms);
+        if let Some(hours) = &self.hours {
+            clock = match read_times(hours.get_ref()) {
+                Ok((from, Some(until))) => clock.between(from, until),
+                Ok(_) => Err("expected a start and an end, such as \"10:00 to 16:00\"".into()),
+                Err(what) => Err(what),
+            }
+            .map_err(|what| at(hours, format!("`hours`: {what}")))?;
+        }
+        match clock.origin_ms() {
+            Some(_) => Ok(clock),
+            None => Err(at(
+                &self.file,
+                "the meter values start in 1970; choose a later `day`",
+            )),
+        }
+    }
+
+    /// Returns each member's node. Those that the file doesn't place take turns.
+    fn place(&self, members: &[study::Member], nodes: u64) -> Result<Vec<u64>, Located> {
+        let mut placed: Vec<u64> = (1..=nodes).cycle().take(members.len()).collect();
+        for (name, node) in &self.members {
+            let Some(member) = members.iter().position(|member| member.name == *name) else {
+                let names = listed(members.iter().map(|member| &member.name));
+                return Err(at(
+                    node,
+                    format!("unknown member {name:?}; expected one of {names}"),
+                ));
+            };
+            placed[member] = *node.get_ref();
+            if !(1..=nodes).contains(&placed[member]) {
+                let what = format!(
+                    "{name:?} reports through node {}, which doesn't exist; choose a node from 1 to {nodes}, or raise `nodes`",
+                    placed[member]
+                );
+                return Err(at(node, what));
+            }
+        }
+        Ok(placed)
+    }
+}
+
+impl File {
+    /// Adds the cluster and the faults.
+    fn complete(&self, mut scenario: Scenario, overrides: Overrides) -> Result<Scenario, Located> {
+        let nodes = match &self.nodes {
+            Some(nodes) if !(1..=9).contains(nodes.get_ref()) => {
+                return Err(at(
+                    nodes,
+                    format!("`nodes` is {}; expected 1 to 9", nodes.get_ref()),
+                ));
+            }
+            given => {
+                (overrides.nodes).unwrap_or(given.as_ref().map_or(scenario.case.nodes, |n| *n.get_ref()))
+            }
+        };
+        let (seed, span) = (overrides.seed.unwrap_or(self.seed), scenario.clock.span_ms());
+        let mut timed = Vec::new();
+        for step in &self.faults {
+            timed.extend(faults(step.get_ref(), &scenario.clock, nodes).map_err(|what| at(step, what))?);
+        }
+        let mut steps = syntax::steps(&timed);
+        if self.drawn {
+            // A drawn clock jump is in virtual time, where it would skip days.
+            let drawn = Plan::draw(seed, nodes, span.end - span.start).steps.into_iter();
+            let drawn = drawn.filter(|(_, fault)| is_supported(fault) && !matches!(fault, Fault::Clock(..)));
+            steps.extend(drawn.map(|(at_ms, fault)| (span.start + at_ms, fault)));
+            steps.sort_by_key(|(at_ms, _)| *at_ms);
+        }
+        let expectation = |sentence: &Spanned<String>| {
+            let read = Expect::read(sentence.get_ref(), nodes, &|node| (1..=nodes).contains(&node));
+            match read.map_err(|what| at(sentence, what))? {
+                read if read.begins_ms() < span.end => Ok(read),
+                read => Err(at(
+                    sentence,
+                    format!("`{read}` is after the end, {}", duration(span.end)),
+                )),
+            }
+        };
+        scenario.nodes = self.community.place(&scenario.replay.community().member, nodes)?;
+        scenario.grace_epochs = overrides.grace.unwrap_or(scenario.grace_epochs);
+        scenario.case = Case {
+            title: self.title.clone(),
+            about: self.about.clone(),
+            seed,
+            nodes,
+            clients: scenario.nodes.len() as u64,
+            duration_ms: span.end,
+            rough: self.rough,
+            steps,
+            expect: self.expect.iter().map(expectation).collect::<Result<_, _>>()?,
+            ..Case::default()
+        };
+        Ok(scenario)
+    }
+}
+
+/// A member has one node, so every node must stay in the cluster and come back.
+fn is_supported(fault: &Fault) -> bool {
+    !fault.is_order() && fault.risks().is_none() && *fault != Fault::CrashAtChange
+}
+
+/// Reads a step whose times are on the community's clock.
+fn faults(step: &Step, clock: &Clock, nodes: u64) -> Result<Vec<TimedFault>, String> {
+    let (from, until) = read_times(&step.at.0).map_err(|e| format!("`at`: {e}"))?;
+    let time = |minute| clock.at(minute).map_err(|e| format!("`at`: {e}"));
+    let compressed = |field: &str, text: &str| match read_duration(text) {
+        Ok(ms) if ms <= DAY_MS && clock.to_virtual(ms) > 0 => Ok(clock.to_virtual(ms)),
+        Ok(_) => Err(format!(
+            "`{field}` is `{text}`; expected `1s` to `24h` on the community's clock"
+        )),
+        Err(e) => Err(format!("`{field}`: {e}")),
+    };
+    let at_ms = time(from)?;
+    let lasts_ms = match (until, &step.lasts) {
+        (Some(_), Some(_)) => return Err("both `at` and `for` give the end; remove one".into()),
+        (Some(until), None) => Some(time(until)?.saturating_sub(at_ms)),
+        (None, Some(lasts)) => Some(compressed("for", &lasts.0)?),
+        (None, None) => None,
+    };
+    if at_ms + lasts_ms.unwrap_or(0) > clock.span_ms().end {
+        let end = clock.shows(clock.span_ms().end);
+        return Err(format!(
+            "`{}` ends after the simulated hours; expected it to end by {end}",
+            step.name
+        ));
+    }
+    let mut step = Step {
+        at: DurationText(duration(at_ms)),
+        lasts: lasts_ms.map(|ms| DurationText(duration(ms))),
+        ..step.clone()
+    };
+    if let Some(by) = step.by.as_mut().filter(|_| step.name == "clock-jump") {
+        let (sign, amount) = by
+            .strip_prefix('-')
+            .map_or(("", by.as_str()), |amount| ("-", amount));
+        *by = format!("{sign}{}", duration(compressed("by", amount)?));
+    }
+    let unsupported = || {
+        format!(
+            "`{}` is not available with a community, whose nodes must all stay and recover; use `power-cut` or `partition` for an outage",
+            step.name
+        )
+    };
+    if step.name == "join" {
+        return Err(unsupported());
+    }
+    let timed = step.read(nodes, &BTreeSet::new())?;
+    match timed.iter().all(|timed| is_supported(&timed.fault)) {
+        true => Ok(timed),
+        false => Err(unsupported()),
+    }
+}

@@ -1,0 +1,269 @@
+//! Runs a community's scenario until the cluster has healed and certified everything, and reads the seals from its ledger.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use checkers::Violation;
+use ledger::model::seal::Seal;
+use ledger::model::statement::Kind;
+use ledger::{AssetId, Epoch, Ledger, ROOT, Timestamp};
+use server::base::config::{Archiving, Limits, Log, Sealing, Timing};
+use server::gateway::Backend as _;
+use study::{Replay, SealFigures};
+
+use super::Scenario;
+use super::clients::{self, REQUEST_MS, Shared};
+use super::costs::{Costs, SealedEpoch};
+use crate::case::report::Report;
+use crate::env::host::Machine;
+use crate::env::world::{Setup, World};
+use crate::faults::Fault;
+use crate::faults::timeline::{Event, EventKind};
+use crate::harness::cluster::{self, ClusterSetup, ClusterView};
+use crate::harness::observer::Observer;
+use crate::harness::run::OutputArgs;
+use crate::support::trace::Origin;
+use crate::workload::roster::Roster;
+
+/// Virtual time after the last grace period within which everything must be certified.
+const HEALED_MS: u64 = 60_000;
+/// How often the run looks for new blocks and for its end.
+const LOOK_MS: u64 = 20;
+
+/// Runs a scenario. There are no costs if a check failed before the end.
+pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Report, Option<Costs>)> {
+    let shared = Rc::new(Shared::new(scenario.replay.clone()));
+    let mut epochs = None;
+    let mut report = output.run(scenario.case.seed, || simulate(scenario, &shared, &mut epochs))?;
+    let Some(epochs) = epochs else {
+        return Ok((report, None));
+    };
+    let (replay, missed) = (shared.replay.borrow(), shared.missed.borrow());
+    let costs = Costs::new(scenario, &replay, &epochs, &missed, &report.timeline);
+    match &costs {
+        Ok(costs) => costs
+            .figures()
+            .into_iter()
+            .for_each(|(what, n)| report.count(what, n)),
+        Err(what) => report.violations.push(Violation {
+            at_ms: report.timeline.events.last().map_or(0, |event| event.at_ms),
+            checker: "books",
+            what: what.clone(),
+        }),
+    }
+    report.ok = report.violations.is_empty();
+    for (epoch, sealed) in scenario.clock.epochs().zip(&epochs) {
+        let events = (0..).zip(&sealed.blocks).map(|(version, (block, at_ms))| Event {
+            at_ms: *at_ms,
+            who: Origin::World,
+            what: EventKind::Sealed {
+                asset: scenario.clock.shows(scenario.clock.start_ms(epoch)),
+                epoch,
+                version,
+                block: Some(*block),
+            },
+        });
+        report.timeline.events.extend(events);
+    }
+    report.timeline.events.sort_by_key(|event| event.at_ms);
+    Ok((report, costs.ok()))
+}
+
+/// A cluster with the product's defaults, except for compressed time and an archive that stays empty.
+fn configure(scenario: &Scenario, origin_ms: u64, seen: cluster::Shared) -> io::Result<ClusterSetup> {
+    let mut setup = ClusterSetup::new(&scenario.case, &BTreeSet::new(), seen).map_err(io::Error::other)?;
+    let cluster = &mut setup.cluster;
+    cluster.epoch_ms = scenario.clock.quarter_ms;
+    cluster.limits = Limits::default();
+    cluster.timing = Timing {
+        request_ms: REQUEST_MS,
+        ..Timing::default()
+    };
+    cluster.log = Log {
+        segment_bytes: 1 << 20,
+        ..Log::default()
+    };
+    cluster.seal = Sealing {
+        auto: true,
+        grace_epochs: scenario.grace_epochs,
+    };
+    let never = 1 << 30;
+    cluster.archive = Archiving {
+        after_epochs: 1 << 30,
+        keep_seals: never,
+        keep_statements: never,
+        most_seals: never,
+        most_statements: never,
+        ..Archiving::default()
+    };
+    setup.genesis = setup.genesis.clone().with_rules(2);
+    setup.genesis.epoch_ms = scenario.clock.quarter_ms;
+    setup.genesis.created = Timestamp::new(origin_ms).unwrap_or_default();
+    Ok(setup)
+}
+
+fn simulate(
+    scenario: &Scenario,
+    shared: &Rc<Shared>,
+    epochs: &mut Option<Vec<SealedEpoch>>,
+) -> io::Result<Report> {
+    let (case, clock) = (&scenario.case, &scenario.clock);
+    let (seen, origin_ms) = (cluster::Shared::default(), clock.origin_ms().unwrap_or(0));
+    let setup = configure(scenario, origin_ms, Arc::clone(&seen))?;
+    let roster = Roster::new(case.nodes, 0);
+    let mut observer = Observer::new(BTreeSet::new(), BTreeSet::new(), Arc::clone(&seen), roster);
+    observer.origin_ms = origin_ms;
+    let (watched, theirs) = (Arc::clone(&seen), (Rc::new(scenario.clone()), Rc::clone(shared)));
+    let mut world = World::new(Setup {
+        seed: case.seed,
+        nodes: case.nodes,
+        node: setup.program(),
+        clients: Some(Rc::new(move |machine: Machine| {
+            let (scenario, shared) = theirs.clone();
+            Box::pin(async move { clients::run(&scenario, &shared, machine).await })
+        })),
+        leader: Rc::new(move || watched.lock().leader()),
+        leader_of_change: Rc::new(|| None),
+        new_key: Rc::new(|_| ()),
+        rough: case.rough,
+        plan: case.plan(),
+    })?;
+    for host in world.nodes() {
+        // This also removes the offsets of `rough`, which would be many minutes on the community's clock.
+        host.clock()
+            .jump(origin_ms.cast_signed() - host.clock().now_ms().cast_signed());
+    }
+    let jumps = case.steps.iter().map(|(_, fault)| match fault {
+        Fault::Clock(_, ms) => ms.unsigned_abs(),
+        _ => 0,
+    });
+    let limit_ms =
+        clock.start_ms(clock.epochs().end + scenario.grace_epochs) + jumps.sum::<u64>() + HEALED_MS;
+    // By log index: when a node first had that block or a later one.
+    let mut made_ms = BTreeMap::new();
+    let mut failure = None;
+    while epochs.is_none() && failure.is_none() && !observer.watch.is_broken() {
+        world.step()?;
+        observer.look(&world);
+        let now = world.now_ms();
+        if !now.is_multiple_of(LOOK_MS) {
+            continue;
+        }
+        let seen = seen.lock();
+        if !seen.violations.is_empty() {
+            break;
+        }
+        let gateways = || (1..=case.nodes).filter_map(|node| seen.gateway(node));
+        let heads = gateways().filter_map(|gateway| Some(gateway.ledger().read().head()?.header.index));
+        if let Some(head) = heads.max() {
+            made_ms.entry(head).or_insert(now);
+        }
+        if let Some(why) = world.clients_failed() {
+            failure = Some(("answers", why));
+        } else if now > limit_ms {
+            let what =
+                format!("not everything was sealed and certified {HEALED_MS} ms after the last grace period");
+            failure = Some(("liveness", what));
+        } else if shared.is_done.get()
+            && is_settled(&world, &seen, scenario)
+            && let Some(gateway) = gateways().next()
+        {
+            match read(&gateway.ledger().read(), &shared.replay.borrow(), &made_ms) {
+                Ok(read) => *epochs = Some(read),
+                Err(what) => failure = Some(("durability", what)),
+            }
+        }
+    }
+    // The nodes record their last certificates in the timeline.
+    for _ in 0..2 * LOOK_MS {
+        world.step()?;
+    }
+    let (mut report, at_ms) = (Report::new(case.seed, &world), world.now_ms());
+    report.violations = std::mem::take(&mut seen.lock().violations);
+    report
+        .violations
+        .extend(observer.watch.violations().iter().cloned());
+    report
+        .violations
+        .extend(failure.map(|(checker, what)| Violation { at_ms, checker, what }));
+    Ok(report)
+}
+
+/// Whether every node runs, has sealed everything, and has the same newest block, with its certificate.
+fn is_settled(world: &World, seen: &ClusterView, scenario: &Scenario) -> bool {
+    let certified = world.nodes().iter().map(|host| {
+        let ledger = seen
+            .gateway(host.id())
+            .filter(|_| host.is_running())?
+            .ledger()
+            .read();
+        let mut epochs = scenario
+            .clock
+            .epochs()
+            .rev()
+            .filter_map(|epoch| Epoch::new(epoch).ok());
+        let is_sealed = epochs.all(|epoch| ledger.open_assets(epoch).iter().all(|asset| *asset == *ROOT));
+        let head = ledger.head()?.header.index;
+        (is_sealed && ledger.certified() == Some(head)).then_some((head, ledger.applied()))
+    });
+    let certified: BTreeSet<_> = certified.collect();
+    certified.len() == 1 && !certified.contains(&None)
+}
+
+fn figures(seal: &Seal) -> SealFigures {
+    let contracts = seal.contracts.iter();
+    let contracts = contracts.map(|served| {
+        (
+            served.contract.to_string(),
+            served.total.unwrap_or_default().get(),
+        )
+    });
+    SealFigures {
+        net: seal.energy_in.get() - seal.energy_out.get(),
+        co2: seal.co2_in.get() - seal.co2_out.get(),
+        standing: seal.standing.unwrap_or_default().get(),
+        contracts: contracts.collect(),
+    }
+}
+
+/// Reads every epoch's seals. Fails if an acknowledged value is missing.
+fn read(ledger: &Ledger, replay: &Replay, made_ms: &BTreeMap<u64, u64>) -> Result<Vec<SealedEpoch>, String> {
+    let asset = |id: &str| AssetId::try_from(id).map_err(|_| format!("invalid asset id {id:?}"));
+    let assets = replay.sealed_assets();
+    let read_epoch = |number: u64| {
+        let epoch = Epoch::new(number).map_err(|_| format!("invalid epoch {number}"))?;
+        let mut sealed = SealedEpoch::default();
+        let mut versions = Vec::new();
+        for id in &assets {
+            versions.extend(ledger.seals(&asset(id)?, epoch).iter().map(|record| (id, record)));
+        }
+        for (_, record) in &versions {
+            let made = made_ms.range(record.index..).map(|(_, at_ms)| *at_ms).min();
+            sealed.blocks.insert(record.index, made.unwrap_or(0));
+        }
+        for (id, record) in versions {
+            if sealed.blocks.keys().next() == Some(&record.index) {
+                sealed.first.insert(id.clone(), figures(&record.seal));
+            }
+            sealed.last.insert(id.clone(), figures(&record.seal));
+        }
+        for totals in replay.totals(number).0 {
+            // A member's totals are booked by one entry.
+            let meter = totals[0]["meterId"].as_str().unwrap_or_default();
+            let journal = ledger
+                .journal(&asset(meter)?, epoch)
+                .unwrap_or_default()
+                .statements;
+            let value = journal
+                .iter()
+                .find(|statement| matches!(statement.kind, Kind::Metered { .. }));
+            let lost =
+                || format!("the acknowledged value of {meter} for epoch {number} is not in the ledger");
+            sealed.booked.push(value.ok_or_else(lost)?.id.index);
+        }
+        Ok(sealed)
+    };
+    replay.epochs().map(read_epoch).collect()
+}

@@ -1,0 +1,255 @@
+//! A run's costs as sentences, as a table for the terminal and the page, and as CSV.
+
+use std::io;
+
+use super::costs::{Costs, MemberCosts};
+use super::{Scenario, clock};
+
+/// Formats `amount / unit`, rounded half away from zero.
+pub(super) fn decimal(amount: i64, unit: u64, places: u32) -> String {
+    let scale = 10_u128.pow(places);
+    let digits = (u128::from(amount.unsigned_abs()) * scale + u128::from(unit / 2)) / u128::from(unit);
+    let sign = if amount < 0 && digits > 0 { "-" } else { "" };
+    match places {
+        0 => format!("{sign}{digits}"),
+        _ => format!("{sign}{}.{:02$}", digits / scale, digits % scale, places as usize),
+    }
+}
+
+pub(super) fn money(millionths: i64) -> String {
+    decimal(millionths, 1_000_000, 2)
+}
+
+pub(super) fn kwh(wh: i64) -> String {
+    decimal(wh, 1_000, 2)
+}
+
+pub(super) fn minutes(seconds: u64) -> String {
+    decimal(seconds.cast_signed(), 60, 0)
+}
+
+/// Marks a formatted difference with its sign.
+pub(super) fn signed(number: String) -> String {
+    match number.starts_with('-') || number.bytes().all(|byte| b"0.".contains(&byte)) {
+        true => number,
+        false => format!("+{number}"),
+    }
+}
+
+fn counted(n: u64, noun: &str) -> String {
+    format!("{n} {noun}{}", if n == 1 { "" } else { "s" })
+}
+
+/// Describes what was simulated.
+pub(super) fn setting(scenario: &Scenario) -> String {
+    format!(
+        "{}, {}; {}; {}, grace period {}",
+        scenario.replay.community().name,
+        scenario.variant,
+        scenario.period,
+        counted(scenario.case.nodes, "node"),
+        clock::grace(scenario.grace_epochs)
+    )
+}
+
+/// Says who paid what.
+pub(super) fn summary(costs: &Costs) -> Vec<String> {
+    let (members, currency) = (&costs.members, &costs.currency);
+    let total = |of: &dyn Fn(&MemberCosts) -> i64| {
+        let count = members.iter().filter(|member| of(member) != 0).count();
+        (
+            counted(count as u64, "member"),
+            members.iter().map(of).sum::<i64>(),
+        )
+    };
+    let sides = |of: fn(&MemberCosts) -> i64| {
+        [1, -1].map(|sign| {
+            let (who, amount) = total(&|member| (sign * of(member)).max(0));
+            (who, format!("{} {currency}", money(amount)))
+        })
+    };
+    let traded = |n: usize| kwh(costs.quarters.iter().map(|quarter| quarter.traded_wh[n]).sum());
+    let (who, late) = total(&|member| member.late_values.cast_signed());
+    let mut lines = vec![match late {
+        0 => "Every value was in its quarter-hour's first seal.".to_owned(),
+        _ => format!(
+            "{} of {who} ({} kWh) came after the first seal.",
+            counted(late.unsigned_abs(), "value"),
+            kwh(members.iter().map(|member| member.late_wh).sum())
+        ),
+    }];
+    let (who, missed) = total(&|member| member.missed_bids.cast_signed());
+    if missed > 0 {
+        lines.push(format!(
+            "{} of {who} missed the auction's gate.",
+            counted(missed.unsigned_abs(), "bid")
+        ));
+    }
+    if members
+        .iter()
+        .any(|member| member.first_seal != member.fault_free)
+    {
+        let [(over, more), (under, less)] =
+            sides(|member| member.first_seal.amount - member.fault_free.amount);
+        lines.push(format!(
+            "The first seals billed {over} {more} too much and {under} {less} too little."
+        ));
+        lines.push(format!(
+            "They show {} kWh traded among members, instead of {} kWh.",
+            traded(1),
+            traded(0)
+        ));
+    }
+    let [(losers, lost), (winners, won)] = sides(MemberCosts::loss);
+    lines.push(match members.iter().all(|member| member.loss() == 0) {
+        true => "In the end, every bill equals the fault-free one.".to_owned(),
+        false => format!("In the end, the faults cost {losers} {lost} and saved {winners} {won}."),
+    });
+    let longest = members.iter().map(|member| member.longest_wait_s).max();
+    lines.push(format!(
+        "The longest wait for a certificate was {} min.",
+        minutes(longest.unwrap_or(0))
+    ));
+    lines
+}
+
+/// A column: the heading of its group, its own, and its cells.
+pub(super) type Column = (String, &'static str, Vec<String>);
+
+/// Returns the members' table.
+pub(super) fn columns(costs: &Costs) -> Vec<Column> {
+    let column = |group: &str, name, cell: fn(&MemberCosts) -> String| {
+        (group.to_owned(), name, costs.members.iter().map(cell).collect())
+    };
+    let (bill, wait) = (format!("bill, {}", costs.currency), "certificate, min");
+    let mut columns = vec![
+        column("", "member", |m| m.name.clone()),
+        column("", "node", |m| m.node.to_string()),
+        column("late", "values", |m| m.late_values.to_string()),
+        column("late", "kWh", |m| kwh(m.late_wh)),
+    ];
+    columns.extend(
+        costs
+            .has_auction
+            .then(|| column("missed", "bids", |m| m.missed_bids.to_string())),
+    );
+    columns.extend([
+        column(&bill, "fault-free", |m| money(m.fault_free.amount)),
+        column(&bill, "first seal", |m| money(m.first_seal.amount)),
+        column(&bill, "final", |m| money(m.corrected.amount)),
+        column("corrections", "bill", |m| signed(money(m.correction()))),
+        column("corrections", "traded kWh", |m| {
+            signed(kwh(m.traded_correction()))
+        }),
+        column(wait, "mean", |m| minutes(m.mean_wait_s)),
+        column(wait, "longest", |m| minutes(m.longest_wait_s)),
+    ]);
+    columns
+}
+
+/// Lays out columns for the terminal. The first is aligned left.
+pub(super) fn text(columns: &[Column]) -> String {
+    let mut lines = vec![String::new(); 2 + columns.first().map_or(0, |(.., cells)| cells.len())];
+    let length = |text: &str| text.chars().count();
+    for (n, group) in columns.chunk_by(|a, b| a.0 == b.0).enumerate() {
+        let start = length(&lines[1]);
+        for (k, (_, name, cells)) in group.iter().enumerate() {
+            let cells = || std::iter::once(*name).chain(cells.iter().map(String::as_str));
+            let mut width = cells().map(length).max().unwrap_or(0);
+            if k + 1 == group.len() {
+                width = width.max(length(&group[0].0).saturating_sub(length(&lines[1]) - start));
+            }
+            for (line, cell) in lines[1..].iter_mut().zip(cells()) {
+                let cell = cell.replace(char::is_control, "\u{fffd}");
+                line.push_str(&match n + k {
+                    0 => format!("{cell:<width$}  "),
+                    _ => format!("{cell:>width$}  "),
+                });
+            }
+        }
+        let width = length(&lines[1]) - start;
+        lines[0].push_str(&format!("{:<width$} ", group[0].0));
+        lines[1..].iter_mut().for_each(|line| line.push(' '));
+    }
+    lines
+        .iter()
+        .map(|line| format!("{}\n", line.trim_end()))
+        .collect()
+}
+
+/// Writes rows of named cells as CSV.
+pub(super) fn csv(rows: impl Iterator<Item = Vec<(String, String)>>) -> io::Result<Vec<u8>> {
+    let mut file = csv::Writer::from_writer(Vec::new());
+    for (n, row) in rows.enumerate() {
+        if n == 0 {
+            file.write_record(row.iter().map(|(name, _)| name))?;
+        }
+        file.write_record(row.iter().map(|(_, cell)| cell))?;
+    }
+    file.into_inner().map_err(|e| e.into_error())
+}
+
+pub(super) fn cell(name: &str, value: impl ToString) -> (String, String) {
+    (name.to_owned(), value.to_string())
+}
+
+const STAGES: [&str; 3] = ["fault_free", "first_seal", "final"];
+
+pub(super) fn members_csv(costs: &Costs) -> io::Result<Vec<u8>> {
+    csv(costs.members.iter().map(|member| {
+        let mut row = vec![
+            cell("member", study::spreadsheet_text(&member.name)),
+            cell("node", member.node),
+            cell("late_values", member.late_values),
+            cell("late_wh", member.late_wh),
+            cell("missed_bids", member.missed_bids),
+            cell("mean_certificate_s", member.mean_wait_s),
+            cell("longest_certificate_s", member.longest_wait_s),
+            cell("correction", decimal(member.correction(), 1_000_000, 6)),
+        ];
+        for (stage, bill) in STAGES
+            .iter()
+            .zip([member.fault_free, member.first_seal, member.corrected])
+        {
+            row.extend([
+                cell(&format!("{stage}_bill"), decimal(bill.amount, 1_000_000, 6)),
+                cell(&format!("{stage}_from_community_wh"), bill.bought),
+                cell(&format!("{stage}_to_community_wh"), bill.sold),
+                cell(&format!("{stage}_from_grid_wh"), bill.from_grid),
+                cell(&format!("{stage}_to_grid_wh"), bill.to_grid),
+            ]);
+        }
+        row
+    }))
+}
+
+pub(super) fn quarters_csv(costs: &Costs) -> io::Result<Vec<u8>> {
+    csv(costs.quarters.iter().map(|quarter| {
+        let mut row = vec![
+            cell("epoch", quarter.epoch),
+            cell("start", &quarter.start),
+            cell("late_values", quarter.late_values),
+            cell("missed_bids", quarter.missed_bids),
+            cell("first_sealed", &quarter.first_sealed),
+            cell("last_sealed", &quarter.last_sealed),
+        ];
+        let traded = STAGES.iter().zip(quarter.traded_wh);
+        row.extend(traded.map(|(stage, wh)| cell(&format!("{stage}_traded_wh"), wh)));
+        row
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn amounts_are_rounded_and_zero_has_no_sign() {
+        let shown = [1_005_000, -1_005_000, 4_999, -4_999, 70_000].map(|amount| signed(money(amount)));
+        assert_eq!(shown, ["+1.01", "-1.01", "0.00", "0.00", "+0.07"]);
+        assert_eq!(
+            (decimal(-12, 1_000_000, 6), minutes(90)),
+            ("-0.000012".into(), "2".into())
+        );
+    }
+}

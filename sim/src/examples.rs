@@ -1,0 +1,108 @@
+//! The built-in example scenarios, which `--example NAME` writes into the working directory.
+
+use std::io;
+use std::path::Path;
+
+use server::outln;
+
+use crate::support::output::named;
+use crate::support::program;
+
+/// The files of `sim/scenarios`, by name.
+const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios.rs"));
+/// The files of `sim/communities`, which use the example community of studies.
+const COMMUNITIES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/communities.rs"));
+
+/// Appended to the example community.
+const AUCTION: &str = "\n[[variant]]\nname = \"auction\"\nmarket = { kind = \"uniform\" }\n";
+
+fn find(examples: &[(&str, &'static str)], name: &str) -> Option<&'static str> {
+    examples
+        .iter()
+        .find(|(known, _)| *known == name)
+        .map(|(_, text)| *text)
+}
+
+/// Returns an example's paths and contents, the scenario first.
+fn files(name: &str) -> Option<Vec<(String, String)>> {
+    if let Some(text) = find(SCENARIOS, name) {
+        return Some(vec![(format!("{name}.toml"), text.to_owned())]);
+    }
+    let mut files = vec![(
+        format!("{name}/scenario.toml"),
+        find(COMMUNITIES, name)?.to_owned(),
+    )];
+    for (file, text) in study::EXAMPLE {
+        let variant = if file == "community.toml" { AUCTION } else { "" };
+        files.push((format!("{name}/{file}"), format!("{text}{variant}")));
+    }
+    Some(files)
+}
+
+fn listed(examples: &[(&str, &str)]) -> String {
+    let line = |(name, text): &(&str, &str)| {
+        let table: toml::Table = text.parse().unwrap_or_default();
+        let title = table.get("title").and_then(toml::Value::as_str);
+        format!("\n  {name:<40} {}", title.unwrap_or_default())
+    };
+    examples.iter().map(line).collect()
+}
+
+/// Writes an example. It changes no existing file.
+pub fn write(name: &str) -> io::Result<bool> {
+    let Some(files) = files(name) else {
+        let problem = match name {
+            "" => "--example needs a name".to_owned(),
+            _ => format!("unknown example {name:?}"),
+        };
+        let (communities, scenarios) = (listed(COMMUNITIES), listed(SCENARIOS));
+        return Err(io::Error::other(format!(
+            "{problem}.\nA community of twenty houses under faults:{communities}\nThe built-in workload under faults:{scenarios}"
+        )));
+    };
+    for (path, text) in &files {
+        if Path::new(path).exists() && std::fs::read(path).ok().as_deref() != Some(text.as_bytes()) {
+            let what = format!("{path} exists and differs from the example; move it, or use another folder");
+            return Err(io::Error::new(io::ErrorKind::AlreadyExists, what));
+        }
+    }
+    for (path, text) in &files {
+        let path = Path::new(path);
+        let folder = path.parent().map_or(Ok(()), std::fs::create_dir_all);
+        folder
+            .and_then(|()| std::fs::write(path, text))
+            .map_err(|e| named(path, &e))?;
+    }
+    let paths: Vec<&str> = files.iter().map(|(path, _)| path.as_str()).collect();
+    outln!(
+        "Wrote {}.\nRun it with: {} scenario {}",
+        paths.join(", "),
+        program::name(),
+        paths[0]
+    );
+    Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::community::{Overrides, load};
+
+    #[test]
+    fn every_example_is_valid() {
+        assert!(SCENARIOS.len() > 30 && find(COMMUNITIES, "outage").is_some());
+        for (name, text) in SCENARIOS {
+            assert!(find(COMMUNITIES, name).is_none(), "{name} is there twice");
+            crate::case::parse(name, text).unwrap();
+        }
+        let folder = tempfile::tempdir().unwrap();
+        for (name, _) in COMMUNITIES {
+            std::fs::create_dir(folder.path().join(name)).unwrap();
+            let files = files(name).unwrap();
+            for (path, text) in &files {
+                std::fs::write(folder.path().join(path), text).unwrap();
+            }
+            load(&folder.path().join(&files[0].0), Overrides::default()).unwrap();
+        }
+    }
+}

@@ -1,0 +1,359 @@
+//! Tests scenarios with a community through the built binary, on four houses of the example and about an hour.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::Value;
+use study::{MemberBill, Replay, Study};
+
+/// The first two have solar panels.
+const COMMUNITY: &str = r#"
+name = "Four <houses>"
+time_zone = "Europe/Berlin"
+files = [{ path = "street.csv" }]
+member = [
+    { name = "=Roof", meters = ["House_01"] },
+    { name = "House_02" },
+    { name = "House_08" },
+    { name = "House_12" },
+]
+tariff = [{ name = "standard", buy = "22 ct", sell = "7 ct", grid = "11 ct", grid_community = "7 ct" }]
+ppa = [{ seller = "=Roof", buyer = "House_12", price = "14 ct", at_most = "50 Wh" }]
+sharing = { key = "dynamic", price = "12 ct" }
+
+[[variant]]
+name = "auction"
+market = { kind = "uniform", bids = { random = 3 }, forecast = "yesterday" }
+
+[[variant]]
+name = "battery"
+sharing = { price = "supply-demand" }
+battery = [{ name = "home", members = ["House_02"], capacity = "60 kWh", power = "1 kW", efficiency = "95 %", control = "own-use" }]
+"#;
+
+/// The members report through the nodes 1, 2, 3 and 2.
+const SCENARIO: &str = r#"title = "Noon"
+nodes = 3
+[community]
+file = "community.toml"
+variant = "as agreed"
+day = 2016-06-09
+hours = "12:00 to 13:00"
+grace = "15m"
+quarter_hour = "2s"
+members = { House_12 = 2 }
+"#;
+
+/// Node 1 can't report the quarter-hour from 12:00 before its seal, which is due at 12:30, nor bid for those from 12:30.
+const PARTITION: &str = "[[fault]]\nat = \"12:10 to 12:55\"\ndo = \"partition\"\nnodes = [1]\n";
+/// 9 June 2016, 12:00 in Berlin.
+const NOON: u64 = 1_465_466_400 / 900;
+
+struct Folder(tempfile::TempDir);
+
+impl Folder {
+    fn with(scenario: &str) -> Self {
+        let folder = Folder(tempfile::tempdir().expect("a temporary directory"));
+        folder.write("community.toml", COMMUNITY);
+        folder.write("street.csv", study::EXAMPLE[1].1);
+        folder.write("noon.toml", scenario);
+        folder
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        std::fs::write(self.path(name), text).expect("a file");
+    }
+
+    fn read(&self, name: &str) -> String {
+        std::fs::read_to_string(self.path(name)).expect(name)
+    }
+
+    /// Runs a program in this folder, and returns all that it prints.
+    #[track_caller]
+    fn call(&self, program: &Path, args: &str, code: i32) -> String {
+        let mut command = Command::new(program);
+        let output = command.args(args.split(' ')).current_dir(self.path("")).output();
+        let output = output.expect("the simulator starts");
+        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        assert_eq!(output.status.code(), Some(code), "{args}\n{text}");
+        text
+    }
+
+    #[track_caller]
+    fn sim(&self, args: &str, code: i32) -> String {
+        self.call(env!("CARGO_BIN_EXE_sim").as_ref(), args, code)
+    }
+
+    /// Runs the scenario, and returns its members' costs.
+    #[track_caller]
+    fn members(&self, options: &str) -> Vec<Value> {
+        let result: Value =
+            serde_json::from_str(&self.sim(&format!("scenario noon.toml {options}"), 0)).expect("JSON");
+        result["costs"]["members"].as_array().expect("members").clone()
+    }
+
+    /// Returns the bills from 12:00 to 13:00 in a study of the files as they are now.
+    fn study(&self) -> Vec<MemberBill> {
+        let study = Study::run(&self.path("community.toml")).expect("a study");
+        let replay = Replay::new(study.into(), 1, NOON..NOON + 4).expect("the period");
+        replay.bills_in_study().members.clone()
+    }
+}
+
+fn column(members: &[Value], name: &str) -> Value {
+    members.iter().map(|member| member[name].clone()).collect()
+}
+
+fn json(value: impl serde::Serialize) -> Value {
+    serde_json::json!(value)
+}
+
+#[test]
+fn a_partition_distorts_the_first_bills_and_corrections_restore_them() {
+    let folder = Folder::with(&format!("{SCENARIO}{PARTITION}"));
+    let members = folder.members("--json --out first");
+    let late = members[0]["late_values"].as_u64().unwrap();
+    assert!((1..=2).contains(&late), "{late}");
+    assert_eq!(column(&members, "late_values"), json([late, 0, 0, 0]));
+    let waits = [0, 1].map(|n| members[n]["longest_wait_s"].as_u64().unwrap());
+    assert!(
+        waits[0] >= 40 * 60 && (15 * 60..waits[0]).contains(&waits[1]),
+        "{waits:?}"
+    );
+    let fault_free = json(folder.study());
+    assert_eq!(column(&members, "fault_free"), fault_free);
+    assert_eq!(column(&members, "corrected"), fault_free);
+
+    // The same seed gives the same bytes.
+    let text = folder.sim("scenario noon.toml", 0);
+    assert!(text.contains("every bill equals the fault-free one"), "{text}");
+    for name in ["report.html", "members.csv", "quarters.csv"] {
+        assert!(
+            folder.read(&format!("first/{name}")) == folder.read(&format!("noon-results/{name}")),
+            "{name}"
+        );
+    }
+    let page = folder.read("first/report.html");
+    assert!(page.find("<h2>Timeline").unwrap() < page.find("<td>=Roof</td>").unwrap());
+    assert!(page.contains("Four &lt;houses&gt;") && !page.contains("<houses>"));
+    assert!(
+        folder
+            .read("first/members.csv")
+            .contains(&format!("\n'=Roof,1,{late},"))
+    );
+
+    // The first seals are those of a study in which the late member's meters stood still.
+    let mut rows: Vec<Vec<&str>> = study::EXAMPLE[1]
+        .1
+        .lines()
+        .map(|line| line.split(',').collect())
+        .collect();
+    let is_late = |row: &[&str]| {
+        row[0]
+            .parse()
+            .is_ok_and(|s: u64| (NOON..NOON + late).contains(&(s / 900)))
+    };
+    for row in rows.iter_mut().filter(|row| is_late(row)) {
+        (row[1], row[21]) = ("0", "0");
+    }
+    folder.write(
+        "street.csv",
+        &rows.iter().map(|row| row.join(",") + "\n").collect::<String>(),
+    );
+    let without = json(folder.study());
+    assert_ne!(without, fault_free);
+    assert_eq!(column(&members, "first_seal"), without);
+}
+
+#[test]
+fn bids_that_miss_the_gate_change_the_bills_for_good() {
+    let scenario = SCENARIO.replace("as agreed", "auction");
+    let calm = Folder::with(&scenario).members("--json");
+    assert_eq!(column(&calm, "missed_bids"), json([0; 4]));
+    assert_eq!(column(&calm, "first_seal"), column(&calm, "fault_free"));
+
+    let members = Folder::with(&format!("{scenario}{PARTITION}")).members("--json");
+    assert_eq!(column(&members, "missed_bids"), json([2, 0, 0, 0]));
+    assert_ne!(
+        members[0]["corrected"]["amount"],
+        members[0]["fault_free"]["amount"]
+    );
+}
+
+#[test]
+fn the_books_survive_drawn_faults_and_a_power_cut_of_all_nodes() {
+    let scenario = SCENARIO
+        .replace("as agreed", "battery")
+        .replace("nodes = 3", "nodes = 3\ndrawn = true\nrough = true");
+    let cut = "[[fault]]\nat = \"12:20\"\nfor = \"40m\"\ndo = \"power-cut\"\nnodes = [1, 2, 3]\n";
+    let members = Folder::with(&format!("{scenario}{cut}")).members("--json --grace 0m");
+    assert_eq!(column(&members, "corrected"), column(&members, "fault_free"));
+    assert!(
+        members
+            .iter()
+            .all(|member| member["longest_wait_s"].as_u64() >= Some(30 * 60))
+    );
+}
+
+#[test]
+fn a_sweep_shows_that_waiting_avoids_corrections_and_delays_certificates() {
+    let folder = Folder::with(&format!("{SCENARIO}{PARTITION}"));
+    folder.sim("sweep noon.toml --seeds 4..5 --grace 1h,0m", 0);
+    let table = folder.read("noon-sweep/sweep.csv");
+    let number = |cell: &str| cell.parse::<f64>().unwrap();
+    let rows: Vec<Vec<f64>> = table
+        .lines()
+        .skip(1)
+        .map(|row| row.split(',').map(number).collect())
+        .collect();
+    let [hasty, patient] = &rows[..] else {
+        panic!("{table}")
+    };
+    assert_eq!(
+        (&hasty[..3], &patient[..3]),
+        (&[3., 0., 4.][..], &[3., 60., 4.][..])
+    );
+    assert!(
+        hasty[3] >= 2. && hasty[5] > 0. && hasty[7] < patient[7],
+        "{table}"
+    );
+    assert!(
+        patient[3] == 0. && patient[5] == 0. && patient[7] >= 3_600.,
+        "{table}"
+    );
+    assert!(folder.read("noon-sweep/sweep.svg").contains(">3 nodes<"));
+
+    let error = folder.sim("sweep noon.toml --nodes 3,1", 2);
+    assert!(error.contains("noon.toml:11: `nodes` has all nodes"), "{error}");
+    assert!(
+        folder
+            .sim("sweep noon.toml --seeds 0..99999999999", 2)
+            .contains("expected 1 to 10000")
+    );
+}
+
+#[test]
+fn mistakes_are_reported_with_the_line_and_the_remedy() {
+    let folder = Folder::with("");
+    for (right, wrong, line, says) in [
+        (
+            "community.toml",
+            "none.toml",
+            4,
+            "no community file none.toml; `file` is relative",
+        ),
+        ("community.toml", "street.csv", 4, "street.csv"),
+        (
+            "as agreed",
+            "agreed",
+            5,
+            "expected one of \"no community\", \"as agreed\"",
+        ),
+        (
+            "2016-06-09",
+            "2017-06-09",
+            6,
+            "the values cover 6 June 2016 00:00 to 13 June",
+        ),
+        ("2016-06-09", "\"Thursday\"", 6, "expected a date such as"),
+        (
+            "12:00 to 13:00",
+            "12:10 to 13:00",
+            7,
+            "expected whole quarter-hours",
+        ),
+        ("15m", "20m", 8, "expected whole quarter-hours"),
+        ("2s", "1ms", 9, "expected `2s` to `60s`"),
+        (
+            "House_12 = 2",
+            "House_12 = 4",
+            10,
+            "node 4, which doesn't exist; choose a node from 1 to 3",
+        ),
+        (
+            "House_12 = 2",
+            "House_13 = 2",
+            10,
+            "unknown member \"House_13\"; expected one of \"=Roof\"",
+        ),
+        ("12:10 to 12:55", "5s", 11, "expected the community's clock"),
+        (
+            "12:10 to 12:55",
+            "12:55 to 12:10",
+            11,
+            "doesn't end after it starts",
+        ),
+        (
+            "12:10 to 12:55",
+            "12:10 to 15:00",
+            11,
+            "15:00 is outside the simulated hours; expected 12:00 to 13:00",
+        ),
+        (
+            " to 12:55\"",
+            "\"\nfor = \"3h\"",
+            11,
+            "expected it to end by 13:00",
+        ),
+        ("partition", "empty-disk", 11, "not available with a community"),
+        ("nodes = 3", "clients = 3", 2, "unknown field `clients`"),
+    ] {
+        folder.write(
+            "noon.toml",
+            &format!("{SCENARIO}{PARTITION}").replace(right, wrong),
+        );
+        let error = folder.sim("scenario noon.toml", 2);
+        assert!(
+            error.contains(&format!("noon.toml:{line}: ")) && error.contains(says),
+            "{wrong}: {error}"
+        );
+    }
+    assert!(!folder.path("noon-results").exists());
+}
+
+#[test]
+fn an_installed_program_writes_examples_and_knows_its_name() {
+    let folder = Folder::with("");
+    // Not a link, which would lead into the checkout; and not by this process, whose other threads' children would keep it open.
+    let program = folder.path("gridseal-sim");
+    assert!(
+        Command::new("cp")
+            .arg(env!("CARGO_BIN_EXE_sim"))
+            .arg(&program)
+            .status()
+            .unwrap()
+            .success()
+    );
+    for args in ["--example", "--example outrage"] {
+        let error = folder.call(&program, args, 2);
+        assert!(
+            error.starts_with("gridseal-sim: ")
+                && error.contains(" outage ")
+                && error.contains(" isolated-leader "),
+            "{error}"
+        );
+    }
+    let text = folder.call(&program, "--example outage", 0);
+    assert!(
+        text.contains("/gridseal-sim scenario outage/scenario.toml"),
+        "{text}"
+    );
+    assert_eq!(folder.read("outage/street.csv"), study::EXAMPLE[1].1);
+    folder.write("outage/community.toml", "mine");
+    assert!(
+        folder
+            .call(&program, "--example outage", 2)
+            .contains("outage/community.toml exists")
+    );
+    assert_eq!(folder.read("outage/community.toml"), "mine");
+    assert!(folder.call(&program, "mutants", 2).contains("needs a checkout"));
+    assert!(
+        folder
+            .call(&program, "chaos", 2)
+            .contains(&format!("no gridseal at {}", folder.path("gridseal").display()))
+    );
+}
