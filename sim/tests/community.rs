@@ -23,7 +23,7 @@ sharing = { key = "dynamic", price = "12 ct" }
 
 [[variant]]
 name = "auction"
-market = { kind = "uniform", bids = { random = 3 }, forecast = "yesterday" }
+market = { kind = "uniform", forecast = "yesterday" }
 
 [[variant]]
 name = "battery"
@@ -178,10 +178,9 @@ fn bids_that_miss_the_gate_change_the_bills_for_good() {
 
     let members = Folder::with(&format!("{scenario}{PARTITION}")).members("--json");
     assert_eq!(column(&members, "missed_bids"), json([2, 0, 0, 0]));
-    assert_ne!(
-        members[0]["corrected"]["amount"],
-        members[0]["fault_free"]["amount"]
-    );
+    // With one seller less the price rises, which the largest buyer pays although its own node was fine.
+    let bill = |stage: &str| members[2][stage]["amount"].as_i64().unwrap();
+    assert!(bill("corrected") > bill("fault_free"), "{}", members[2]);
 }
 
 #[test]

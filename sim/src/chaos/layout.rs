@@ -35,6 +35,8 @@ fn beside() -> io::Result<PathBuf> {
     let own = std::env::current_exe()?;
     if std::env::var_os("CARGO_MANIFEST_DIR").is_some_and(|package| package == env!("CARGO_MANIFEST_DIR"))
         && let Some(profile) = own.parent()
+        // Cargo's variables also reach an installed copy that a build tool or a test starts.
+        && profile.join("deps").is_dir()
         && let Some(target) = profile.parent()
     {
         let selection = ["--package", "gridseal", "--bin", "gridseal", "--release"];

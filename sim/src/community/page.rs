@@ -10,7 +10,8 @@ use crate::tools::html::{self, Additions, escaped};
 const EXPLANATION: &str = "A quarter-hour is sealed once its grace period is over, with the values that have arrived. A late member \
     counts as having used and produced nothing: its consumption isn't billed yet, and its solar power isn't shared. When its values \
     arrive, the cluster corrects the seals. A negative bill is a credit. The time to a certificate runs from the end of a quarter-hour \
-    until the member's node has a certified seal with the member's values.";
+    until the member's node has a certified seal with the member's values. \
+    A certificate needs the signatures of about two thirds of the nodes.";
 
 pub(super) fn page(scenario: &Scenario, report: &Report, costs: Option<&Costs>) -> String {
     let (clock, epochs) = (&scenario.clock, scenario.clock.epochs());
