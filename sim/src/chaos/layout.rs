@@ -33,8 +33,10 @@ pub(super) struct Layout {
 /// profile, or an old one would be tested.
 fn beside() -> io::Result<PathBuf> {
     let own = std::env::current_exe()?;
-    if std::env::var_os("CARGO").is_some()
+    if std::env::var_os("CARGO_MANIFEST_DIR").is_some_and(|package| package == env!("CARGO_MANIFEST_DIR"))
         && let Some(profile) = own.parent()
+        // Cargo's variables also reach an installed copy that a build tool or a test starts.
+        && profile.join("deps").is_dir()
         && let Some(target) = profile.parent()
     {
         let selection = ["--package", "gridseal", "--bin", "gridseal", "--release"];
@@ -57,7 +59,7 @@ impl Layout {
         };
         if !gridseal.is_file() {
             let what = format!(
-                "no gridseal at {}: build it (`cargo build`), or pass --gridseal PATH",
+                "no gridseal at {}: install or build it there, or pass --gridseal PATH",
                 gridseal.display()
             );
             return Err(io::Error::new(io::ErrorKind::NotFound, what));
