@@ -65,6 +65,7 @@ pub(super) struct Corrections {
     pub(super) earlier_reference: String,
     pub(super) earlier_block: u64,
     pub(super) earlier_amount: String,
+    pub(super) earlier_confirmed: bool,
     pub(super) same_period: bool,
     pub(super) changes: Part,
 }
@@ -176,6 +177,15 @@ impl Bill {
     /// Why the proof would fail a verification, or be unconfirmed.
     pub fn warning(&self) -> Option<String> {
         let unconfirmed = || {
+            if self
+                .corrections
+                .as_ref()
+                .is_some_and(|corrections| !corrections.earlier_confirmed)
+            {
+                return "no quorum of voters confirmed the earlier bill; the corrections are right only if its reference is that of the \
+                        bill you received"
+                    .to_owned();
+            }
             "no quorum of voters confirmed this bill, so its terms are not bound and seals may be missing or outdated; make it again \
              when more nodes run this release, and after a change of members or keys run `gridseal member endorse` first"
                 .to_owned()
@@ -206,7 +216,8 @@ impl Bill {
         changes
             .remarks
             .extend(coverage::corrected(earlier, current, &now.clock)?);
-        self.confirmed &= now.confirmed;
+        // Epochs dropped from an unconfirmed earlier proof would show as corrections.
+        self.confirmed &= now.confirmed && before.confirmed;
         self.unlinked_block = self.unlinked_block.or(now.unlinked).or(before.unlinked);
         let is_changed = |signers: &ContractSigners| {
             change
@@ -222,6 +233,7 @@ impl Bill {
             earlier_reference: before.reference.to_string(),
             earlier_block: earlier.as_of,
             earlier_amount: decimal(billed.amount(), 6),
+            earlier_confirmed: before.confirmed,
             same_period: !is_apart,
             changes,
         });

@@ -6,20 +6,25 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::stream::{FuturesUnordered, StreamExt as _};
 use ledger::log::voters::Voters;
 use ledger::query::trust::Trust;
 use ledger::{AssetId, NodeId, Signature};
 use raft::AttachmentError;
+use tokio::sync::oneshot;
 use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::Gateway;
 use super::peer_protocol::{self, Request, Response};
 use crate::backend::{Backend as _, RequestError};
 use crate::bill::{Period, Proof, Query, Signed, TooLarge, confirmation_bytes};
 
-/// How long a voter may take. Two rounds must end before a client gives up.
-const PATIENCE: Duration = Duration::from_secs(6);
+/// How long a voter works on a confirmation at most.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// A voter is awaited for twice the time that the bill took here, and this much more.
+const GRACE: Duration = Duration::from_secs(4);
 
 impl Gateway {
     pub(super) async fn make_bill(
@@ -33,7 +38,18 @@ impl Gateway {
         };
         // Each confirmation costs its voter as much as the bill, so only a quorum is asked at first.
         let (first, others) = self.split_voters(&voters);
-        let (proof, answers) = tokio::join!(self.assemble(query.clone()), self.ask(&first, &query));
+        let (started, (assembled, done)) = (Instant::now(), oneshot::channel());
+        let own = async {
+            let proof = self.assemble(query.clone()).await;
+            let _ = assembled.send(matches!(proof, Ok(Ok(_))));
+            (proof, started.elapsed())
+        };
+        let give_up = async {
+            if done.await == Ok(true) {
+                sleep(started.elapsed() + GRACE).await;
+            }
+        };
+        let ((proof, took), answers) = tokio::join!(own, self.ask(&first, &query, give_up));
         let mut proof = match proof? {
             Ok(proof) => proof,
             too_large => return Ok(too_large),
@@ -47,7 +63,7 @@ impl Gateway {
         proof.confirmations = own.into_iter().chain(answers).filter_map(valid).collect();
         let trust = Trust::of(&proof.genesis, &proof.links()).unwrap_or_default();
         if !trust.certifies(&proof.confirmations.iter().map(|signed| signed.key).collect()) {
-            let answers = self.ask(&others, &query).await;
+            let answers = self.ask(&others, &query, sleep(2 * took + GRACE)).await;
             proof.confirmations.extend(answers.into_iter().filter_map(valid));
         }
         Ok(Ok(proof))
@@ -65,7 +81,8 @@ impl Gateway {
             .partition(|node| !voters.certified_by(&asked) && asked.insert(*node))
     }
 
-    async fn ask(&self, nodes: &[NodeId], query: &Query) -> Vec<(NodeId, Signature)> {
+    /// The signatures that arrive before `give_up` ends.
+    async fn ask(&self, nodes: &[NodeId], query: &Query, give_up: impl Future) -> Vec<(NodeId, Signature)> {
         let request = &peer_protocol::encode(&Request::ConfirmBill(query.clone()));
         let ask = |&node: &NodeId| async move {
             let answer = self.replica().call(node, request.clone(), PATIENCE).await.ok()?;
@@ -74,11 +91,11 @@ impl Gateway {
                 _ => None,
             }
         };
-        join_all(nodes.iter().map(ask))
-            .await
-            .into_iter()
-            .flatten()
-            .collect()
+        let asked: FuturesUnordered<_> = nodes.iter().map(ask).collect();
+        let answers: Vec<_> = asked.take_until(give_up).collect().await;
+        let mut answers: Vec<_> = answers.into_iter().flatten().collect();
+        answers.sort_by_key(|(node, _)| *node);
+        answers
     }
 
     async fn assemble(&self, query: Query) -> Result<Result<Proof, TooLarge>, RequestError> {
@@ -92,7 +109,7 @@ impl Gateway {
     pub(super) async fn confirm_bill(self, query: Query) -> Option<Signature> {
         // In a task of its own, because a peer's calls share one. Dropping the set ends it.
         let mut task = JoinSet::new();
-        task.spawn(tokio::time::timeout(PATIENCE, async move {
+        task.spawn(timeout(PATIENCE, async move {
             let _turn = self.inner.peers.confirming.acquire().await.ok()?;
             self.replica().wait_applied(query.entry, PATIENCE).await.ok()?;
             {
