@@ -45,9 +45,12 @@ pub struct SeedArgs {
 }
 
 impl SeedArgs {
-    fn case(&self) -> Case {
+    fn case(&self, parties: bool) -> Case {
         let nodes = self.nodes.unwrap_or_else(|| Case::founders(self.seed));
-        let mut case = Case::of_seed(self.seed, nodes, self.virtual_s * 1_000);
+        let mut case = match parties {
+            true => Case::of_parties(self.seed, self.nodes, self.virtual_s * 1_000),
+            false => Case::of_seed(self.seed, nodes, self.virtual_s * 1_000),
+        };
         case.lying_disks = self.lying_disks;
         if self.calm {
             case.rough = false;
@@ -67,6 +70,9 @@ pub struct RunArgs {
     /// Adds a node that joins 3 to 9 s into the workload; in most seeds it is then promoted and its key is rotated.
     #[arg(long)]
     pub joiner: bool,
+    /// Runs a cluster that three parties founded jointly: roles, signing clients, private reads and TLS.
+    #[arg(long, conflicts_with = "joiner")]
+    pub parties: bool,
     /// Enables the named planted bug and continues after the first violation. Needs the build that `sim mutants` makes.
     #[arg(long)]
     pub plant: Option<String>,
@@ -150,7 +156,7 @@ fn plant(name: Option<&String>) -> io::Result<&'static [&'static str]> {
 
 /// `sim run`.
 pub fn run(args: &RunArgs) -> io::Result<bool> {
-    let mut case = args.seed.case();
+    let mut case = args.seed.case(args.parties);
     if args.joiner {
         let mut plan = case.plan();
         plan.add_joiner(case.seed, case.nodes);
@@ -170,7 +176,7 @@ pub fn run(args: &RunArgs) -> io::Result<bool> {
 
 /// `sim raft`.
 pub fn raft(args: &SeedArgs) -> io::Result<bool> {
-    let case = args.case();
+    let case = args.case(false);
     let report = args.output.run(case.seed, || raft_only::run(&case))?;
     Ok(print(&report, args.output.json))
 }
@@ -204,6 +210,8 @@ pub fn explore(args: &ExploreArgs) -> io::Result<bool> {
         args,
         if args.disasters {
             disaster::STATES
+        } else if args.parties {
+            coverage::PARTIES
         } else {
             coverage::STATES
         },

@@ -14,7 +14,9 @@ const SIM: &str = env!("CARGO_BIN_EXE_sim");
 /// What a simulator says the trace of this seed is.
 fn trace(sim: &str, command: &str, seed: u64) -> String {
     let seed = seed.to_string();
-    let args = [command, "--seed", &seed, "--virtual-s", "4", "--json"];
+    let args = command
+        .split(' ')
+        .chain(["--seed", &seed, "--virtual-s", "4", "--json"]);
     let out = Command::new(sim).args(args).output().expect("sim runs");
     let report: serde_json::Value = serde_json::from_slice(&out.stdout).expect("one JSON object");
     report["trace"].as_str().expect("a trace").to_owned()
@@ -55,15 +57,21 @@ fn the_simulator_with_bugs_runs_as_this_one_and_repeats_many_seeds() {
     compare([with_bugs, with_bugs], 24, 12);
 }
 
-/// Has both run so many seeds of replicas alone, and so many of the product.
+/// Has both run so many seeds of replicas alone, and so many of the product with one party and with three.
 fn compare(sims: [&str; 2], replicas: u64, product: u64) {
     let seeds = (0..replicas).map(|seed| ("raft", seed));
     let seeds = seeds.chain((0..product).map(|seed| ("run", seed)));
+    // Keys of TLS sessions don't come from the seed.
+    let seeds = seeds.chain((0..product).map(|seed| ("run --parties", seed)));
     let traces = child::each(seeds, 2, |(command, seed)| {
         let [first, second] = sims.map(|sim| trace(sim, command, seed));
         assert_eq!(first, second, "{command} --seed {seed}");
         Ok(first)
     });
     let traces = BTreeSet::from_iter(traces.expect("no error"));
-    assert_eq!(traces.len() as u64, replicas + product, "two seeds are one run");
+    assert_eq!(
+        traces.len() as u64,
+        replicas + 2 * product,
+        "two seeds are one run"
+    );
 }

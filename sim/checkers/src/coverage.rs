@@ -77,6 +77,38 @@ pub const STATES: &[&str] = &[
     "time went on while nobody asked",
 ];
 
+/// What a sweep of jointly founded clusters must reach.
+pub const PARTIES: &[&str] = &[
+    "a contract changed by both sides",
+    "a contract refused to one side alone",
+    "a contract served",
+    "a corrected seal",
+    "a grant revoked",
+    "a key replaced",
+    "a learner was promoted",
+    "a node joined",
+    "a node was removed",
+    "a past delivery changed",
+    "a pending action",
+    "a proof checked",
+    "a proposal confirmed",
+    "a read of a revoked key refused",
+    "a read of an unknown key refused",
+    "a read refused for a missing role",
+    "a read with a foreign or altered token refused",
+    "a read with an expired token refused",
+    "a read with its role answered",
+    "a read without a token refused",
+    "a retry that was a duplicate",
+    "a value booked with its role",
+    "a value refused for a missing role",
+    "a write of a revoked key refused",
+    "an action of the admins' majority",
+    "an epoch sealed by a node's key",
+    "the past changed with the admins' consent",
+    "the past changed with the counterparties' consent",
+];
+
 /// Of the states, those that no run of a sweep has reached.
 pub fn missing<'a>(reached: impl IntoIterator<Item = &'a str>) -> BTreeSet<&'static str> {
     let reached: BTreeSet<&str> = reached.into_iter().collect();
@@ -90,7 +122,7 @@ pub fn missing<'a>(reached: impl IntoIterator<Item = &'a str>) -> BTreeSet<&'sta
 /// Only what is listed counts: a name that is spelled otherwise would never be missed.
 pub fn of(seen: &BTreeMap<&'static str, u64>) -> BTreeMap<&'static str, u64> {
     seen.iter()
-        .filter(|(state, times)| **times > 0 && STATES.contains(state))
+        .filter(|(state, times)| **times > 0 && (STATES.contains(state) || PARTIES.contains(state)))
         .map(|(state, times)| (*state, *times))
         .collect()
 }

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
+use super::clients::rights::{self, LogGrowth};
 use super::clients::{answers, exactly_once};
 use super::consensus::isolation::Isolation;
 use super::consensus::progress::{self, Stability};
@@ -50,6 +51,7 @@ pub struct Monitor {
     attestations: Attestations,
     recovery: Recovery,
     states: States,
+    growth: LogGrowth,
     /// When a majority was awake and connected.
     pub stability: Stability,
     /// When one was whose nodes all serve as well: none lost its disk, computes wrongly, is of a newer build or only just begins.
@@ -369,12 +371,18 @@ impl Monitor {
         for (at_ms, checker, what) in exactly_once::check(history, &comparison) {
             self.note(at_ms, [(checker, what)]);
         }
-        for (state, times) in &comparison.seen {
+        let rights = rights::check(history, &self.growth, &comparison);
+        for (at_ms, what) in rights.found {
+            self.note(at_ms, [("rights", what)]);
+        }
+        for (state, times) in comparison.seen.iter().chain(&rights.seen) {
             self.count(state, *times);
         }
     }
 
     fn collect(&mut self, at_ms: u64) {
+        let [committed, written] = [self.committed_to(), self.written_to()].map(Option::unwrap_or_default);
+        self.growth.look(at_ms, committed, written);
         let found = [self.raft.take_found(), self.attestations.take_found()];
         self.note(at_ms, found.into_iter().flatten());
     }

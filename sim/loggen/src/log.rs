@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use checkers::oracle::comparison::Payload;
 use ledger::base::units::Epoch;
 use ledger::model::roster::{Row, roster_id};
-use ledger::{Action, AssetId, Body, Digest, Envelope, Genesis, ROOT, RosterBatch};
+use ledger::{Action, AssetId, Body, Digest, Entry, Envelope, Genesis, ROOT, RosterBatch};
 
 use crate::actions::ActionGenerator;
 use crate::cluster::{ADMIN, Cluster, GATEWAY, attestation, genesis, key, node_key, public, sign};
@@ -56,6 +56,14 @@ impl Log {
             log.step();
         }
         log.finish()
+    }
+
+    /// The ledger's entries, without those of Raft.
+    pub fn decoded(&self) -> impl Iterator<Item = Entry> {
+        self.entries.values().filter_map(|payload| match payload {
+            Payload::App(bytes) => Entry::decode(bytes).ok(),
+            _ => None,
+        })
     }
 
     pub(crate) fn new(genesis: Genesis, rng: Rng, generator: ActionGenerator) -> Log {

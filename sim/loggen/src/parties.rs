@@ -80,7 +80,7 @@ impl Log {
             epoch_ms,
             waited: Vec::new(),
         };
-        parties.log.cluster.now = epoch_ms * parties.log.rng.pick(&[5, 7, 8, 9]);
+        parties.log.cluster.now = epoch_ms * 5;
         if !joint {
             // Rules 1 know no roles.
             let early = parties.grant();
@@ -88,6 +88,7 @@ impl Log {
             parties.log.adopt();
         }
         parties.found();
+        parties.log.cluster.now = epoch_ms * parties.log.rng.pick(&[7, 8, 9, 10, 11]);
         for _ in 0..entries {
             parties.step();
         }
@@ -131,25 +132,31 @@ impl Parties {
                 self.submit(rule);
             }
         }
-        for _ in 0..self.log.rng.below(7) {
+        for _ in 0..self.log.rng.pick(&[1, 3, 5, 9]) {
             for make in [Self::proposal, Self::confirmation] {
                 let action = make(self);
                 self.submit(action);
             }
+        }
+        for _ in 0..self.assets / 2 {
             let values = self.log.values();
-            self.submit(values);
+            self.submit_by(&key(METERING), values);
         }
     }
 
     fn step(&mut self) {
         let action = match self.log.rng.below(100) {
             0..24 => return self.cosign(),
-            24..42 => self.log.generator.action(&mut self.log.rng).0,
-            42..48 => self.log.values(),
+            24..36 => self.log.generator.action(&mut self.log.rng).0,
+            36..39 => Action::SealEpoch {
+                epoch: self.log.generator.epoch(&mut self.log.rng),
+                under: None,
+            },
+            39..44 => self.backdated(),
+            44..48 => self.log.values(),
             48..54 => self.proposal(),
             54..61 => self.confirmation(),
-            61..72 => self.contract_change(),
-            72..75 => self.backdated(),
+            61..75 => self.contract_change(),
             75..77 => self.log.generator.batch(&mut self.log.rng),
             77..79 => self.log.reading(self.epoch_ms),
             79 => {

@@ -39,6 +39,8 @@ pub struct Case {
     pub drawn: bool,
     /// Every disk says that it synced, and did not.
     pub lying_disks: bool,
+    /// Whether three parties found the cluster jointly. Its clients sign, and `mix` doesn't apply.
+    pub parties: bool,
     /// Nodes that are wrong, each in what, and from which log index on.
     pub corrupt: BTreeMap<u64, ByzantineConfig>,
     /// How often clients do what.
@@ -64,6 +66,7 @@ impl Default for Case {
             rough: false,
             drawn: false,
             lying_disks: false,
+            parties: false,
             corrupt: BTreeMap::new(),
             mix: Mix::default(),
             mute: BTreeSet::new(),
@@ -123,6 +126,25 @@ impl Case {
             corrupt,
             mix: Mix::of_seed(seed),
             steps: plan.steps,
+            ..Case::default()
+        }
+    }
+
+    /// The same for a jointly founded cluster. Without a number of nodes, the seed draws three to five.
+    pub fn of_parties(seed: u64, nodes: Option<u64>, duration_ms: u64) -> Self {
+        let nodes = nodes.unwrap_or_else(|| *Rng::fork(seed, "founders").pick(&[3, 3, 3, 4, 5]));
+        let mut steps = Plan::draw_with_operations(seed, nodes, duration_ms).steps;
+        // Under TLS a node with a key that its peers don't know is cut off, which the checkers of progress don't model.
+        steps.retain(|(_, fault)| !matches!(fault, Fault::RotateKey(_)));
+        Case {
+            title: format!("seed {seed} with several parties"),
+            seed,
+            nodes,
+            clients: 3,
+            duration_ms,
+            rough: true,
+            parties: true,
+            steps,
             ..Case::default()
         }
     }

@@ -54,6 +54,8 @@ struct Raw {
     #[serde(default)]
     lying_disks: bool,
     #[serde(default)]
+    parties: bool,
+    #[serde(default)]
     corrupt: Vec<Spanned<Corrupt>>,
     #[serde(default)]
     workload: Mix,
@@ -132,6 +134,11 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
             return Err(wrong(one.span().start, what));
         }
     }
+    if let Some(one) = raw.corrupt.first().filter(|_| raw.parties) {
+        let what =
+            "`corrupt` needs a gateway key, which a cluster with `parties` doesn't have; remove one of them";
+        return Err(wrong(one.span().start, what.to_owned()));
+    }
     let joiners: BTreeSet<u64> = raw
         .faults
         .iter()
@@ -188,6 +195,7 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         rough: raw.rough,
         drawn: raw.drawn,
         lying_disks: raw.lying_disks,
+        parties: raw.parties,
         corrupt,
         mix: raw.workload,
         mute: raw.mute.into_iter().map(Spanned::into_inner).collect(),

@@ -29,6 +29,7 @@ impl Case {
             ("rough", self.rough),
             ("drawn", self.drawn),
             ("lying_disks", self.lying_disks),
+            ("parties", self.parties),
         ] {
             if set {
                 line(format_args!("{name} = true"));

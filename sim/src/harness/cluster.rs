@@ -22,7 +22,7 @@ use crate::env::host::{Machine, Program, ip};
 use crate::faults::timeline::{self, EventKind, Role};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
-use crate::workload::genesis::EPOCH_LENGTH_MS;
+use crate::workload::genesis::{EPOCH_LENGTH_MS, PARTIES_EPOCH_LENGTH_MS};
 pub use crate::workload::genesis::{key, node_key, peer, public};
 use crate::workload::http::API_PORT;
 
@@ -200,7 +200,11 @@ impl ClusterSetup {
     pub fn new(case: &Case, joiners: &BTreeSet<u64>, seen: Shared) -> Result<Self, String> {
         let (seed, founders) = (case.seed, case.nodes);
         let rng = &mut Rng::fork(seed, "config");
-        let mut text = format!("epoch_ms = {EPOCH_LENGTH_MS}\ndevelopment = true\n");
+        let (epoch_ms, development) = match case.parties {
+            true => (PARTIES_EPOCH_LENGTH_MS, false),
+            false => (EPOCH_LENGTH_MS, true),
+        };
+        let mut text = format!("epoch_ms = {epoch_ms}\ndevelopment = {development}\n");
         for id in (1..=founders).chain(joiners.iter().copied()) {
             let (ip, peer, founder) = (ip(id), peer(id), id <= founders);
             let _ = writeln!(
@@ -218,7 +222,7 @@ impl ClusterSetup {
         // A node that soon gives up must say what it can't know.
         let request_ms = rng.pick(&[1_000, 10_000]);
         // By the ledger's time every epoch of a run is long over.
-        let auto = rng.chance(PerMillion::percent(15));
+        let auto = rng.chance(PerMillion::percent(15)) && !case.parties;
         let grace_epochs = rng.below(3);
         // In small segments the log is purged while clients work.
         let segment_bytes = rng.pick(&[64 << 10, 1 << 20]);
@@ -242,17 +246,22 @@ impl ClusterSetup {
              [seal]\nauto = {auto}\ngrace_epochs = {grace_epochs}",
         );
         let cluster = Cluster::parse("the simulated cluster", &text).map_err(|e| e.to_string())?;
-        let genesis = Genesis {
+        let mut genesis = Genesis {
             salt: [7; 32],
             created: Timestamp::new(EPOCH_MS).unwrap_or_default(),
-            epoch_ms: EPOCH_LENGTH_MS,
+            epoch_ms,
             nodes: (1..=founders)
                 .map(|id| (id, public(&node_key(seed, id, 0))))
                 .collect(),
             admins: vec![public(&key(seed, "admin", 0))],
             gateways: vec![public(&key(seed, "gateway", 0))],
-            development: true,
+            development,
         };
+        if case.parties {
+            genesis.admins = (0..3).map(|admin| public(&key(seed, "admin", admin))).collect();
+            genesis.gateways.clear();
+            genesis = genesis.jointly(2);
+        }
         Ok(ClusterSetup {
             seed,
             cluster,
@@ -286,7 +295,7 @@ impl ClusterSetup {
             cluster: self.cluster.clone(),
             genesis: self.genesis.clone(),
             node_key: node_key(self.seed, id, self.renewed.lock().get(&id).copied().unwrap_or(0)),
-            gateway_key: Some(key(self.seed, "gateway", 0)),
+            gateway_key: self.genesis.development.then(|| key(self.seed, "gateway", 0)),
             peers_secret: raft::Secret([7; 32]),
             falsify: self.corrupt.get(&id).copied(),
         }

@@ -21,6 +21,8 @@ use crate::harness::observer::Observer;
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace::{self, Origin};
 use crate::workload;
+use crate::workload::genesis::PEER_PORT;
+use crate::workload::parties;
 use crate::workload::roster::Roster;
 
 /// Virtual time after the last fault within which the cluster must have answered all final questions.
@@ -75,7 +77,7 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
     let moves_nobody = |(_, order): &(u64, Fault)| matches!(order, Fault::Snapshot(_) | Fault::Transfer(_));
     let whole = plan.at_risk().is_empty() && nodes >= 3;
     let unmoved = whole && plan.orders().iter().all(moves_nobody);
-    let all_well = unmoved && corrupt.is_empty();
+    let all_well = unmoved && corrupt.is_empty() && !case.parties;
     let mut final_faults =
         FinalPhaseFaults::draw(seed, nodes, all_well, Arc::clone(&roster), Arc::clone(&seen));
     let load = workload::Options {
@@ -102,13 +104,19 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
         seed,
         nodes,
         node: common.program(),
-        clients: Some(workload::program(load, Arc::clone(&history))),
+        clients: Some(match case.parties {
+            true => parties::program(load, Arc::clone(&history)),
+            false => workload::program(load, Arc::clone(&history)),
+        }),
         leader: Rc::new(move || watched.lock().leader()),
         leader_of_change: Rc::new(move || changing.lock().leader_of_change()),
         new_key: Rc::new(move |node| keys.renew_key(node)),
         rough: case.rough,
         plan,
     })?;
+    if case.parties {
+        world.net().watch(PEER_PORT, parties::WATCHED);
+    }
     if case.lying_disks {
         observer.watch.distrust_disks();
         let disks = world.nodes().iter().map(|host| host.disk());
@@ -140,7 +148,7 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
             }
         }
     }
-    if world.clients_done() && world.clients_failed().is_none() {
+    if world.clients_done() && world.clients_failed().is_none() && !case.parties {
         observer.look_at_rest(&world, &common.cluster);
     }
     let mut report = Report::new(seed, &world);
@@ -148,6 +156,14 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
     let failed = world.clients_failed();
     let at_ms = world.now_ms();
     let done = world.clients_done();
+    let plain = world.net().sightings();
+    let what = (plain > 0).then(|| {
+        format!(
+            "{plain} segments between peers had {} in plain text",
+            parties::WATCHED
+        )
+    });
+    observer.watch.complain(at_ms, "encryption", what);
     let felt = world.stops().iter().filter(|stop| stop.disk_fault).count();
     observer
         .watch
@@ -160,9 +176,12 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
     // The ledger applies logs once more here. If it panics over one, the panic is noted, and the other is judged all the same.
     trace::enter(at_ms, Origin::World);
     let concluded = catch_unwind(AssertUnwindSafe(|| observer.conclude(at_ms, &history)));
-    let alone = catch_unwind(|| ledger_fuzz::judge(seed))
-        .unwrap_or_default()
-        .into_iter();
+    let alone = match case.parties {
+        true => Vec::new().into_iter(),
+        false => catch_unwind(|| ledger_fuzz::judge(seed))
+            .unwrap_or_default()
+            .into_iter(),
+    };
     let alone = alone.map(|(checker, what)| Violation { at_ms, checker, what });
     if let Ok(concluded) = concluded {
         report.violations.extend(concluded.violations);

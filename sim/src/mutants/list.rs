@@ -6,7 +6,7 @@
 use std::io;
 
 /// Families, each with its first bug as the one that stands for it.
-pub const FAMILIES: [&str; 8] = [
+pub const FAMILIES: [&str; 9] = [
     "vote, log, sync",
     "snapshot",
     "certificate",
@@ -15,6 +15,7 @@ pub const FAMILIES: [&str; 8] = [
     "ledger arithmetic",
     "actors",
     "rules 2 arithmetic",
+    "several parties",
 ];
 
 /// A planted bug.
@@ -250,6 +251,13 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(7, "turns-ignore-priority", &["oracle"], "owners take turns without regard to their contracts' priorities"),
     mutant(7, "resale-needs-margin", &["oracle"], "resale demand omits customers who pay exactly the purchase price"),
     mutant(7, "sold-twice", &["oracle"], "a seller's supply includes energy that its upstream has already sold"),
+    mutant(8, "read-without-scope", &["rights"], "any known key reads the balances of any asset"),
+    mutant(8, "peers-in-plain-text", &["encryption"], "the peers of a jointly founded cluster don't use TLS"),
+    mutant(8, "metering-unchecked", &["authority"], "any known key books values for any meter"),
+    mutant(8, "minority-of-admins", &["authority"], "half of the admins, rounded down, are enough"),
+    mutant(8, "replaced-key-accepted", &["authority"], "a replaced key keeps its grants"),
+    mutant(8, "reactivated-alone", &["authority"], "one side alone reactivates a suspended contract"),
+    mutant(8, "backdated-alone", &["authority"], "a rule or a contract is backdated without the counterparties' consent"),
 ];
 
 /// Those asked for.

@@ -38,6 +38,9 @@ pub struct ExploreArgs {
     /// Runs the seeds as `sim disaster` does.
     #[arg(long)]
     pub disasters: bool,
+    /// Runs the seeds as `sim run --parties` does.
+    #[arg(long, conflicts_with = "disasters")]
+    pub parties: bool,
     /// Prints one JSON object.
     #[arg(long)]
     pub json: bool,
@@ -104,6 +107,9 @@ pub struct Exploration {
     /// Whether these were disaster runs, which draw few kinds of faults and can't be shrunk.
     #[serde(skip)]
     disasters: bool,
+    /// Whether the clusters were founded jointly.
+    #[serde(skip)]
+    parties: bool,
 }
 
 impl Exploration {
@@ -134,7 +140,8 @@ impl Exploration {
         #[expect(clippy::cast_precision_loss, reason = "display only")]
         let seeds = self.seeds as f64;
         self.seeds_per_s = seeds / wall_s.max(0.001);
-        let faults = syntax::names().filter(|name| !self.disasters && !self.faults.contains_key(*name));
+        let faults = syntax::names()
+            .filter(|name| !self.disasters && !self.parties && !self.faults.contains_key(*name));
         let states = states.iter().filter(|state| !self.states.contains_key(**state));
         let states = states.map(|state| (*state).to_owned());
         self.unreached = faults.map(str::to_owned).chain(states).collect();
@@ -180,7 +187,8 @@ impl fmt::Display for Exploration {
             ),
             Some(broken) => writeln!(
                 f,
-                "{n} seeds FAILED: `sim shrink --seed {}` (with the same --virtual-s and --nodes) minimizes the first",
+                "{n} seeds FAILED: `sim shrink {}--seed {}` (with the same --virtual-s and --nodes) minimizes the first",
+                if self.parties { "--parties " } else { "" },
                 broken.seed
             ),
             None if n > 0 => writeln!(f, "{n} seeds did not finish; `--limit-s` sets the timeout"),
@@ -198,9 +206,14 @@ pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Exploration> {
     let me = std::env::current_exe()?;
     let found = Mutex::new(Exploration {
         disasters: args.disasters,
+        parties: args.parties,
         ..Exploration::default()
     });
-    let command = if args.disasters { "disaster" } else { "run" };
+    let command = match (args.disasters, args.parties) {
+        (true, _) => "disaster",
+        (false, true) => "run --parties",
+        (false, false) => "run",
+    };
     let done = child::each(
         args.seeds.clone(),
         usize::try_from(args.jobs).unwrap_or(1),

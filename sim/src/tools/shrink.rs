@@ -35,6 +35,9 @@ pub struct ShrinkArgs {
     /// With --seed: makes every disk acknowledge syncs without performing them, to demonstrate shrinking.
     #[arg(long)]
     pub lying_disks: bool,
+    /// With --seed: a jointly founded cluster, as in `sim run --parties`.
+    #[arg(long, conflicts_with = "file")]
+    pub parties: bool,
     /// Output file; by default `failed-<seed>.toml`.
     #[arg(long)]
     pub out: Option<PathBuf>,
@@ -56,7 +59,10 @@ impl ShrinkArgs {
                 let nodes = self.nodes.unwrap_or_else(|| Case::founders(seed));
                 Ok(Case {
                     lying_disks: self.lying_disks,
-                    ..Case::of_seed(seed, nodes, self.virtual_s * 1_000)
+                    ..match self.parties {
+                        true => Case::of_parties(seed, self.nodes, self.virtual_s * 1_000),
+                        false => Case::of_seed(seed, nodes, self.virtual_s * 1_000),
+                    }
                 })
             }
         }

@@ -49,6 +49,8 @@ pub struct Admin {
     pub time: Time,
     /// Signs what it asks.
     pub key: SigningKey,
+    /// A second admin, who completes the majority in a jointly founded cluster.
+    pub cosigner: Option<SigningKey>,
     /// What to do, and when in virtual milliseconds.
     pub orders: Vec<(u64, Fault)>,
     /// Which cluster it is, and whom it can ask.
@@ -286,14 +288,25 @@ impl Admin {
         trace::record(format_args!("admin submits {action:?}"));
         let mut nonce = [0; 16];
         self.rng.fill(&mut nonce);
-        let mut now = self.now();
+        let (mut now, mut key, mut cosigner) = (self.now(), self.key.clone(), self.cosigner.clone());
         loop {
             let not_after = now.plus(LIFE_MS);
-            let envelope = sign_envelope(&self.key, self.load.cluster, nonce, not_after, action.clone());
+            let envelope = sign_envelope(&key, self.load.cluster, nonce, not_after, action.clone());
             let body = json!({"envelope": jws::base64url(&envelope.to_bytes())});
             let node = self.any_member();
             // A refusal is an answer too; the checkers know whether it is the right one.
             match self.ask(node, "envelope.submit", &body).await {
+                Some(Response {
+                    status: 200, body, ..
+                }) if !body["pending"].is_null() => match cosigner.take() {
+                    Some(next) => key = next,
+                    None => {
+                        let what =
+                            format!("{action:?} is still pending, although enough admins have signed it");
+                        self.history.lock().oddities.push((self.time.now_ms(), what));
+                        return false;
+                    }
+                },
                 Some(Response { status: 200, .. }) => {
                     self.count(counted);
                     return true;

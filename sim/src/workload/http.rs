@@ -74,6 +74,8 @@ pub enum NoResponse {
 pub struct Http {
     network: Arc<dyn Network>,
     open: BTreeMap<u64, SendRequest<Full<Bytes>>>,
+    /// The reader's token that its calls carry.
+    pub token: Option<String>,
 }
 
 impl Http {
@@ -82,6 +84,7 @@ impl Http {
         Http {
             network,
             open: BTreeMap::new(),
+            token: None,
         }
     }
 
@@ -101,6 +104,9 @@ impl Http {
             .header("content-type", kind);
         if let Some(key) = key {
             request = request.header("idempotency-key", key);
+        }
+        if let Some(token) = &self.token {
+            request = request.header("authorization", format!("Bearer {token}"));
         }
         self.send(node, request.body(Full::new(content)), deadline).await
     }

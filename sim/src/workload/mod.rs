@@ -16,6 +16,7 @@ pub(crate) mod genesis;
 pub mod http;
 mod mix;
 mod operations;
+pub mod parties;
 mod readiness;
 pub mod roster;
 mod stream;
@@ -176,6 +177,7 @@ pub async fn run(
         http: http(),
         time: time.clone(),
         key: gateway,
+        cosigner: None,
         orders,
         load: Arc::clone(&load),
         history: Arc::clone(&history),

@@ -9,7 +9,7 @@ use crate::oracle::digest;
 use crate::oracle::entry::Nonce;
 
 /// The nonce that every gateway makes of an idempotency key.
-fn nonce(key: &str) -> Nonce {
+pub fn nonce(key: &str) -> Nonce {
     let mut nonce = Nonce::default();
     nonce.copy_from_slice(&digest::digest("idempotency-key", key.as_bytes())[..16]);
     nonce
@@ -74,18 +74,23 @@ pub fn check<S>(history: &History, comparison: &Comparison<S>) -> Vec<(u64, &'st
 
 /// In what the answer to something that was done tells otherwise than the log.
 fn otherwise(operation: &Operation, first: &FirstAnswer) -> Option<String> {
-    if let Some(differs) = requests::differs(&operation.body, &first.asked) {
+    // An envelope is logged as it was signed, and its response shows only what its signer may read.
+    let is_signed = operation.action == "envelope.submit";
+    if !is_signed && let Some(differs) = requests::differs(&operation.body, &first.asked) {
         return Some(format!("was logged as a different action ({differs})"));
     }
     let told = operation.told.as_ref()?;
     if told.index.is_some_and(|index| index != first.index) {
         return Some(format!("was answered with the wrong index {:?}", told.index));
     }
-    if told.words != first.words {
+    let is_pending = [&told.words, &first.words]
+        .iter()
+        .any(|words| words.starts_with("pending"));
+    if told.words != first.words && (is_pending || !is_signed) {
         return Some(format!("was answered {:?}", told.words));
     }
     let settles = operation.settles.len() as u64;
-    if told.accepted.is_some_and(|accepted| accepted != settles) {
+    if !is_signed && told.accepted.is_some_and(|accepted| accepted != settles) {
         return Some(format!(
             "booked {settles} settlements, but the response counts {:?}",
             told.accepted

@@ -7,4 +7,5 @@ pub mod immutability;
 pub mod metrics;
 pub mod reads;
 pub mod requests;
+pub mod rights;
 pub mod waiters;

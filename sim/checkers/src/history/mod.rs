@@ -187,6 +187,37 @@ pub struct Query {
     pub body: Value,
 }
 
+/// What a reader presented.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Credential {
+    /// No token.
+    Missing,
+    /// A token for another cluster, or one that was altered.
+    Invalid,
+    /// A token for this cluster.
+    Token {
+        /// The public key that signed it.
+        key: [u8; 32],
+        /// Its last valid moment, in the ledger's time.
+        expires_ms: u64,
+    },
+}
+
+/// A read of a jointly founded cluster that was answered or refused.
+#[derive(Clone, Debug)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
+pub struct PrivateRead {
+    pub node: u64,
+    /// Whether it had `consistency=local`.
+    pub local: bool,
+    pub credential: Credential,
+    pub asked: Moment,
+    pub answered: Moment,
+    /// HTTP's number.
+    pub status: u16,
+    pub query: Query,
+}
+
 /// What a node shows when all is over.
 #[derive(Clone, Debug, Default)]
 pub struct Shown {
@@ -217,6 +248,8 @@ pub struct History {
     pub repeats: Vec<Repeat>,
     /// In the order in which they were answered.
     pub reads: Vec<Read>,
+    /// In the order in which they were answered.
+    pub private_reads: Vec<PrivateRead>,
     /// In the order in which they were refused.
     pub refused_reads: Vec<RefusedRead>,
     /// In the order in which they were answered.

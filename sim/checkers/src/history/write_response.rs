@@ -30,6 +30,16 @@ pub fn parse(action: &str, request: &Value, body: &Value) -> WriteResponse {
                 .collect();
             format!("sealed: {seals:?}, held: {held:?}")
         }
+        "envelope.submit" if !body["pending"].is_null() => {
+            let missing = &body["missing"];
+            let parties: Vec<&str> = missing["parties"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .map(text)
+                .collect();
+            format!("pending: {parties:?} or {} admins", missing["admins"])
+        }
         "audit.approve" => format!("approved: {}", body["approvals"]),
         _ => "done".to_owned(),
     };

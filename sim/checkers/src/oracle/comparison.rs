@@ -8,6 +8,7 @@ use super::answer::Answer;
 use super::book::{self, Book};
 use super::digest::hex;
 use super::entry::{Action, Nonce};
+use super::parties::Parties;
 use crate::oracle::subject::{Applied, Subject};
 
 /// What a committed log entry holds.
@@ -80,6 +81,10 @@ pub struct Comparison<S> {
     pub book: Book,
     /// The ledger's running digest after each entry.
     pub states: BTreeMap<u64, String>,
+    /// The ledger's time after each entry, in milliseconds.
+    pub times: BTreeMap<u64, u64>,
+    /// The keys' rights after the genesis, and after each entry that may have changed them.
+    pub rights: BTreeMap<u64, Parties>,
     /// What the ledger did with the newest entry.
     pub newest: Applied,
     /// Where they part, in log order.
@@ -97,6 +102,8 @@ impl<S: Subject> Comparison<S> {
             ledger: S::new(),
             book: Book::default(),
             states: BTreeMap::new(),
+            times: BTreeMap::new(),
+            rights: BTreeMap::new(),
             newest: Applied::default(),
             differences: Vec::new(),
             first_answers: Vec::new(),
@@ -133,11 +140,16 @@ impl<S: Subject> Comparison<S> {
                 let sealed = self.book.oracle.seals.len();
                 let theirs = self.book.apply(index, bytes, self.ledger.state());
                 self.compare(index, &ours, &theirs);
+                let is_of_access = |asked: &Action| matches!(asked, Action::Access(_));
+                if self.rights.is_empty() || theirs.asked.iter().any(is_of_access) {
+                    self.rights.insert(index, self.book.parties.clone());
+                }
                 self.note(index, theirs, sealed);
                 self.newest = ours;
             }
         }
         self.states.insert(index, hex(&self.ledger.state()));
+        self.times.insert(index, self.book.now);
     }
 
     fn count(&mut self, what: &'static str) {

@@ -26,5 +26,6 @@ mod parties;
 mod product;
 mod raft;
 mod reads;
+mod rights;
 mod tokens;
 mod wal;

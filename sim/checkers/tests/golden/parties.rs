@@ -25,9 +25,9 @@ fn the_ledger_and_the_oracle_agree_on_who_may_do_what() {
             }
         }
         let (comparison, restored) = replay::check::<Product>(&log.entries, &snapshots, &Files::new());
+        assert_eq!(invariants::check(&comparison.book), [], "seed {seed}");
         assert_eq!(comparison.differences.first(), None, "seed {seed}");
         assert_eq!(restored, [""; 0], "seed {seed}");
-        assert_eq!(invariants::check(&comparison.book), [], "seed {seed}");
         for (what, times) in comparison.seen {
             *seen.entry(what).or_default() += times;
         }
@@ -38,7 +38,6 @@ fn the_ledger_and_the_oracle_agree_on_who_may_do_what() {
                 .filter_map(|first| first.code),
         );
     }
-    println!("{seen:#?}");
     for what in [
         "a pending action",
         "an action of the admins' majority",

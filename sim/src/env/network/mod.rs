@@ -63,6 +63,9 @@ struct NetState {
     wake: Vec<Waker>,
     segments: u64,
     bytes: u64,
+    /// A port, and a text to look for in the connections to it.
+    watched: Option<(u16, &'static str)>,
+    sightings: u64,
 }
 
 #[derive(Default)]
@@ -174,6 +177,8 @@ impl SimNet {
             wake: Vec::new(),
             segments: 0,
             bytes: 0,
+            watched: None,
+            sightings: 0,
         })))
     }
 
@@ -295,6 +300,16 @@ impl SimNet {
             let between = core.conns.values_mut().filter(|conn| conn.is_between(a, b));
             between.for_each(|conn| conn.lost = true);
         });
+    }
+
+    /// Looks for a text in all segments of connections to this port from now on.
+    pub fn watch(&self, port: u16, text: &'static str) {
+        self.0.lock().watched = Some((port, text));
+    }
+
+    /// How many segments had that text.
+    pub fn sightings(&self) -> u64 {
+        self.0.lock().sightings
     }
 
     /// Segments delivered so far, and the bytes in them.
@@ -431,6 +446,12 @@ impl NetState {
             PacketKind::Data(bytes) => {
                 self.segments += 1;
                 self.bytes += bytes.len() as u64;
+                if let Some((port, text)) = self.watched
+                    && conn.ends[ACCEPTER].addr.port() == port
+                {
+                    self.sightings +=
+                        u64::from(bytes.windows(text.len()).any(|part| part == text.as_bytes()));
+                }
                 trace::record(format_args!(
                     "net {} > {} {} bytes",
                     conn.ends[1 - to].name,

@@ -2,6 +2,7 @@
 //! mismatch. The histories include restores from an export, of the whole ledger or of one epoch.
 
 mod omissions;
+mod parties;
 mod storage;
 
 use std::collections::BTreeMap;
@@ -231,13 +232,16 @@ struct Both {
 impl Both {
     /// Applies an entry; the memory must come to the same block.
     fn apply(&mut self, body: Body) -> Result<(), String> {
-        let entry = Entry {
+        self.apply_entry(&Entry {
             at: Timestamp::ZERO,
             body,
-        };
+        })
+    }
+
+    fn apply_entry(&mut self, entry: &Entry) -> Result<(), String> {
         self.index += 1;
-        let applied = self.ledger.apply(self.index, &entry);
-        let seals = self.memory.entry(&entry, &applied)?;
+        let applied = self.ledger.apply(self.index, entry);
+        let seals = self.memory.entry(entry, &applied)?;
         match applied.block {
             Some(header) if header.root != merkle::root(&seals) => Err(format!("{header:?} of {seals:?}")),
             None if !seals.is_empty() => Err(format!("no block of {seals:?}")),

@@ -1,0 +1,216 @@
+//! Rights, in a jointly founded cluster: nothing is booked or read without the right to it, and whoever has the right is not refused.
+//!
+//! A request is judged by the grants in force at some log index between its start and its response. A read with `consistency=local`
+//! may see any earlier index too. The oracle judges the envelopes in the log exactly; this covers what nodes decide outside the log.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use serde_json::Value;
+
+use crate::history::{Credential, History, Moment, Operation, Outcome, PrivateRead};
+use crate::oracle::comparison::Comparison;
+use crate::oracle::digest::Key;
+use crate::oracle::grant::Scope;
+use crate::oracle::parties::Parties;
+
+const READ_ALL_OF_IT: &[&str] = &["operator", "reader", "auditor"];
+const READ_ITS_VALUES: &[&str] = &["operator", "reader", "auditor", "metering"];
+
+/// How the log grew.
+#[derive(Clone, Debug, Default)]
+pub struct LogGrowth {
+    /// From each moment on, in milliseconds: the least and the most that can have been committed.
+    steps: Vec<(u64, (u64, u64))>,
+}
+
+impl LogGrowth {
+    /// Notes how far the log is known to be committed, and how far any disk has it; in order of time.
+    pub fn look(&mut self, at_ms: u64, committed: u64, written: u64) {
+        let bounds = (committed, committed.max(written));
+        if self.steps.last().is_none_or(|(_, last)| *last != bounds) {
+            self.steps.push((at_ms, bounds));
+        }
+    }
+
+    /// The indexes at which a linearizable request can have taken effect.
+    fn between(&self, asked: Moment, answered: Moment) -> RangeInclusive<u64> {
+        let until = |ms: u64| self.steps.iter().take_while(move |(at_ms, _)| *at_ms < ms);
+        let least = until(asked.ms).last().map_or(0, |(_, (committed, _))| *committed);
+        let most = until(answered.ms + 1).map(|(_, (_, written))| *written).max();
+        least..=most.unwrap_or(least)
+    }
+}
+
+/// The violations, each with its time, and what the run reached.
+#[derive(Debug, Default)]
+pub struct Verdict {
+    /// What is wrong.
+    pub found: Vec<(u64, String)>,
+    /// How often each kind of request was judged.
+    pub seen: BTreeMap<&'static str, u64>,
+}
+
+/// The rights and the ledger's time at each log index in a range.
+fn states<S>(comparison: &Comparison<S>, indexes: RangeInclusive<u64>) -> Vec<(&Parties, u64)> {
+    let at = |(index, now): (&u64, &u64)| Some((comparison.rights.range(..=index).next_back()?.1, *now));
+    comparison.times.range(indexes).filter_map(at).collect()
+}
+
+/// Judges the signed writes and the private reads of a history.
+pub fn check<S>(history: &History, growth: &LogGrowth, comparison: &Comparison<S>) -> Verdict {
+    let mut verdict = Verdict::default();
+    let mut note = |at: Moment, judged: Result<Option<&'static str>, String>| match judged {
+        Ok(Some(kind)) => *verdict.seen.entry(kind).or_default() += 1,
+        Ok(None) => {}
+        Err(what) => verdict.found.push((at.ms, what)),
+    };
+    for operation in &history.operations {
+        let signer = operation.body["signer"]
+            .as_str()
+            .and_then(|key| hex::decode(key).ok()?.try_into().ok());
+        if let Some(signer) = signer {
+            let indexes = growth.between(operation.asked, operation.ended);
+            let judged = write(operation, &signer, &states(comparison, indexes.clone()));
+            let key = &operation.key;
+            note(
+                operation.ended,
+                judged.map_err(|what| format!("{key}, at the log indexes {indexes:?}, {what}")),
+            );
+        }
+    }
+    for read in &history.private_reads {
+        let mut indexes = growth.between(read.asked, read.answered);
+        if read.local {
+            indexes = 0..=*indexes.end();
+        }
+        let judged = self::read(read, &states(comparison, indexes.clone()));
+        note(
+            read.answered,
+            judged.map_err(|what| format!("at the log indexes {indexes:?}, {what}: {read:?}")),
+        );
+    }
+    verdict
+}
+
+fn write(
+    operation: &Operation,
+    signer: &Key,
+    states: &[(&Parties, u64)],
+) -> Result<Option<&'static str>, String> {
+    let ever = |holds: &dyn Fn(&Parties) -> bool| states.iter().any(|(rights, _)| holds(rights));
+    let meters = |rights: &Parties| {
+        let mut values = operation.settles.iter();
+        values.all(|value| rights.holds(signer, "metering", &Scope::Asset(value.meter.clone())))
+    };
+    let (is_right, kind) = match &operation.outcome {
+        Outcome::Done if !operation.settles.is_empty() => (ever(&meters), "a value booked with its role"),
+        Outcome::Refused(_, code) => match code.as_str() {
+            "signer_revoked" => (
+                ever(&|rights| rights.revoked.contains(signer)),
+                "a write of a revoked key refused",
+            ),
+            "unknown_signer" => (
+                ever(&|rights| !rights.has_rights(signer)),
+                "a write of an unknown key refused",
+            ),
+            "bad_signature" => (false, ""),
+            _ if !operation.settles.is_empty() => (
+                ever(&|rights| !meters(rights)),
+                "a value refused for a missing role",
+            ),
+            _ => return Ok(None),
+        },
+        _ => return Ok(None),
+    };
+    match is_right {
+        true => Ok(Some(kind)),
+        false => Err(format!(
+            "had the outcome {:?}, which its signer's rights don't explain",
+            operation.outcome
+        )),
+    }
+}
+
+/// One of these roles on one of these scopes.
+type Need = (&'static [&'static str], Vec<Scope>);
+
+/// What a reader needs to ask a question, and to see all that the response shows.
+fn needs(read: &PrivateRead) -> Vec<Need> {
+    let (params, body) = (&read.query.params, &read.query.body);
+    let asset = |id: &Value| id.as_str().map_or(Scope::All, |id| Scope::Asset(id.to_owned()));
+    let listed = |list: &'_ Value| list.as_array().cloned().unwrap_or_default().into_iter();
+    let asked = vec![asset(&params["assetId"])];
+    let is_own_value = |statement: Value| statement["meter"] == params["assetId"];
+    match read.query.action.as_str() {
+        "asset.find" => listed(body)
+            .map(|found| (READ_ITS_VALUES, vec![asset(&found["assetId"])]))
+            .collect(),
+        "contract.list" => {
+            let sides = |contract: Value| vec![asset(&contract["assetId"]), asset(&contract["partnerId"])];
+            listed(body)
+                .map(|contract| (READ_ALL_OF_IT, sides(contract)))
+                .collect()
+        }
+        "asset.get" => vec![(READ_ITS_VALUES, asked)],
+        "balancing.journal" if listed(&body["statements"]).all(is_own_value) => {
+            vec![(READ_ITS_VALUES, asked)]
+        }
+        _ => vec![(READ_ALL_OF_IT, asked)],
+    }
+}
+
+fn read(read: &PrivateRead, states: &[(&Parties, u64)]) -> Result<Option<&'static str>, String> {
+    let code = read.query.body["error"]["code"].as_str().unwrap_or_default();
+    let (key, expires_ms) = match (read.credential, read.status, code) {
+        (Credential::Token { key, expires_ms }, ..) => (key, expires_ms),
+        (Credential::Missing, 401, "token_missing") => return Ok(Some("a read without a token refused")),
+        (Credential::Invalid, 401, "token_invalid") => {
+            return Ok(Some("a read with a foreign or altered token refused"));
+        }
+        _ => return Err("a read without a valid token was not refused for that".to_owned()),
+    };
+    let needs = needs(read);
+    let has_roles = |rights: &Parties| {
+        let holds = |(roles, scopes): &Need| {
+            roles
+                .iter()
+                .any(|role| scopes.iter().any(|scope| rights.holds(&key, role, scope)))
+        };
+        needs.iter().all(holds)
+    };
+    let ever = |holds: &dyn Fn(&Parties, u64) -> bool| states.iter().any(|(rights, now)| holds(rights, *now));
+    let (is_right, kind) = match (read.status, code) {
+        // Only a rightful reader learns that an asset doesn't exist.
+        (200, _) | (404, "unknown_asset") => {
+            let is_allowed =
+                ever(&|rights, now| now <= expires_ms && rights.has_rights(&key) && has_roles(rights));
+            return match is_allowed {
+                true if needs.is_empty() => Ok(None),
+                true => Ok(Some("a read with its role answered")),
+                false => Err("a read was answered without the right to it".to_owned()),
+            };
+        }
+        (401, "token_expired") => (
+            ever(&|_, now| now > expires_ms),
+            "a read with an expired token refused",
+        ),
+        (403, "reader_revoked") => (
+            ever(&|rights, _| rights.revoked.contains(&key)),
+            "a read of a revoked key refused",
+        ),
+        (403, "reader_unknown") => (
+            ever(&|rights, _| !rights.has_rights(&key)),
+            "a read of an unknown key refused",
+        ),
+        (403, "missing_role") => (
+            ever(&|rights, _| !has_roles(rights)),
+            "a read refused for a missing role",
+        ),
+        _ => (false, ""),
+    };
+    match is_right {
+        true => Ok(Some(kind)),
+        false => Err("a read was refused for a reason that doesn't apply".to_owned()),
+    }
+}

@@ -1,0 +1,71 @@
+//! The workload of a jointly founded cluster: three parties sign their own actions and read with their own tokens.
+//!
+//! The admins grant the roles, and the parties create their assets. Then clients meter, trade, cosign and read, mostly with the right
+//! key, while grants are revoked and keys replaced. One meter keeps its key and reports steadily, which shows whether the cluster makes
+//! progress. Nodes seal the epochs. The clients judge nothing: `checkers::clients::rights` and the oracle do.
+
+mod client;
+mod directory;
+mod final_checks;
+mod reads;
+mod writes;
+
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use checkers::history::History;
+use futures::future::{join_all, try_join_all};
+use parking_lot::Mutex;
+
+use self::client::Client;
+pub(crate) use self::directory::WATCHED;
+use self::directory::{Directory, Holder, PARTIES};
+use crate::env::host::{Machine, Program};
+use crate::support::rng::Rng;
+use crate::workload::Options;
+use crate::workload::admin::Admin;
+use crate::workload::http::Http;
+
+/// The clients' machine.
+pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
+    let load = Arc::new(options);
+    Rc::new(move |machine| Box::pin(run(Arc::clone(&load), machine, Arc::clone(&history))))
+}
+
+async fn run(load: Arc<Options>, machine: Machine, history: Arc<Mutex<History>>) -> Result<(), String> {
+    let (network, time): (Arc<dyn raft::Network>, _) = (Arc::new(machine.network), machine.time);
+    let directory = Rc::new(RefCell::new(Directory::new(load.seed)));
+    let client = |name: &str| Client {
+        name: name.to_owned(),
+        rng: Rng::fork(load.seed, &format!("client {name}")),
+        http: Http::new(Arc::clone(&network)),
+        time: time.clone(),
+        load: Arc::clone(&load),
+        history: Arc::clone(&history),
+        directory: Rc::clone(&directory),
+        made: 0,
+    };
+    let mut admin = Admin {
+        rng: Rng::fork(load.seed, "admin"),
+        http: Http::new(Arc::clone(&network)),
+        time: time.clone(),
+        key: directory.borrow().key(Holder::Admin(0)),
+        cosigner: Some(directory.borrow().key(Holder::Admin(1))),
+        orders: load.orders.clone().unwrap_or_default(),
+        load: Arc::clone(&load),
+        history: Arc::clone(&history),
+    };
+    let trading = async {
+        history.lock().phase = "grant the roles and create the assets".to_owned();
+        let founders = (0..PARTIES.len()).map(|party| client(PARTIES[party]).found(party));
+        futures::try_join!(try_join_all(founders), client("founder").found_grid())?;
+        history.lock().phase = "work".to_owned();
+        let working = (1..=load.clients).map(|n| client(&format!("c{n}")).work());
+        let (_, metered) = futures::join!(join_all(working), client("grid").meter_steadily());
+        metered
+    };
+    let (traded, ()) = futures::join!(trading, admin.work());
+    traded?;
+    client("judge").final_checks().await
+}
