@@ -92,7 +92,7 @@ impl Log {
         for _ in 0..entries {
             parties.step();
         }
-        if parties.log.rng.chance(5) {
+        if seed.is_multiple_of(16) {
             parties.flood();
         }
         parties.log.finish()
