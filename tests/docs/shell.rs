@@ -136,6 +136,7 @@ impl<'a> Shell<'a> {
     fn bash(&self, script: &str) -> (String, String) {
         let ports = self.cluster.ids().into_iter().zip(3000..);
         let script = ports.fold(script.to_owned(), |script, (id, port)| {
+            let script = script.replace(&format!("localhost:{}", port + 1000), &self.cluster.peer(id));
             script.replace(&format!("localhost:{port}"), &self.cluster.api(id))
         });
         let programs = built("gridseal")
