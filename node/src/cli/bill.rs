@@ -53,6 +53,8 @@ pub(super) struct Command {
     /// The cluster file that names the nodes.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
+    #[command(flatten)]
+    credentials: client::Credentials,
 }
 
 impl Command {
@@ -64,7 +66,7 @@ impl Command {
         let earlier = self.since.as_deref().map(read_earlier).transpose()?;
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         client::check_listening(&nodes).await?;
-        let client = Client::new(nodes, PATIENCE);
+        let client = self.credentials.client(nodes, PATIENCE)?;
         let asked = json!({"assetId": self.asset, "month": self.month, "from": self.from, "to": self.to, "zone": self.zone});
         let mut proof = fetch(&client, asked).await?;
         self.check_is_asked_for(&proof)?;

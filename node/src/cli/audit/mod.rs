@@ -15,7 +15,7 @@ use super::{ClusterPaths, Failure};
 use server::audit::replay::{AuditError, Replay, Report};
 use server::audit::{NOT_KEPT, record};
 use server::base::config::Archiving;
-use server::client::{ApiRequest, Client};
+use server::client::ApiRequest;
 use server::cluster::recovery::Source;
 use server::keys::identity;
 use server::outln;
@@ -25,7 +25,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Replay the whole log from the genesis on this machine, and compare every certified block with the result.
 ///
-/// It trusts only genesis.json: every signature, right and seal is checked and computed again. The log comes from the nodes (in a
+/// It trusts only the genesis (--genesis, else that of the data directory): every signature, right and seal is checked and computed again. The log comes from the nodes (in a
 /// jointly founded cluster this needs the role auditor on *), or with --from from a backup or a stopped node. Old epochs are kept in a
 /// scratch file in TMPDIR. Exits with 1 if the log doesn't lead to the certified blocks.
 #[derive(Debug, Args)]
@@ -33,14 +33,13 @@ pub(super) struct Audit {
     /// A backup, a node's directory or a data directory, instead of the running nodes.
     #[arg(long, value_name = "DIR", conflicts_with = "node")]
     from: Option<PathBuf>,
-    /// The genesis that you trust; by default the one in the data directory.
-    #[arg(long, value_name = "FILE")]
-    genesis: Option<PathBuf>,
     /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
     #[arg(long, value_name = "URL")]
     node: Vec<String>,
     #[command(flatten)]
     place: ClusterPaths,
+    #[command(flatten)]
+    credentials: client::Credentials,
     /// Print JSON.
     #[arg(long)]
     json: bool,
@@ -78,6 +77,7 @@ impl From<AuditError> for Failure {
 impl Audit {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let path = self
+            .credentials
             .genesis
             .clone()
             .unwrap_or_else(|| identity::genesis_path(&self.place.data));
@@ -113,7 +113,7 @@ impl Audit {
     async fn read_nodes(&self, run: &mut Run) -> Result<Option<(u64, Digest)>, Failure> {
         let nodes = client::addresses(&self.node, self.place.cluster.as_deref())?;
         client::check_listening(&nodes).await?;
-        let client = Client::new(nodes, PATIENCE);
+        let client = self.credentials.client(nodes, PATIENCE)?;
         loop {
             let ask = ApiRequest::new("audit.log", &json!({ "chunk": run.chunks }));
             let body = client.call(0, &ask).await?.ok(&ask.action)?;

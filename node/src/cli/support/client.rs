@@ -27,7 +27,7 @@ pub(in crate::cli) struct Credentials {
     /// A token of `gridseal token`, to read without the key; by default $GRIDSEAL_TOKEN.
     #[arg(long, value_name = "TOKEN")]
     pub(in crate::cli) token: Option<String>,
-    /// The genesis of the only cluster to sign for; by default genesis.json beside the key, here or in data/, if there is one.
+    /// The genesis of the only cluster to trust; by default genesis.json beside the key, here or in data/, if there is one.
     #[arg(long, value_name = "FILE")]
     pub(in crate::cli) genesis: Option<PathBuf>,
 }
