@@ -64,6 +64,8 @@ pub(super) fn good(action: &str) -> Value {
         | "balancing.statements"
         | "balancing.peers"
         | "balancing.getUpstream" => json!({ "assetId": "a" }),
+        "balancing.bill" => json!({ "assetId": "a", "from": 1, "to": 1 }),
+        "cluster.unlinked" => json!({}),
         "audit.log" => json!({ "chunk": 0 }),
         "audit.setRule" => json!({ "assetId": "a", "approvals": 0 }),
         "demometer.populate24h" => json!({ "meterId": "d" }),
@@ -116,6 +118,8 @@ fn each_action_refuses_each_bad_parameter_and_names_it() {
                 _ if param.schema == schema::DATED => {
                     bad.extend([json!("x"), json!(1.5), json!(-1), json!(""), json!("2026-13-01")]);
                 }
+                // A day, a time or an epoch.
+                None if route.name == "balancing.bill" => bad.extend([json!("x"), json!(1.5), json!(-1)]),
                 Some("integer") => bad.extend([json!("x"), json!(1.5), json!(-1), json!("")]),
                 Some("number") => bad.extend([json!("x"), json!("NaN"), json!(1e300), json!("1e999")]),
                 Some("array") => bad.extend([json!("x"), json!([7.5])]),
