@@ -1,7 +1,10 @@
 //! The commands of `gridseal`.
 
 mod bench;
+mod bill;
 mod commands;
 mod fault_injection;
+mod live;
+mod signing;
 mod study;
 pub mod up;

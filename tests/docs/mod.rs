@@ -63,6 +63,12 @@ fn the_drill_of_backup_and_recovery_runs() {
     Shell::new(&Plan::nodes(3).newest_rules().prepare()).run_drill(&Page::read("docs/operating.md"));
 }
 
+#[test]
+fn three_parties_get_from_nothing_to_a_verified_bill() {
+    // Only its free ports and its folder are used.
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/parties.md"));
+}
+
 /// Has a few epochs with a contract archived.
 fn archive(cluster: &Cluster) {
     let sun = json!({"contractId": "shed", "assetId": "shed", "partnerId": "barn", "direction": "to", "energy": 60});

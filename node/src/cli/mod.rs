@@ -3,12 +3,15 @@
 //! Data goes to standard output and everything else to standard error. An error is one line, and the exit code gives its kind
 //! (`--help` lists them). Subcommands reach a running cluster only over HTTP, like any other client.
 
+mod audit;
 mod backup;
 mod bench;
+mod bill;
 mod r#break;
 mod call;
 mod children;
 mod demo;
+mod endorse;
 mod fault_controller;
 mod import;
 mod keys;
@@ -17,6 +20,7 @@ mod node;
 mod progress;
 mod recover;
 mod rules;
+mod signing;
 mod status;
 mod study;
 mod support;
@@ -55,6 +59,9 @@ struct Cli {
     command: Option<Command>,
     #[command(flatten)]
     up: up::Up,
+    /// Trust the PEM certificates in this file for https:// addresses, besides the system's.
+    #[arg(long, value_name = "FILE", global = true, display_order = 900)]
+    ca: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -62,8 +69,13 @@ enum Command {
     Up(up::Up),
     Node(node::Node),
     Call(call::Call),
+    Token(signing::Token),
+    Pending(signing::Pending),
+    Approve(signing::Approve),
     Status(status::Status),
+    Bill(bill::Command),
     Verify(verify::Verify),
+    Audit(audit::Audit),
     Keys(keys::Keys),
     Member(member::Member),
     Rules(rules::Rules),
@@ -200,12 +212,20 @@ fn workers() -> usize {
 }
 
 async fn run(cli: Cli) -> Result<(), Failure> {
+    if let Some(ca) = &cli.ca {
+        server::client::trust_ca_file(ca).map_err(|why| Failure::Usage(format!("--ca {why}")))?;
+    }
     match cli.command.unwrap_or(Command::Up(cli.up)) {
         Command::Up(command) => command.run().await,
         Command::Node(command) => command.run().await,
         Command::Call(command) => command.run().await,
+        Command::Token(command) => command.run().await,
+        Command::Pending(command) => command.run().await,
+        Command::Approve(command) => command.run().await,
         Command::Status(command) => command.run().await,
+        Command::Bill(command) => command.run().await,
         Command::Verify(command) => command.run(),
+        Command::Audit(command) => command.run().await,
         Command::Keys(command) => command.run().await,
         Command::Member(command) => command.run().await,
         Command::Rules(command) => command.run().await,

@@ -11,6 +11,7 @@ pub(crate) mod authorization;
 mod batch;
 mod block;
 mod contract;
+mod endorsement;
 mod envelope;
 mod pending;
 mod reading;
@@ -228,6 +229,7 @@ impl Ledger {
                 Ok(Outcome::Access { index })
             }
             Action::Withdraw { action } => self.withdraw(&envelope.signer, action).map(changed),
+            Action::Endorse { voters, admins } => self.endorse(envelope, voters, admins).map(changed),
             Action::UpsertAsset {
                 asset,
                 kind,
@@ -297,6 +299,11 @@ impl Ledger {
                 self.set_audit_rule(work, asset, rule)
             }
             Action::Approve { asset, epoch } => self.approve(work, envelope.signer, asset, *epoch),
+            Action::RegisterNode { key, .. }
+                if self.access.revoked.contains(key) || self.access.has_grants(key) =>
+            {
+                Err(Refusal::KeyTaken {})
+            }
             Action::RegisterNode { node, key, peer } => self
                 .membership
                 .register(*node, *key, peer.as_ref())

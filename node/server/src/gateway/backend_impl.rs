@@ -12,7 +12,9 @@ use tokio::time::Instant;
 
 use super::{Gateway, admin_commands, coalescer};
 use crate::archive::ArchiveStatus;
+use crate::audit::kept_log::Part;
 use crate::backend::{Backend, Health, NodeStatus, Receipt, RequestError};
+use crate::bill::{Period, Proof, TooLarge};
 use crate::fault_injection::ParentChannel;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
@@ -104,8 +106,26 @@ impl Backend for Gateway {
         })
     }
 
+    fn kept_log(&self, chunk: usize) -> BoxFuture<'_, Result<Option<Part>, RequestError>> {
+        Box::pin(async move {
+            let Some(log) = &self.inner.kept_log else {
+                return Ok(None);
+            };
+            let part = log.read(chunk).await;
+            part.map_err(|why| RequestError::Damaged { why: why.to_string() })
+        })
+    }
+
     fn exchanged<'a>(&'a self, epoch: Epoch, asset: &'a AssetId) -> BoxFuture<'a, Option<(i128, i128)>> {
         Box::pin(async move { self.inner.archive.exchanged(epoch, asset).await.ok() })
+    }
+
+    fn bill(
+        &self,
+        asset: AssetId,
+        period: Period,
+    ) -> BoxFuture<'_, Result<Result<Proof, TooLarge>, RequestError>> {
+        Box::pin(self.make_bill(asset, period))
     }
 
     fn events(&self) -> Events {
@@ -148,6 +168,10 @@ impl Backend for Gateway {
 
     fn glance(&self) -> LedgerStatus {
         self.inner.status_cell.get()
+    }
+
+    fn is_private(&self) -> bool {
+        self.inner.is_private
     }
 
     fn health(&self) -> Health {

@@ -13,6 +13,7 @@ mod admin_commands;
 mod archive_budget;
 mod backend_impl;
 mod batcher;
+mod billing;
 mod coalescer;
 mod delivery;
 mod entry_builder;
@@ -39,6 +40,7 @@ use raft::{Disk, Replica};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::Instant;
 
+use crate::audit::kept_log::KeptLog;
 pub use crate::backend::{Backend, NodeStatus, Receipt, RequestError};
 pub use crate::keys::identity::sign_envelope;
 pub(crate) use admin_commands::SeenCommands;
@@ -100,6 +102,7 @@ pub(crate) struct Inner {
     pub(crate) events: Events,
     pub(crate) parent: OnceLock<ParentChannel>,
     pub(crate) archive: Arc<Archive>,
+    pub(crate) kept_log: Option<Arc<KeptLog>>,
     /// The budget for loading archived epochs ([`archive_budget`]).
     pub(crate) archived: Semaphore,
     pub(crate) cluster: ClusterId,
@@ -110,6 +113,8 @@ pub(crate) struct Inner {
     pub(crate) gateway_key: Option<SigningKey>,
     /// Whether clients may leave the signing to this node.
     pub(crate) signs_for_all: bool,
+    /// Whether reads need a token.
+    pub(crate) is_private: bool,
     /// Up to when this node is known not to have been behind.
     pub(crate) freshness: Freshness,
     /// Whether a majority answers this node.
@@ -139,9 +144,10 @@ pub(crate) struct Inner {
 
 impl Gateway {
     pub(crate) fn new(inner: Inner) -> Self {
-        Gateway {
-            inner: Arc::new(inner),
-        }
+        let inner = Arc::new(inner);
+        // A service belongs to one gateway.
+        let _ = inner.peers.gateway.set(Arc::downgrade(&inner));
+        Gateway { inner }
     }
 
     /// Lets the parent process inject faults into this node.

@@ -51,6 +51,10 @@ pub(super) struct Bench {
     /// How long each workload is measured, in seconds, after a shorter warm-up.
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     seconds: Option<Duration>,
+    /// Offer this many settlements a second instead of as many as possible, to compare builds under the same load. Latency then counts
+    /// from the moment at which a request was due.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    rate: Option<u32>,
     /// The directory for the nodes' data; it must be on a disk, not on tmpfs.
     #[arg(long, value_name = "DIR", default_value_os_t = std::env::temp_dir())]
     dir: PathBuf,
@@ -60,6 +64,9 @@ pub(super) struct Bench {
     /// The version of the rules that the clusters follow.
     #[arg(long, value_name = "N", default_value_t = NEWEST, value_parser = clap::value_parser!(u32).range(1..=i64::from(NEWEST)))]
     rules: u32,
+    /// Require TLS between the nodes. Clients still use plain HTTP.
+    #[arg(long)]
+    tls: bool,
     /// Print JSON: {machine, floor, workloads: [...]}, and {experiments: {...}} if there were any.
     #[arg(long)]
     json: bool,
@@ -104,7 +111,7 @@ impl Bench {
     async fn measure(&self, plan: &[plan::Workload]) -> Result<(), Failure> {
         std::fs::create_dir_all(&self.dir)
             .map_err(|error| Failure::Usage(format!("{}: {error}", self.dir.display())))?;
-        let setup = cluster::Setup::new(&self.dir, self.program.as_deref(), self.rules)?;
+        let setup = cluster::Setup::new(&self.dir, self.program.as_deref(), self.rules, self.tls)?;
         let machine = Machine::inspect(&self.dir)?;
         eprintln!("{}", machine.line());
         let baseline = measure_baseline(self.dir.clone()).await?;
@@ -112,7 +119,7 @@ impl Bench {
 
         let mut rows = Vec::new();
         for workload in plan {
-            let row = workload::run(&setup, workload)
+            let row = workload::run(&setup, workload, self.rate)
                 .await
                 .map_err(|failure| report::in_workload(&workload.name, failure))?;
             eprintln!("{}", row.note());

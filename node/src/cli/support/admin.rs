@@ -20,7 +20,7 @@ const LIFETIME_MS: u64 = 60_000;
 // No comment of its own: the help would begin with it.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct AdminOptions {
-    /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
+    /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
     #[arg(long, global = true, value_name = "URL")]
     node: Vec<String>,
     /// The cluster file that names the nodes.
@@ -79,4 +79,13 @@ pub(in crate::cli) async fn submit(
         answer = send(now).await?;
     }
     Ok(answer.ok("envelope.submit")?)
+}
+
+/// What to tell an admin whose signature was recorded without completing the change; `None` if the change was made.
+pub(in crate::cli) fn pending_notice(answer: &Value) -> Option<String> {
+    let digest = answer["pending"].as_str()?;
+    Some(super::program_name::as_called(&format!(
+        "Signed, but not in force yet: {} more admin(s) must run the same command, or: gridseal approve {digest} --key data/admin.key",
+        answer["missing"]["admins"]
+    )))
 }

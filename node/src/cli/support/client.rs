@@ -1,28 +1,84 @@
-//! What every subcommand that calls the API needs: node addresses, a connection check, idempotency keys and JSON output.
+//! What every subcommand that calls the API needs: node addresses, credentials, a connection check, idempotency keys and JSON output.
 
 use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use clap::Args;
 use serde_json::Value;
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::cluster_file;
 use crate::cli::Failure;
+use server::base::config::split_scheme;
 use server::base::output;
-use server::keys::identity::os_entropy;
+use server::client::{Client, connect};
+use server::keys::identity::{self, os_entropy};
 
 /// How long a node may take to accept or refuse a connection.
 const CONNECT: Duration = Duration::from_secs(1);
 
-/// Fails if all of these nodes refuse connections, since there is then no cluster to wait for.
+// No comment of its own: the help would begin with it.
+#[derive(Debug, Clone, Default, Args)]
+pub(in crate::cli) struct Credentials {
+    /// Your key file, which signs writes and identifies you for reads; by default $GRIDSEAL_KEY.
+    #[arg(long, value_name = "FILE")]
+    pub(in crate::cli) key: Option<PathBuf>,
+    /// A token of `gridseal token`, to read without the key; by default $GRIDSEAL_TOKEN.
+    #[arg(long, value_name = "TOKEN")]
+    pub(in crate::cli) token: Option<String>,
+    /// The genesis of the only cluster to sign for; by default genesis.json beside the key, here or in data/, if there is one.
+    #[arg(long, value_name = "FILE")]
+    pub(in crate::cli) genesis: Option<PathBuf>,
+}
+
+impl Credentials {
+    /// A client of these nodes with the key or the token, if there is one. Options win over the environment, and a key over a token.
+    pub(in crate::cli) fn client(&self, nodes: Vec<String>, patience: Duration) -> Result<Client, Failure> {
+        let client = Client::new(nodes, patience);
+        let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty());
+        let inherited = || variable("GRIDSEAL_KEY").filter(|_| self.token.is_none());
+        let Some(path) = self.key.clone().or_else(|| inherited().map(PathBuf::from)) else {
+            let inherited = || Some(variable("GRIDSEAL_TOKEN")?.to_string_lossy().into_owned());
+            return Ok(match self.token.clone().or_else(inherited) {
+                Some(token) => client.with_token(token.trim()),
+                None => client,
+            });
+        };
+        let key = identity::read_key(&path)?;
+        let places = [
+            path.parent().unwrap_or(Path::new("")),
+            Path::new(""),
+            Path::new("data"),
+        ];
+        let found = || {
+            places
+                .into_iter()
+                .map(identity::genesis_path)
+                .find(|file| file.exists())
+        };
+        let genesis = self.genesis.clone().or_else(found);
+        let genesis = genesis.map(|file| identity::read_genesis(&file)).transpose()?;
+        Ok(client.with_key(key, genesis.as_ref()))
+    }
+}
+
+/// Fails if all of these nodes refuse connections, since there is then no cluster to wait for, or if retrying can't
+/// help because their certificates are refused.
 pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Failure> {
+    let mut untrusted = None;
     for node in nodes {
-        match timeout(CONNECT, TcpStream::connect(node)).await {
+        match timeout(CONNECT, connect(node)).await {
             Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {}
+            Ok(Err(error)) if error.kind() == ErrorKind::InvalidData => {
+                untrusted.get_or_insert(format!("{node}: {error}"));
+            }
             // Whatever else is wrong, the call itself will say.
             _ => return Ok(()),
         }
+    }
+    if let Some(why) = untrusted {
+        return Err(Failure::Usage(why));
     }
     Err(Failure::Unavailable(format!(
         "connection refused at {}: is the cluster up? Start it with `gridseal up` (and the same --cluster, if any), or name another node with --node",
@@ -30,7 +86,7 @@ pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Fail
     )))
 }
 
-/// The nodes of the command line, else of the cluster file, as `host:port`.
+/// The nodes of the command line, else of the cluster file, as `host:port` or `https://host:port`.
 pub(in crate::cli) fn addresses(
     named: &[String],
     cluster: Option<&std::path::Path>,
@@ -40,15 +96,11 @@ pub(in crate::cli) fn addresses(
         return Ok(cluster.nodes.into_iter().map(|node| node.api).collect());
     }
     let address = |url: &String| {
-        if url.starts_with("https://") {
-            return Err(Failure::Usage(format!(
-                "{url}: nodes serve plain http, not https"
-            )));
-        }
         let address = url.strip_prefix("http://").unwrap_or(url).trim_end_matches('/');
-        if address.contains('/') || !address.contains(':') {
+        let (_, authority) = split_scheme(address);
+        if authority.contains('/') || !authority.contains(':') {
             return Err(Failure::Usage(format!(
-                "{url}: expected host:port or http://host:port"
+                "{url}: expected host:port, http://host:port or https://host:port"
             )));
         }
         Ok(address.to_owned())
@@ -79,12 +131,12 @@ mod tests {
 
     #[test]
     fn nodes_are_given_with_or_without_scheme() {
-        let named = ["http://127.0.0.1:3001/".to_owned(), "h:1".to_owned()];
+        let named = ["http://127.0.0.1:3001/".to_owned(), "https://h:1/".to_owned()];
         assert_eq!(
             addresses(&named, None),
-            Ok(vec!["127.0.0.1:3001".to_owned(), "h:1".to_owned()])
+            Ok(vec!["127.0.0.1:3001".to_owned(), "https://h:1".to_owned()])
         );
-        for bad in ["https://h:1", "h", "http://h:1/api"] {
+        for bad in ["https://h", "h", "http://h:1/api"] {
             assert!(addresses(&[bad.to_owned()], None).is_err(), "{bad}");
         }
     }

@@ -95,10 +95,14 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
         Action::AddRoster { meters, .. } => fields(request, [("meters", json!(meters))]),
         Action::UpdateReading { meter, .. } => fields(request, [("meterId", json!(meter))]),
         Action::AddContract { .. }
+        | Action::Propose { .. }
+        | Action::Confirm { .. }
+        | Action::Access(_)
         | Action::RegisterNode { .. }
         | Action::RevokeNode { .. }
         | Action::PromoteNode { .. }
         | Action::KnowRules { .. }
+        | Action::Endorse { .. }
         | Action::AdoptRules { .. } => None,
     }
 }

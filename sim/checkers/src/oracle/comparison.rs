@@ -8,6 +8,7 @@ use super::answer::Answer;
 use super::book::{self, Book};
 use super::digest::hex;
 use super::entry::{Action, Nonce};
+use super::parties::Parties;
 use crate::oracle::subject::{Applied, Subject};
 
 /// What a committed log entry holds.
@@ -80,6 +81,10 @@ pub struct Comparison<S> {
     pub book: Book,
     /// The ledger's running digest after each entry.
     pub states: BTreeMap<u64, String>,
+    /// The ledger's time after each entry, in milliseconds.
+    pub times: BTreeMap<u64, u64>,
+    /// The keys' rights after the genesis, and after each entry that may have changed them.
+    pub rights: BTreeMap<u64, Parties>,
     /// What the ledger did with the newest entry.
     pub newest: Applied,
     /// Where they part, in log order.
@@ -97,6 +102,8 @@ impl<S: Subject> Comparison<S> {
             ledger: S::new(),
             book: Book::default(),
             states: BTreeMap::new(),
+            times: BTreeMap::new(),
+            rights: BTreeMap::new(),
             newest: Applied::default(),
             differences: Vec::new(),
             first_answers: Vec::new(),
@@ -133,11 +140,16 @@ impl<S: Subject> Comparison<S> {
                 let sealed = self.book.oracle.seals.len();
                 let theirs = self.book.apply(index, bytes, self.ledger.state());
                 self.compare(index, &ours, &theirs);
+                let is_of_access = |asked: &Action| matches!(asked, Action::Access(_));
+                if self.rights.is_empty() || theirs.asked.iter().any(is_of_access) {
+                    self.rights.insert(index, self.book.parties.clone());
+                }
                 self.note(index, theirs, sealed);
                 self.newest = ours;
             }
         }
         self.states.insert(index, hex(&self.ledger.state()));
+        self.times.insert(index, self.book.now);
     }
 
     fn count(&mut self, what: &'static str) {
@@ -241,6 +253,7 @@ impl<S: Subject> Comparison<S> {
 
     /// Counts what a run should reach now and then at an entry; there were so many seals before.
     fn note(&mut self, index: u64, applied: book::Applied, sealed: usize) {
+        applied.reached.iter().for_each(|what| self.count(what));
         for (answered, asked) in applied.answers.iter().zip(applied.asked) {
             if answered.duplicate {
                 self.count("a retry that was a duplicate");
@@ -288,6 +301,7 @@ impl<S: Subject> Comparison<S> {
                 Answer::Reading(_, true) => self.count("a reading processed"),
                 Answer::Reading(_, false) => self.count("an older or lower reading ignored"),
                 Answer::Approved(_) => self.count("an approval"),
+                Answer::Pending(..) => self.count("a pending action"),
                 Answer::Settled(autoseals) if autoseals.iter().any(Result::is_ok) => {
                     self.count("a seal made by a settlement");
                 }
@@ -296,6 +310,9 @@ impl<S: Subject> Comparison<S> {
             match answered.answer.code() {
                 Some("expired") => self.count("an expired envelope"),
                 Some("nonce_reused") => self.count("a nonce used twice"),
+                Some("missing_role") => self.count("an action refused for a missing role"),
+                Some("needs_both_sides") => self.count("a contract refused to one side alone"),
+                Some("signer_revoked") => self.count("an envelope of a revoked key refused"),
                 Some("bad_signature" | "unknown_signer") => self.count("a forged envelope"),
                 Some("already_sealed") => self.count("a seal made twice, refused"),
                 Some("approval_missing") => self.count("a seal refused: approval missing"),
@@ -358,13 +375,17 @@ impl<S: Subject> Default for Comparison<S> {
 
 /// What about an answer of this code is.
 fn kind_of(told: &str) -> Kind {
+    if told.starts_with("pending: ") {
+        return Kind::Authority;
+    }
     match told
         .strip_prefix("refused: ")
         .and_then(|rest| rest.split(' ').next())
     {
-        Some("unknown_signer" | "bad_signature" | "expired" | "not_after_too_far" | "not_admin") => {
-            Kind::Authority
-        }
+        Some(
+            "unknown_signer" | "bad_signature" | "expired" | "not_after_too_far" | "not_admin"
+            | "missing_role" | "needs_both_sides" | "signer_revoked" | "epoch_not_ended" | "not_due",
+        ) => Kind::Authority,
         Some("nonce_reused") => Kind::Once,
         _ => Kind::Result,
     }

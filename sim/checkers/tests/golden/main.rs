@@ -21,9 +21,11 @@ mod log;
 mod metrics;
 mod monitor;
 mod oracle;
+mod parties;
 #[path = "../../../src/harness/product.rs"]
 mod product;
 mod raft;
 mod reads;
+mod rights;
 mod tokens;
 mod wal;

@@ -8,9 +8,9 @@ use futures::future::BoxFuture;
 use schemars::{Schema, SchemaGenerator};
 
 use super::error::ApiError;
-use super::request::ApiRequest;
+use super::request::{ApiRequest, ToAction};
 use super::response::ApiResponse;
-use super::spec::{Access, Body, Methods, Param, schema};
+use super::spec::{Access, Body, Methods, Param, ReadScope, schema};
 
 /// One action. Declare it on top of a template such as [`Route::READ`].
 #[derive(Debug)]
@@ -19,6 +19,7 @@ pub(crate) struct Route {
     pub(crate) name: &'static str,
     pub(crate) methods: Methods,
     pub(crate) access: Access,
+    pub(crate) scope: ReadScope,
     pub(crate) body: Body,
     /// The summary in the OpenAPI document.
     pub(crate) about: &'static str,
@@ -27,6 +28,8 @@ pub(crate) struct Route {
     pub(crate) response: fn(&mut SchemaGenerator) -> Schema,
     /// Error codes that it may return besides those of every route.
     pub(crate) refusals: &'static [&'static str],
+    /// For a write that is one action: how its handler builds it. Clients that sign use the same function.
+    pub(crate) to_action: Option<ToAction>,
     pub(crate) handler: Handler,
 }
 
@@ -44,11 +47,13 @@ impl Route {
             name: "",
             methods,
             access,
+            scope: ReadScope::Closed,
             body: Body::Fields,
             about: "",
             params: &[],
             response: schema::of::<()>,
             refusals: &[],
+            to_action: None,
             handler: |_| Box::pin(async { Ok(ApiResponse::json(())) }),
         }
     }

@@ -3,21 +3,34 @@
 //! The rule and the approvals are in the log; the auditing itself is external. An auditor inspects the open balance at any time and
 //! approves it, and nodes never call auditors. An approval applies to the next seal only.
 
-use ledger::{Action, PublicKey};
+use ledger::{Action, PublicKey, Role};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::api::http::parse::{self, list, public_key, whole};
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
+use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, ReadScope, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route};
 use crate::api::wire::sealed::audit_id;
 use crate::api::wire::{Object, outcome};
 
+const AUDITORS: &str = "a list of Ed25519 public keys, in hexadecimal or base64url";
+
 pub(crate) const ROUTES: &[Route] = &[
     Route {
+        name: "audit.log",
+        scope: ReadScope::Role(Role::Auditor),
+        about: "One chunk of the whole log, for `gridseal audit`, if the cluster keeps its log.",
+        params: &[required("chunk", schema::COUNT, "its number, from 0")],
+        response: schema::of::<LogChunk>,
+        refusals: &["log_not_kept", "unknown_chunk"],
+        handler: |request| Box::pin(log_chunk(request)),
+        ..Route::READ
+    },
+    Route {
         name: "audit.requestApproval",
+        scope: ReadScope::AssetOrAll,
         about: "The approvals that the next seal needs, and its audit id. `success` is true if it needs none, as in EAF without rules. \
                 The auditors in the payload approve with audit.approve.",
         params: &[
@@ -42,6 +55,7 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         response: schema::of::<outcome::Written>,
         refusals: &["audit_rule_unsatisfiable", "not_admin"],
+        to_action: Some(|input| rule(input, None)),
         handler: |request| Box::pin(set_rule(request)),
         ..Route::WRITE
     },
@@ -51,7 +65,8 @@ pub(crate) const ROUTES: &[Route] = &[
         params: ASSET_AND_EPOCH,
         response: schema::of::<outcome::Approved>,
         refusals: &["not_auditor"],
-        handler: |request| Box::pin(approve(request)),
+        to_action: Some(approve),
+        handler: |request| Box::pin(outcome::write(request, approve)),
         ..Route::WRITE
     },
 ];
@@ -65,6 +80,50 @@ struct Approval {
     #[schemars(with = "Object")]
     payload: Value,
     audit_id: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct LogChunk {
+    /// The records in gzip, in base64url.
+    content: String,
+    /// Whether it holds the newest records. Such a chunk still grows.
+    last: bool,
+    /// The index and digest of the newest certified block. The last chunk includes its signatures.
+    certified: Option<(u64, String)>,
+}
+
+async fn log_chunk(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let number = request.params.required("chunk", whole(0, u32::MAX.into()))?;
+    let (kept, certified) = {
+        let ledger = request.ledger();
+        let certified = ledger.certified().and_then(|index| ledger.block(index));
+        let certified = certified.map(|block| (block.header.index, block.digest.to_string()));
+        (
+            ledger.genesis().is_some_and(|genesis| genesis.keeps_log()),
+            certified,
+        )
+    };
+    let part = request
+        .backend
+        .kept_log(usize::try_from(number).unwrap_or(usize::MAX))
+        .await?;
+    let (code, message) = match (part, kept) {
+        (Some(part), _) => {
+            let (content, last) = (ledger::crypto::jws::base64url(&part.content), part.last);
+            return Ok(ApiResponse::json(LogChunk {
+                content,
+                last,
+                certified,
+            }));
+        }
+        (None, true) => ("unknown_chunk", format!("the log has no chunk {number} yet")),
+        (None, false) => ("log_not_kept", crate::audit::NOT_KEPT.to_owned()),
+    };
+    Err(ApiError::NotFound {
+        code,
+        message,
+        field: "chunk",
+    })
 }
 
 fn approval(success: bool, payload: Value, audit_id: String) -> ApiResponse {
@@ -101,23 +160,25 @@ async fn request_approval(request: ApiRequest) -> Result<ApiResponse, ApiError> 
 }
 
 async fn set_rule(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let keys = list(
-        "a list of Ed25519 public keys, in hexadecimal or base64url",
-        public_key,
-    );
-    let auditors = match request.params.optional("auditors", &keys)? {
-        Some(given) => given,
-        None => match gateways(&request).await? {
-            Some(gateways) => gateways,
-            None => request.params.required("auditors", &keys)?,
-        },
+    let default = match request.params.optional("auditors", list(AUDITORS, public_key))? {
+        Some(_) => None,
+        None => gateways(&request).await?,
     };
-    let action = Action::SetAuditRule {
-        asset: request.params.required("assetId", parse::asset)?,
-        approvals: u32::try_from(request.params.required("approvals", whole(0, 1000))?).unwrap_or(u32::MAX),
+    outcome::submit(&request, rule(&request, default)?).await
+}
+
+/// Without `default` auditors, the parameter is required.
+fn rule(input: &Input, default: Option<Vec<PublicKey>>) -> Result<Action, ApiError> {
+    let keys = list(AUDITORS, public_key);
+    let auditors = match input.params.optional("auditors", &keys)?.or(default) {
+        Some(auditors) => auditors,
+        None => input.params.required("auditors", &keys)?,
+    };
+    Ok(Action::SetAuditRule {
+        asset: input.params.required("assetId", parse::asset)?,
+        approvals: u32::try_from(input.params.required("approvals", whole(0, 1000))?).unwrap_or(u32::MAX),
         auditors: auditors.into_iter().collect(),
-    };
-    outcome::submit(&request, action).await
+    })
 }
 
 /// The gateways' keys, in a development cluster. A node that has just joined has to learn first which cluster it is.
@@ -131,7 +192,7 @@ async fn gateways(request: &ApiRequest) -> Result<Option<Vec<PublicKey>>, ApiErr
     Ok(development.map(|genesis| genesis.gateways.clone()))
 }
 
-async fn approve(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let (asset, epoch) = request.params.asset_and_epoch()?;
-    outcome::submit(&request, Action::Approve { asset, epoch }).await
+fn approve(input: &Input) -> Result<Action, ApiError> {
+    let (asset, epoch) = input.params.asset_and_epoch()?;
+    Ok(Action::Approve { asset, epoch })
 }

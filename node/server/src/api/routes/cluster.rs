@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use crate::api::http::paging::OFFSET;
 use crate::api::http::parse::{flag, string, whole};
-use crate::api::http::spec::{Methods, limit_param, optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
+use crate::api::http::spec::{Methods, ReadScope, limit_param, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Page, Route};
 use crate::api::routes::access::{Jwk, KeyId, key_id};
 use crate::api::routes::health;
 use crate::api::wire::{self, Hex, outcome};
@@ -26,6 +26,7 @@ const BLOCKS: usize = 1000;
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         name: "cluster.status",
+        scope: ReadScope::Public,
         about: "This node's status. `state` is the ledger's running digest at `applied`; `missing` lists why the node is not ready. \
                 Without a `majority` there is no leader, and only reads with `consistency=local` are served. `rules` has the version \
                 in force, the newest that this node supports, and the voters that haven't announced support for it. `key` is this \
@@ -38,6 +39,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "cluster.blocks",
+        scope: ReadScope::KnownKey,
         about: "The chain of seal blocks, from a log index on.",
         params: &[
             optional("from", schema::COUNT, "the first log index; default 0"),
@@ -55,6 +57,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "cluster.genesis",
+        scope: ReadScope::Public,
         about: "The first entry of the log, as genesis.json has it. Trust it only if the cluster id is one you know.",
         response: schema::of::<Genesis>,
         handler: |request| Box::pin(genesis(request)),
@@ -62,6 +65,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "cluster.voters",
+        scope: ReadScope::Public,
         about: "The public keys of the voters as a JWK set, for verifying certificates. A verifier must get it from a trusted source.",
         params: &[optional(
             "block",
@@ -75,6 +79,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "cluster.order",
+        scope: ReadScope::Public,
         methods: Methods::Post,
         about: "An admin's order to this node: a compact JWS with a command. `transfer` hands leadership over, \
                 `snapshot` takes a snapshot and drops the log it covers. It is valid once, for at most a minute.",
@@ -107,7 +112,8 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[required("rules", schema::COUNT, "the rules version: 2")],
         response: schema::of::<outcome::Rules>,
         refusals: &["rules_go_forward", "rules_unknown_to", "not_admin"],
-        handler: |request| Box::pin(adopt_rules(request)),
+        to_action: Some(adopt_rules),
+        handler: |request| Box::pin(outcome::write(request, adopt_rules)),
         ..Route::WRITE
     },
 ];
@@ -366,7 +372,13 @@ async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let node = request.backend.status().node;
         // Before the first entry nobody is known to be an admin.
         let genesis = ledger.genesis().ok_or(RequestError::NoLeader)?;
-        (node, admin_command::read(&token, node, genesis, ledger.now())?)
+        let access = ledger.access();
+        let [admins, gateways] =
+            [access.admins(), access.gateways()].map(|keys| Vec::from_iter(keys.iter().copied()));
+        (
+            node,
+            admin_command::read_from(&token, node, genesis, [&admins, &gateways], ledger.now())?,
+        )
     };
     let order = read.ok_or_else(|| {
         ApiError::invalid_bytes(
@@ -382,8 +394,8 @@ async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     Ok(ApiResponse::json(Obeyed { leader, snapshot }))
 }
 
-async fn adopt_rules(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let rules = request.params.required("rules", whole(1, NEWEST.into()))?;
+fn adopt_rules(input: &Input) -> Result<Action, ApiError> {
+    let rules = input.params.required("rules", whole(1, NEWEST.into()))?;
     let rules = u32::try_from(rules).unwrap_or(NEWEST);
-    outcome::submit(&request, Action::AdoptRules { rules }).await
+    Ok(Action::AdoptRules { rules })
 }

@@ -8,8 +8,9 @@ use ledger::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
 use ledger::{Action, AssetId, Ledger, Timestamp, Wh};
 
 use super::asset::search_pattern;
-use crate::api::http::spec::{optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, batch_errors, epochs, parse};
+use crate::api::http::spec::{ReadScope, optional, required, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route, batch_errors, epochs, parse};
+use crate::api::reader::Part;
 use crate::api::wire::{self, outcome};
 use crate::backend::RequestError;
 
@@ -37,11 +38,13 @@ pub(crate) const ROUTES: &[Route] = &[
             "rules_too_old",
             "archive_busy",
         ],
+        to_action: Some(reading),
         handler: |request| Box::pin(update(request)),
         ..Route::WRITE
     },
     Route {
         name: "metering.lastReading",
+        scope: ReadScope::Meter("meterId"),
         about: "The last reading of a meter's register; null if there is none.",
         params: &[required("meterId", schema::ID, "the meter")],
         response: schema::of::<Option<wire::CounterReading>>,
@@ -50,6 +53,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         name: "metering.assets",
+        scope: ReadScope::Filtered,
         about: "The last readings of the 50 meters that were read most recently, optionally filtered by `q`.",
         params: &[optional(
             "q",
@@ -91,14 +95,18 @@ fn stage(ledger: &Ledger, action: &Action, most_archived: usize) -> Option<Actio
     })
 }
 
-async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let params = &request.params;
-    let action = Action::UpdateReading {
+fn reading(input: &Input) -> Result<Action, ApiError> {
+    let params = &input.params;
+    Ok(Action::UpdateReading {
         meter: params.required("meterId", parse::asset)?,
         time: params.optional("time", epochs::moment)?,
         reading: params.required("reading", parse::energy)?,
         stage: false,
-    };
+    })
+}
+
+async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let action = reading(&request)?;
     // The previous reading may have come through another node.
     request.backend.barrier().await?;
     let mut most_archived = usize::MAX;
@@ -133,10 +141,12 @@ async fn last(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 async fn assets(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let search_pattern = search_pattern(&request.params)?;
     let ledger = request.ledger();
+    let readable = request.reader.readable(&ledger, Part::Values);
     let is_match = |meter: &AssetId| {
-        search_pattern
-            .as_ref()
-            .is_none_or(|(q, pattern)| q == meter.as_str() || pattern.is_match(meter.as_str()))
+        readable.has(meter)
+            && search_pattern
+                .as_ref()
+                .is_none_or(|(q, pattern)| q == meter.as_str() || pattern.is_match(meter.as_str()))
     };
     let mut found: Vec<(&AssetId, &Reading)> =
         ledger.readings().filter(|(meter, _)| is_match(meter)).collect();

@@ -6,7 +6,9 @@ mod asset_filter;
 mod audit;
 mod balancing;
 mod cluster;
+mod cluster_links;
 mod cluster_nodes;
+mod cluster_progress;
 mod contract;
 mod demometer;
 mod envelope;
@@ -15,9 +17,12 @@ pub(super) mod fault_injection;
 pub(super) mod health;
 mod meritorder;
 mod metering;
+mod parties;
 mod settlement;
 pub(super) mod stream;
 pub(super) mod web_page;
+
+pub(super) use balancing::seal_many::requested as requested_epochs;
 
 use crate::api::http::Route;
 use crate::api::http::suggest::nearest;
@@ -33,6 +38,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         balancing::journal::ROUTES,
         balancing::balance::ROUTES,
         balancing::proof::ROUTES,
+        balancing::bill::ROUTES,
         balancing::upstream::ROUTES,
         balancing::epoch::ROUTES,
         audit::ROUTES,
@@ -40,8 +46,12 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         demometer::ROUTES,
         settlement::ROUTES,
         access::ROUTES,
+        parties::rights::ROUTES,
+        parties::pending::ROUTES,
         cluster::ROUTES,
+        cluster_links::ROUTES,
         cluster_nodes::ROUTES,
+        cluster_progress::ROUTES,
         envelope::ROUTES,
     ];
     SERVICES.iter().copied().flatten()

@@ -22,6 +22,7 @@ use ledger::{Action, Envelope, Outcome};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep};
 
+use crate::api::guard;
 use crate::api::http::request::{accepted, admit};
 use crate::api::http::response::NOW;
 use crate::api::http::{ApiError, AppState, batch_errors, ids};
@@ -180,12 +181,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 }
                 StreamRequest::Envelope(bytes) => ("stream.envelope", envelope(&state, &bytes).await),
             };
-            let (status, reply) = match result {
-                Ok(receipt) => (StatusCode::OK, done(&receipt)),
+            let (status, response) = match result {
+                Ok(receipt) => (StatusCode::OK, reply(&receipt)),
                 Err(error) => (error.status().0, failed(&state, &error)),
             };
             state.metrics.answered(name, status.as_u16(), started.elapsed());
-            (number, bytes, reply)
+            (number, bytes, response)
         }));
     }
 
@@ -235,7 +236,8 @@ async fn envelope(state: &AppState, bytes: &[u8]) -> Result<Receipt, ApiError> {
         ApiError::invalid_bytes("envelope", bytes, format!("a canonical envelope ({error})"))
     })?;
     admit(&*state.backend, state.limits, &envelope.action).await?;
-    accepted(state.backend.submit_envelope(envelope).await?).map_err(|error| {
+    let receipt = state.backend.submit_envelope(envelope).await?;
+    accepted(guard::restrict(&*state.backend, bytes, receipt)).map_err(|error| {
         let again = || Envelope::from_bytes(bytes).ok().map(|envelope| envelope.action);
         locate(error, state, again)
     })
@@ -252,8 +254,19 @@ fn bounded(state: &AppState, count: usize) -> Result<(), ApiError> {
     Ok(())
 }
 
-fn done(receipt: &Receipt) -> StreamResponse {
+fn reply(receipt: &Receipt) -> StreamResponse {
     let (first, count) = match &receipt.outcome {
+        // `done` would say that the values are booked.
+        Outcome::Pending { action, .. } => {
+            return StreamResponse::Failed {
+                status: StatusCode::ACCEPTED.as_u16(),
+                now: receipt.now,
+                code: "pending".to_owned(),
+                message: format!(
+                    "the signature was recorded, but action {action} takes effect only once others have signed it"
+                ),
+            };
+        }
         Outcome::Settled { first, count, .. } | Outcome::Totals { first, count, .. } => (*first, *count),
         _ => (0, 0),
     };

@@ -19,11 +19,15 @@ const SCRIPT: &str = "text/javascript; charset=utf-8";
 const FILES: &[(&str, &str, &str)] = &[
     ("asset.js", SCRIPT, include_str!("../../page/asset.js")),
     ("base.js", SCRIPT, include_str!("../../page/base.js")),
+    ("bill.js", SCRIPT, include_str!("../../page/bill.js")),
     ("break.js", SCRIPT, include_str!("../../page/break.js")),
     ("chart.js", SCRIPT, include_str!("../../page/chart.js")),
     ("epoch.js", SCRIPT, include_str!("../../page/epoch.js")),
+    ("gesture.js", SCRIPT, include_str!("../../page/gesture.js")),
     ("icon.svg", "image/svg+xml", include_str!("../../page/icon.svg")),
+    ("live.js", SCRIPT, include_str!("../../page/live.js")),
     ("main.js", SCRIPT, include_str!("../../page/main.js")),
+    ("money.js", SCRIPT, include_str!("../../page/money.js")),
     ("overview.js", SCRIPT, include_str!("../../page/overview.js")),
     (
         "style.css",
@@ -31,6 +35,12 @@ const FILES: &[(&str, &str, &str)] = &[
         include_str!("../../page/style.css"),
     ),
     ("verify.js", SCRIPT, include_str!("../../page/verify.js")),
+    // For clusters whose reads are private.
+    ("events.js", SCRIPT, include_str!("../../page/events.js")),
+    ("home.js", SCRIPT, include_str!("../../page/home.js")),
+    ("signin.js", SCRIPT, include_str!("../../page/signin.js")),
+    ("token.js", SCRIPT, include_str!("../../page/token.js")),
+    ("waiting.js", SCRIPT, include_str!("../../page/waiting.js")),
 ];
 
 /// The library for charts. It is large, and changes only with its version, which is in its address.
