@@ -422,7 +422,8 @@ impl Canvas {
             let width = 6.0 * number(text.chars().count() as u64) + 10.0;
             // What undoes something needs no label: the picture shows it.
             let undoes = matches!(&event.what, EventKind::Fault(fault) if undoes(fault));
-            let row = (0..ROWS).find(|row| self.rows[*row] < x).filter(|_| !undoes);
+            let has_label = !undoes && x + width <= LEFT + self.width + 20.0;
+            let row = (0..ROWS).find(|row| self.rows[*row] < x).filter(|_| has_label);
             let title = titled(&format!("{} {title}", seconds(event.at_ms)));
             let y = 36.0 + ROW * number(row.unwrap_or(ROWS - 1) as u64);
             let mut drawn = format!(
