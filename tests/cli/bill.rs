@@ -254,6 +254,12 @@ fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
     );
     assert_says(
         verify(&cluster, &["unbound.proof.json"]),
+        1,
+        &["--allow-unconfirmed"],
+    );
+    let [proof, genesis] = ["unbound.proof.json", "data/genesis.json"].map(|name| path(&cluster, name));
+    assert_says(
+        gridseal(&["verify", &proof, "--genesis", &genesis, "--allow-unconfirmed"]),
         0,
         &["1992764 the contracts' terms are not bound", "UNCONFIRMED"],
     );

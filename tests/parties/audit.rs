@@ -30,7 +30,8 @@ fn a_node_that_caught_up_from_a_snapshot_has_the_whole_log() {
         serde_json::from_str(&grid.ok(&["audit", "--from", "backup", "--json"])).expect("JSON");
     assert_eq!([&report["seals"], &report["certified"]], [120, 3], "{report}");
     assert_eq!(report["newest"][0], proofs[2]["header"]["index"]);
-    let online: Value = serde_json::from_str(&coop.ok(&["audit", "--json"])).expect("JSON");
+    let online: Value =
+        serde_json::from_str(&coop.ok(&["audit", "--json", "--key", "clerk.key"])).expect("JSON");
     assert_eq!(online["newest"], report["newest"]);
 
     let files = fs::read_dir(grid.dir.join("backup/archive")).expect("the attachments");

@@ -51,6 +51,9 @@ pub(super) struct Verify {
     /// For a folder of results: the folder of the community file. It and all input files must be there, unchanged.
     #[arg(long, value_name = "DIR")]
     inputs: Option<PathBuf>,
+    /// Accept a bill that no quorum has confirmed, and name the epochs whose terms aren't bound. Its sender may have left epochs out.
+    #[arg(long)]
+    allow_unconfirmed: bool,
     /// Print {"valid": …, "verdict" or "error": …}; for valid results also "certified", and for valid bills "confirmed".
     #[arg(long)]
     json: bool,
@@ -127,7 +130,17 @@ impl Verify {
         let (_, proof) = documents.remove(place);
         let verdict = bill::check(proof, &documents, &identity::read_genesis(genesis)?);
         let is_confirmed = verdict.as_ref().is_ok_and(|(_, is_confirmed)| *is_confirmed);
-        let words = verdict.map(|(words, _)| words).map_err(text::printable_failure);
+        let accept = |(words, _)| {
+            match is_confirmed || self.allow_unconfirmed {
+            true => Ok(words),
+            false => Err(Failure::Refused(
+                "no quorum has confirmed this bill, so its terms aren't bound and epochs may be missing or outdated; ask for a new \
+                 bill, or see what it does prove with --allow-unconfirmed"
+                    .to_owned(),
+            )),
+        }
+        };
+        let words = verdict.and_then(accept).map_err(text::printable_failure);
         self.print(words, Some(("confirmed", is_confirmed)))
     }
 
