@@ -207,6 +207,16 @@ fn a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
         "with corrections: -0.05",
     ];
     assert_says(bill(&cluster, "2026-12", "dec", &since), 0, &december);
+    assert_says(verify(&cluster, &["dec.proof.json"]), 0, &["add --since"]);
+    let [nov, dec, genesis] =
+        ["nov.proof.json", "dec.proof.json", "data/genesis.json"].map(|name| path(&cluster, name));
+    for (proof, earlier, code) in [(&dec, &nov, 0), (&dec, &dec, 1), (&nov, &nov, 1)] {
+        assert_says(
+            gridseal(&["verify", proof, "--since", earlier, "--genesis", &genesis]),
+            code,
+            &[],
+        );
+    }
     assert_says(
         verify(&cluster, &["dec.proof.json", "dec.csv"]),
         0,

@@ -104,7 +104,10 @@ fn a_recovery_needs_a_majority_and_the_log_stays_auditable() {
     let recover = ["recover", "--from", "backup", "--yes"];
     assert!(coop.ok(&recover).contains("Nothing is recovered yet"));
     let signed = [&recover[..], &["--signed", "data/recovery.json"]].concat();
-    coop.ok(&["recover", "--sign", "data/recovery.json", "--yes"]);
+    assert_eq!(
+        coop.run(&["recover", "--sign", "data/recovery.json", "--yes"]).0,
+        2
+    );
     let (code, _, error) = coop.run(&signed);
     assert!(code == 1 && error.contains("1 more admin"), "{error}");
     factory.ok(&["recover", "--sign", "../coop/data/recovery.json", "--yes"]);

@@ -134,6 +134,8 @@ fn parties() -> Cluster {
         let grant = Action::Grant { grant };
         assert_eq!(act(&mut cluster, ADMINS[0], &grant), "waits for [] or 1 admins");
         assert_eq!(act(&mut cluster, ADMINS[2], &grant), "done");
+        // A late signature doesn't start it anew.
+        assert_eq!(act(&mut cluster, ADMINS[1], &grant), "done");
     }
     for (operator, asset, upstream) in [
         (SELLER, "a/roof", Some("a/group")),

@@ -2,8 +2,8 @@
 //!
 //! A node supplies only the ledger's time and, without a local genesis, the cluster's id and epoch length.
 //!
-//! All attempts of a call have the same nonce and `not_after`. The ledger forgets a nonce after its `not_after`, so that is renewed
-//! only while no attempt can have taken effect.
+//! All attempts of a call have the same nonce and `not_after`, which comes from this machine's clock. The ledger forgets a nonce after
+//! its `not_after`, so a node that could talk the client into a second one could have the action executed twice.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,13 +18,14 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use crate::api::signable::{SentId, Signable, Write};
+use crate::base::seams::{Clock as _, SystemClock};
 use crate::client::credentials::{Attempt, CallState, Credentials, Signer};
 use crate::client::{ApiRequest, Client, Error, RawResponse};
 use crate::keys::identity::{os_entropy, public, sign_envelope};
 use crate::keys::reader_token;
 
-/// An envelope's lifetime. The margin allows for a node that is behind the one that told the time.
-const ENVELOPE_MS: u64 = LIFETIME_MS - 30_000;
+/// An envelope's lifetime. It allows for a clock that is as far ahead of the ledger's time as behind it.
+const ENVELOPE_MS: u64 = LIFETIME_MS / 2;
 /// A token expires at the second next multiple of this, so that many requests carry the same one and nodes verify it once.
 const TOKEN_STEP_MS: u64 = 5 * 60 * 1000;
 /// After so long without a response, the ledger's time is fetched again.
@@ -338,9 +339,8 @@ impl Exchange<'_> {
         mut query: &str,
         state: &mut CallState,
     ) -> Attempt {
-        let mut renewed = false;
         loop {
-            let not_after = *state.not_after.get_or_insert(self.context.now.plus(ENVELOPE_MS));
+            let not_after = *state.not_after.get_or_insert(SystemClock.now().plus(ENVELOPE_MS));
             let envelope = sign_envelope(
                 &self.signer.key,
                 self.context.cluster,
@@ -367,8 +367,10 @@ impl Exchange<'_> {
                             .to_owned(),
                     ));
                 }
-                Some("expired" | "not_after_too_far") if !renewed && !state.uncertain => {
-                    (renewed, state.not_after) = (true, None);
+                Some(code @ ("expired" | "not_after_too_far")) => {
+                    return Err(Error::Refused(format!(
+                        "{code}: this machine's clock and the ledger's time differ by more than seven minutes; check both with `gridseal status`"
+                    )));
                 }
                 // An older node doesn't have the parameters that shape the response.
                 Some("unknown_parameter") if !query.is_empty() => query = "",

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
+use unicode_normalization::UnicodeNormalization as _;
 
 use super::support::client;
 use super::{Failure, text, verify};
@@ -89,10 +90,11 @@ impl Command {
         let period = Period::parse(self.month.as_deref(), range, &self.zone, proof.genesis.epoch_ms);
         match period.map_err(|error| Failure::Usage(format!("--{error}")))? == proof.period
             && proof.since.is_none()
+            && [self.asset.clone(), self.asset.trim().nfc().collect()].contains(&proof.asset.to_string())
         {
             true => Ok(()),
             false => Err(Failure::Refused(
-                "the node returned the bill of another period".to_owned(),
+                "the node returned the bill of another asset or period".to_owned(),
             )),
         }
     }

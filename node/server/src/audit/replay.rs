@@ -45,6 +45,8 @@ pub struct Report {
     pub certified: u64,
     /// The index and digest of the newest certified block.
     pub newest: Option<(u64, Digest)>,
+    /// The voters at the end.
+    pub voters: BTreeSet<NodeId>,
     /// Recoveries.
     pub recoveries: u32,
     /// The nodes whose signatures in the log are for other headers, each with the first such block.
@@ -139,7 +141,10 @@ impl Replay {
                 }
             }
         }
-        Ok(self.report)
+        Ok(Report {
+            voters: self.established,
+            ..self.report
+        })
     }
 
     fn entry(&mut self, index: u64, bytes: &[u8]) -> Result<(), AuditError> {

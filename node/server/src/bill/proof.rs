@@ -30,7 +30,7 @@ pub struct Proof {
     /// For when.
     pub period: Period,
     /// The newest certified block; 0 if there is none.
-    pub(super) as_of: u64,
+    pub as_of: u64,
     /// The epochs in which the asset has statements, ascending.
     pub(super) epochs: Vec<EpochProof>,
     /// The contracts that delivered, by id.
@@ -163,7 +163,7 @@ impl Proof {
     }
 
     /// The digest of what the voters confirm: that these are the asset's newest seals of the period, and these its contracts' terms.
-    pub(crate) fn reference(&self) -> Digest {
+    pub fn reference(&self) -> Digest {
         let mut out = Encoder::new();
         self.genesis.cluster().encode(&mut out);
         self.lineage().id().encode(&mut out);

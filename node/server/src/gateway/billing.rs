@@ -26,12 +26,22 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// A voter is awaited for twice the time that the bill took here, and this much more.
 const GRACE: Duration = Duration::from_secs(4);
 
+/// How long a client's bill waits for its turn.
+const QUEUE: Duration = Duration::from_secs(5);
+
 impl Gateway {
     pub(super) async fn make_bill(
         &self,
         asset: AssetId,
         period: Period,
     ) -> Result<Result<Proof, TooLarge>, RequestError> {
+        // Even a short period may read large archive files, which the requests' memory budget doesn't see.
+        let busy = RequestError::Busy {
+            retry_after: Duration::from_secs(1),
+        };
+        let _turn = timeout(QUEUE, self.inner.peers.billing.acquire())
+            .await
+            .map_err(|_| busy)?;
         let (query, voters) = {
             let ledger = self.read_ledger().await;
             (Query::now(&ledger, asset, period), ledger.voters().clone())

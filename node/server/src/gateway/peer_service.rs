@@ -32,6 +32,8 @@ pub(crate) struct PeerService {
     pub(super) gateway: OnceLock<Weak<Inner>>,
     /// Limits the bills that are assembled for peers at once.
     pub(super) confirming: Semaphore,
+    /// Limits those for clients. It is separate, or two nodes could wait for each other.
+    pub(super) billing: Semaphore,
 }
 
 /// What the leader does with an envelope from a peer.
@@ -60,6 +62,7 @@ impl PeerService {
             changing: Mutex::new(()),
             gateway: OnceLock::new(),
             confirming: Semaphore::new(2),
+            billing: Semaphore::new(2),
         }
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use ledger::crypto::jws::base64url_decode;
 use ledger::{Digest, Genesis};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::support::local_nodes::at;
 use super::support::{client, disk_source};
@@ -96,10 +96,10 @@ impl Audit {
             bytes: 0,
         };
         let claimed = match &self.from {
-            Some(from) => read_disk(from, &genesis, &mut run).await?,
+            Some(from) => Vec::from_iter(read_disk(from, &genesis, &mut run).await?),
             None => self.read_nodes(&mut run).await?,
         };
-        let report = run.replay.finish(claimed.as_slice())?;
+        let report = run.replay.finish(&claimed)?;
         if self.json {
             let mut all = json!(report);
             (all["cluster"], all["log_bytes"]) = (json!(genesis.cluster()), json!(run.bytes));
@@ -109,11 +109,25 @@ impl Audit {
         Ok(())
     }
 
-    /// Returns the newest certified block according to the node that sent the last chunk.
-    async fn read_nodes(&self, run: &mut Run) -> Result<Option<(u64, Digest)>, Failure> {
+    /// Returns the newest certified block according to each node, so that no single one can serve a history of its own.
+    async fn read_nodes(&self, run: &mut Run) -> Result<Vec<(u64, Digest)>, Failure> {
         let nodes = client::addresses(&self.node, self.place.cluster.as_deref())?;
         client::check_listening(&nodes).await?;
         let client = self.credentials.client(nodes, PATIENCE)?;
+        let statuses = client
+            .request_all(&ApiRequest::new("cluster.status", &json!({})))
+            .await?;
+        let certified = |block: &Value| {
+            let both = json!([block["index"], block["digest"]]);
+            serde_json::from_value::<(u64, Digest)>(both)
+                .ok()
+                .filter(|_| block["certified"] == true)
+        };
+        let mut claimed: Vec<_> = statuses
+            .iter()
+            .flatten()
+            .filter_map(|status| certified(&status.body["newest_block"]))
+            .collect();
         loop {
             let ask = ApiRequest::new("audit.log", &json!({ "chunk": run.chunks }));
             let body = client.call(0, &ask).await?.ok(&ask.action)?;
@@ -125,7 +139,10 @@ impl Audit {
                     .ok_or_else(malformed)?,
             )?;
             if body["last"] != false {
-                return serde_json::from_value(body["certified"].clone()).map_err(|_| malformed());
+                let newest: Option<(u64, Digest)> =
+                    serde_json::from_value(body["certified"].clone()).map_err(|_| malformed())?;
+                claimed.extend(newest);
+                return Ok(claimed);
             }
         }
     }
@@ -182,6 +199,10 @@ fn describe(report: &Report, bytes: usize) -> String {
         ),
         None => "No block is certified yet, so there was nothing to compare.".to_owned(),
     });
+    lines.push(format!(
+        "The voters are nodes {:?}.",
+        Vec::from_iter(&report.voters)
+    ));
     if report.blocks > report.certified {
         lines.push(format!(
             "{} later block(s) await their certificate.",

@@ -86,6 +86,15 @@ impl Recover {
         let admin = self.admin_key()?;
         if let Some(path) = &self.sign {
             let mut request = Request::read(path, &genesis)?;
+            let key = identity::public(&admin);
+            if key == request.recovery.admin {
+                return Err(at(path)("this is your own request; send it to another admin"));
+            }
+            if !genesis.admins.contains(&key) {
+                errln!(
+                    "Your admin.key is not in the genesis. Its signature counts only if it was made an admin later."
+                );
+            }
             outln!("{}", request.describe());
             self.confirm("Sign this recovery?")?;
             request.sign(&admin);

@@ -14,6 +14,8 @@ use server::api::terms_in_words;
 pub(super) struct Proposal {
     pub(super) terms: Terms,
     notice: u64,
+    /// The proposer chose it, though the merit order is the owner's. The digest doesn't cover it.
+    priority: i64,
     pub(super) digest: Digest,
 }
 
@@ -25,6 +27,7 @@ impl Proposal {
             digest: terms.digest(notice),
             terms,
             notice,
+            priority: shown["priority"].as_i64().unwrap_or(1),
         });
         let matching = proposal.filter(|proposal| shown["terms"] == proposal.digest.to_string());
         matching.ok_or_else(|| mismatch(&format!("the terms of contract {}", shown["contractId"])))
@@ -32,10 +35,12 @@ impl Proposal {
 
     pub(super) fn in_words(&self) -> String {
         format!(
-            "Contract `{}`: {}, with a notice of {} epochs.",
+            "Contract `{}`: {}, with a notice of {} epochs. It has priority {} in the merit order of `{}`.",
             self.terms.id,
             terms_in_words(&self.terms),
-            self.notice
+            self.notice,
+            self.priority,
+            self.terms.asset
         )
     }
 }
@@ -117,7 +122,12 @@ mod tests {
             Proposal::read(&shown).expect("it matches").digest.to_string(),
             shown["terms"]
         );
-        for field in shown.as_object().expect("an object").keys() {
+        for field in shown
+            .as_object()
+            .expect("an object")
+            .keys()
+            .filter(|field| *field != "priority")
+        {
             for other in [
                 json!(7),
                 json!(0.5),

@@ -51,6 +51,7 @@ pub(super) fn check(
     proof: &str,
     documents: &[(&Path, &str)],
     genesis: &Genesis,
+    earlier: Option<&Proof>,
 ) -> Result<(String, bool), Failure> {
     let (proof, claimed) = parse_both(proof).map_err(Failure::Refused)?;
     let bill = Bill::verify(&proof, genesis)
@@ -58,6 +59,12 @@ pub(super) fn check(
     if claimed.is_some_and(|claimed| claimed != serde_json::json!(bill)) {
         return Err(Failure::Refused(
             "the field `bill` is not the bill of the field `proof`".to_owned(),
+        ));
+    }
+    let based_on = proof.since.as_ref().map(|since| since.earlier.reference());
+    if earlier.is_some_and(|earlier| based_on != Some(earlier.reference())) {
+        return Err(Failure::Refused(
+            "--since: this bill doesn't carry the corrections since that one".to_owned(),
         ));
     }
     let mut words = bill.render(Format::Text) + "\n";
@@ -85,5 +92,11 @@ pub(super) fn check(
              Not proved: the contracts' terms, that no seal is missing or outdated, or that the meters told the truth."
         }
     };
+    words += &format!("\nIt shows the ledger as of block {}.", proof.as_of);
+    if let (Some(reference), None) = (based_on, earlier) {
+        words += &format!(
+            "\nNot checked: that the earlier bill, reference {reference}, is the one that you received; add --since with its proof."
+        );
+    }
     Ok((words, bill.is_confirmed()))
 }

@@ -51,6 +51,9 @@ pub(super) struct Verify {
     /// For a folder of results: the folder of the community file. It and all input files must be there, unchanged.
     #[arg(long, value_name = "DIR")]
     inputs: Option<PathBuf>,
+    /// For a bill: the proof of the earlier bill that you received. The new one must carry the corrections since exactly that one.
+    #[arg(long, value_name = "PROOF")]
+    since: Option<PathBuf>,
     /// Accept a bill that no quorum has confirmed, and name the epochs whose terms aren't bound. Its sender may have left epochs out.
     #[arg(long)]
     allow_unconfirmed: bool,
@@ -128,7 +131,17 @@ impl Verify {
         let files = self.file.iter().map(PathBuf::as_path);
         let mut documents: Vec<_> = files.zip(texts.iter().map(String::as_str)).collect();
         let (_, proof) = documents.remove(place);
-        let verdict = bill::check(proof, &documents, &identity::read_genesis(genesis)?);
+        let read_earlier = |file: &PathBuf| {
+            bill::parse(&read(file)?)
+                .map_err(|why| Failure::Usage(format!("--since {}: {why}", file.display())))
+        };
+        let earlier = self.since.as_ref().map(read_earlier).transpose()?;
+        let verdict = bill::check(
+            proof,
+            &documents,
+            &identity::read_genesis(genesis)?,
+            earlier.as_ref(),
+        );
         let is_confirmed = verdict.as_ref().is_ok_and(|(_, is_confirmed)| *is_confirmed);
         let accept = |(words, _)| {
             match is_confirmed || self.allow_unconfirmed {

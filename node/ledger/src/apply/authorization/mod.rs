@@ -98,6 +98,7 @@ impl Ledger {
             return match (is_admin, self.missing_admins(&signers)) {
                 (false, _) => Err(refusal),
                 (true, 0) => Ok(alone),
+                (true, _) if self.is_in_force(action) => Ok(alone),
                 (true, admins) => Ok(Decision::Wait(Missing {
                     parties: Vec::new(),
                     admins,
@@ -181,6 +182,18 @@ impl Ledger {
                 admins: if admins_suffice { admins } else { 0 },
             }),
         })
+    }
+
+    /// Whether the rights already are as the action would leave them. An admin's late signature must not start it anew: after a later
+    /// reversal, a single other admin could complete it.
+    fn is_in_force(&self, action: &Action) -> bool {
+        match action {
+            Action::Grant { grant } => self.access.grants.contains(grant),
+            Action::Revoke { grant } => !self.access.grants.contains(grant),
+            Action::SetAdmins { admins } => self.access.admins == *admins,
+            Action::SetSealPolicy { policy } => self.access.policy == Some(*policy),
+            _ => false,
+        }
     }
 
     /// How many more admins would have to sign.

@@ -58,7 +58,15 @@ impl View<'_> {
             if !(is_admin && is_for_admins(action)) {
                 own?;
             }
+            let changes_nothing = match action {
+                Action::Access(AccessChange::Grant(grant)) => parties.grants.contains(grant),
+                Action::Access(AccessChange::Revoke(grant)) => !parties.grants.contains(grant),
+                Action::Access(AccessChange::SetAdmins(keys)) => keys.iter().eq(&parties.admins),
+                Action::Access(AccessChange::SetPolicy(policy)) => parties.policy == Some(*policy),
+                _ => false,
+            };
             return match admins {
+                1.. if changes_nothing => execute(signer, action.clone(), None),
                 0 => execute(signer, action.clone(), Some("an action of the admins' majority")),
                 _ => Ok(Decision::Wait(Vec::new(), admins)),
             };
