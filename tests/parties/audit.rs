@@ -11,6 +11,8 @@ use raft::Payload;
 use serde_json::{Value, json};
 
 use super::{book_and_await_proof, clerk};
+use crate::common::cluster::SOON;
+use crate::common::eventually;
 use crate::common::parties::Parties;
 
 #[test]
@@ -22,6 +24,12 @@ fn a_node_that_caught_up_from_a_snapshot_has_the_whole_log() {
     let proofs = [10, 11, 12].map(|epoch| book_and_await_proof(coop, &key, epoch, 40));
     coop.ok(&["member", "snapshot", "--id", "1"]);
     factory.ok(&["member", "snapshot", "--id", "2"]);
+    // A leader keeps what a follower lacks until it steps down.
+    for id in ["1", "2"] {
+        eventually("a transfer", SOON, || {
+            (coop.run(&["member", "lead", "--id", id]).0 == 0).then_some(())
+        });
+    }
     grid.spawn();
     grid.wait_ready();
     grid.ok(&["backup", "backup"]);
