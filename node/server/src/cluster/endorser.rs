@@ -1,7 +1,7 @@
 //! Endorses the voters and admins in force while a verifier can't link them to the genesis ([`ledger::query::trust`]).
 //!
-//! A cluster whose members, keys and admins never change logs nothing. The gateway holds an endorsement back until every member
-//! reads it.
+//! A cluster whose members, keys and admins never change logs nothing. An endorsement waits until every member is known
+//! to read it.
 
 use std::time::Duration;
 
@@ -28,6 +28,8 @@ pub(crate) async fn run(gateway: Gateway) {
             state.and_then(|state| Some((state, ledger.genesis()?.clone(), ledger.links())))
         };
         match changed {
+            // A member may stay away for good, and waiting for it in the gateway would hold a request's place all that time.
+            Some(((action, _), ..)) if gateway.prober().check_readable(&action).is_err() => {}
             Some(((action, _), genesis, links)) if helps(&action, &key, &genesis, &links) => {
                 if let Err(error) = gateway.act_as_node(action).await {
                     tracing::debug!(%error, "endorsing the voters failed; will retry");

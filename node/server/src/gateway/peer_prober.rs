@@ -257,7 +257,7 @@ impl PeerProber {
     }
 
     /// Checks that every member can decode a log entry with this action.
-    pub(super) fn check_readable(&self, action: &Action) -> Result<(), RequestError> {
+    pub(crate) fn check_readable(&self, action: &Action) -> Result<(), RequestError> {
         if action.version() < BATCH_VERSION {
             return Ok(());
         }
