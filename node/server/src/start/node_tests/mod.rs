@@ -467,7 +467,12 @@ async fn what_a_start_seals_again_goes_into_the_archive_while_it_starts() {
                 epoch: epoch(at),
                 under: None,
             };
-            act(&nodes[0], seal).await;
+            let index = act(&nodes[0], seal).await.index;
+            // Only certified epochs can be archived, so the log must have certificates throughout, however slow the signers are.
+            if at % 10 == 0 {
+                let certified = || nodes[0].gateway().ledger().read().certified() >= Some(index);
+                reached("a certificate", certified).await;
+            }
         }
         stop(nodes).await;
         let node = within("a start", three.start(1, None)).await;
