@@ -135,6 +135,8 @@ impl Client {
                 .flatten()
             {
                 match heard.as_ref().ok().and_then(rejection) {
+                    // `rules_too_old` may stand in the log, so a later attempt that never got there doesn't replace it.
+                    Some(_) if matches!(turned_away, Outcome::Refused(409, _)) => {}
                     Some(why) => turned_away = why,
                     None => uncertain = true,
                 }

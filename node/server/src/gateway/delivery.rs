@@ -171,7 +171,9 @@ impl Gateway {
 
     /// What a node says of itself: signed with its own key, offered until applied.
     pub(crate) async fn act_as_node(&self, action: Action) -> Result<Receipt, RequestError> {
-        let (_place, until) = self.begin()?;
+        // It takes none of the clients' places: each of the node's few tasks has one request at a time.
+        self.check_member()?;
+        let until = Deadlines::one(Instant::now() + self.inner.patience);
         let delivered = self.deliver_with(&self.inner.node_key, action, None, until);
         delivered.await.1
     }
