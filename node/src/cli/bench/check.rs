@@ -16,6 +16,9 @@ use super::payload::LABEL;
 use super::population::{Population, Side, Slice, mixed};
 use server::client::{ApiRequest, Client};
 
+/// About so many journals of an epoch are compared in a row.
+const RUN: usize = 1_000;
+
 /// What a check covered.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Checked {
@@ -68,7 +71,11 @@ pub(super) async fn check(
         .collect();
     turns.sort_unstable();
     turns.dedup();
-    turns.sort_unstable_by_key(|&(epoch, side)| mixed(epoch ^ (side as u64) << 40));
+    // A node caches only one large archived epoch, so a run of journals is read from each before the next.
+    turns.sort_unstable_by_key(|&(epoch, side)| {
+        let run = mixed(side as u64) % sides.len().div_ceil(RUN) as u64;
+        (mixed(epoch ^ run << 40), mixed(epoch ^ (side as u64) << 40))
+    });
     let mut checked = Checked {
         compared: 0,
         of: sent.settlements(),

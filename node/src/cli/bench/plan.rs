@@ -28,6 +28,8 @@ pub(super) struct Workload {
     pub(super) clients: usize,
     pub(super) form: Encoding,
     pub(super) target: Target,
+    /// Each epoch is sealed town by town instead of in one action.
+    pub(super) by_town: bool,
     pub(super) warm_up: Duration,
     pub(super) measured: Duration,
     /// How long the check may take.
@@ -56,6 +58,7 @@ impl Workload {
             clients,
             form: Encoding::Packed,
             target: Target::Leader,
+            by_town: false,
             warm_up: Duration::ZERO,
             measured: Duration::ZERO,
             check: Duration::ZERO,
@@ -83,6 +86,14 @@ impl Workload {
             name: format!("{}-all-nodes", self.name),
             target: Target::All,
             ..self
+        }
+    }
+
+    fn by_town(assets: usize) -> Self {
+        Self {
+            name: format!("towns-{}k-assets", assets / 1_000),
+            by_town: true,
+            ..Self::sealing(assets)
         }
     }
 
@@ -150,6 +161,7 @@ pub(super) fn full(measured: Option<Duration>) -> Vec<Workload> {
     workloads.push(Workload::sealing(1_000));
     workloads.push(Workload::sealing(10_000));
     workloads.push(Workload::sealing(100_000));
+    workloads.push(Workload::by_town(100_000));
     workloads.push(Workload::year(TIER_L));
     let measured = measured.unwrap_or(Duration::from_secs(10));
     let all = workloads.into_iter();

@@ -170,6 +170,11 @@ impl Population {
         }
     }
 
+    /// The ids of the topmost assets of a grid.
+    pub(super) fn towns(&self) -> impl Iterator<Item = String> {
+        (0..self.len().div_ceil(STREET * TOWN)).map(town_id)
+    }
+
     fn streets(&self) -> impl Iterator<Item = (usize, Range<usize>)> + '_ {
         let len = self.len();
         (0..len.div_ceil(STREET)).map(move |street| (street, street * STREET..len.min((street + 1) * STREET)))
@@ -183,7 +188,7 @@ impl Population {
         let rule = |asset: &str, rule: Value| json!({"assetId": asset, "balancerule": rule});
         let mut rules = Vec::new();
         for (street, meters) in self.streets() {
-            let (id, town) = (street_id(street), format!("town-{}", street / TOWN));
+            let (id, town) = (street_id(street), town_id(street / TOWN));
             rules.push(rule(&id, json!({"from": town, "to": town})));
             rules.extend(meters.map(|meter| {
                 let side = if self.delivers(meter) { "to" } else { "from" };
@@ -212,6 +217,10 @@ impl Population {
                 "direction": direction, "energy": 1_000, "price": 95_000})
         })
     }
+}
+
+fn town_id(town: usize) -> String {
+    format!("town-{town}")
 }
 
 fn street_id(street: usize) -> String {

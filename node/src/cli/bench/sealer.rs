@@ -40,7 +40,8 @@ struct EpochSealed {
 }
 
 impl Sealer {
-    pub(super) fn start(client: Arc<Client>) -> Self {
+    /// Each epoch takes one request for each of the `parts`: what is under that asset, or all of it.
+    pub(super) fn start(client: Arc<Client>, parts: Vec<Option<String>>) -> Self {
         let (epochs, mut complete) = mpsc::unbounded_channel();
         let (stop, mut stopped) = watch::channel(false);
         let (count, sealed) = watch::channel(0);
@@ -56,10 +57,14 @@ impl Sealer {
                     };
                     let Some(epoch) = epoch else { return Ok(seals) };
                     let begun = Instant::now();
-                    let response = seal(&client, epoch).await?;
+                    let mut last_block = None;
+                    for under in &parts {
+                        let response = seal(&client, epoch, under.as_deref()).await?;
+                        seals.seals += response.seals.len() as u64;
+                        last_block = response.block.or(last_block);
+                    }
                     seals.epochs.add(begun.elapsed());
-                    seals.seals += response.seals.len() as u64;
-                    if let Some(block) = response.block {
+                    if let Some(block) = last_block {
                         // The receiver ends early only with an error, which ends this loop too.
                         let _ = blocks.send((block, begun));
                     }
@@ -87,9 +92,13 @@ impl Sealer {
     }
 }
 
-async fn seal(client: &Client, epoch: u64) -> Result<EpochSealed, Failure> {
-    let body = json!({"epoch": epoch, "brief": true});
-    let request = ApiRequest::once("balancing.sealEpoch", &body, format!("seal-{epoch}"));
+async fn seal(client: &Client, epoch: u64, under: Option<&str>) -> Result<EpochSealed, Failure> {
+    let mut body = json!({"epoch": epoch, "brief": true});
+    if let Some(under) = under {
+        body["under"] = json!(under);
+    }
+    let key = format!("seal-{epoch}{}", under.unwrap_or_default());
+    let request = ApiRequest::once("balancing.sealEpoch", &body, key);
     // Building a JSON tree of 100 000 seals would take the driver a noticeable share of the CPU.
     let parsed = match client.send(0, &request).await? {
         Ok(raw) if raw.is_ok() => serde_json::from_slice::<EpochSealed>(&raw.body),

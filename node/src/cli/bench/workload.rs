@@ -71,9 +71,13 @@ pub(super) async fn run(setup: &Setup, workload: &Workload, rate: Option<u32>) -
         Encoding::Lines | Encoding::Packed => Vec::new(),
     };
 
+    let parts = match workload.by_town {
+        true => population.towns().map(Some).collect(),
+        false => vec![None],
+    };
     let sealer = workload
         .seals()
-        .then(|| Sealer::start(Arc::clone(&cluster.client)));
+        .then(|| Sealer::start(Arc::clone(&cluster.client), parts));
     let rate_limit = rate.map(|rate| {
         let limit = RateLimit::default();
         limit.set(rate.into());

@@ -46,7 +46,7 @@ pub(super) async fn run(setup: &Setup, settlements: u64) -> Result<Finding, Fail
     let population = Arc::new(Population::grid(METERS, 0));
     prepare(&cluster.client, &population).await?;
     let before = term(&cluster).await?;
-    let sealer = Sealer::start(Arc::clone(&cluster.client));
+    let sealer = Sealer::start(Arc::clone(&cluster.client), vec![None]);
     let rate_limit = RateLimit::default();
     let mut load = Load::start(LoadSpec {
         complete: Some(sealer.epochs.clone()),
