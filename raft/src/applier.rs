@@ -222,7 +222,8 @@ impl Applier {
         let mut applied = self.applied.lock();
         block_in_place_if(large, || applied.machine.apply(committed));
         applied.last = Some(last);
-        applied.bytes += bytes as u64 + applied.machine.take_extra_work();
+        // One expensive batch alone must not make a snapshot overdue, which would not wait until the machine is settled.
+        applied.bytes += bytes as u64 + applied.machine.take_extra_work().min(self.due());
         if let Some(membership) = newest_membership {
             applied.membership = membership;
         }

@@ -88,7 +88,7 @@ pub trait StateMachine: Send + 'static {
     fn apply(&mut self, batch: Vec<Committed>);
 
     /// Work since the last call that the entries' sizes don't reflect, as bytes of log that take equally long to apply. It counts
-    /// towards the next snapshot, so that short but expensive entries don't make a restart slow.
+    /// towards the next snapshot, so that short but expensive entries don't make a restart slow. A batch counts for one snapshot at most.
     fn take_extra_work(&mut self) -> u64 {
         0
     }

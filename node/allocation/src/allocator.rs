@@ -6,7 +6,7 @@ use crate::flows::EnergyCo2;
 use crate::network::{Network, Trade};
 use crate::precedence::Precedence;
 use crate::resale::ResaleDemand;
-use crate::turn_order::TurnOrder;
+use crate::turn_order::turn_order;
 use crate::types::{Delivered, Delivery, Direction, Reason, Values};
 
 /// Shares are given in millionths.
@@ -58,8 +58,7 @@ impl<'a> Allocator<'a> {
     }
 
     pub(crate) fn run(mut self) -> Vec<Delivered> {
-        let mut turns = TurnOrder::new(self.network, self.values.epoch);
-        while let Some(owner) = turns.next() {
+        for owner in turn_order(self.network, self.values.epoch) {
             self.turn(owner);
         }
         let served = self.delivered.into_iter().map(Option::unwrap_or_default);

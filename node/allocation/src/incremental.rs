@@ -1,31 +1,37 @@
-//! Incremental allocation: splits a community into connected components and reallocates only those whose values changed.
+//! Incremental allocation: reallocates only the [components](crate::components) whose values changed.
+//!
+//! Components can also be allocated ahead, while an epoch's values arrive. A component becomes *ready* for that at most twice: when
+//! all its leaves have a value, and when the caller expects no more values. Work ahead is thus at most two full allocations.
 
-use std::collections::BTreeSet;
+use std::collections::VecDeque;
+use std::sync::Arc;
 
 use crate::allocator::Allocator;
-use crate::network::{InputError, Network};
-use crate::types::{Delivered, Flow, ROOT, Terms, Values};
+use crate::components::Components;
+use crate::network::InputError;
+use crate::types::{Delivered, Flow, Terms, Values};
 
-/// Marks an asset that is in no component.
-const NONE: u32 = u32::MAX;
-
-/// Assets connected by contracts and upstreams.
+/// A component's values.
 #[derive(Clone, Debug)]
-struct Component {
-    network: Network,
+struct State {
     values: Values,
-    /// The indexes of its contracts in the whole community.
-    contracts: Vec<u32>,
+    /// The values changed since it was last allocated.
+    stale: bool,
+    /// Per asset, whether it is a leaf for which nothing was added yet, and their number.
+    awaited: Vec<bool>,
+    missing: usize,
 }
 
 /// An allocation that is cached while metered values change.
 #[derive(Clone, Debug, Default)]
 pub struct IncrementalAllocation {
-    components: Vec<Component>,
-    /// Per asset, its component and its index there; [`NONE`] if it isn't connected to any contract.
-    locations: Vec<(u32, u32)>,
-    /// Components whose values changed since they were last allocated.
-    stale: BTreeSet<u32>,
+    components: Arc<Components>,
+    states: Vec<State>,
+    /// The number of stale components, and a list that includes them all.
+    stale: usize,
+    changed: Vec<usize>,
+    ready: VecDeque<usize>,
+    released: bool,
     delivered: Vec<Delivered>,
 }
 
@@ -33,187 +39,142 @@ impl IncrementalAllocation {
     /// Splits a community into components. Nothing is allocated before [`Self::refresh`].
     ///
     /// # Errors
-    /// As [`Network::new`] and [`crate::allocate`], except that a cycle is detected only in a component with contracts.
+    /// As [`Components::new`] and [`crate::allocate`].
     pub fn new(terms: &Terms, values: &Values) -> Result<IncrementalAllocation, InputError> {
-        terms.check()?;
+        IncrementalAllocation::of(Arc::new(Components::new(terms.clone())?), values)
+    }
+
+    /// Like [`Self::new`], but takes the components from `cache` if their terms are equal, and otherwise leaves the new ones there.
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub fn cached(
+        cache: &mut Arc<Components>,
+        terms: Terms,
+        values: &Values,
+    ) -> Result<IncrementalAllocation, InputError> {
+        if *cache.terms() != terms {
+            *cache = Arc::new(Components::new(terms)?);
+        }
+        IncrementalAllocation::of(Arc::clone(cache), values)
+    }
+
+    fn of(components: Arc<Components>, values: &Values) -> Result<IncrementalAllocation, InputError> {
+        let terms = components.terms();
         let (assets, contracts) = (terms.upstream_from.len(), terms.contracts.len());
         if [values.made.len(), values.used.len()] != [assets; 2] || values.caps.len() != contracts {
             return Err(InputError::Length);
         }
-        let mut sets = UnionFind::new(assets);
-        for (asset, (from, to)) in (0..).zip(terms.upstream_from.iter().zip(&terms.upstream_to)) {
-            for up in [*from, *to].into_iter().filter(|up| *up != ROOT) {
-                sets.join(asset, up);
+        let states = components.all.iter().map(|component| {
+            let (members, is_leaf) = (&component.members, &component.network.is_leaf);
+            State {
+                values: Values {
+                    epoch: values.epoch,
+                    made: select(&values.made, &members.assets),
+                    used: select(&values.used, &members.assets),
+                    caps: select(&values.caps, &members.contracts),
+                },
+                stale: true,
+                awaited: is_leaf.clone(),
+                missing: is_leaf.iter().filter(|is_leaf| **is_leaf).count(),
             }
-        }
-        for contract in &terms.contracts {
-            sets.join(contract.owner, contract.partner);
-        }
-        // The component of each set's representative.
-        let (mut component_of, mut members) = (vec![NONE; assets], Vec::<Members>::new());
-        for (index, contract) in (0..).zip(&terms.contracts) {
-            let component = &mut component_of[sets.of(contract.owner) as usize];
-            if *component == NONE {
-                *component = number(members.len());
-                members.push(Members::default());
-            }
-            members[*component as usize].contracts.push(index);
-        }
-        let mut locations = vec![(NONE, NONE); assets];
-        for asset in 0..number(assets) {
-            let component = component_of[sets.of(asset) as usize];
-            if component != NONE {
-                let own = &mut members[component as usize].assets;
-                locations[asset as usize] = (component, number(own.len()));
-                own.push(asset);
-            }
-        }
-        let components = members
-            .into_iter()
-            .map(|members| members.component(terms, values, &locations));
-        let components: Vec<Component> = components.collect::<Result<_, InputError>>()?;
+        });
+        let count = components.all.len();
         Ok(IncrementalAllocation {
-            stale: (0..number(components.len())).collect(),
+            states: states.collect(),
             components,
-            locations,
+            stale: count,
+            changed: (0..count).collect(),
+            ready: VecDeque::new(),
+            released: false,
             delivered: vec![Delivered::default(); contracts],
         })
     }
 
     /// Adds to an asset's metered generation and consumption.
     pub fn add_metered(&mut self, asset: u32, made: Flow, used: Flow) {
-        let (component, index) = self.locations[asset as usize];
-        let Some(Component { values, .. }) = self.components.get_mut(component as usize) else {
+        let Some((component, index)) = self.components.locate(asset) else {
             return;
         };
-        for (column, more) in [(&mut values.made, made), (&mut values.used, used)] {
-            let flow = &mut column[index as usize];
+        let state = &mut self.states[component];
+        for (column, more) in [(&mut state.values.made, made), (&mut state.values.used, used)] {
+            let flow = &mut column[index];
             flow.energy = flow.energy.saturating_add(more.energy);
             flow.co2 = flow.co2.saturating_add(more.co2);
         }
-        self.stale.insert(component);
-    }
-
-    /// Whether [`Self::delivered`] reflects every change.
-    pub fn is_current(&self) -> bool {
-        self.stale.is_empty()
-    }
-
-    /// Reallocates the components that changed.
-    pub fn refresh(&mut self) {
-        for component in std::mem::take(&mut self.stale) {
-            let component = &self.components[component as usize];
-            // `new` has checked the lengths, so this can't fail.
-            let allocated = Allocator::new(&component.network, &component.values).run();
-            for (index, delivered) in component.contracts.iter().zip(allocated) {
-                self.delivered[*index as usize] = delivered;
+        if !std::mem::replace(&mut state.stale, true) {
+            self.stale += 1;
+            self.changed.push(component);
+        }
+        if std::mem::take(&mut state.awaited[index]) {
+            state.missing -= 1;
+            if state.missing == 0 {
+                self.ready.push_back(component);
             }
         }
     }
 
-    /// Returns what each contract delivers, as of the last [`Self::refresh`].
+    /// Whether [`Self::delivered`] reflects every change.
+    pub fn is_current(&self) -> bool {
+        self.stale == 0
+    }
+
+    /// Reallocates the components that changed.
+    pub fn refresh(&mut self) {
+        self.ready.clear();
+        for component in std::mem::take(&mut self.changed) {
+            self.allocate(component);
+        }
+    }
+
+    /// Makes all components ready, because no more values are expected. Only the first call has an effect.
+    pub fn release_all(&mut self) {
+        if !std::mem::replace(&mut self.released, true) {
+            self.ready.extend(&self.changed);
+        }
+    }
+
+    /// Returns the number of assets and contracts in the next ready component.
+    pub fn next_ready(&self) -> Option<usize> {
+        let members = &self.components.all[*self.ready.front()?].members;
+        Some(members.assets.len() + members.contracts.len())
+    }
+
+    /// Reallocates the next ready component.
+    pub fn refresh_next_ready(&mut self) {
+        if let Some(component) = self.ready.pop_front() {
+            self.allocate(component);
+        }
+    }
+
+    /// Allocates a component if it is stale.
+    fn allocate(&mut self, number: usize) {
+        let (component, state) = (&self.components.all[number], &mut self.states[number]);
+        if !std::mem::take(&mut state.stale) {
+            return;
+        }
+        self.stale -= 1;
+        // `of` has checked the lengths, so this can't fail.
+        let allocated = Allocator::new(&component.network, &state.values).run();
+        for (index, delivered) in component.members.contracts.iter().zip(allocated) {
+            self.delivered[*index as usize] = delivered;
+        }
+    }
+
+    /// Returns what each contract delivers, as of the last time that its component was allocated.
     pub fn delivered(&self) -> &[Delivered] {
         &self.delivered
     }
 }
 
-/// Converts an index; [`Terms::check`] ensures that there are fewer than 2^32 assets.
-fn number(index: usize) -> u32 {
-    u32::try_from(index).unwrap_or(NONE)
-}
-
-/// The indexes of a component's assets and contracts in the whole community.
-#[derive(Default)]
-struct Members {
-    assets: Vec<u32>,
-    contracts: Vec<u32>,
-}
-
-impl Members {
-    fn component(
-        self,
-        terms: &Terms,
-        values: &Values,
-        locations: &[(u32, u32)],
-    ) -> Result<Component, InputError> {
-        let here = |asset: u32| match asset {
-            ROOT => ROOT,
-            asset => locations[asset as usize].1,
-        };
-        let column = |all: &[u32]| {
-            self.assets
-                .iter()
-                .map(|asset| here(all[*asset as usize]))
-                .collect()
-        };
-        let flows = |all: &[Flow]| self.assets.iter().map(|asset| all[*asset as usize]).collect();
-        let contracts = self
-            .contracts
-            .iter()
-            .map(|index| terms.contracts[*index as usize]);
-        let own = Terms {
-            upstream_from: column(&terms.upstream_from),
-            upstream_to: column(&terms.upstream_to),
-            contracts: contracts
-                .map(|contract| crate::Contract {
-                    owner: here(contract.owner),
-                    partner: here(contract.partner),
-                    ..contract
-                })
-                .collect(),
-        };
-        let network = Network::new(&own).map_err(|error| match error {
-            InputError::Circle(asset) => InputError::Circle(self.assets[asset as usize]),
-            error => error,
-        })?;
-        let values = Values {
-            epoch: values.epoch,
-            made: flows(&values.made),
-            used: flows(&values.used),
-            caps: self
-                .contracts
-                .iter()
-                .map(|index| values.caps[*index as usize])
-                .collect(),
-        };
-        Ok(Component {
-            network,
-            values,
-            contracts: self.contracts,
-        })
-    }
-}
-
-/// Disjoint sets of connected assets.
-struct UnionFind(Vec<u32>);
-
-impl UnionFind {
-    fn new(assets: usize) -> UnionFind {
-        UnionFind((0..number(assets)).collect())
-    }
-
-    fn of(&mut self, mut asset: u32) -> u32 {
-        loop {
-            let up = self.0[asset as usize];
-            if up == asset {
-                return asset;
-            }
-            // Path compression.
-            self.0[asset as usize] = self.0[up as usize];
-            asset = up;
-        }
-    }
-
-    fn join(&mut self, a: u32, b: u32) {
-        let (a, b) = (self.of(a), self.of(b));
-        self.0[a as usize] = b;
-    }
+fn select<T: Copy>(all: &[T], indexes: &[u32]) -> Vec<T> {
+    indexes.iter().map(|index| all[*index as usize]).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Contract, Delivery, Direction};
+    use crate::{Contract, Delivery, Direction, Network, ROOT};
 
     /// Pairs of a roof and a flat below one house each, and a house without contracts.
     fn street(houses: u32) -> (Terms, Values) {
@@ -260,12 +221,57 @@ mod tests {
         components.add_metered(15, more, more);
         assert!(components.is_current(), "the last house has no contract");
         components.add_metered(8, Flow::default(), more);
-        assert_eq!(components.stale.len(), 1);
+        assert_eq!(components.stale, 1);
         components.refresh();
         values.used[8].energy += 5;
         values.used[8].co2 += 1;
         let allocated = crate::allocate(&network, &values).expect("matching lengths");
         assert_eq!(allocated[2].energy, 95);
         assert_eq!(components.delivered(), allocated);
+    }
+
+    #[test]
+    fn a_component_is_allocated_ahead_once_it_is_complete_and_once_when_all_are_released() {
+        let (terms, values) = street(3);
+        let empty = Values {
+            made: vec![Flow::default(); values.made.len()],
+            used: vec![Flow::default(); values.used.len()],
+            ..values.clone()
+        };
+        let mut allocation = IncrementalAllocation::new(&terms, &empty).expect("valid terms");
+        let report = |allocation: &mut IncrementalAllocation, assets: &[u32]| {
+            for asset in assets {
+                allocation.add_metered(*asset, values.made[*asset as usize], values.used[*asset as usize]);
+            }
+        };
+        let energies = |allocation: &IncrementalAllocation| {
+            Vec::from_iter(allocation.delivered().iter().map(|delivered| delivered.energy))
+        };
+        let refresh_ready = |allocation: &mut IncrementalAllocation| {
+            while allocation.next_ready().is_some() {
+                allocation.refresh_next_ready();
+            }
+        };
+        // The third flat is missing, however often its roof reports.
+        report(&mut allocation, &[1, 2, 4, 5, 7, 7]);
+        assert_eq!(allocation.next_ready(), Some(4));
+        allocation.refresh_next_ready();
+        assert_eq!(energies(&allocation), [90, 0, 0], "one step");
+        refresh_ready(&mut allocation);
+        assert_eq!((energies(&allocation), allocation.stale), (vec![90, 90, 0], 1));
+
+        report(&mut allocation, &[2]);
+        refresh_ready(&mut allocation);
+        assert_eq!(energies(&allocation), [90, 90, 0], "a correction waits");
+        allocation.release_all();
+        refresh_ready(&mut allocation);
+        assert_eq!((energies(&allocation), allocation.stale), (vec![100, 90, 0], 0));
+
+        report(&mut allocation, &[5]);
+        allocation.release_all();
+        refresh_ready(&mut allocation);
+        assert_eq!(allocation.stale, 1, "only once");
+        allocation.refresh();
+        assert_eq!(energies(&allocation), [100, 101, 0]);
     }
 }

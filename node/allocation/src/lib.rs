@@ -11,6 +11,7 @@ mod accounts;
 mod allocator;
 mod apportion;
 mod compat;
+mod components;
 pub mod flows;
 mod incremental;
 mod multimap;
@@ -23,6 +24,7 @@ mod types;
 pub use apportion::apportion;
 #[doc(hidden)]
 pub use compat::*;
+pub use components::Components;
 pub use incremental::IncrementalAllocation;
 pub use network::{InputError, Network};
 pub use turn_order::splitmix64;

@@ -9,25 +9,32 @@ pub(crate) struct Multimap {
 
 impl Multimap {
     pub(crate) fn new(keys: usize, members: impl Iterator<Item = (u32, u32)>) -> Multimap {
-        let mut members: Vec<(u32, u32)> = members.collect();
-        // Stable, so members keep their order.
-        members.sort_by_key(|(key, _)| *key);
+        let pairs: Vec<(u32, u32)> = members.collect();
+        // A counting sort: each offset starts at its key's end, and the members are placed from the last to the first.
         let mut offsets = vec![0; keys + 1];
-        for (key, _) in &members {
-            offsets[*key as usize + 1] += 1;
+        for (key, _) in &pairs {
+            offsets[*key as usize] += 1;
         }
         for key in 0..keys {
             offsets[key + 1] += offsets[key];
         }
-        Multimap {
-            offsets,
-            members: members.into_iter().map(|(_, member)| member).collect(),
+        let mut members = vec![0; pairs.len()];
+        for (key, member) in pairs.into_iter().rev() {
+            offsets[key as usize] -= 1;
+            members[offsets[key as usize] as usize] = member;
         }
+        Multimap { offsets, members }
     }
 
     pub(crate) fn of(&self, key: u32) -> &[u32] {
         let key = key as usize;
         &self.members[self.offsets[key] as usize..self.offsets[key + 1] as usize]
+    }
+
+    /// Every key with each of its members.
+    pub(crate) fn pairs(&self) -> impl Iterator<Item = (u32, u32)> {
+        self.keys()
+            .flat_map(|key| self.of(key).iter().map(move |member| (key, *member)))
     }
 
     /// The keys that have members.

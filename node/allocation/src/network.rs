@@ -276,11 +276,6 @@ impl Ancestors {
         }
     }
 
-    /// Returns the result of the last search.
-    pub(crate) fn last(&self) -> &[u32] {
-        &self.found
-    }
-
     /// Returns every asset above this one, through either upstream, once each.
     pub(crate) fn of(&mut self, network: &Network, asset: u32) -> &[u32] {
         self.search += 1;

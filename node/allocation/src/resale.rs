@@ -6,6 +6,7 @@ use crate::accounts::Accounts;
 use crate::multimap::Multimap;
 use crate::network::Network;
 use crate::precedence::Precedence;
+use std::collections::BTreeMap;
 
 /// A seller with more customers than this gets a [`FenwickTree`].
 const SCAN_LIMIT: usize = 16;
@@ -48,8 +49,8 @@ pub(crate) struct ResaleDemand {
     bought_by: Multimap,
     /// Per contract, its index in `offers` and its customer's in `customers`.
     offer_of: Vec<Option<(u32, u32)>>,
-    /// Per seller; empty up to [`SCAN_LIMIT`] customers.
-    trees: Vec<FenwickTree>,
+    /// Of the sellers with more than [`SCAN_LIMIT`] customers.
+    trees: BTreeMap<u32, FenwickTree>,
     stale: Vec<u32>,
 }
 
@@ -74,7 +75,7 @@ impl ResaleDemand {
             of_seller: vec![(0, 0); count],
             bought_by: Multimap::default(),
             offer_of: vec![None; network.trades.len()],
-            trees: Vec::new(),
+            trees: BTreeMap::new(),
             stale: Vec::new(),
         };
         for (seller, buyer, price, trade) in sales {
@@ -111,7 +112,6 @@ impl ResaleDemand {
     }
 
     fn build_trees(&mut self, assets: usize) {
-        self.trees.resize_with(assets, FenwickTree::default);
         let mut bought_by = Vec::new();
         for (begin, end) in self
             .of_seller
@@ -124,7 +124,7 @@ impl ResaleDemand {
             let offers = self.customers[begin].offers.start..self.customers[end - 1].offers.end;
             let mut by_price: Vec<usize> = offers.collect();
             by_price.sort_by_key(|offer| std::cmp::Reverse(self.offers[*offer].price));
-            let sums = &mut self.trees[self.customers[begin].seller as usize];
+            let sums = self.trees.entry(self.customers[begin].seller).or_default();
             sums.tree = vec![0; by_price.len() + 1];
             for (place, offer) in (1..).zip(by_price) {
                 self.offers[offer].place = place;
@@ -143,13 +143,15 @@ impl ResaleDemand {
     pub(crate) fn served(&mut self, trade: usize) {
         if let Some((offer, buyer)) = self.offer_of[trade] {
             self.offers[offer as usize].cap = 0;
-            self.touch(buyer);
+            if !self.trees.is_empty() {
+                self.touch(buyer);
+            }
         }
     }
 
     fn touch(&mut self, buyer: u32) {
         let of = &mut self.customers[buyer as usize];
-        if !of.stale && !self.trees[of.seller as usize].tree.is_empty() {
+        if !of.stale && self.trees.contains_key(&of.seller) {
             of.stale = true;
             self.stale.push(buyer);
         }
@@ -181,7 +183,7 @@ impl ResaleDemand {
                 .sum();
             caps.min((-surplus).max(0))
         };
-        if self.trees[seller as usize].tree.is_empty() {
+        if end - begin <= SCAN_LIMIT {
             return self.customers[begin..end]
                 .iter()
                 .filter(|buyer| Some(buyer.buyer) != except)
@@ -189,7 +191,7 @@ impl ResaleDemand {
                 .sum();
         }
         self.refresh(accounts);
-        let mut sum = self.trees[seller as usize].at_least(price);
+        let mut sum = self.trees[&seller].at_least(price);
         let find = |asset: u32| {
             let customers = &self.customers[begin..end];
             customers
@@ -220,7 +222,7 @@ impl ResaleDemand {
             let buyer = &mut self.customers[buyer as usize];
             buyer.stale = false;
             let deficit = (-accounts.of(buyer.buyer).surplus()).max(0);
-            let (mut caps, sums) = (0, &mut self.trees[buyer.seller as usize]);
+            let (mut caps, sums) = (0, self.trees.entry(buyer.seller).or_default());
             for offer in &mut self.offers[buyer.offers.clone()] {
                 let before = deficit.min(caps);
                 caps += offer.cap;

@@ -1,67 +1,136 @@
 //! The order in which owners serve their contracts (step 3 of the allocation): energy arrives before it is resold, and demand is
-//! known before it is served.
+//! known before it is served. It depends on the terms and the epoch, but not on the values.
 //!
 //! Tests (a) to (c) are kept as counters that only decrease, so no turn has to re-evaluate all remaining owners.
 
 use crate::multimap::Multimap;
 use crate::network::{Ancestors, Network, Trade};
 use crate::types::{Delivery, Direction, ROOT};
-use smallvec::SmallVec;
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 
-/// Most owners have a few contracts.
-type SmallList = SmallVec<[u32; 8]>;
-
-/// An owner's sort key; the least goes first.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+/// An owner's place in the queue.
+#[derive(Clone, Copy, Debug, Default)]
 struct Rank {
     /// Test (a): sellers in its contracts that another remaining owner supplies unconditionally.
-    test_a: u32,
     /// Test (b): sellers in its contracts that another remaining owner supplies by any contract.
-    test_b: u32,
     /// Test (c): parties to its contracts that are above an outside party to another remaining owner's contract.
-    test_c: u32,
-    priority: i64,
-    tie_break: u64,
+    tests: [u32; 3],
+    /// Its position among the owners by priority and tie-break.
+    position: u32,
+    done: bool,
 }
 
 impl Rank {
-    /// Returns the queue key; the tests only distinguish zero from non-zero.
-    fn key(&self, owner: u32) -> (bool, bool, bool, i64, u64, u32) {
-        let Rank {
-            test_a,
-            test_b,
-            test_c,
-            priority,
-            tie_break,
-        } = *self;
-        (test_a > 0, test_b > 0, test_c > 0, priority, tie_break, owner)
+    /// Returns the queue key, least first. The tests only distinguish zero from non-zero; the low half is the position.
+    fn key(&self) -> u64 {
+        let failed = self
+            .tests
+            .iter()
+            .fold(0, |bits, test| bits << 1 | u64::from(*test > 0));
+        failed << 32 | u64::from(self.position)
     }
 }
 
 /// The remaining owners whose contracts deliver to an asset.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 struct Deliverers {
     owners: u32,
-    /// The sum of their indexes, which identifies the owner once only one is left.
-    index_sum: u64,
+    /// The XOR of their indexes, which identifies the owner once only one is left.
+    indexes: u32,
 }
 
 impl Deliverers {
     /// Whether an owner other than `owner` delivers.
-    fn has_other_than(&self, owner: u32) -> bool {
-        self.owners > 1 || (self.owners == 1 && self.index_sum != u64::from(owner))
+    fn has_other_than(self, owner: u32) -> bool {
+        self.owners > 1 || (self.owners == 1 && self.indexes != owner)
     }
 }
 
-pub(crate) struct TurnOrder<'a> {
-    network: &'a Network,
+/// The waiting owners. One whose key decreases is queued again, and its earlier entries are skipped.
+struct Queue {
     ranks: Vec<Rank>,
-    queue: BTreeSet<(bool, bool, bool, i64, u64, u32)>,
-    /// Per asset, its deliverers for test (a) and for test (b).
-    deliverers: [Vec<Deliverers>; 2],
-    /// Per asset, the owners of contracts in which it is the seller.
-    sells_for: Multimap,
+    by_position: Vec<u32>,
+    keys: BinaryHeap<Reverse<u64>>,
+}
+
+impl Queue {
+    fn pop(&mut self) -> Option<u32> {
+        loop {
+            let Reverse(key) = self.keys.pop()?;
+            let owner = self.by_position[(key & u64::from(u32::MAX)) as usize];
+            if !std::mem::replace(&mut self.ranks[owner as usize].done, true) {
+                return Some(owner);
+            }
+        }
+    }
+
+    /// Counts down one of an owner's tests.
+    fn relax(&mut self, owner: u32, test: usize) {
+        let rank = &mut self.ranks[owner as usize];
+        rank.tests[test] -= 1;
+        if rank.tests[test] == 0 && !rank.done {
+            self.keys.push(Reverse(rank.key()));
+        }
+    }
+}
+
+/// Test (a) or (b).
+struct SupplyTest {
+    test: usize,
+    /// Per owner, the buyers in its contracts.
+    buyers: Multimap,
+    /// Per asset.
+    deliverers: Vec<Deliverers>,
+}
+
+impl SupplyTest {
+    fn new(
+        network: &Network,
+        test: usize,
+        counts: impl Fn(&Trade) -> bool,
+        sells_for: &Multimap,
+        ranks: &mut [Rank],
+    ) -> SupplyTest {
+        let buyers = per_owner(network, |trade| counts(trade).then_some(trade.buyer));
+        let mut deliverers = vec![Deliverers::default(); ranks.len()];
+        for (owner, buyer) in buyers.pairs() {
+            deliverers[buyer as usize].owners += 1;
+            deliverers[buyer as usize].indexes ^= owner;
+        }
+        for (seller, owner) in sells_for.pairs() {
+            ranks[owner as usize].tests[test] += u32::from(deliverers[seller as usize].has_other_than(owner));
+        }
+        SupplyTest {
+            test,
+            buyers,
+            deliverers,
+        }
+    }
+
+    fn remove(&mut self, owner: u32, sells_for: &Multimap, queue: &mut Queue) {
+        for buyer in self.buyers.of(owner) {
+            let after = &mut self.deliverers[*buyer as usize];
+            let before = *after;
+            after.owners -= 1;
+            after.indexes ^= owner;
+            // The result can change only when fewer than two deliverers remain.
+            if after.owners < 2 {
+                for supplied in sells_for.of(*buyer) {
+                    if before.has_other_than(*supplied) && !after.has_other_than(*supplied) {
+                        queue.relax(*supplied, self.test);
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Test (c). It holds for one of an owner's parties exactly if more parties are below it than the owner's own, all of which count
+/// as parties until the owner's turn.
+struct HierarchyTest {
+    /// Per owner, itself and its partners.
+    parties_of: Multimap,
     /// Per asset, the number of remaining owners that have it as a party.
     parties: Vec<u32>,
     /// Per asset, the number of parties below it.
@@ -71,198 +140,142 @@ pub(crate) struct TurnOrder<'a> {
     above: Ancestors,
 }
 
-fn is_unconditional(trade: &Trade) -> bool {
-    let terms = &trade.terms;
-    terms.delivery == Delivery::Firm
-        || (terms.delivery == Delivery::AsAvailable && terms.direction == Direction::To)
-}
+impl HierarchyTest {
+    const TEST: usize = 2;
 
-fn distinct(assets: impl Iterator<Item = u32>) -> SmallList {
-    let mut assets: SmallList = assets.collect();
-    assets.sort_unstable();
-    assets.dedup();
-    assets
-}
-
-impl<'a> TurnOrder<'a> {
-    pub(crate) fn new(network: &'a Network, epoch: u64) -> TurnOrder<'a> {
-        let count = network.order.len();
-        let owners: Vec<u32> = network.owned.keys().collect();
-        let mut turns = TurnOrder {
-            network,
-            ranks: vec![Rank::default(); count],
-            queue: BTreeSet::new(),
-            deliverers: [
-                vec![Deliverers::default(); count],
-                vec![Deliverers::default(); count],
-            ],
-            sells_for: Multimap::default(),
-            parties: vec![0; count],
-            below: vec![0; count],
-            watched: vec![Vec::new(); count],
-            above: Ancestors::new(count),
-        };
-        let mut sells_for = Vec::new();
-        for owner in &owners {
-            sells_for.extend(turns.sellers(*owner).into_iter().map(|seller| (seller, *owner)));
-            for (unconditional, deliverers) in [true, false].into_iter().zip(&mut turns.deliverers) {
-                for buyer in buyers(network, *owner, unconditional) {
-                    deliverers[buyer as usize].owners += 1;
-                    deliverers[buyer as usize].index_sum += u64::from(*owner);
-                }
-            }
+    /// Returns `None` if no party has assets below it, so that the test never holds.
+    fn new(network: &Network, ranks: &mut [Rank]) -> Option<HierarchyTest> {
+        if network.trades.iter().all(|trade| trade.between_leaves) {
+            return None;
         }
-        turns.sells_for = Multimap::new(count, sells_for.into_iter());
-        turns.count_parties(&owners);
-        for owner in owners {
-            let (priority, age) = network
-                .owned
-                .of(owner)
-                .iter()
-                .map(|index| &network.trades[*index as usize].terms)
-                .map(|terms| (terms.priority, terms.age))
-                .min()
-                .unwrap_or_default();
-            let sellers = turns.sellers(owner);
-            let supplied_by = |deliverers: &[Deliverers]| {
-                let supplied = sellers
-                    .iter()
-                    .filter(|seller| deliverers[**seller as usize].has_other_than(owner));
-                u32::try_from(supplied.count()).unwrap_or(u32::MAX)
-            };
-            let (test_a, test_b) = (
-                supplied_by(&turns.deliverers[0]),
-                supplied_by(&turns.deliverers[1]),
-            );
-            let rank = &mut turns.ranks[owner as usize];
-            (rank.test_a, rank.test_b) = (test_a, test_b);
-            (rank.priority, rank.tie_break) = (priority, splitmix64((epoch << 32).wrapping_add(age)));
-            turns.queue.insert(rank.key(owner));
-        }
-        turns
-    }
-
-    /// Removes and returns the next owner.
-    pub(crate) fn next(&mut self) -> Option<u32> {
-        let (.., owner) = self.queue.pop_first()?;
-        let network = self.network;
-        for (unconditional, test) in [(true, 0), (false, 1)] {
-            for buyer in buyers(network, owner, unconditional) {
-                let deliverers = &mut self.deliverers[test][buyer as usize];
-                let before = deliverers.clone();
-                deliverers.owners -= 1;
-                deliverers.index_sum -= u64::from(owner);
-                // A test's result can change only when fewer than two deliverers remain.
-                if deliverers.owners < 2 {
-                    let after = deliverers.clone();
-                    for index in 0..self.sells_for.of(buyer).len() {
-                        let supplied = self.sells_for.of(buyer)[index];
-                        if before.has_other_than(supplied) && !after.has_other_than(supplied) {
-                            self.update_rank(supplied, |rank| match test {
-                                0 => rank.test_a -= 1,
-                                _ => rank.test_b -= 1,
-                            });
-                        }
-                    }
-                }
-            }
-        }
-        for party in self.parties_of(owner) {
-            self.parties[party as usize] -= 1;
-            if self.parties[party as usize] == 0 {
-                for index in 0..self.above.of(network, party).len() {
-                    let upper = self.above.last()[index];
-                    self.one_less_below(upper);
-                }
-            }
-        }
-        Some(owner)
-    }
-
-    /// Updates an owner's rank, and its position in the queue if it is still waiting.
-    fn update_rank(&mut self, owner: u32, change: impl FnOnce(&mut Rank)) {
-        let rank = &mut self.ranks[owner as usize];
-        let waits = self.queue.remove(&rank.key(owner));
-        change(rank);
-        if waits {
-            self.queue.insert(rank.key(owner));
-        }
-    }
-
-    fn sellers(&self, owner: u32) -> SmallList {
-        let own = self.network.owned.of(owner).iter();
-        distinct(own.map(|index| self.network.trades[*index as usize].seller))
-    }
-
-    fn parties_of(&self, owner: u32) -> SmallList {
-        let own = self.network.owned.of(owner).iter();
-        distinct(
-            own.map(|index| self.network.trades[*index as usize].terms.partner)
-                .chain([owner]),
-        )
-    }
-
-    // Test (c) holds for one of an owner's parties exactly if more parties are below it than the owner's own, all of which count
-    // as parties until the owner's turn.
-
-    fn count_parties(&mut self, owners: &[u32]) {
-        let network = self.network;
-        let mut own_below: Vec<u32> = vec![0; network.order.len()];
-        for owner in owners {
-            let parties = self.parties_of(*owner);
-            for party in &parties {
-                self.parties[*party as usize] += 1;
-                for upper in self.above.of(network, *party) {
+        let count = ranks.len();
+        let parties_of = per_owner(network, |trade| [trade.seller, trade.buyer]);
+        let (mut parties, mut below, mut own_below) = (vec![0; count], vec![0; count], vec![0; count]);
+        let (mut watched, mut above) = (vec![Vec::new(); count], Ancestors::new(count));
+        for owner in parties_of.keys() {
+            let own = parties_of.of(owner);
+            for party in own {
+                parties[*party as usize] += 1;
+                let is_new = parties[*party as usize] == 1;
+                for upper in above.of(network, *party) {
                     own_below[*upper as usize] += 1;
+                    below[*upper as usize] += u32::from(is_new);
                 }
             }
-            for party in &parties {
-                self.watched[*party as usize].push((own_below[*party as usize], *owner));
+            for party in own.iter().filter(|party| !network.is_leaf[**party as usize]) {
+                watched[*party as usize].push((own_below[*party as usize], owner));
             }
-            for party in &parties {
-                for upper in self.above.of(network, *party) {
+            for party in own {
+                for upper in above.of(network, *party) {
                     own_below[*upper as usize] = 0;
                 }
             }
         }
-        for party in (0..ROOT).take(network.order.len()) {
-            if self.parties[party as usize] > 0 {
-                for upper in self.above.of(network, party) {
-                    self.below[*upper as usize] += 1;
-                }
+        for (below, watched) in below.iter().zip(&mut watched) {
+            watched.retain(|(own, _)| own < below);
+            watched.sort_unstable();
+            for (_, owner) in watched {
+                ranks[*owner as usize].tests[Self::TEST] += 1;
             }
         }
-        for (below, watched) in self.below.iter().zip(&mut self.watched) {
-            watched.sort_unstable();
-            watched.retain(|(own, owner)| {
-                let test_c = own < below;
-                self.ranks[*owner as usize].test_c += u32::from(test_c);
-                test_c
-            });
-        }
+        Some(HierarchyTest {
+            parties_of,
+            parties,
+            below,
+            watched,
+            above,
+        })
     }
 
-    fn one_less_below(&mut self, upper: u32) {
-        self.below[upper as usize] -= 1;
-        let below = self.below[upper as usize];
-        while let Some((own, owner)) = self.watched[upper as usize].last().copied() {
-            if own < below {
-                break;
+    fn remove(&mut self, owner: u32, network: &Network, queue: &mut Queue) {
+        for party in self.parties_of.of(owner) {
+            self.parties[*party as usize] -= 1;
+            if self.parties[*party as usize] > 0 {
+                continue;
             }
-            self.watched[upper as usize].pop();
-            self.update_rank(owner, |rank| rank.test_c -= 1);
+            for upper in self.above.of(network, *party) {
+                let below = &mut self.below[*upper as usize];
+                *below -= 1;
+                while let Some((_, watcher)) = self.watched[*upper as usize].pop_if(|(own, _)| *own >= *below)
+                {
+                    queue.relax(watcher, Self::TEST);
+                }
+            }
         }
     }
 }
 
-/// Returns the buyers in an owner's contracts; if `unconditional`, only in firm contracts and as-available sales.
-fn buyers(network: &Network, owner: u32, unconditional: bool) -> SmallList {
-    let own = network.owned.of(owner).iter();
-    let own = own.map(|index| &network.trades[*index as usize]);
-    distinct(
-        own.filter(|trade| !unconditional || is_unconditional(trade))
-            .map(|trade| trade.buyer),
-    )
+/// Returns the owners in the order of their turns.
+pub(crate) fn turn_order(network: &Network, epoch: u64) -> Vec<u32> {
+    let count = network.order.len();
+    let by_position = by_priority(network, epoch);
+    let mut ranks = vec![Rank::default(); count];
+    for (owner, position) in by_position.iter().zip(0..) {
+        ranks[*owner as usize].position = position;
+    }
+    // Per asset, the owners of contracts in which it is the seller.
+    let sellers = per_owner(network, |trade| [trade.seller]);
+    let sells_for = Multimap::new(count, sellers.pairs().map(|(owner, seller)| (seller, owner)));
+    let mut supply = [
+        SupplyTest::new(network, 0, is_unconditional, &sells_for, &mut ranks),
+        SupplyTest::new(network, 1, |_| true, &sells_for, &mut ranks),
+    ];
+    let mut hierarchy = HierarchyTest::new(network, &mut ranks);
+    let keys = by_position
+        .iter()
+        .map(|owner| Reverse(ranks[*owner as usize].key()));
+    let mut queue = Queue {
+        keys: keys.collect(),
+        ranks,
+        by_position,
+    };
+    let mut order = Vec::with_capacity(queue.by_position.len());
+    while order.len() < queue.by_position.len()
+        && let Some(owner) = queue.pop()
+    {
+        order.push(owner);
+        for test in &mut supply {
+            test.remove(owner, &sells_for, &mut queue);
+        }
+        if let Some(test) = &mut hierarchy {
+            test.remove(owner, network, &mut queue);
+        }
+    }
+    order
+}
+
+/// Returns the owners by their best priority, then by the tie-break.
+fn by_priority(network: &Network, epoch: u64) -> Vec<u32> {
+    let key = |owner: u32| {
+        let own = network.owned.of(owner).iter();
+        let terms = own.map(|index| &network.trades[*index as usize].terms);
+        let best = terms.map(|terms| (terms.priority, terms.age)).min();
+        let (priority, age) = best.unwrap_or_default();
+        (priority, splitmix64((epoch << 32).wrapping_add(age)), owner)
+    };
+    let mut owners: Vec<(i64, u64, u32)> = network.owned.keys().map(key).collect();
+    owners.sort_unstable();
+    owners.into_iter().map(|(.., owner)| owner).collect()
+}
+
+/// Maps each owner to the distinct assets that `assets` returns for its contracts.
+fn per_owner<I: IntoIterator<Item = u32>>(network: &Network, assets: impl Fn(&Trade) -> I) -> Multimap {
+    let mut last_owner = vec![ROOT; network.order.len()];
+    let mut pairs = Vec::with_capacity(network.trades.len());
+    for (owner, index) in network.owned.pairs() {
+        for asset in assets(&network.trades[index as usize]) {
+            if std::mem::replace(&mut last_owner[asset as usize], owner) != owner {
+                pairs.push((owner, asset));
+            }
+        }
+    }
+    Multimap::new(last_owner.len(), pairs.into_iter())
+}
+
+fn is_unconditional(trade: &Trade) -> bool {
+    let terms = &trade.terms;
+    terms.delivery == Delivery::Firm
+        || (terms.delivery == Delivery::AsAvailable && terms.direction == Direction::To)
 }
 
 /// The SplitMix64 mixing function, which breaks ties between owners.

@@ -11,6 +11,7 @@ mod common;
 mod consent;
 mod generations;
 mod oracle;
+mod preparation;
 mod readings;
 mod replay;
 mod scripts;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
-use ledger::{Action, Applied, Body, Digest, Entry, Ledger, NodeId, Outcome, Refusal};
+use ledger::{Action, Applied, Body, Digest, Entry, Event, Ledger, NodeId, Outcome, Refusal};
 use parking_lot::RwLock;
 use raft::{Attachments, BoxFuture, Capture, Committed, Payload, RestoreError, StateMachine};
 use tokio::sync::{mpsc, watch};
@@ -29,8 +29,14 @@ use crate::runtime::status::StatusCell;
 /// Blocks of which contradicting signatures are counted.
 const CONTRADICTED: usize = 1024;
 
-/// A seal is about as much work as this many bytes of settlements, both to replay and for the actors.
+/// A seal is about as much work as this many bytes of settlements, both to replay and for the actors. Towards a snapshot, each
+/// statement that sealing books counts the same.
 const SEAL_BYTES: u64 = 200;
+
+/// The total size of the preparation steps after which the next batch of entries goes first,
+const PREPARED_PER_BATCH: usize = 16_384;
+/// and the size of a step that would delay other tasks.
+const LARGE_STEP: usize = 1024;
 
 /// The machine of one node.
 pub(crate) struct Machine {
@@ -48,8 +54,8 @@ pub(crate) struct Machine {
     pub(crate) kept_log: Option<Arc<KeptLog>>,
     /// Entries that were decoded to see what they need, with their indices.
     pub(crate) decoded: VecDeque<(u64, Entry)>,
-    /// Seals made since [`StateMachine::take_extra_work`] was last called.
-    pub(crate) seals_made: u64,
+    /// The work of sealing since [`StateMachine::take_extra_work`] was last called, in bytes.
+    pub(crate) sealing_work: u64,
     /// The genesis this node was started with.
     pub(crate) cluster: Digest,
     /// Set once the log turns out to be another cluster's.
@@ -122,7 +128,7 @@ impl Machine {
         }
         let certified = !applied.certified.is_empty();
         let seals = applied.block.as_ref().map_or(0, |header| u64::from(header.count));
-        self.seals_made += seals;
+        self.sealing_work += (seals + booked_by_sealing(&applied)) * SEAL_BYTES;
         let applied = Arc::new(applied);
         self.events.put_entry(Arc::clone(&applied), ledger.state());
         self.feed(ApplyEvent::Applied {
@@ -257,10 +263,11 @@ impl StateMachine for Machine {
         }
         self.status_cell.update(&ledger);
         self.archive.applied(&mut ledger, certified);
+        prepare_sealing(&mut ledger);
     }
 
     fn take_extra_work(&mut self) -> u64 {
-        std::mem::take(&mut self.seals_made) * SEAL_BYTES
+        std::mem::take(&mut self.sealing_work)
     }
 
     /// Once all blocks are certified: a node signs only what it computed, and a snapshot takes that from it.
@@ -363,6 +370,30 @@ pub(crate) fn capture(ledger: &Ledger, kept: Option<Contents>) -> Capture {
     }
 }
 
+/// Runs some steps that prepare the next epoch for sealing. The batch's outcomes are already delivered.
+fn prepare_sealing(ledger: &mut Ledger) {
+    let mut done = 0;
+    while done < PREPARED_PER_BATCH
+        && let Some(step) = ledger.next_preparation()
+    {
+        done += step.size();
+        raft::block_in_place_if(step.size() >= LARGE_STEP, || step.run());
+    }
+}
+
+/// How many statements an entry's sealing booked.
+fn booked_by_sealing(applied: &Applied) -> u64 {
+    let count = |event: &Event| match event {
+        Event::Sealed(sealed) => sealed.statements().count() as u64,
+        Event::Booked { statement } => u64::from(statement.contract().is_some()),
+        _ => 0,
+    };
+    applied
+        .block
+        .as_ref()
+        .map_or(0, |_| applied.events.iter().map(count).sum())
+}
+
 /// Whether an entry seals as much as there is to seal.
 fn seals_epoch(entry: &Entry) -> bool {
     let Body::Envelopes { envelopes } = &entry.body else {
@@ -409,7 +440,7 @@ mod tests {
             archive: Arc::new(archive),
             kept_log: None,
             decoded: VecDeque::new(),
-            seals_made: 0,
+            sealing_work: 0,
             cluster,
             foreign: watch::Sender::new(None),
             contradicted: BTreeMap::new(),

@@ -12,7 +12,7 @@ use parquet::basic::Compression;
 use parquet::column::reader::get_typed_column_reader;
 use parquet::data_type::{ByteArray, ByteArrayType, DataType, DoubleType, Int32Type, Int64Type};
 use parquet::file::metadata::KeyValue;
-use parquet::file::properties::{EnabledStatistics, WriterProperties};
+use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterPropertiesBuilder};
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
 use parquet::schema::parser::parse_message_type;
@@ -32,18 +32,47 @@ impl<W: Write + Send> Writer<W> {
     /// Starts a table in `out`. `schema` is a Parquet message type. Columns named in `plain` hold distinct values and get no
     /// dictionary.
     pub fn new(schema: &str, metadata: Vec<(&str, String)>, plain: &[&str], out: W) -> io::Result<Self> {
+        let mut properties = WriterProperties::builder().set_statistics_enabled(EnabledStatistics::Chunk);
+        for column in plain {
+            properties = properties.set_column_dictionary_enabled(ColumnPath::from(*column), false);
+        }
+        Self::with(schema, metadata, properties, out)
+    }
+
+    /// Like [`Self::new`], but quicker to write: only the `repeated` columns get a dictionary, only the `indexed` one has statistics,
+    /// and there is no page index.
+    pub fn lean(
+        schema: &str,
+        metadata: Vec<(&str, String)>,
+        repeated: &[&str],
+        indexed: &str,
+        out: W,
+    ) -> io::Result<Self> {
+        let mut properties = WriterProperties::builder()
+            .set_dictionary_enabled(false)
+            .set_statistics_enabled(EnabledStatistics::None)
+            .set_offset_index_disabled(true)
+            .set_column_statistics_enabled(ColumnPath::from(indexed), EnabledStatistics::Chunk);
+        for column in repeated {
+            properties = properties.set_column_dictionary_enabled(ColumnPath::from(*column), true);
+        }
+        Self::with(schema, metadata, properties, out)
+    }
+
+    fn with(
+        schema: &str,
+        metadata: Vec<(&str, String)>,
+        properties: WriterPropertiesBuilder,
+        out: W,
+    ) -> io::Result<Self> {
         let schema = parse_message_type(schema).map_err(io::Error::other)?;
         let metadata = metadata
             .into_iter()
             .map(|(key, value)| KeyValue::new(format!("gridseal.{key}"), value));
-        let mut properties = WriterProperties::builder()
+        let properties = properties
             .set_created_by("gridseal".to_owned())
             .set_compression(Compression::SNAPPY)
-            .set_statistics_enabled(EnabledStatistics::Chunk)
             .set_key_value_metadata(Some(metadata.collect()));
-        for column in plain {
-            properties = properties.set_column_dictionary_enabled(ColumnPath::from(*column), false);
-        }
         let file = SerializedFileWriter::new(out, Arc::new(schema), Arc::new(properties.build()));
         Ok(Writer {
             file: file.map_err(io::Error::other)?,

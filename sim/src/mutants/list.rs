@@ -251,6 +251,7 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(7, "turns-ignore-priority", &["oracle"], "owners take turns without regard to their contracts' priorities"),
     mutant(7, "resale-needs-margin", &["oracle"], "resale demand omits customers who pay exactly the purchase price"),
     mutant(7, "sold-twice", &["oracle"], "a seller's supply includes energy that its upstream has already sold"),
+    mutant(7, "prepared-misses-values", &["replay", "agreement", "alarm"], "an allocation that was prepared for sealing ignores the values that arrive afterwards"),
     mutant(8, "read-without-scope", &["rights"], "any known key reads the balances of any asset"),
     mutant(8, "peers-in-plain-text", &["encryption"], "the peers of a jointly founded cluster don't use TLS"),
     mutant(8, "metering-unchecked", &["authority"], "any known key books values for any meter"),

@@ -7,7 +7,7 @@ use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, ROOT};
 use crate::model::contract::{Change, Contract, ContractId, Delivery, Record, Status, Terms, WHOLE_SHARE};
 use crate::state::ledger::{ApplyContext, Ledger};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 impl Ledger {
     /// Whether a contract may be made.
@@ -74,7 +74,7 @@ impl Ledger {
             contract: contract.clone(),
             owner,
             partner,
-            booked: BTreeMap::new(),
+            booked: Default::default(),
             history: None,
         });
         self.assets.get_mut(owner).contracts.push(number);

@@ -208,7 +208,7 @@ fn decode_contracts(ledger: &mut Ledger, from: &mut Decoder<'_>) -> Result<(), S
     let mut contracts = Contracts::default();
     for _ in 0..from.count()? {
         let contract = Contract::decode(from)?;
-        let booked = BTreeMap::decode(from)?;
+        let booked = Canonical::decode(from)?;
         let owner = ledger
             .assets
             .handle(contract.terms.asset.as_str())

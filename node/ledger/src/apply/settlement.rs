@@ -26,6 +26,7 @@ impl Ledger {
                 });
             }
         }
+        work.make_room(batch.len());
         for settlement in batch {
             self.book_settlement(work, settlement);
         }

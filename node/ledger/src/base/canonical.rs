@@ -114,33 +114,39 @@ impl Encoder {
     }
 
     /// One byte.
+    #[inline]
     pub fn byte(&mut self, byte: u8) {
         self.bytes.push(byte);
     }
 
     /// Bytes as they are.
+    #[inline]
     pub fn raw(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
     }
 
     /// A signed integer.
+    #[inline]
     pub fn int(&mut self, value: i64) {
         self.raw(&value.to_be_bytes());
     }
 
     /// An unsigned integer; the same bytes as the signed one of the same value.
+    #[inline]
     pub fn uint(&mut self, value: u64) {
         self.raw(&value.to_be_bytes());
     }
 
     /// The number of elements that follow. Lists here have far fewer than 2^32; a longer one is cut off by its
     /// count and will not decode.
+    #[inline]
     pub fn count(&mut self, count: usize) {
         self.raw(&u32::try_from(count).unwrap_or(u32::MAX).to_be_bytes());
     }
 
     /// A string of less than 2^16 bytes (names have at most 512); a longer one is marked with the greatest length
     /// and will not decode.
+    #[inline]
     pub fn text(&mut self, text: &str) {
         self.raw(&u16::try_from(text.len()).unwrap_or(u16::MAX).to_be_bytes());
         self.raw(text.as_bytes());
@@ -201,6 +207,7 @@ impl<'a> Decoder<'a> {
     ///
     /// # Errors
     /// [`DecodeError::Truncated`] if there are fewer.
+    #[inline]
     pub fn raw(&mut self, n: usize) -> Result<&'a [u8], DecodeError> {
         let (taken, rest) = self.rest.split_at_checked(n).ok_or(DecodeError::Truncated)?;
         self.rest = rest;

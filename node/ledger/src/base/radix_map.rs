@@ -24,9 +24,21 @@ struct Page<T> {
 }
 
 /// The places of a handle on the three levels.
+#[inline]
 fn places(handle: u32) -> (usize, usize, usize) {
     let handle = handle as usize;
     (handle / (FAN * FAN), handle / FAN % FAN, handle % FAN)
+}
+
+impl<T: Default> Page<T> {
+    /// Not inlined, because every caller would reserve and probe a page's worth of stack.
+    #[inline(never)]
+    fn empty() -> Box<Page<T>> {
+        Box::new(Page {
+            present: 0,
+            values: std::array::from_fn(|_| T::default()),
+        })
+    }
 }
 
 impl<T> Default for RadixMap<T> {
@@ -84,12 +96,7 @@ impl<T: Default> RadixMap<T> {
             self.top.resize_with(top + 1, || None);
         }
         let middles = self.top[top].get_or_insert_with(|| Box::new(std::array::from_fn(|_| None)));
-        let page = middles[middle].get_or_insert_with(|| {
-            Box::new(Page {
-                present: 0,
-                values: std::array::from_fn(|_| T::default()),
-            })
-        });
+        let page = middles[middle].get_or_insert_with(Page::empty);
         let bit = 1 << place;
         self.len += usize::from(page.present & bit == 0);
         page.present |= bit;

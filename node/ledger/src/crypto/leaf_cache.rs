@@ -15,6 +15,10 @@ impl LeafHashCache {
         LeafHashCache(Some(RadixMap::default()))
     }
 
+    pub(crate) fn is_enabled(&self) -> bool {
+        self.0.is_some()
+    }
+
     /// Stores a hash that the caller has already computed.
     pub fn insert(&mut self, number: u32, hash: Digest) {
         if let Some(kept) = &mut self.0 {

@@ -2,19 +2,20 @@
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::units::{EPOCHS, Epoch};
+use smallvec::{SmallVec, smallvec};
 
 /// A value for every epoch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ByEpoch<T> {
     /// Each holds from its epoch on; the first from 0.
-    values: Vec<(Epoch, T)>,
+    values: SmallVec<[(Epoch, T); 1]>,
 }
 
 impl<T> ByEpoch<T> {
     /// The same value for all epochs.
     pub fn always(value: T) -> ByEpoch<T> {
         ByEpoch {
-            values: vec![(Epoch::default(), value)],
+            values: smallvec![(Epoch::default(), value)],
         }
     }
 
@@ -47,7 +48,7 @@ impl<T> ByEpoch<T> {
     }
 
     /// Whether it is the same in all epochs.
-    pub(crate) fn is_constant(&self) -> bool {
+    pub fn is_constant(&self) -> bool {
         self.values.len() == 1
     }
 
@@ -70,7 +71,8 @@ impl<T: PartialEq> ByEpoch<T> {
 
 impl<T: Canonical + PartialEq> Canonical for ByEpoch<T> {
     fn encode(&self, out: &mut Encoder) {
-        self.values.encode(out);
+        out.count(self.values.len());
+        self.values.iter().for_each(|value| value.encode(out));
     }
 
     fn decode(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
@@ -78,7 +80,9 @@ impl<T: Canonical + PartialEq> Canonical for ByEpoch<T> {
         values.dedup_by(|(_, next), (_, last)| next == last);
         let begins = values.first().is_some_and(|(from, _)| *from == Epoch::default());
         match begins && values.is_sorted_by(|(a, _), (b, _)| a < b) {
-            true => Ok(ByEpoch { values }),
+            true => Ok(ByEpoch {
+                values: values.into(),
+            }),
             false => Err(DecodeError::Invalid {
                 what: "terms by epoch",
             }),

@@ -8,6 +8,7 @@ use crate::base::id::name;
 use crate::base::units::{EPOCHS, Epoch, MicroCurrency, Wh};
 use crate::crypto::digest::{Digest, digest_of};
 use crate::model::asset::{AssetId, Handle};
+use crate::model::booked::Booked;
 use crate::model::by_epoch::ByEpoch;
 use std::collections::BTreeMap;
 
@@ -250,7 +251,7 @@ pub struct Record {
     pub(crate) owner: Handle,
     pub(crate) partner: Handle,
     /// What it booked in each epoch, in watt-hours.
-    pub(crate) booked: BTreeMap<Epoch, i128>,
+    pub(crate) booked: Booked,
     /// Its status and priority, if they aren't the same in all epochs.
     pub(crate) history: Option<Box<TermsHistory>>,
 }

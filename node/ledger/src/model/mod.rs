@@ -4,6 +4,7 @@ pub mod asset;
 pub mod audit;
 pub mod balance;
 pub mod balancing_rule;
+pub(crate) mod booked;
 pub mod by_epoch;
 pub mod contract;
 pub mod merit_order;

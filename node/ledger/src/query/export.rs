@@ -170,8 +170,7 @@ impl Export {
         });
         let booked = record.booked.iter();
         let booked: Vec<(Epoch, i128)> = booked
-            .filter(|(epoch, _)| self.only.is_none_or(|only| only == **epoch))
-            .map(|(epoch, energy)| (*epoch, *energy))
+            .filter(|(epoch, _)| self.only.is_none_or(|only| only == *epoch))
             .collect();
         let restored = (!booked.is_empty()).then(|| Event::ContractRestored {
             contract: record.contract.terms.id.clone(),

@@ -132,7 +132,7 @@ impl Ledger {
         let number = self.contracts.number(id.as_str());
         number
             .and_then(|n| {
-                let booked = self.contracts.get(n).booked.get(&epoch).copied();
+                let booked = self.contracts.get(n).booked.get(epoch);
                 booked.or_else(|| self.cached_booked(n, epoch))
             })
             .unwrap_or_default()

@@ -7,7 +7,7 @@ use crate::model::merit_order::Reason;
 use crate::model::statement::MeterSide;
 use crate::state::stored::{Stored, Tag};
 
-use allocation::{Delivered, Flow, IncrementalAllocation};
+use allocation::{Components, Delivered, Flow, IncrementalAllocation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ pub(crate) struct EpochAllocation {
     /// The contracts' numbers, ascending, and their owners.
     pub(crate) contracts: Vec<(u32, Handle)>,
     pub(crate) parts: IncrementalAllocation,
-    /// The assets' places in the columns.
+    /// The places in the columns of all assets that are connected to a contract.
     pub(crate) places: RadixMap<u32>,
 }
 
@@ -38,6 +38,15 @@ impl EpochAllocation {
         self.parts.delivered().get(self.place(number)?)
     }
 
+    /// Takes in a statement if it is metered.
+    pub(crate) fn meter(&mut self, stored: &Stored) {
+        if let Some((asset, made, used)) = metered(stored)
+            && let Some(place) = self.places.get(asset)
+        {
+            self.parts.add_metered(*place, made, used);
+        }
+    }
+
     /// The owners of contracts.
     pub(crate) fn owners(&self) -> impl Iterator<Item = Handle> {
         self.contracts.iter().map(|(_, owner)| *owner)
@@ -55,6 +64,12 @@ impl EpochAllocation {
 pub(crate) struct AllocationCache {
     /// The last one computed. It is updated when values change, and dropped when terms do.
     pub(crate) newest: Option<(Epoch, Arc<EpochAllocation>)>,
+    /// That of the epoch which is [being prepared](crate::Ledger::next_preparation) for sealing.
+    pub(crate) prepared: Option<(Epoch, EpochAllocation)>,
+    /// Values booked since terms changed, or a preparation began or was used. They pay for the next one.
+    pub(crate) credit: usize,
+    /// The components of the last one computed, for epochs with the same terms.
+    pub(crate) components: Arc<Components>,
     /// Each contract's delivery at its owner's last seal, for epochs that needed no further adjustment then.
     pub(crate) settled: BTreeMap<Epoch, Vec<(u32, Delivered)>>,
     /// Epochs that were sealed completely, with no booking or change of terms since. They stay here when they are archived.
@@ -62,6 +77,11 @@ pub(crate) struct AllocationCache {
 }
 
 impl AllocationCache {
+    /// Whether the newest allocation is this epoch's.
+    pub(crate) fn has_newest(&self, epoch: Epoch) -> bool {
+        self.newest.as_ref().is_some_and(|(known, _)| *known == epoch)
+    }
+
     /// A term changed.
     pub(crate) fn forget(&mut self) {
         *self = AllocationCache::default();
@@ -70,6 +90,7 @@ impl AllocationCache {
     /// A contract spent some of what it may deliver in all epochs together: others may have less left.
     pub(crate) fn spent(&mut self, epoch: Epoch) {
         self.newest.take_if(|(known, _)| *known != epoch);
+        self.prepared.take_if(|(known, _)| *known != epoch);
     }
 
     /// An epoch left memory.
@@ -83,16 +104,14 @@ impl AllocationCache {
         if self.complete.last() >= Some(&epoch) {
             self.complete.remove(&epoch);
         }
-        let Some((_, allocation)) = self.newest.as_mut().filter(|(known, _)| *known == epoch) else {
+        if !matches!(stored.tag, Tag::Metered { .. }) {
             return;
-        };
-        let Some((asset, made, used)) = metered(stored) else {
-            return;
-        };
-        match allocation.places.get(asset).copied() {
-            Some(place) => Arc::make_mut(allocation).parts.add_metered(place, made, used),
-            // It may stand below others.
-            None => self.newest = None,
+        }
+        self.credit = self.credit.saturating_add(1);
+        match (&mut self.newest, &mut self.prepared) {
+            (Some((known, allocation)), _) if *known == epoch => Arc::make_mut(allocation).meter(stored),
+            (_, Some((known, allocation))) if *known == epoch => allocation.meter(stored),
+            _ => {}
         }
     }
 
@@ -125,7 +144,7 @@ impl AllocationCache {
 }
 
 /// What a metered statement adds to what its meter fed in, and to what it drew.
-pub(crate) fn metered(stored: &Stored) -> Option<(Handle, Flow, Flow)> {
+fn metered(stored: &Stored) -> Option<(Handle, Flow, Flow)> {
     let Tag::Metered { meter, .. } = stored.tag else {
         return None;
     };

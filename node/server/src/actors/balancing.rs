@@ -56,25 +56,29 @@ impl Balancing {
         let results = fut::wrap_future(batches.results());
         Box::pin(results.map(move |results, this: &mut Self, _| {
             let results = results?;
-            let done = begun.and_then(|seals| this.finish(&applied, seals, results));
-            this.report(applied.index, done);
+            let index = applied.index;
+            let done = begun.and_then(|seals| this.finish(applied, seals, results));
+            this.report(index, done);
             Ok(())
         }))
     }
 
     fn finish(
         &mut self,
-        applied: &Applied,
+        applied: Arc<Applied>,
         mut pending: PendingSeals,
         results: Vec<Result<Vec<Hashed>, String>>,
     ) -> Result<(), String> {
         let batches = results.into_iter().collect::<Result<_, _>>()?;
-        let seals = self.shadow.finish(applied, &mut pending, batches)?;
+        let seals = self.shadow.finish(&applied, &mut pending, batches)?;
         if let Some(header) = applied.block.clone() {
             tracing::trace!(index = header.index, seals = seals.len(), "recomputed");
             self.attestor.do_send(Recomputed { header, seals });
         }
+        // Packing reuses the memory of the events.
+        drop(applied);
         self.shadow.release(pending);
+        self.shadow.prepare();
         Ok(())
     }
 

@@ -3,7 +3,7 @@
 //! # Format, version 1
 //!
 //! Names are `EEEEEEEEEEEEE-statements-HHHHHHHHHHHHHHHH.parquet` and `…-seals-…`: the epoch and the first eight bytes of the
-//! file's SHA-256. All nodes that archive an epoch in the same state write the same bytes.
+//! file's SHA-256. All nodes of one release that archive an epoch in the same state write the same bytes.
 //!
 //! Statements, in booking order: `index`, `position` (together the id), `from`, `to`, `epoch`, `energy_wh`, `co2eq_g`, `kind`
 //! (metered, residual, contract, counter), and where they apply `label`, `meter`, `contract_id`, `value_micro`. A reversal has
@@ -27,7 +27,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use gridseal_table::{Table, Text, Writer};
-use ledger::base::canonical::Canonical as _;
+use ledger::base::canonical::{Canonical, Encoder};
 use ledger::crypto::merkle::Frontier;
 use ledger::model::contract::Terms;
 use ledger::model::seal::Seal;
@@ -41,7 +41,7 @@ use raft::Attachment;
 use sha2::{Digest as _, Sha256};
 
 /// Rows per row group. One group at a time is held in memory twice.
-const GROUP: usize = 1 << 18;
+const GROUP: usize = 1 << 14;
 
 const FORMAT: &str = "1";
 
@@ -249,14 +249,14 @@ fn statements(
         .iter()
         .map(|kind| Text::from(kind.as_str()))
         .collect();
-    let mut writer = Writer::new(
+    let mut writer = Writer::lean(
         STATEMENTS,
         notes("statements", cluster, archived.epoch()),
-        &["position"],
+        &["from", "to", "kind", "label"],
+        "epoch",
         Vec::with_capacity(archived.len() * STATEMENT_BYTES),
     )?;
-    let all: Vec<Row> = archived.rows().skip(skipped).collect();
-    for rows in all.chunks(GROUP) {
+    for rows in row_groups(archived.rows().skip(skipped)) {
         let signed = || rows.iter().map(|row| row.signed());
         writer.group(|group| {
             group.longs(rows.iter().map(|row| row.index.cast_signed()))?;
@@ -267,9 +267,13 @@ fn statements(
             group.longs(signed().map(|row| row.energy))?;
             group.longs(signed().map(|row| row.co2eq))?;
             group.texts(rows.iter().map(|row| kinds[row.kind_name() as usize].clone()))?;
+            let mut labels = BTreeMap::new();
             group.optional_texts(rows.iter().map(|row| {
                 let label = archived.label(row)?;
-                Some(Text::from(label.as_str()))
+                let text = labels
+                    .entry(row.subject)
+                    .or_insert_with(|| Text::from(label.as_str()));
+                Some(text.clone())
             }))?;
             group.optional_texts(rows.iter().map(|row| {
                 row.meter().map(|side| match side {
@@ -298,26 +302,9 @@ fn statements(
 fn seals(archived: &ArchivedEpoch, block: Option<u64>, cluster: ClusterId) -> io::Result<Vec<u8>> {
     let mut notes = notes("seals", cluster, archived.epoch());
     notes.push(("rest", BASE64_STANDARD.encode(archived.rest())));
-    let different = [
-        "asset",
-        "digest",
-        "root",
-        "leaf",
-        "content",
-        "asset_number",
-        "frontier",
-    ];
-    let all: Vec<SealRow> = archived
-        .seals()
-        .filter(|row| Some(row.record.index) > block)
-        .collect();
-    let mut writer = Writer::new(
-        SEALS,
-        notes,
-        &different,
-        Vec::with_capacity(all.len() * SEAL_BYTES),
-    )?;
-    for rows in all.chunks(GROUP) {
+    let out = Vec::with_capacity(archived.seal_count() * SEAL_BYTES);
+    let mut writer = Writer::lean(SEALS, notes, &[], "epoch", out)?;
+    for rows in row_groups(archived.seals().filter(|row| Some(row.record.index) > block)) {
         let seals = || rows.iter().map(|row| &*row.record.seal);
         let records = || rows.iter().map(|row| &row.record);
         writer.group(|group| {
@@ -338,17 +325,36 @@ fn seals(archived: &ArchivedEpoch, block: Option<u64>, cluster: ClusterId) -> io
             group.borrowed(seals().map(|seal| &seal.root.0[..]))?;
             group.longs(records().map(|record| record.index.cast_signed()))?;
             group.numbers(records().map(|record| record.leaf))?;
-            group.texts(seals().map(|seal| Text::from(seal.to_bytes())))?;
+            group.texts(encoded(seals().map(Some)).flatten())?;
             group.numbers(records().map(|record| record.booked))?;
             group.numbers(rows.iter().map(|row| row.asset))?;
-            group.optional_texts(rows.iter().map(|row| {
-                row.frontier
-                    .as_ref()
-                    .map(|frontier| Text::from(frontier.to_bytes()))
-            }))
+            group.optional_texts(encoded(rows.iter().map(|row| row.frontier.as_ref())))
         })?;
     }
     writer.finish()
+}
+
+fn row_groups<T>(mut rows: impl Iterator<Item = T>) -> impl Iterator<Item = Vec<T>> {
+    std::iter::from_fn(move || {
+        Some(Vec::from_iter(rows.by_ref().take(GROUP))).filter(|group| !group.is_empty())
+    })
+}
+
+/// The canonical bytes of these values, in one shared buffer.
+fn encoded<'a, T: Canonical + 'a>(
+    values: impl Iterator<Item = Option<&'a T>>,
+) -> impl Iterator<Item = Option<Text>> {
+    let mut out = Encoder::new();
+    let mut length = |value: &T| {
+        let start = out.as_bytes().len();
+        value.encode(&mut out);
+        out.as_bytes().len() - start
+    };
+    let lengths: Vec<Option<usize>> = values.map(|value| value.map(&mut length)).collect();
+    let mut rest = Bytes::from(out.into_bytes());
+    lengths
+        .into_iter()
+        .map(move |length| Some(Text::from(rest.split_to(length?))))
 }
 
 fn epoch_number(epoch: Epoch) -> i64 {

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use ledger::query::export::Export;
 use ledger::{Applied, Digest, Entry, Epoch, Ledger};
 use raft::BoxFuture;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 /// Bytes of entries that may wait for the actors, at most,
 const MOST: u64 = 64 << 20;
@@ -86,6 +86,8 @@ pub(crate) struct Backlog {
     /// Nobody works it off any more.
     over: AtomicBool,
     less: Notify,
+    /// The actors wait while this is true.
+    paused: watch::Sender<bool>,
 }
 
 impl Backlog {
@@ -98,6 +100,7 @@ impl Backlog {
             bytes: AtomicU64::new(0),
             over: AtomicBool::new(false),
             less: Notify::new(),
+            paused: watch::Sender::new(false),
         })
     }
 
@@ -120,6 +123,22 @@ impl Backlog {
         self.less.notify_waiters();
     }
 
+    /// Holds the actors back until [`Self::resume`], or until there is no room. A starting node thus has the cores for its log.
+    pub(crate) fn pause(&self) {
+        self.paused.send_replace(true);
+    }
+
+    /// Lets the actors work.
+    pub(crate) fn resume(&self) {
+        self.paused.send_replace(false);
+    }
+
+    /// Waits until the actors may work.
+    pub(crate) async fn resumed(&self) {
+        // The sender lives as long as `self`.
+        let _ = self.paused.subscribe().wait_for(|paused| !paused).await;
+    }
+
     /// How many messages wait.
     pub(crate) fn messages(&self) -> u64 {
         self.messages.load(Ordering::Relaxed)
@@ -134,6 +153,7 @@ impl Backlog {
         if !self.is_full() {
             return None;
         }
+        self.resume();
         let backlog = Arc::clone(self);
         Some(Box::pin(async move {
             loop {
@@ -166,6 +186,22 @@ mod tests {
         ] {
             assert_eq!(Backlog::new(body_bytes).most, most, "{body_bytes}");
         }
+    }
+
+    #[tokio::test]
+    async fn paused_actors_wait_until_they_are_resumed_or_there_is_no_room() {
+        let backlog = Backlog::new(10);
+        assert!(backlog.resumed().now_or_never().is_some());
+        backlog.pause();
+        assert!(backlog.resumed().now_or_never().is_none());
+        backlog.resume();
+        assert!(backlog.resumed().now_or_never().is_some());
+
+        backlog.pause();
+        backlog.add(10 * REQUESTS);
+        assert!(backlog.room().is_none() && backlog.resumed().now_or_never().is_none());
+        backlog.add(1);
+        assert!(backlog.room().is_some() && backlog.resumed().now_or_never().is_some());
     }
 
     #[tokio::test]

@@ -197,7 +197,7 @@ pub fn start_encrypted(
             events: events.clone(),
             archive: Arc::clone(&archive),
             decoded: VecDeque::new(),
-            seals_made: 0,
+            sealing_work: 0,
             waiters: Arc::clone(&waiters),
             actors: fed,
             backlog: Arc::clone(&backlog),
@@ -211,7 +211,8 @@ pub fn start_encrypted(
 
         let known_replica = Arc::new(OnceLock::new());
         let supervisor = Supervisor::new(alarms.clone(), status_cell.clone(), Arc::clone(&known_replica));
-        // A start applies what the log has: whoever recomputes it must be at work by then.
+        // Starting the replica replays the log. The actors begin after that, or as soon as their backlog is full.
+        backlog.pause();
         let verified = actors::start_recomputing(
             &supervisor,
             cluster_id,
@@ -262,8 +263,9 @@ pub fn start_encrypted(
             Box::new(machine),
             Arc::<PeerService>::clone(&peers),
         )
-        .await
-        .inspect_err(|_| supervisor.stop())?;
+        .await;
+        backlog.resume();
+        let replica = replica.inspect_err(|_| supervisor.stop())?;
         let _ = known_replica.set(replica.clone());
         begun.send_replace(Some(replica.clone()));
         let notices = Notices::default();

@@ -22,7 +22,7 @@ impl Ledger {
         epoch: Epoch,
         scope: Option<&BTreeSet<Handle>>,
     ) -> (Vec<SealRef>, Vec<Held>) {
-        self.leaves = LeafHashCache::enabled();
+        self.leaves = self.prepared.take_leaves(epoch);
         let mut seals = Vec::new();
         loop {
             let pass = self.pass(work, epoch, scope);

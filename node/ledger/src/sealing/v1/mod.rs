@@ -76,10 +76,13 @@ impl Ledger {
 
     /// Refuses while a direct downstream asset has statements past its own watermark.
     pub(crate) fn check_downstream(&self, asset: Handle, epoch: Epoch) -> Result<(), Refusal> {
+        let downstream = &self.assets.get(asset).downstream;
+        if downstream.is_empty() {
+            return Ok(());
+        }
         let Some(book) = self.epochs.get(&epoch) else {
             return Ok(());
         };
-        let downstream = &self.assets.get(asset).downstream;
         // The smaller of two sets is walked, the larger one is asked.
         let mut open: Vec<Handle> = if downstream.len() <= book.open.len() {
             downstream
@@ -118,6 +121,9 @@ impl Ledger {
         epoch: Epoch,
     ) -> Result<Vec<crate::PublicKey>, Refusal> {
         let record = &self.assets.get(asset).asset;
+        if record.audit.auditors.is_empty() && record.audit.approvals == 0 {
+            return Ok(Vec::new());
+        }
         let given = self
             .epochs
             .get(&epoch)
@@ -208,7 +214,7 @@ impl Ledger {
                 self.allocations.spent(epoch);
                 let record = self.contracts.get_mut(number);
                 record.contract.balanced += statement.energy.wide();
-                *record.booked.entry(epoch).or_default() += statement.energy.wide();
+                *record.booked.entry(epoch) += statement.energy.wide();
             }
         }
 

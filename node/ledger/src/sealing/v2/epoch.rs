@@ -29,7 +29,7 @@ impl Ledger {
         scope: Scope<'_>,
     ) -> Result<(Vec<SealRef>, Vec<Held>), Refusal> {
         let allocation = self.allocation_of(epoch)?;
-        self.leaves = LeafHashCache::enabled();
+        self.leaves = self.prepared.take_leaves(epoch);
         let unsettled = self.allocations.unsettled(epoch, &allocation);
         self.book_trades(work, &allocation, epoch, scope, unsettled.as_ref());
         let mut due = self.due(&allocation, epoch, scope, unsettled);
@@ -92,15 +92,18 @@ impl Ledger {
             }
         };
         owners.retain(|owner| within(scope, *owner));
-        work.make_room(2 * owners.len());
+        // With room for the seals, because growing the list later would copy it.
+        let open = self.epochs.get(&epoch).map_or(0, |book| book.open.len());
+        work.make_room(3 * owners.len() + scope.map_or(open, BTreeSet::len));
         for owner in owners {
-            let Ok(plan) = self.plan(allocation, owner, epoch, Part::Trades) else {
+            let Ok(plan) = &self.plan(allocation, owner, epoch, Part::Trades) else {
                 continue; // It is held when it is closed.
             };
             if plan.drafts.is_empty() || self.check_approvals(owner, epoch).is_err() {
                 continue;
             }
-            for statement in self.book_drafts(work, epoch, &plan.drafts) {
+            for draft in &plan.drafts {
+                let statement = self.book_draft(work, epoch, draft);
                 work.event(Event::Booked { statement });
             }
             self.spend(epoch, &plan.drafts);
@@ -123,6 +126,7 @@ impl Ledger {
             booked
                 .map(|(asset, _)| asset)
                 .chain(allocation.owners())
+                .filter(|asset| book.is_none_or(|book| !book.open.contains(*asset)))
                 .collect()
         });
         let lacks = |asset: &Handle| {

@@ -97,14 +97,14 @@ impl Ledger {
         epoch: Epoch,
     ) -> Result<Option<SealRef>, Refusal> {
         let allocation = self.allocation_of(epoch)?;
-        let plan = self.plan(&allocation, asset, epoch, Part::All);
-        if !self.has_open(asset, epoch) && plan.as_ref().is_ok_and(|plan| plan.drafts.is_empty()) {
+        let plan = &self.plan(&allocation, asset, epoch, Part::All);
+        if plan.as_ref().is_ok_and(|plan| plan.drafts.is_empty()) && !self.has_open(asset, epoch) {
             return Ok(None);
         }
         self.check_downstream(asset, epoch)?;
         let approvals = self.check_approvals(asset, epoch)?;
-        let plan = plan.map_err(out_of_range)?;
-        let (seal, balance) = self.draft_seal(asset, epoch, &plan).map_err(out_of_range)?;
+        let plan = plan.as_ref().map_err(|error| out_of_range(*error))?;
+        let (seal, balance) = self.draft_seal(asset, epoch, plan).map_err(out_of_range)?;
         let seal = Seal { approvals, ..seal };
         let sealed = self.commit_closing(work, asset, epoch, &plan.drafts, seal, balance);
         self.allocations.closed(epoch, &plan.contracts);
@@ -119,7 +119,7 @@ impl Ledger {
         epoch: Epoch,
         part: Part,
     ) -> Result<SealPlan, OutOfRange> {
-        let traded = |number: &u32| self.contracts.get(*number).booked.contains_key(&epoch);
+        let traded = |number: &u32| self.contracts.get(*number).booked.get(epoch).is_some();
         // Most have no trade yet when all trades are booked.
         let is_empty = part == Part::Trades && !self.assets.get(asset).contracts.iter().any(traded);
         let account = if is_empty {
@@ -307,32 +307,23 @@ impl Ledger {
         }
     }
 
-    /// Books drafts, in order.
-    pub(crate) fn book_drafts(
-        &mut self,
-        work: &mut ApplyContext,
-        epoch: Epoch,
-        drafts: &[Draft],
-    ) -> Vec<Statement> {
-        let mut booked = Vec::with_capacity(drafts.len());
-        for draft in drafts {
-            let stored = Stored {
-                id: work.next_id(),
-                from: draft.from,
-                to: draft.to,
-                energy: draft.energy.get(),
-                co2: draft.co2.get(),
-                tag: draft.tag,
-                back: draft.back,
-            };
-            if let Tag::Contract { contract, .. } = draft.tag {
-                let record = self.contracts.get_mut(contract);
-                record.contract.balanced += draft.signed();
-                *record.booked.entry(epoch).or_default() += draft.signed();
-            }
-            booked.push(self.append(epoch, stored).statement(epoch, &stored));
+    /// Books a draft.
+    pub(crate) fn book_draft(&mut self, work: &mut ApplyContext, epoch: Epoch, draft: &Draft) -> Statement {
+        let stored = Stored {
+            id: work.next_id(),
+            from: draft.from,
+            to: draft.to,
+            energy: draft.energy.get(),
+            co2: draft.co2.get(),
+            tag: draft.tag,
+            back: draft.back,
+        };
+        if let Tag::Contract { contract, .. } = draft.tag {
+            let record = self.contracts.get_mut(contract);
+            record.contract.balanced += draft.signed();
+            *record.booked.entry(epoch) += draft.signed();
         }
-        booked
+        self.append_expanded(epoch, stored)
     }
 
     fn commit_closing(
@@ -349,9 +340,12 @@ impl Ledger {
             position: work.next_position(),
         };
         // What is metered is only moved, so the allocation stays.
-        let allocations = std::mem::take(&mut self.allocations);
-        let postings = self.book_drafts(work, epoch, drafts);
-        self.allocations = allocations;
+        let allocation = self.allocations.newest.take();
+        let postings: Vec<Statement> = drafts
+            .iter()
+            .map(|draft| self.book_draft(work, epoch, draft))
+            .collect();
+        self.allocations.newest = allocation;
         self.spend(epoch, drafts);
         let mut frontier = self.frontier_of(asset, epoch);
         frontier.shrink();

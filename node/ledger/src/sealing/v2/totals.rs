@@ -5,7 +5,7 @@ use crate::base::units::{Epoch, GramsCo2, MAX_FIGURE, MAX_SETTLEMENT, OutOfRange
 use crate::log::event::Event;
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
-use crate::model::asset::{AssetId, Handle, ROOT};
+use crate::model::asset::{Handle, ROOT};
 use crate::model::roster::RosterBatch;
 use crate::model::settlement::Settlement;
 use crate::model::statement::{MeterSide, StatementId};
@@ -45,6 +45,7 @@ impl Ledger {
             }
         }
         self.check_lines(totals).map_err(|_| out_of_range("drawn"))?;
+        work.make_room(totals.len());
         let first = work.next_position();
         let (mut booked, mut late) = (0, 0);
         for total in totals {
@@ -93,7 +94,11 @@ impl Ledger {
     /// Whether what each total lacks fits into statements. A posting can have more than that only if thousands of statements are in it.
     fn check_lines(&self, totals: &[Settlement]) -> Result<(), OutOfRange> {
         let mut seen = BTreeSet::new();
-        for total in totals {
+        let is_large = |total: &&Settlement| {
+            let book = self.book(total.epoch);
+            book.is_some_and(|book| book.statements.len() as u64 > FEW)
+        };
+        for total in totals.iter().filter(is_large) {
             let Some(meter) = self.assets.handle(total.meter.as_str()) else {
                 continue;
             };
@@ -140,17 +145,21 @@ impl Ledger {
     fn set_total(&mut self, work: &mut ApplyContext, total: &Settlement) -> Result<bool, OutOfRange> {
         let epoch = total.epoch;
         let meter = self.named(work, &total.meter);
-        let label = self.book_mut(epoch).labels.number(&total.label);
+        let book = self.book_mut(epoch);
+        let (label, has_seals) = (book.labels.number(&total.label), book.sealed > 0);
         let drafts = self.lacks(meter, label, total)?;
-        let statements = self.book_drafts(work, epoch, &drafts);
-        let late = statements.iter().any(|statement| {
-            let sealed = |side: &AssetId| !self.seals(side, epoch).is_empty();
-            sealed(&statement.from) || sealed(&statement.to)
-        });
-        for statement in statements {
+        for draft in &drafts {
+            let statement = self.book_draft(work, epoch, draft);
             work.event(Event::Booked { statement });
         }
-        Ok(late)
+        let is_sealed = |side: Handle| {
+            self.journal_of(side, epoch)
+                .is_some_and(|(_, journal)| journal.is_sealed())
+        };
+        Ok(has_seals
+            && drafts
+                .iter()
+                .any(|draft| is_sealed(draft.from) || is_sealed(draft.to)))
     }
 }
 

@@ -52,6 +52,11 @@ impl ArchivedEpoch {
         self.book.statements.is_empty()
     }
 
+    /// How many seals it has, in all versions.
+    pub fn seal_count(&self) -> usize {
+        self.book.sealed
+    }
+
     /// Finds out what letting go of it takes. Costs the length of the book.
     #[must_use]
     pub fn scan(mut self) -> ArchivedEpoch {

@@ -95,8 +95,8 @@ pub(crate) struct Groups {
     pub(crate) released: BTreeSet<Epoch>,
     /// Groups to be written, oldest first. Snapshots omit them; a restored ledger plans them again.
     pub(crate) planned: VecDeque<Planned>,
-    /// The reference epoch, the newest block and the newest certified block at the last planning.
-    pub(crate) planned_at: Option<(u64, Option<u64>, Option<u64>)>,
+    /// The reference epoch, the newest block, the newest certified block and the expected seals at the last planning.
+    pub(crate) planned_at: Option<(u64, Option<u64>, Option<u64>, usize)>,
 }
 
 impl Groups {

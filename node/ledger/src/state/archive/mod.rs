@@ -107,7 +107,9 @@ impl Archive {
     }
 
     pub(crate) fn contains(&self, epoch: Epoch) -> bool {
-        self.epochs.contains_key(&epoch)
+        // Most questions are about an epoch after all of these.
+        let newest = self.epochs.last_key_value();
+        newest.is_some_and(|(newest, _)| epoch <= *newest) && self.epochs.contains_key(&epoch)
     }
 
     /// Panics if the epoch is archived: booking into it without loading it would create a second, wrong book.

@@ -3,14 +3,13 @@
 use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
 use crate::log::refusal::Refusal;
-use crate::model::asset::{Handle, ROOT_HANDLE};
+use crate::model::asset::{Assets, Handle, ROOT_HANDLE};
 use crate::model::contract;
 use crate::model::contract::{Delivery, Direction};
 use crate::model::merit_order::cap;
-use crate::state::allocation_cache::{EpochAllocation, metered};
+use crate::state::allocation_cache::EpochAllocation;
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Rules;
-use crate::state::stored::Stored;
 
 use allocation::{Flow, IncrementalAllocation, ROOT, Values};
 use std::sync::Arc;
@@ -25,7 +24,14 @@ impl Ledger {
             .filter(|(known, _)| *known == epoch);
         let mut allocation = match known {
             Some((_, allocation)) => allocation,
-            None => Arc::new(self.work_out(epoch)?),
+            None => match self.allocations.prepared.take_if(|(known, _)| *known == epoch) {
+                Some((_, allocation)) => {
+                    // The entries that wait behind this one go before the next preparation.
+                    self.allocations.credit = 0;
+                    Arc::new(allocation)
+                }
+                None => Arc::new(self.work_out(epoch)?),
+            },
         };
         if !allocation.parts.is_current() {
             Arc::make_mut(&mut allocation).parts.refresh();
@@ -34,7 +40,8 @@ impl Ledger {
         Ok(allocation)
     }
 
-    fn work_out(&self, epoch: Epoch) -> Result<EpochAllocation, Refusal> {
+    /// Sets up an epoch's allocation with its values so far. No component is allocated yet.
+    pub(super) fn work_out(&mut self, epoch: Epoch) -> Result<EpochAllocation, Refusal> {
         let valid = |(_, record): &(u32, &contract::Record)| record.served_in(epoch);
         let contracts: Vec<_> = (0..).zip(self.contracts.records().iter()).filter(valid).collect();
         if contracts.is_empty() {
@@ -65,26 +72,28 @@ impl Ledger {
                 price: terms.price.get(),
             };
             numbers.terms.contracts.push(contract);
-            let here = record.booked.get(&epoch).copied().unwrap_or(0);
+            let here = terms.energy_total.and_then(|_| record.booked.get(epoch));
             // What it booked here counts for nothing: the allocation is worked out as if all had been known from the start.
-            let cap = cap(terms, 0, record.contract.balanced - here);
+            let cap = cap(terms, 0, record.contract.balanced - here.unwrap_or(0));
             numbers.values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));
         }
-        if let Some(book) = self.book(epoch) {
-            book.statements.iter().for_each(|stored| numbers.meter(&stored));
-        }
         numbers.values.epoch = epoch.get();
-        let upstreams = |asset| Rules::Two.upstreams(self.links_in(asset, epoch));
-        let (terms, values, places) = numbers.finish(upstreams);
-        let parts = IncrementalAllocation::new(&terms, &values).map_err(|fault| Refusal::DealFailed {
-            epoch,
-            fault: fault.to_string(),
-        })?;
-        Ok(EpochAllocation {
+        let (terms, values, places) = numbers.finish(&self.assets, epoch);
+        let parts = IncrementalAllocation::cached(&mut self.allocations.components, terms, &values);
+        let mut allocation = EpochAllocation {
             contracts: owners,
-            parts,
+            parts: parts.map_err(|fault| Refusal::DealFailed {
+                epoch,
+                fault: fault.to_string(),
+            })?,
             places,
-        })
+        };
+        if let Some(book) = self.book(epoch) {
+            book.statements
+                .iter()
+                .for_each(|stored| allocation.meter(&stored));
+        }
+        Ok(allocation)
     }
 }
 
@@ -108,36 +117,27 @@ impl AllocationInput {
         let place = u32::try_from(self.assets.len()).unwrap_or(ROOT);
         *self.places.entry(asset) = place;
         self.assets.push(asset);
-        self.values.made.push(Flow::default());
-        self.values.used.push(Flow::default());
         place
     }
 
-    /// Takes in a statement if it is metered.
-    fn meter(&mut self, stored: &Stored) {
-        let Some((asset, made, used)) = metered(stored) else {
-            return;
-        };
-        let place = self.place(asset) as usize;
-        for (column, more) in [(&mut self.values.made, made), (&mut self.values.used, used)] {
-            let flow = &mut column[place];
-            flow.energy = flow.energy.saturating_add(more.energy);
-            flow.co2 = flow.co2.saturating_add(more.co2);
-        }
-    }
-
-    /// Adds everything above.
-    fn finish(
-        mut self,
-        upstreams: impl Fn(Handle) -> [Handle; 2],
-    ) -> (allocation::Terms, Values, RadixMap<u32>) {
+    /// Adds all assets that are connected to these through upstreams, with or without values, so that the terms don't depend on which
+    /// meters have reported.
+    fn finish(mut self, assets: &Assets, epoch: Epoch) -> (allocation::Terms, Values, RadixMap<u32>) {
         let mut place = 0;
-        while let Some(asset) = self.assets.get(place) {
-            let [from, to] = upstreams(*asset).map(|upstream| self.place(upstream));
+        while let Some(asset) = self.assets.get(place).copied() {
+            let upstreams = Rules::Two.upstreams(assets.links_in(asset, epoch));
+            let [from, to] = upstreams.map(|upstream| self.place(upstream));
             self.terms.upstream_from.push(from);
             self.terms.upstream_to.push(to);
+            for below in &assets.get(asset).downstream {
+                if assets.links_in(*below, epoch).names(asset) {
+                    self.place(*below);
+                }
+            }
             place += 1;
         }
+        self.values.made = vec![Flow::default(); self.assets.len()];
+        self.values.used = vec![Flow::default(); self.assets.len()];
         (self.terms, self.values, self.places)
     }
 }

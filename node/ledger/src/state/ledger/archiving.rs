@@ -51,7 +51,7 @@ impl Ledger {
     }
 
     pub(super) fn can_evict(&self, book: &Book) -> bool {
-        let closed = book.open.handles().all(|handle| handle == ROOT_HANDLE);
+        let closed = book.open.len() == usize::from(book.open.contains(ROOT_HANDLE));
         let certified = Some(book.newest_block) <= self.chain.certified;
         book.sealed > 0 && closed && certified
     }
@@ -95,7 +95,7 @@ impl Ledger {
         self.archive.groups.released.remove(&epoch);
         self.archive.clean.remove(&epoch);
         for contract in archived.booked.keys() {
-            self.contracts.get_mut(*contract).booked.remove(&epoch);
+            self.contracts.get_mut(*contract).booked.remove(epoch);
         }
         for (index, (own, _)) in &archived.blocks {
             let count = self.archive.leaves.entry(*index).or_default();
@@ -131,7 +131,7 @@ impl Ledger {
         let clean = (Arc::downgrade(&archived.book), reference.files);
         self.archive.clean.insert(epoch, clean);
         for (contract, energy) in &archived.booked {
-            self.contracts.get_mut(*contract).booked.insert(epoch, *energy);
+            *self.contracts.get_mut(*contract).booked.entry(epoch) = *energy;
         }
         for (index, (own, leaves)) in &archived.blocks {
             if let Some(block) = self.chain.blocks.get_mut(index)

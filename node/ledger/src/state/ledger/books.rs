@@ -2,7 +2,7 @@
 
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
-use crate::crypto::merkle::Frontier;
+use crate::crypto::merkle::{self, Frontier};
 use crate::log::event::Event;
 use crate::model::asset::{AssetId, Handle, ROOT_HANDLE, Record};
 use crate::model::contract::ContractId;
@@ -62,6 +62,22 @@ impl Ledger {
             self.leaves.insert(number, leaf);
         }
         self.append(epoch, stored);
+    }
+
+    /// Like [`Ledger::append`], and returns the statement with its names. While an epoch is being sealed, it is hashed from those.
+    pub(crate) fn append_expanded(&mut self, epoch: Epoch, stored: Stored) -> Statement {
+        // Only a metered statement needs its book, for the label.
+        if !self.leaves.is_enabled() || matches!(stored.tag, Tag::Metered { .. }) {
+            return self.append(epoch, stored).statement(epoch, &stored);
+        }
+        let symbols = SymbolTable {
+            assets: self.assets.records(),
+            contracts: self.contracts.records(),
+            labels: &[],
+        };
+        let statement = symbols.statement(epoch, &stored);
+        self.append_hashed(epoch, stored, merkle::leaf(&statement.digest()));
+        statement
     }
 
     /// Books a statement: into its epoch's book and both journals. It is late for a side that is sealed. Returns what its

@@ -5,7 +5,8 @@
 //! included, and keeps their books as they are at that entry.
 //!
 //! Epochs are divided into aligned *windows* of `after_epochs` epochs, 96 at most. The evictable epochs of a window form one group,
-//! or several if they exceed the size bound. A group is due when its last epoch is old enough, or when too much is in memory.
+//! or several if they exceed the size bound. A group is due when its last epoch is old enough, or when too much is in memory,
+//! counting the seals that a large unsealed epoch will get.
 
 use crate::base::units::Epoch;
 use crate::state::archive::{
@@ -13,7 +14,6 @@ use crate::state::archive::{
 };
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The most epochs in a group: a day of quarter-hours.
@@ -21,6 +21,10 @@ const GROUP_EPOCHS: u64 = 96;
 /// The most seals and statements in a group. Its files then have about 20 MB.
 const GROUP_SEALS: usize = 50_000;
 const GROUP_STATEMENTS: usize = 250_000;
+/// The seals that an unsealed epoch will get are counted in steps of this many,
+const EXPECTED_STEP: usize = 10_000;
+/// and looked for in this many of the newest epochs.
+const EXPECTED_EPOCHS: usize = 4;
 
 /// Consecutive evictable epochs within the size bound, or one epoch beyond it.
 #[derive(Default)]
@@ -73,12 +77,17 @@ struct Waiting {
 
 impl Ledger {
     /// Plans what has become due, and returns whether there was anything. Call it after every entry and after restoring; it returns
-    /// at once unless a block was made or certified or an epoch has begun.
+    /// at once unless a block was made or certified, an epoch has begun, or a large one has grown.
     pub fn plan_archive(&mut self, policy: &EvictionPolicy) -> bool {
         let Some(reference) = self.reference_epoch() else {
             return false;
         };
-        let at = Some((reference, self.head_index(), self.chain.certified));
+        let at = Some((
+            reference,
+            self.head_index(),
+            self.chain.certified,
+            self.expected_seals(),
+        ));
         if std::mem::replace(&mut self.archive.groups.planned_at, at) == at {
             return false;
         }
@@ -104,6 +113,7 @@ impl Ledger {
         let aged = |epoch: u64| epoch.saturating_add(policy.after_epochs) < reference;
         let waiting = self.waiting();
         let mut held = (waiting.iter()).fold(MemoryUsage::default(), |sum, one| sum.plus(one.size));
+        held.seals += self.expected_seals();
         let mut due = Vec::new();
         for window in waiting.chunk_by(|a, b| a.epoch.get() / span == b.epoch.get() / span) {
             let first = window[0].epoch.get() / span * span;
@@ -116,6 +126,17 @@ impl Ledger {
             }
         }
         due
+    }
+
+    /// The seals that the largest of the newest unsealed epochs is going to get, rounded down. Making room for them beforehand lowers
+    /// the peak of memory, and keeps archiving out of the way of sealing.
+    fn expected_seals(&self) -> usize {
+        // The result must not depend on whether this node has already archived a newer epoch.
+        let archived = self.archive.epochs.last_key_value().map(|(epoch, _)| epoch);
+        let newest = self.epochs.iter().rev().take(EXPECTED_EPOCHS);
+        let unsealed = newest.take_while(|(epoch, book)| book.sealed == 0 && Some(*epoch) > archived);
+        let open = unsealed.map(|(_, book)| book.open.len()).max();
+        open.unwrap_or(0) / EXPECTED_STEP * EXPECTED_STEP
     }
 
     /// Whether more of a window is likely to become evictable soon. History that is imported is old from the start, so age alone
@@ -134,9 +155,14 @@ impl Ledger {
 
     fn waiting(&self) -> Vec<Waiting> {
         let groups = &self.archive.groups;
-        let planned: BTreeSet<Epoch> = groups.planned.iter().flatten().map(|(epoch, _)| *epoch).collect();
+        let planned = groups.planned.iter().flatten().map(|(epoch, _)| *epoch);
+        let mut taken: Vec<Epoch> = planned.chain(groups.released.iter().copied()).collect();
+        taken.sort();
+        // Both are ascending. This runs after every block, and an import has a thousand epochs in memory.
+        let mut taken = taken.into_iter().peekable();
         let waits = |(epoch, book): &(&Epoch, &Arc<Book>)| {
-            book.sealed > 0 && !groups.released.contains(epoch) && !planned.contains(epoch)
+            while taken.next_if(|taken| taken < *epoch).is_some() {}
+            taken.peek() != Some(*epoch) && book.sealed > 0
         };
         let describe = |(epoch, book): (&Epoch, &Arc<Book>)| Waiting {
             epoch: *epoch,
@@ -154,7 +180,7 @@ impl Ledger {
         Some(newest.get().min(self.now.get().checked_div(self.epoch_ms()?)?))
     }
 
-    fn head_index(&self) -> Option<u64> {
+    pub(super) fn head_index(&self) -> Option<u64> {
         self.chain.blocks.last_key_value().map(|(index, _)| *index)
     }
 

@@ -23,8 +23,12 @@ mod allocation;
 mod archiving;
 mod books;
 mod grouping;
+mod preparation;
 mod terms;
 
+pub use self::preparation::PreparationStep;
+
+use self::preparation::Prepared;
 use crate::base::canonical::{Canonical, Encoder};
 use crate::base::units::{Epoch, Timestamp};
 use crate::crypto::digest::{ClusterId, Digest};
@@ -80,6 +84,8 @@ pub struct Ledger {
     pub(crate) allocations: AllocationCache,
     /// Of the epoch that is being closed.
     pub(crate) leaves: LeafHashCache,
+    /// Work done ahead for the next epoch to be sealed.
+    pub(crate) prepared: Prepared,
 }
 
 /// What an entry did.
@@ -158,6 +164,7 @@ impl Ledger {
             readings: BTreeMap::new(),
             allocations: AllocationCache::default(),
             leaves: LeafHashCache::default(),
+            prepared: Prepared::default(),
         }
     }
 

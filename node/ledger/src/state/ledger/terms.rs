@@ -117,7 +117,7 @@ impl Ledger {
             .filter(|record| record.served_in(epoch))
             .collect();
         served.sort_by(|a, b| a.rank_in(epoch).cmp(&b.rank_in(epoch)));
-        let booked = |record: &Record| record.booked.get(&epoch).copied().unwrap_or(0);
+        let booked = |record: &Record| record.booked.get(epoch).unwrap_or(0);
         served
             .into_iter()
             .map(|record| (&record.contract, booked(record)))

@@ -6,6 +6,7 @@ use allocation::Flow;
 use allocation::flows::{AssetFlows, EnergyCo2};
 use ledger::base::radix_map::RadixMap;
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 
 use super::asset_numbers::{AssetNum, ROOT_NUM};
 
@@ -51,13 +52,16 @@ pub(crate) struct Account {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Lines {
     /// In the order of their first statements.
-    all: Vec<(Line, EnergyCo2)>,
+    all: SmallVec<[(Line, EnergyCo2); 4]>,
     /// Their places, once there are many.
     places: BTreeMap<Line, usize>,
 }
 
 /// So many lines are looked through.
 const FEW: usize = 16;
+
+/// Bookings of contracts: the contract's age and the energy.
+pub(crate) type Traded = SmallVec<[(u32, i128); 1]>;
 
 /// What came past the watermark.
 #[derive(Clone, Debug, Default)]
@@ -66,8 +70,8 @@ pub(crate) struct Open {
     pub(crate) residual: i128,
     /// What the own meter moved out, less what it moved in.
     pub(crate) own: i128,
-    /// Each booking of its contracts: the contract's age and the energy.
-    pub(crate) traded: Vec<(u32, i128)>,
+    /// Each booking of its contracts.
+    pub(crate) traded: Traded,
 }
 
 /// The accounts of an epoch; the root has none.

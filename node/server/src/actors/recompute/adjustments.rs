@@ -13,6 +13,7 @@ use super::allocation_cache::Allocation;
 use super::asset_numbers::AssetNum;
 use super::rules_version::Rules;
 use super::shadow_ledger::ShadowLedger;
+use super::terms::Ages;
 
 /// An adjusting statement and the change it makes to its line.
 #[derive(Debug)]
@@ -42,7 +43,7 @@ impl ShadowLedger {
     }
 
     /// An asset's valid contracts: purchases before sales, then by priority, then by age.
-    pub(super) fn merit_order(&self, asset: AssetNum, epoch: Epoch) -> Vec<u32> {
+    pub(super) fn merit_order(&self, asset: AssetNum, epoch: Epoch) -> Ages {
         let mut valid = self.terms.served(asset, epoch);
         valid.sort_by_key(|age| {
             let owned = self.terms.contract(*age);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use allocation::{Contract, Delivered, Flow, IncrementalAllocation, ROOT, Values};
+use allocation::{Components, Contract, Delivered, Flow, IncrementalAllocation, ROOT, Values};
 use ledger::Epoch;
 use ledger::base::radix_map::RadixMap;
 use ledger::model::contract::{Delivery, Direction};
@@ -19,7 +19,7 @@ pub(crate) struct Allocation {
     /// The contracts' ages, ascending.
     ages: Vec<u32>,
     parts: IncrementalAllocation,
-    /// The assets' places in the columns.
+    /// The places in the columns of all assets that have a contract, an upstream or a downstream.
     places: RadixMap<u32>,
 }
 
@@ -38,41 +38,67 @@ impl Allocation {
 
 /// The latest allocation, updated incrementally as metered values change.
 #[derive(Debug, Default)]
-pub(crate) struct AllocationCache(Option<(Epoch, Arc<Allocation>)>);
+pub(crate) struct AllocationCache {
+    latest: Option<(Epoch, Arc<Allocation>)>,
+    /// Its components, for epochs with the same terms and assets.
+    components: Arc<Components>,
+    /// Metered changes since the terms changed or the cache was last [paid for](Self::pay).
+    credit: usize,
+}
 
 impl AllocationCache {
     /// A term changed.
     pub(crate) fn forget(&mut self) {
-        self.0 = None;
+        *self = AllocationCache::default();
     }
 
     /// An epoch is gone.
     pub(crate) fn forget_of(&mut self, epoch: Epoch) {
-        self.0.take_if(|(known, _)| *known == epoch);
+        self.latest.take_if(|(known, _)| *known == epoch);
     }
 
     /// A contract booked something in this epoch: others may have less left of its total.
     pub(crate) fn forget_others(&mut self, epoch: Epoch) {
-        self.0.take_if(|(known, _)| *known != epoch);
+        self.latest.take_if(|(known, _)| *known != epoch);
     }
 
     /// A line changed in this epoch: only what was metered matters.
     pub(crate) fn changed(&mut self, epoch: Epoch, change: &Change) {
-        let Some((_, deal)) = self.0.as_mut().filter(|(known, _)| *known == epoch) else {
-            return;
-        };
         if !matches!(change.line.subject, Subject::Metered(_)) {
             return;
         }
+        self.credit = self.credit.saturating_add(1);
+        let Some((_, deal)) = self.latest.as_mut().filter(|(known, _)| *known == epoch) else {
+            return;
+        };
         let (more, nothing) = (flow(change.mix), Flow::default());
         let [made, used] = match change.line.from == change.by {
             true => [more, nothing],
             false => [nothing, more],
         };
-        match deal.places.get(change.by).copied() {
-            Some(place) => Arc::make_mut(deal).parts.add_metered(place, made, used),
-            // It may stand below others.
-            None => self.0 = None,
+        if let Some(place) = deal.places.get(change.by).copied() {
+            Arc::make_mut(deal).parts.add_metered(place, made, used);
+        }
+    }
+
+    /// Spends the credit if there were at least `cost` changes.
+    pub(super) fn pay(&mut self, cost: usize) -> bool {
+        let is_affordable = self.credit >= cost;
+        if is_affordable {
+            self.credit = 0;
+        }
+        is_affordable
+    }
+
+    /// Allocates the components whose values are complete, or all if no more values are expected.
+    pub(super) fn allocate_ready(&mut self, all: bool) {
+        let Some((_, deal)) = &mut self.latest else { return };
+        let parts = &mut Arc::make_mut(deal).parts;
+        if all {
+            parts.release_all();
+        }
+        while parts.next_ready().is_some() {
+            parts.refresh_next_ready();
         }
     }
 }
@@ -107,19 +133,33 @@ impl AllocationCache {
         terms: &Terms,
         accounts: Option<&Accounts>,
     ) -> Result<Arc<Allocation>, String> {
-        let known = self.0.take().filter(|(known, _)| *known == epoch);
-        let mut deal = match known {
-            Some((_, deal)) => deal,
-            None => Arc::new(Self::compute(epoch, terms, accounts)?),
-        };
+        let deal = self.select(epoch, terms, accounts)?;
         if !deal.parts.is_current() {
-            Arc::make_mut(&mut deal).parts.refresh();
+            Arc::make_mut(deal).parts.refresh();
         }
-        self.0 = Some((epoch, Arc::clone(&deal)));
-        Ok(deal)
+        Ok(Arc::clone(deal))
     }
 
-    fn compute(epoch: Epoch, all_terms: &Terms, accounts: Option<&Accounts>) -> Result<Allocation, String> {
+    /// Makes this epoch's allocation the cached one, without allocating anything.
+    pub(super) fn select(
+        &mut self,
+        epoch: Epoch,
+        terms: &Terms,
+        accounts: Option<&Accounts>,
+    ) -> Result<&mut Arc<Allocation>, String> {
+        let deal = match self.latest.take().filter(|(known, _)| *known == epoch) {
+            Some((_, deal)) => deal,
+            None => Arc::new(self.compute(epoch, terms, accounts)?),
+        };
+        Ok(&mut self.latest.insert((epoch, deal)).1)
+    }
+
+    fn compute(
+        &mut self,
+        epoch: Epoch,
+        all_terms: &Terms,
+        accounts: Option<&Accounts>,
+    ) -> Result<Allocation, String> {
         let valid = all_terms.contracts().filter(|(_, owned)| owned.served_in(epoch));
         let valid: Vec<_> = valid.collect();
         if valid.is_empty() {
@@ -155,11 +195,8 @@ impl AllocationCache {
             let cap = cap(agreed, 0, elsewhere);
             values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));
         }
-        let mut metered: Vec<[Flow; 2]> = Vec::new();
-        for (asset, account) in accounts.into_iter().flat_map(|accounts| accounts.iter()) {
-            let place = columns.place(asset) as usize;
-            metered.resize(metered.len().max(place + 1), [Flow::default(); 2]);
-            metered[place] = account.values(asset);
+        for asset in all_terms.with_upstreams() {
+            columns.place(asset);
         }
         // With everything above them.
         let mut place = 0;
@@ -171,12 +208,19 @@ impl AllocationCache {
             terms.upstream_to.push(to);
             place += 1;
         }
-        metered.resize(columns.assets.len(), [Flow::default(); 2]);
-        (values.made, values.used) = metered.into_iter().map(|[made, used]| (made, used)).unzip();
-        let parts = IncrementalAllocation::new(&terms, &values);
+        values.made = vec![Flow::default(); columns.assets.len()];
+        values.used = values.made.clone();
+        let mut parts = IncrementalAllocation::cached(&mut self.components, terms, &values)
+            .map_err(|fault| format!("the allocation of epoch {epoch} failed: {fault}"))?;
+        for (asset, account) in accounts.into_iter().flat_map(Accounts::iter) {
+            if let Some(place) = columns.places.get(asset) {
+                let [made, used] = account.values(asset);
+                parts.add_metered(*place, made, used);
+            }
+        }
         Ok(Allocation {
             ages: valid.iter().map(|(age, _)| *age).collect(),
-            parts: parts.map_err(|fault| format!("the allocation of epoch {epoch} failed: {fault}"))?,
+            parts,
             places: columns.places,
         })
     }

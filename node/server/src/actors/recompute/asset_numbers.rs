@@ -17,6 +17,8 @@ pub(crate) struct AssetNumbers {
         reason = "it is only asked for single names, so its order can't leak"
     )]
     numbers: std::collections::HashMap<AssetId, AssetNum>,
+    /// The number after the one that was looked up last. Values and seals mostly come in the same order every time.
+    expected: AssetNum,
 }
 
 impl Default for AssetNumbers {
@@ -24,6 +26,7 @@ impl Default for AssetNumbers {
         let mut names = AssetNumbers {
             names: Chunks::default(),
             numbers: Default::default(),
+            expected: 0,
         };
         let root = names.number(&ROOT);
         debug_assert_eq!(root, ROOT_NUM, "the root is the first");
@@ -34,6 +37,17 @@ impl Default for AssetNumbers {
 impl AssetNumbers {
     /// The number of a name, given to it if it has none yet.
     pub(crate) fn number(&mut self, name: &AssetId) -> AssetNum {
+        let is_expected = (self.expected as usize) < self.names.len() && self.name(self.expected) == name;
+        let number = if is_expected {
+            self.expected
+        } else {
+            self.look_up(name)
+        };
+        self.expected = number.wrapping_add(1);
+        number
+    }
+
+    fn look_up(&mut self, name: &AssetId) -> AssetNum {
         if let Some(number) = self.numbers.get(name) {
             return *number;
         }

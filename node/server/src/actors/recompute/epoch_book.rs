@@ -124,7 +124,7 @@ pub(crate) struct EpochBook {
     pub(crate) rules: Option<Rules>,
     /// For the next seals.
     approvals: BTreeMap<AssetNum, BTreeSet<PublicKey>>,
-    /// Under rules 2, from the first total or seal on.
+    /// Under rules 2, from the first total, seal or preparation on.
     pub(crate) accounts: Option<Accounts>,
     /// The sealed parts and accounts, while they are packed.
     pub(super) packed: Option<Box<[u8]>>,

@@ -19,6 +19,7 @@ mod event_check;
 mod hashing;
 mod omission;
 mod packing;
+mod preparation;
 mod readings;
 mod rules_version;
 mod settlements;

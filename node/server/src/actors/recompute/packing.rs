@@ -11,6 +11,9 @@ use super::asset_numbers::AssetNum;
 use super::epoch_book::{EpochBook, Hashes, SealedPart};
 use super::rules_version::Rules;
 
+/// About what an asset with a meter and a contract takes.
+const RECORD_BYTES: usize = 224;
+
 /// Energy and CO2.
 type Pair = (i128, i128);
 /// An asset, its seal's version, its balance, its hashes, its foreign flows and its lines.
@@ -28,7 +31,8 @@ impl EpochBook {
     }
 
     fn encode(&self) -> Option<Vec<u8>> {
-        let (mut packed, mut hashes, nothing) = (Vec::new(), Encoder::new(), Account::default());
+        let (mut hashes, nothing) = (Encoder::new(), Account::default());
+        let mut packed = Vec::with_capacity(self.completely_sealed()? * RECORD_BYTES);
         for asset in self.assets() {
             let past = self.past(asset)?;
             let Hashes { digest, frontier } = past.hashes.as_ref()?;

@@ -1,7 +1,7 @@
 //! The shadow ledger's state: booking statements, and restoring from a snapshot or the archive.
 //!
-//! Work and memory are spent only where an entry needs them. An epoch gets its accounts with its first total or seal, and is packed
-//! once it is completely sealed. An epoch that had seals in the snapshot is rebuilt when an entry touches it.
+//! An epoch gets its accounts with its first total or seal, or when it is [prepared](super::preparation), and is packed once it is
+//! completely sealed. An epoch that had seals in the snapshot is rebuilt when an entry touches it.
 
 use std::collections::BTreeMap;
 use std::iter::Peekable;
@@ -38,13 +38,13 @@ pub(crate) struct ShadowLedger {
     pub(super) terms: Terms,
     pub(super) books: BTreeMap<Epoch, EpochBook>,
     /// Epochs of the snapshot that no entry has touched yet.
-    deferred: BTreeMap<Epoch, Export>,
+    pub(super) deferred: BTreeMap<Epoch, Export>,
     pub(super) allocations: AllocationCache,
     pub(super) rosters: BTreeMap<RosterId, Arc<[AssetNum]>>,
     /// The last of each meter that was read since the start.
     pub(super) readings: BTreeMap<AssetNum, Reading>,
     /// The rules that epochs without a seal follow.
-    in_force: Rules,
+    pub(super) in_force: Rules,
 }
 
 /// The position within the entry that is being recomputed.

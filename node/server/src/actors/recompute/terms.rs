@@ -7,9 +7,13 @@ use ledger::model::audit::AuditRule;
 use ledger::model::by_epoch::ByEpoch;
 use ledger::model::contract::{Contract, Status};
 use ledger::{ContractId, Epoch, PublicKey};
+use smallvec::SmallVec;
 
 use super::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
 use super::rules_version::Links;
+
+/// The ages of an asset's contracts.
+pub(crate) type Ages = SmallVec<[u32; 4]>;
 
 /// The terms of all assets.
 #[derive(Clone, Debug, Default)]
@@ -27,7 +31,7 @@ pub(crate) struct Terms {
     )]
     ages: std::collections::HashMap<ContractId, u32>,
     /// The ages of each owner's contracts.
-    own: RadixMap<Vec<u32>>,
+    own: RadixMap<Ages>,
     /// The energy that contracts booked, by epoch and age.
     booked: BTreeMap<Epoch, RadixMap<i128>>,
 }
@@ -160,6 +164,9 @@ impl Terms {
         if let Some(valid_from) = valid_from {
             let dated = self.dated.entry(asset).or_insert_with(|| ByEpoch::always(before));
             dated.set(valid_from, links);
+            if dated.is_constant() {
+                self.dated.remove(&asset);
+            }
         }
     }
 
@@ -272,6 +279,19 @@ impl Terms {
         booked.copied().unwrap_or(0)
     }
 
+    /// The assets that have an upstream in some epoch.
+    pub(crate) fn with_upstreams(&self) -> impl Iterator<Item = AssetNum> {
+        let linked = (0..)
+            .zip(&self.links)
+            .filter(|(_, links)| **links != Links::default());
+        linked.map(|(asset, _)| asset).chain(self.dated.keys().copied())
+    }
+
+    /// How many contracts there are.
+    pub(crate) fn contract_count(&self) -> usize {
+        self.contracts.len()
+    }
+
     /// The assets that own a contract, ascending.
     pub(crate) fn owners(&self) -> impl Iterator<Item = AssetNum> {
         self.own.handles()
@@ -293,7 +313,7 @@ impl Terms {
     }
 
     /// The ages of an owner's contracts that are served in an epoch.
-    pub(crate) fn served(&self, owner: AssetNum, epoch: Epoch) -> Vec<u32> {
+    pub(crate) fn served(&self, owner: AssetNum, epoch: Epoch) -> Ages {
         let own = self.own.get(owner).into_iter().flatten().copied();
         own.filter(|age| self.contract(*age).served_in(epoch)).collect()
     }

@@ -17,6 +17,7 @@ use super::asset_numbers::{AssetNum, AssetNumbers};
 use super::epoch_book::EpochBook;
 use super::rules_version::Rules;
 use super::shadow_ledger::{EntryCursor, ShadowLedger};
+use super::terms::Ages;
 use crate::actors::mismatch;
 
 /// A seal's figures and statements, before anything is booked or hashed.
@@ -28,7 +29,7 @@ pub(super) struct Draft {
     residual: Option<Statement>,
     turns: Vec<Turn>,
     /// The ages of the turns' contracts.
-    ages: Vec<u32>,
+    ages: Ages,
     /// The sides of all its statements, in order.
     sides: Vec<[AssetNum; 2]>,
 }

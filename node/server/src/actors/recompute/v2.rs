@@ -12,13 +12,15 @@ use ledger::model::merit_order::Reason;
 use ledger::model::seal::{Seal, Served};
 use ledger::model::statement::MeterSide;
 use ledger::{AssetId, Digest, Epoch, GramsCo2, Settlement, Wh};
+use smallvec::SmallVec;
 
-use super::account::{Line, Subject};
+use super::account::{Line, Subject, Traded};
 use super::adjustments::{Adjustment, Part};
 use super::allocation_cache::Allocation;
 use super::asset_numbers::AssetNum;
 use super::rules_version::Rules;
 use super::shadow_ledger::{EntryCursor, ShadowLedger, expect_booked, sides};
+use super::statements::Row;
 use super::terms::Scope;
 use crate::actors::mismatch;
 
@@ -52,11 +54,11 @@ impl ShadowLedger {
         );
         let account = self.account(meter, epoch);
         let known = account.lines.iter().filter(|(known, _)| known.subject == subject);
-        let known: Vec<(Line, EnergyCo2)> = known.copied().collect();
+        let known: SmallVec<[(Line, EnergyCo2); 2]> = known.copied().collect();
         let has = account.lines.has(&line).unwrap_or_default();
         let others = known.iter().filter(|(known, _)| *known != line);
         let changes = others.map(|(other, has)| (*other, *has, EnergyCo2::default()));
-        let mut made = Vec::new();
+        let mut made = Vec::with_capacity(1);
         for (line, has, should) in changes.chain([(line, has, should)]) {
             made.extend(self.adjustment(meter, epoch, &line, has, should)?);
         }
@@ -80,10 +82,25 @@ impl ShadowLedger {
 
     fn book_made(&mut self, Adjustment { statement, change }: &Adjustment) {
         let (epoch, line) = (statement.epoch, change.line);
-        if let Subject::Metered(_) = line.subject {
+        if let Subject::Metered(label) = line.subject {
             // These are kept as settlements are.
-            self.enter(statement, [true; 2]);
-            return;
+            if statement.back {
+                return self.enter(statement, [true; 2]);
+            }
+            let row = Row {
+                id: statement.id,
+                energy: statement.energy.get(),
+                co2: statement.co2eq.get(),
+                from: line.from,
+                to: line.to,
+                meter: if line.from == change.by {
+                    MeterSide::From
+                } else {
+                    MeterSide::To
+                },
+                label,
+            };
+            return self.settle(&row, epoch, [true; 2]);
         }
         let book = self.book_of(epoch);
         let sides = match statement.back {
@@ -233,12 +250,7 @@ impl ShadowLedger {
 
     /// What an asset's valid contracts have in a seal, in merit order, and behind them those that ended and were taken back.
     /// `booked` lists their bookings since the last seal.
-    fn served(
-        &self,
-        deal: &Allocation,
-        valid: &[u32],
-        mut booked: Vec<(u32, i128)>,
-    ) -> Result<Vec<Served>, String> {
+    fn served(&self, deal: &Allocation, valid: &[u32], mut booked: Traded) -> Result<Vec<Served>, String> {
         booked.sort_unstable_by_key(|(age, _)| *age);
         booked.dedup_by(|(next, more), (age, energy)| {
             *energy += if next == age { *more } else { 0 };

@@ -66,6 +66,7 @@ impl Router {
 
     /// Runs until the state machine is gone. Must run on a `LocalSet`: it starts actors.
     pub(crate) async fn run(mut self, mut feed: mpsc::UnboundedReceiver<ApplyEvent>) {
+        self.backlog.resumed().await;
         let mut deaths = 0;
         while let Some(event) = feed.recv().await {
             let bytes = event.bytes();

@@ -130,6 +130,21 @@ fn an_epoch_is_open_then_sealed_then_late_then_corrected() {
     assert_eq!(client.done("balancing.epochs", json!({ "before": 7 })), json!([]));
 }
 
+#[test]
+fn a_brief_response_gives_each_seal_its_own_digest() {
+    let client = Client::newest();
+    for (meter, energy) in [("a", 5), ("b", 7), ("c", 9)] {
+        client.settle(meter, 1, energy);
+    }
+    let sealed = client.done("balancing.sealEpoch", json!({ "epoch": 1, "brief": true }));
+    let expected = ["a", "b", "c"].map(|meter| {
+        let balance = client.done("balancing.balance", json!({ "assetId": meter, "epoch": 1 }));
+        assert!(balance["digest"].is_string(), "{balance}");
+        json!({ "assetId": meter, "digest": balance["digest"], "epoch": 1, "version": 0 })
+    });
+    assert_eq!(sealed["seals"], json!(expected));
+}
+
 /// The epoch, the number of seals and the number of held assets of each result of `sealEpochs`.
 fn seal_epochs(client: &Client, epochs: &[u64], key: &str) -> Value {
     let headers = [("content-type", "application/json"), ("idempotency-key", key)];

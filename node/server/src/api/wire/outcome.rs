@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ledger::log::outcome::Autoseal;
 use ledger::model::seal::SealRef;
-use ledger::{Action, Epoch, Ledger, Outcome, Settlement, Statement, StatementId};
+use ledger::{Action, Digest, Epoch, Ledger, Outcome, Settlement, Statement, StatementId};
 use parking_lot::RwLockReadGuard;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -147,9 +147,11 @@ struct SealId<'a> {
 
 #[derive(Serialize, JsonSchema)]
 struct SealName<'a> {
-    #[serde(flatten)]
-    id: SealId<'a>,
+    #[serde(rename = "assetId")]
+    asset: &'a str,
     digest: Hex,
+    epoch: u64,
+    version: u32,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -451,25 +453,35 @@ pub(crate) async fn epoch_sealed(
         out.field("index", &index);
         out.name("seals");
         out.begin(b'[');
-        for seal in seals.iter() {
-            match detail {
-                Detail::Full => write_seal(&*backend, seal, signed, &mut out).await?,
-                Detail::Brief => {
-                    let ledger = ledger_at(&*backend, seal.epoch).await?;
-                    let record = ledger.seal_record(&seal.asset, seal.epoch, Some(seal.version));
-                    if let Some(record) = record {
-                        let (id, digest) = (seal_id(seal), Hex(record.digest));
-                        out.item(&json!(SealName { id, digest }));
-                    }
-                }
+        if detail == Detail::Full {
+            for seal in seals.iter() {
+                write_seal(&*backend, seal, signed, &mut out).await?;
+                out.flush_if_full().await?;
             }
-            out.flush_if_full().await?;
+        } else if let Some(first) = seals.first() {
+            let digests = digests_from(&*ledger_at(&*backend, first.epoch).await?, first, seals.len());
+            for (seal, digest) in seals.iter().zip(digests.unwrap_or_default()) {
+                out.item(&SealName {
+                    asset: seal.asset.as_str(),
+                    digest: Hex(digest),
+                    epoch: seal.epoch.get(),
+                    version: seal.version,
+                });
+                out.flush_if_full().await?;
+            }
         }
         out.end(b']');
         out.end(b'}');
         out.finish().await
     });
     Ok(written.at(Some(receipt.now)))
+}
+
+/// The digests of the `count` seals of one action, which follow one another in their block.
+fn digests_from(ledger: &Ledger, first: &SealRef, count: usize) -> Option<Vec<Digest>> {
+    let record = ledger.seal_record(&first.asset, first.epoch, Some(first.version))?;
+    let leaves = ledger.block_leaves(record.index, first.epoch)?;
+    Some(leaves.get(record.leaf as usize..)?.get(..count)?.to_vec())
 }
 
 fn seal_id(seal: &SealRef) -> SealId<'_> {

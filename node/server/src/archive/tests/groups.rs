@@ -9,7 +9,7 @@ use ledger::{Action, Ledger};
 use parquet::record::Field;
 use tokio::sync::watch;
 
-use super::{Archive, Archiving, Solo, archive_of, asset, columns, epoch, place, seal, settle};
+use super::{Archive, Archiving, Solo, archive_of, asset, columns, epoch, place, seal, settle, settle_many};
 
 /// A ledger with an archive.
 struct Node {
@@ -167,6 +167,27 @@ async fn the_memory_limit_ends_a_group_early() {
     // Two seals each.
     node.live(1..8).await;
     assert_eq!(node.layout(), ["1-3", "4-6"]);
+}
+
+#[tokio::test]
+async fn room_is_made_for_a_large_epoch_before_it_is_sealed() {
+    let mut node = Node::new(Archiving {
+        keep_seals: 10_000,
+        ..Archiving::default()
+    });
+    let archived = |node: &Node| node.archive.ledger.read().archived_epochs().count();
+    node.book(1, 100).await;
+    for (meters, expected) in [(0..9_000, 0), (9_000..10_000, 1)] {
+        node.act(vec![settle_many(meters, 2)]).await;
+        node.archive().await;
+        assert_eq!(archived(&node), expected);
+    }
+    // A value for a later epoch doesn't hide it.
+    node.act(vec![settle("pv", 1, 5), seal(1), settle("pv", 3, 5)])
+        .await;
+    let policy = node.archive.limits.policy();
+    let restored = Ledger::restore(&node.archive.ledger.read().snapshot()).expect("its own snapshot");
+    assert_eq!(restored.due_for_archive(&policy), [[epoch(1)]]);
 }
 
 #[tokio::test]

@@ -140,6 +140,17 @@ fn settle(meter: &str, at: u64, consumption: i64) -> Action {
     }
 }
 
+/// One settlement for each of the meters `m0`, `m1` and so on.
+fn settle_many(meters: std::ops::Range<u32>, at: u64) -> Action {
+    let settlements = meters.flat_map(|n| match settle(&format!("m{n}"), at, 1) {
+        Action::Settle { settlements } => settlements,
+        _ => Vec::new(),
+    });
+    Action::Settle {
+        settlements: settlements.collect(),
+    }
+}
+
 fn seal(at: u64) -> Action {
     Action::SealEpoch {
         epoch: epoch(at),
@@ -567,17 +578,19 @@ fn archiving_gives_way_until_it_is_late_and_while_a_node_starts_until_memory_is_
     assert_eq!(pace(seals - 1, &starting), Some(Priority::Beside));
 }
 
-/// They are looked up a thousand at a time.
+/// Names are looked up a thousand at a time, and these files have two row groups.
 #[test]
 fn each_of_thousands_of_meters_has_its_own_name() {
     let mut solo = Solo::new();
-    let meters: Vec<String> = (0..2_500).map(|n| format!("m{n}")).collect();
-    solo.act(meters.iter().map(|meter| settle(meter, 7, 1)).collect());
-    solo.act(vec![seal(7)]);
+    let meters: Vec<String> = (0..17_000).map(|n| format!("m{n}")).collect();
+    solo.act(vec![settle_many(0..17_000, 7), seal(7)]);
     let out = lent(&solo.ledger, 7);
     let cluster = solo.ledger.cluster();
     let shared = RwLock::new(solo.ledger);
     let files = format::encode(&out, None, cluster, &named(&out, &shared)).expect("it can be encoded");
+    let contents = [files[0].1.clone(), files[1].1.clone()];
+    let back = format::decode(epoch(7), shared.read().bounds(), &contents).expect("our own files");
+    assert!(out.rows().eq(back.rows()) && out.seals().eq(back.seals()));
     let mut found: Vec<String> = columns(&files[0].1)
         .into_iter()
         .filter_map(|row| match row.get("meter") {

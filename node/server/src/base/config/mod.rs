@@ -164,7 +164,7 @@ fn read_text(path: &Path) -> Result<String, ConfigError> {
 pub struct Archiving {
     /// Sealed epochs that are older than so many go into files.
     pub after_epochs: u64,
-    /// And the oldest, while more than so many seals are in memory.
+    /// And the oldest, while more than so many seals are in memory, or will be once a large epoch is sealed.
     pub keep_seals: usize,
     /// And the oldest, while more statements of sealed epochs than this are in memory.
     pub keep_statements: usize,

@@ -242,6 +242,7 @@ impl Both {
         self.index += 1;
         let applied = self.ledger.apply(self.index, entry);
         let seals = self.memory.entry(entry, &applied)?;
+        self.memory.prepare();
         match applied.block {
             Some(header) if header.root != merkle::root(&seals) => Err(format!("{header:?} of {seals:?}")),
             None if !seals.is_empty() => Err(format!("no block of {seals:?}")),

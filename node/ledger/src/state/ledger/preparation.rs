@@ -1,0 +1,151 @@
+//! Prepares the next epoch for sealing while its values arrive, so that the entry which seals it holds up later entries less.
+//!
+//! Two things don't depend on that entry's index and can be done ahead: the allocation, component by component, and the leaf hashes
+//! of the statements so far. Both are caches. What a log books is the same whether, and whenever, the steps are run.
+
+use crate::base::units::Epoch;
+use crate::crypto::leaf_cache::LeafHashCache;
+use crate::state::ledger::Ledger;
+use crate::state::rules_version::Rules;
+
+/// Statements that one step hashes.
+const HASHED_AT_ONCE: usize = 4096;
+/// Leaf hashes are kept for at most this many statements per asset. Long journals are hashed as they grow anyway.
+const HASHED_PER_ASSET: usize = 4;
+/// No more values are expected for an epoch once the next has one statement for so many of its own.
+const NEXT_EPOCH_SHARE: usize = 4;
+
+/// The epoch that is being prepared, and its hashes.
+#[derive(Debug, Default)]
+pub(crate) struct Prepared {
+    epoch: Option<Epoch>,
+    /// The newest block when that epoch was chosen.
+    head: Option<u64>,
+    leaves: LeafHashCache,
+    /// How many of the epoch's first statements are in `leaves`.
+    hashed: usize,
+}
+
+impl Prepared {
+    /// The cache with which to seal a whole epoch.
+    pub(crate) fn take_leaves(&mut self, epoch: Epoch) -> LeafHashCache {
+        match self.epoch == Some(epoch) {
+            true => std::mem::take(self).leaves,
+            false => LeafHashCache::enabled(),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Task {
+    /// Set up the allocation.
+    Begin,
+    /// Allocate a component.
+    Allocate,
+    /// Hash statements.
+    Hash,
+}
+
+/// One step of preparation.
+#[derive(Debug)]
+pub struct PreparationStep<'a> {
+    ledger: &'a mut Ledger,
+    epoch: Epoch,
+    task: Task,
+    size: usize,
+}
+
+impl PreparationStep<'_> {
+    /// The number of assets, contracts or statements that it works on; at least 1. Each takes up to about a microsecond.
+    pub fn size(&self) -> usize {
+        self.size.max(1)
+    }
+
+    /// Does the work.
+    pub fn run(self) {
+        let (ledger, epoch) = (self.ledger, self.epoch);
+        match self.task {
+            Task::Begin => {
+                ledger.allocations.credit = 0;
+                // Sealing meets the same error, and reports it.
+                ledger.allocations.prepared =
+                    ledger.work_out(epoch).ok().map(|allocation| (epoch, allocation));
+            }
+            Task::Allocate => {
+                if let Some((_, allocation)) = &mut ledger.allocations.prepared {
+                    allocation.parts.refresh_next_ready();
+                }
+            }
+            Task::Hash => {
+                let mut prepared = std::mem::take(&mut ledger.prepared);
+                if let Some(book) = ledger.epochs.get(&epoch) {
+                    let symbols = ledger.symbols(book);
+                    for number in (0..).skip(prepared.hashed).take(self.size) {
+                        prepared
+                            .leaves
+                            .of(number, || symbols.digest(epoch, &book.statements.get(number)));
+                    }
+                }
+                prepared.hashed += self.size;
+                ledger.prepared = prepared;
+            }
+        }
+    }
+}
+
+impl Ledger {
+    /// The next step that would make sealing the next epoch quicker, if there is one. Call it between entries.
+    pub fn next_preparation(&mut self) -> Option<PreparationStep<'_>> {
+        let epoch = self.choose_prepared_epoch()?;
+        let mut counts = self.epochs.range(epoch..).map(|(_, book)| book.statements.len());
+        let (statements, following) = (counts.next()?, counts.next().unwrap_or(0));
+        let (assets, contracts) = (self.assets.records().len(), self.contracts.records().len());
+        let allocates = contracts > 0 && self.in_force.rules == Rules::Two;
+        let cache = &mut self.allocations;
+        // Terms may change again and again, so setting up must be paid for by values.
+        let affordable = 2 * cache.credit >= assets.max(contracts).max(statements);
+        let allocation = match &mut cache.prepared {
+            Some((_, allocation)) => {
+                if following * NEXT_EPOCH_SHARE >= statements {
+                    allocation.parts.release_all();
+                }
+                allocation.parts.next_ready().map(|size| (Task::Allocate, size))
+            }
+            None => (allocates && affordable && !cache.has_newest(epoch))
+                .then_some((Task::Begin, assets + contracts)),
+        };
+        let unhashed = statements
+            .min(assets * HASHED_PER_ASSET)
+            .saturating_sub(self.prepared.hashed);
+        let (task, size) =
+            allocation.or((unhashed > 0).then_some((Task::Hash, unhashed.min(HASHED_AT_ONCE))))?;
+        Some(PreparationStep {
+            ledger: self,
+            epoch,
+            task,
+            size,
+        })
+    }
+
+    /// Chooses the oldest epoch in memory that is newer than all with seals, anew after every block.
+    fn choose_prepared_epoch(&mut self) -> Option<Epoch> {
+        let head = self.head_index();
+        if self.prepared.epoch.is_some() && self.prepared.head == head {
+            return self.prepared.epoch;
+        }
+        let unsealed = self.epochs.iter().rev().take_while(|(_, book)| book.sealed == 0);
+        let epoch = unsealed.last().map(|(epoch, _)| *epoch);
+        if epoch != self.prepared.epoch {
+            self.prepared = Prepared {
+                epoch,
+                leaves: LeafHashCache::enabled(),
+                ..Prepared::default()
+            };
+        }
+        self.allocations
+            .prepared
+            .take_if(|(known, _)| Some(*known) != epoch);
+        self.prepared.head = head;
+        epoch
+    }
+}

@@ -1,0 +1,41 @@
+//! Allocates the next epoch to be sealed while its values arrive, so that its certificate comes sooner.
+
+use super::rules_version::Rules;
+use super::shadow_ledger::ShadowLedger;
+
+/// No more values are expected for an epoch once the next has one statement for so many of its own.
+const NEXT_EPOCH_SHARE: usize = 4;
+
+impl ShadowLedger {
+    /// Does what can be done ahead. Call it between entries; it changes no result.
+    pub(crate) fn prepare(&mut self) {
+        let contracts = self.terms.contract_count();
+        if self.in_force != Rules::Two || contracts == 0 {
+            return;
+        }
+        // Terms may change again and again, so choosing an epoch must be paid for by values.
+        let is_paid = self
+            .allocations
+            .pay(contracts.max(self.names.all().len()).div_ceil(2));
+        let is_over = is_paid && self.select_next_epoch();
+        self.allocations.allocate_ready(is_over);
+    }
+
+    /// Caches the allocation of the oldest epoch that is newer than all with seals. Returns whether its values have all come.
+    fn select_next_epoch(&mut self) -> bool {
+        let unsealed = (self.books.iter().rev())
+            .take_while(|(epoch, book)| book.rules.is_none() && !self.deferred.contains_key(epoch));
+        let Some((&epoch, _)) = unsealed.last() else {
+            return false;
+        };
+        self.open_accounts(epoch);
+        let mut counts = self
+            .books
+            .range(epoch..)
+            .map(|(_, book)| book.statements.numbers().len());
+        let (own, following) = (counts.next().unwrap_or(0), counts.next().unwrap_or(0));
+        let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
+        // Sealing meets the same error, and reports it.
+        self.allocations.select(epoch, &self.terms, accounts).is_ok() && following * NEXT_EPOCH_SHARE >= own
+    }
+}
