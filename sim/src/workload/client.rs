@@ -135,7 +135,7 @@ impl Client {
                 .flatten()
             {
                 match heard.as_ref().ok().and_then(rejection) {
-                    // `rules_too_old` may stand in the log, so a later attempt that never got there doesn't replace it.
+                    // A `rules_too_old` refusal may have been committed, so keep it if a later attempt never reaches the log.
                     Some(_) if matches!(turned_away, Outcome::Refused(409, _)) => {}
                     Some(why) => turned_away = why,
                     None => uncertain = true,
