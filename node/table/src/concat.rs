@@ -5,13 +5,13 @@
 
 use std::io;
 
-use bytes::Bytes;
 use parquet::errors::ParquetError;
 use parquet::file::metadata::{
-    ColumnChunkMetaData, FileMetaData, KeyValue, ParquetMetaData, ParquetMetaDataReader,
-    ParquetMetaDataWriter, RowGroupMetaData,
+    ColumnChunkMetaData, FileMetaData, ParquetMetaData, ParquetMetaDataWriter, RowGroupMetaData,
 };
 use parquet::schema::types::SchemaDescPtr;
+
+use crate::file::{File, key_values};
 
 /// Files being joined.
 pub struct Concatenation {
@@ -23,10 +23,10 @@ pub struct Concatenation {
 }
 
 impl Concatenation {
-    /// Starts an empty one. Only the column `indexed` keeps its minimum and maximum, which keeps the footer small.
-    pub fn new(indexed: &'static str) -> Concatenation {
+    /// Starts an empty one with room for `capacity` bytes. Only the column `indexed` keeps its minimum and maximum, which keeps the footer small.
+    pub fn new(indexed: &'static str, capacity: usize) -> Concatenation {
         Concatenation {
-            out: Vec::new(),
+            out: Vec::with_capacity(capacity),
             first: None,
             groups: Vec::new(),
             indexed,
@@ -34,8 +34,8 @@ impl Concatenation {
     }
 
     /// Appends a file, and returns its position in the result.
-    pub fn push(&mut self, file: &Bytes) -> io::Result<std::ops::Range<usize>> {
-        let metadata = ParquetMetaDataReader::new().parse_and_finish(file)?;
+    pub fn push(&mut self, file: File) -> io::Result<std::ops::Range<usize>> {
+        let metadata = file.footer;
         let about = metadata.file_metadata();
         let (_, schema) = (self.first).get_or_insert_with(|| (about.version(), about.schema_descr_ptr()));
         if schema.root_schema() != about.schema() {
@@ -56,21 +56,18 @@ impl Concatenation {
             }
             self.groups.push(group.build()?);
         }
-        self.out.extend_from_slice(file);
+        self.out.extend_from_slice(&file.content);
         Ok(start..self.out.len())
     }
 
     /// Writes the footer and returns the whole file.
     pub fn finish(mut self, metadata: Vec<(&str, String)>) -> io::Result<Vec<u8>> {
         let (version, schema) = self.first.ok_or_else(|| io::Error::other("no file to join"))?;
-        let metadata = metadata
-            .into_iter()
-            .map(|(key, value)| KeyValue::new(format!("gridseal.{key}"), value));
         let about = FileMetaData::new(
             version,
             self.groups.iter().map(RowGroupMetaData::num_rows).sum(),
             Some("gridseal".to_owned()),
-            Some(metadata.collect()),
+            Some(key_values(metadata).collect()),
             schema,
             None,
         );

@@ -3,6 +3,7 @@
 //! The output depends only on the values. Nodes compare digests of their archive files, so the writer's settings must not change.
 
 mod concat;
+mod file;
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -11,17 +12,57 @@ use bytes::Bytes;
 use parquet::basic::Compression;
 use parquet::column::reader::get_typed_column_reader;
 use parquet::data_type::{ByteArray, ByteArrayType, DataType, DoubleType, Int32Type, Int64Type};
-use parquet::file::metadata::KeyValue;
 use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterPropertiesBuilder};
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
 use parquet::schema::parser::parse_message_type;
-use parquet::schema::types::ColumnPath;
+use parquet::schema::types::{ColumnPath, TypePtr};
 
 pub use concat::Concatenation;
+pub use file::File;
+use file::key_values;
 
 /// Text or bytes, reference-counted.
 pub type Text = ByteArray;
+
+/// A schema and the settings for writing it, which many tables can share.
+pub struct Layout {
+    schema: TypePtr,
+    properties: Arc<WriterProperties>,
+}
+
+impl Layout {
+    /// A layout that is quick to write: only the `repeated` columns get a dictionary, the `random` ones aren't compressed, only the
+    /// `indexed` one has statistics, and there is no page index.
+    pub fn lean(schema: &str, repeated: &[&str], random: &[&str], indexed: &str) -> io::Result<Layout> {
+        let mut properties = common_properties()
+            .set_dictionary_enabled(false)
+            .set_statistics_enabled(EnabledStatistics::None)
+            .set_offset_index_disabled(true)
+            .set_column_statistics_enabled(ColumnPath::from(indexed), EnabledStatistics::Chunk);
+        for column in repeated {
+            properties = properties.set_column_dictionary_enabled(ColumnPath::from(*column), true);
+        }
+        for column in random {
+            properties =
+                properties.set_column_compression(ColumnPath::from(*column), Compression::UNCOMPRESSED);
+        }
+        Layout::new(schema, properties)
+    }
+
+    fn new(schema: &str, properties: WriterPropertiesBuilder) -> io::Result<Layout> {
+        Ok(Layout {
+            schema: Arc::new(parse_message_type(schema)?),
+            properties: Arc::new(properties.build()),
+        })
+    }
+}
+
+fn common_properties() -> WriterPropertiesBuilder {
+    WriterProperties::builder()
+        .set_created_by("gridseal".to_owned())
+        .set_compression(Compression::SNAPPY)
+}
 
 /// A table being written.
 pub struct Writer<W: Write> {
@@ -32,51 +73,20 @@ impl<W: Write + Send> Writer<W> {
     /// Starts a table in `out`. `schema` is a Parquet message type. Columns named in `plain` hold distinct values and get no
     /// dictionary.
     pub fn new(schema: &str, metadata: Vec<(&str, String)>, plain: &[&str], out: W) -> io::Result<Self> {
-        let mut properties = WriterProperties::builder().set_statistics_enabled(EnabledStatistics::Chunk);
+        let mut properties = common_properties().set_statistics_enabled(EnabledStatistics::Chunk);
         for column in plain {
             properties = properties.set_column_dictionary_enabled(ColumnPath::from(*column), false);
         }
-        Self::with(schema, metadata, properties, out)
+        let properties = properties.set_key_value_metadata(Some(key_values(metadata).collect()));
+        Self::with(&Layout::new(schema, properties)?, Vec::new(), out)
     }
 
-    /// Like [`Self::new`], but quicker to write: only the `repeated` columns get a dictionary, only the `indexed` one has statistics,
-    /// and there is no page index.
-    pub fn lean(
-        schema: &str,
-        metadata: Vec<(&str, String)>,
-        repeated: &[&str],
-        indexed: &str,
-        out: W,
-    ) -> io::Result<Self> {
-        let mut properties = WriterProperties::builder()
-            .set_dictionary_enabled(false)
-            .set_statistics_enabled(EnabledStatistics::None)
-            .set_offset_index_disabled(true)
-            .set_column_statistics_enabled(ColumnPath::from(indexed), EnabledStatistics::Chunk);
-        for column in repeated {
-            properties = properties.set_column_dictionary_enabled(ColumnPath::from(*column), true);
-        }
-        Self::with(schema, metadata, properties, out)
-    }
-
-    fn with(
-        schema: &str,
-        metadata: Vec<(&str, String)>,
-        properties: WriterPropertiesBuilder,
-        out: W,
-    ) -> io::Result<Self> {
-        let schema = parse_message_type(schema).map_err(io::Error::other)?;
-        let metadata = metadata
-            .into_iter()
-            .map(|(key, value)| KeyValue::new(format!("gridseal.{key}"), value));
-        let properties = properties
-            .set_created_by("gridseal".to_owned())
-            .set_compression(Compression::SNAPPY)
-            .set_key_value_metadata(Some(metadata.collect()));
-        let file = SerializedFileWriter::new(out, Arc::new(schema), Arc::new(properties.build()));
-        Ok(Writer {
-            file: file.map_err(io::Error::other)?,
-        })
+    /// Starts a table with this layout in `out`.
+    pub fn with(layout: &Layout, metadata: Vec<(&str, String)>, out: W) -> io::Result<Self> {
+        let mut file =
+            SerializedFileWriter::new(out, Arc::clone(&layout.schema), Arc::clone(&layout.properties))?;
+        key_values(metadata).for_each(|pair| file.append_key_value_metadata(pair));
+        Ok(Writer { file })
     }
 
     /// Writes one row group, column by column in the order of the schema.
@@ -91,6 +101,15 @@ impl<W: Write + Send> Writer<W> {
     /// Writes the footer and returns the output.
     pub fn finish(self) -> io::Result<W> {
         self.file.into_inner().map_err(io::Error::other)
+    }
+}
+
+impl Writer<Vec<u8>> {
+    /// Writes the footer and returns the file.
+    pub fn into_file(mut self) -> io::Result<File> {
+        let footer = self.file.finish()?;
+        let content = std::mem::take(self.file.inner_mut());
+        Ok(File { content, footer })
     }
 }
 

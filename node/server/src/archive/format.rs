@@ -26,7 +26,7 @@ use std::io;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
-use gridseal_table::{Table, Text, Writer};
+use gridseal_table::{File, Layout, Table, Text, Writer};
 use ledger::base::canonical::{Canonical, Encoder};
 use ledger::crypto::merkle::Frontier;
 use ledger::model::contract::Terms;
@@ -97,6 +97,8 @@ const NAMED: usize = 1024;
 /// What a statement and a seal take in their files, at most, nearly always.
 const STATEMENT_BYTES: usize = 32;
 const SEAL_BYTES: usize = 512;
+/// The same for page headers and footers.
+const FOOTER_BYTES: usize = 8192;
 
 /// Both files of an epoch; or of its supplement, if its group holds it up to `grouped`.
 ///
@@ -110,23 +112,43 @@ pub(super) fn encode(
 ) -> io::Result<Vec<(Attachment, Bytes)>> {
     let late = if grouped.is_some() { "-late" } else { "" };
     let prefix = format!("{:0>13}{late}", archived.epoch());
-    let tables = TABLES.into_iter().zip(tables(archived, grouped, cluster, names)?);
+    let tables = TABLES
+        .into_iter()
+        .zip(tables(&layouts()?, archived, grouped, cluster, names)?);
     Ok(tables
-        .map(|(table, content)| named(&prefix, table, content))
+        .map(|(table, file)| named(&prefix, table, file.content.into()))
         .collect())
 }
 
-/// The contents of those files.
+/// The layouts of the [`TABLES`].
+pub(super) fn layouts() -> io::Result<[Layout; 2]> {
+    Ok([
+        Layout::lean(STATEMENTS, &["from", "to", "kind", "label"], &[], "epoch")?,
+        Layout::lean(SEALS, &[], &["digest", "root"], "epoch")?,
+    ])
+}
+
+/// Sizes that an epoch's [`TABLES`] rarely exceed.
+pub(super) fn capacities(archived: &ArchivedEpoch) -> [usize; 2] {
+    [
+        archived.len() * STATEMENT_BYTES,
+        archived.seal_count() * SEAL_BYTES,
+    ]
+    .map(|rows| rows + FOOTER_BYTES)
+}
+
+/// The contents of an epoch's or a supplement's files.
 pub(super) fn tables(
+    layouts: &[Layout; 2],
     archived: &ArchivedEpoch,
     grouped: Option<Extent>,
     cluster: ClusterId,
     names: &Names,
-) -> io::Result<[Bytes; 2]> {
+) -> io::Result<[File; 2]> {
     let skipped = usize::try_from(grouped.map_or(0, |extent| extent.statements)).map_err(io::Error::other)?;
     Ok([
-        statements(archived, skipped, cluster, names)?.into(),
-        seals(archived, grouped.map(|extent| extent.block), cluster)?.into(),
+        statements(&layouts[0], archived, skipped, cluster, names)?,
+        seals(&layouts[1], archived, grouped.map(|extent| extent.block), cluster)?,
     ])
 }
 
@@ -238,24 +260,20 @@ impl<T> NumberTable<T> {
 
 /// The statements after the first `skipped`.
 fn statements(
+    layout: &Layout,
     archived: &ArchivedEpoch,
     skipped: usize,
     cluster: ClusterId,
     names: &Names,
-) -> io::Result<Vec<u8>> {
+) -> io::Result<File> {
     let epoch = epoch_number(archived.epoch());
     // In the order of their variants.
     let kinds: Vec<Text> = KindName::ALL
         .iter()
         .map(|kind| Text::from(kind.as_str()))
         .collect();
-    let mut writer = Writer::lean(
-        STATEMENTS,
-        notes("statements", cluster, archived.epoch()),
-        &["from", "to", "kind", "label"],
-        "epoch",
-        Vec::with_capacity(archived.len() * STATEMENT_BYTES),
-    )?;
+    let out = Vec::with_capacity(capacities(archived)[0]);
+    let mut writer = Writer::with(layout, notes("statements", cluster, archived.epoch()), out)?;
     for rows in row_groups(archived.rows().skip(skipped)) {
         let signed = || rows.iter().map(|row| row.signed());
         writer.group(|group| {
@@ -295,15 +313,20 @@ fn statements(
             group.numbers(rows.iter().map(|row| row.subject))
         })?;
     }
-    writer.finish()
+    writer.into_file()
 }
 
 /// The seals in blocks after `block`.
-fn seals(archived: &ArchivedEpoch, block: Option<u64>, cluster: ClusterId) -> io::Result<Vec<u8>> {
+fn seals(
+    layout: &Layout,
+    archived: &ArchivedEpoch,
+    block: Option<u64>,
+    cluster: ClusterId,
+) -> io::Result<File> {
     let mut notes = notes("seals", cluster, archived.epoch());
     notes.push(("rest", BASE64_STANDARD.encode(archived.rest())));
-    let out = Vec::with_capacity(archived.seal_count() * SEAL_BYTES);
-    let mut writer = Writer::lean(SEALS, notes, &[], "epoch", out)?;
+    let out = Vec::with_capacity(capacities(archived)[1]);
+    let mut writer = Writer::with(layout, notes, out)?;
     for rows in row_groups(archived.seals().filter(|row| Some(row.record.index) > block)) {
         let seals = || rows.iter().map(|row| &*row.record.seal);
         let records = || rows.iter().map(|row| &row.record);
@@ -331,7 +354,7 @@ fn seals(archived: &ArchivedEpoch, block: Option<u64>, cluster: ClusterId) -> io
             group.optional_texts(encoded(rows.iter().map(|row| row.frontier.as_ref())))
         })?;
     }
-    writer.finish()
+    writer.into_file()
 }
 
 fn row_groups<T>(mut rows: impl Iterator<Item = T>) -> impl Iterator<Item = Vec<T>> {
@@ -342,9 +365,9 @@ fn row_groups<T>(mut rows: impl Iterator<Item = T>) -> impl Iterator<Item = Vec<
 
 /// The canonical bytes of these values, in one shared buffer.
 fn encoded<'a, T: Canonical + 'a>(
-    values: impl Iterator<Item = Option<&'a T>>,
+    values: impl ExactSizeIterator<Item = Option<&'a T>>,
 ) -> impl Iterator<Item = Option<Text>> {
-    let mut out = Encoder::new();
+    let mut out = Encoder::with_capacity(values.len() * 2 * size_of::<T>());
     let mut length = |value: &T| {
         let start = out.as_bytes().len();
         value.encode(&mut out);

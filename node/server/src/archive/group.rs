@@ -31,12 +31,19 @@ pub(super) fn encode(epochs: &[ArchivedEpoch], cluster: ClusterId, names: &Names
         return Err(io::Error::other("a group has no epochs"));
     };
     let prefix = format!("{:0>13}-{:0>13}", first.epoch(), last.epoch());
-    let mut joined = TABLES.map(|table| (table, Concatenation::new("epoch"), Vec::new()));
+    let layouts = format::layouts()?;
+    let mut joined = [0, 1].map(|table| {
+        let capacity = epochs
+            .iter()
+            .map(|archived| format::capacities(archived)[table])
+            .sum();
+        (TABLES[table], Concatenation::new("epoch", capacity), Vec::new())
+    });
     let mut parts = Vec::with_capacity(epochs.len());
     for archived in epochs {
-        let tables = format::tables(archived, None, cluster, names)?;
+        let tables = format::tables(&layouts, archived, None, cluster, names)?;
         for ((_, file, ranges), table) in joined.iter_mut().zip(tables) {
-            ranges.push(file.push(&table)?);
+            ranges.push(file.push(table)?);
         }
         parts.push(GroupPart {
             slices: Vec::with_capacity(TABLES.len()),
