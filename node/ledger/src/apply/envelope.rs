@@ -10,7 +10,7 @@ impl Ledger {
     /// What was asked under an envelope's name, by its digest, and what it was answered; while that is remembered.
     pub fn remembered(&self, id: &EnvelopeRef) -> Option<(Digest, &Outcome)> {
         let known = self.nonces.entries().get(id)?;
-        Some((known.action, &known.outcome))
+        Some((known.action, known.outcome.get()))
     }
 
     /// Whether an envelope would be let in at the ledger's present time, were it not a retry: what a node checks before it
@@ -50,7 +50,7 @@ impl Ledger {
     /// time are not checked.
     pub fn is_new_and_authorized(&self, envelope: &Envelope) -> bool {
         let (signer, action) = (&envelope.signer, &envelope.action);
-        self.remembered(&envelope.id()).is_none()
+        !self.nonces.entries().contains_key(&envelope.id())
             && self.knows(signer, action)
             && self.authorize(signer, action, &action.digest()).is_ok()
     }

@@ -5,7 +5,6 @@ use crate::base::units::Epoch;
 use crate::crypto::digest::{Digest, digest};
 use crate::crypto::merkle::Frontier;
 use crate::log::block::{Block, Chain};
-use crate::log::envelope::EnvelopeRef;
 use crate::log::genesis::Genesis;
 use crate::model::asset::{Asset, Assets, Handle};
 use crate::model::contract::{Contract, Contracts, Record, TermsHistory};
@@ -15,7 +14,7 @@ use crate::state::access::Access;
 use crate::state::archive::{Archive, Groups};
 use crate::state::journal::{Book, SealRecord};
 use crate::state::ledger::Ledger;
-use crate::state::nonce::NonceEntry;
+use crate::state::nonce::NonceTable;
 use crate::state::snapshot::{
     BEFORE_ACCESS, BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RULES, Bounds, Captured,
     OLDEST, SnapshotError, VERSION, decode_stored, inconsistent, restore_seals,
@@ -49,7 +48,6 @@ impl Ledger {
         self.now.encode(&mut out);
         self.state.encode(&mut out);
         let mut behind = Encoder::new();
-        self.nonces.entries().encode(&mut behind);
         self.membership.encode(&mut behind);
         self.chain.blocks.encode(&mut behind);
         self.chain.certified.encode(&mut behind);
@@ -84,6 +82,7 @@ impl Ledger {
                 .map(|roster| Arc::clone(&roster.meters))
                 .collect(),
             books: self.epochs.clone(),
+            nonces: self.nonces.capture(),
             behind: behind.into_bytes(),
         }
     }
@@ -134,11 +133,9 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
             return Err(inconsistent("order of epochs"));
         }
         let book = decode_book(&ledger, bounds, epoch, old_labels.as_deref(), from)?;
-        ledger.epochs.insert(epoch, Arc::new(book));
+        *ledger.epochs.entry(epoch) = Arc::new(book);
     }
-    for (id, remembered) in BTreeMap::<EnvelopeRef, NonceEntry>::decode(from)? {
-        ledger.nonces.remember(id, remembered);
-    }
+    ledger.nonces = NonceTable::decode(from)?;
     ledger.membership = Canonical::decode(from)?;
     let blocks: BTreeMap<u64, Block> = Canonical::decode(from)?;
     ledger.chain = Chain::restore(blocks, Canonical::decode(from)?).ok_or(inconsistent("blocks"))?;

@@ -112,7 +112,7 @@ impl Ledger {
         };
         self.archive.assert_live(batch.epoch);
         let rules = self.rules_of(batch.epoch);
-        let book = Arc::make_mut(self.epochs.entry(batch.epoch).or_default());
+        let book = Arc::make_mut(self.epochs.entry(batch.epoch));
         let label = book.labels.number(&batch.label);
         let mut transcript = Vec::with_capacity(batch.rows.len() * 24);
         for row in batch.rows.iter() {

@@ -10,4 +10,5 @@ pub mod nonce;
 pub mod rules_version;
 pub mod snapshot;
 pub(crate) mod stored;
+mod stored_outcome;
 pub(crate) mod symbols;

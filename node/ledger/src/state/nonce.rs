@@ -4,39 +4,40 @@
 //! refused. An entry expires with its `not_after`, after which the envelope itself is refused. A retry signed with a later
 //! `not_after` extends the entry. Time skipped by a [`crate::Body::Jump`] doesn't count, because no client could retry during the outage.
 
-use crate::base::canonical::canonical_struct;
+use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::units::Timestamp;
 use crate::crypto::digest::Digest;
 use crate::log::envelope::{Envelope, EnvelopeRef};
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
+use crate::state::stored_outcome::{SealLists, StoredOutcome};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The stored outcome of an envelope.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct NonceEntry {
+#[derive(Debug)]
+pub(crate) struct NonceEntry<O = StoredOutcome> {
     pub(crate) not_after: Timestamp,
     pub(crate) action: Digest,
-    pub(crate) outcome: Outcome,
+    pub(crate) outcome: O,
 }
 
-canonical_struct!(NonceEntry {
-    not_after,
-    action,
-    outcome
-});
-
 /// The table, and its order of forgetting.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Default)]
 pub(crate) struct NonceTable {
     entries: BTreeMap<EnvelopeRef, NonceEntry>,
     by_time: BTreeSet<(Timestamp, EnvelopeRef)>,
+    seal_lists: SealLists,
 }
 
 impl NonceTable {
-    pub(crate) fn remember(&mut self, id: EnvelopeRef, remembered: NonceEntry) {
+    pub(crate) fn remember(&mut self, id: EnvelopeRef, remembered: NonceEntry<Outcome>) {
         self.by_time.insert((remembered.not_after, id));
-        self.entries.insert(id, remembered);
+        let stored = NonceEntry {
+            not_after: remembered.not_after,
+            action: remembered.action,
+            outcome: self.seal_lists.store(remembered.outcome),
+        };
+        self.entries.insert(id, stored);
     }
 
     pub(crate) fn forget_before(&mut self, now: Timestamp) {
@@ -44,6 +45,7 @@ impl NonceTable {
             self.by_time.remove(&(not_after, id));
             self.entries.remove(&id);
         }
+        self.seal_lists.drop_unused();
     }
 
     /// Remembers every entry `ms` milliseconds longer.
@@ -69,10 +71,74 @@ impl NonceTable {
             self.by_time.insert((envelope.not_after, id));
             known.not_after = envelope.not_after;
         }
-        Ok(Some(known.outcome.clone()))
+        Ok(Some(known.outcome.to_outcome()))
     }
 
     pub(crate) fn entries(&self) -> &BTreeMap<EnvelopeRef, NonceEntry> {
         &self.entries
+    }
+
+    /// The table for a snapshot: a map from envelopes to `not_after`, the action's digest and the outcome.
+    pub(crate) fn capture(&self) -> CapturedNonces {
+        let (mut out, mut deferred) = (Encoder::new(), Vec::new());
+        out.count(self.entries.len());
+        for (id, known) in &self.entries {
+            id.encode(&mut out);
+            known.not_after.encode(&mut out);
+            known.action.encode(&mut out);
+            match known.outcome.lists_seals() {
+                true => deferred.push((out.as_bytes().len(), known.outcome.clone())),
+                false => known.outcome.get().encode(&mut out),
+            }
+        }
+        let bytes = out.into_bytes();
+        CapturedNonces { bytes, deferred }
+    }
+
+    /// Reads a captured table, entry by entry, so that lists of seals are shared from the start.
+    pub(crate) fn decode(from: &mut Decoder<'_>) -> Result<NonceTable, DecodeError> {
+        let mut table = NonceTable::default();
+        for _ in 0..from.count()? {
+            let id = EnvelopeRef::decode(from)?;
+            let remembered = NonceEntry {
+                not_after: Canonical::decode(from)?,
+                action: Canonical::decode(from)?,
+                outcome: Canonical::decode(from)?,
+            };
+            if table
+                .entries
+                .last_key_value()
+                .is_some_and(|(last, _)| *last >= id)
+            {
+                return Err(DecodeError::Invalid {
+                    what: "order of a map",
+                });
+            }
+            table.remember(id, remembered);
+        }
+        Ok(table)
+    }
+}
+
+/// A table's canonical bytes, except for the outcomes that list seals. Those are encoded later, while the ledger isn't locked.
+#[derive(Debug)]
+pub(crate) struct CapturedNonces {
+    bytes: Vec<u8>,
+    /// Each with the offset in `bytes` at which it belongs.
+    deferred: Vec<(usize, StoredOutcome)>,
+}
+
+impl CapturedNonces {
+    /// Writes all bytes, in pieces.
+    pub(crate) fn encode(self, mut write: impl FnMut(&[u8])) {
+        let (mut out, mut written) = (Encoder::new(), 0);
+        for (offset, outcome) in self.deferred {
+            write(&self.bytes[written..offset]);
+            written = offset;
+            out.clear();
+            outcome.to_outcome().encode(&mut out);
+            write(out.as_bytes());
+        }
+        write(&self.bytes[written..]);
     }
 }

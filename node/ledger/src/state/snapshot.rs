@@ -24,6 +24,7 @@
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::chunks::Chunks;
+use crate::base::epoch_map::EpochMap;
 use crate::base::units::Epoch;
 use crate::crypto::digest::{finish, hasher};
 use crate::crypto::merkle::Frontier;
@@ -32,9 +33,9 @@ use crate::model::asset::{AssetId, Handle, Links};
 use crate::model::contract::Record;
 use crate::state::archive_row::Row;
 use crate::state::journal::{Book, SealRecord};
+use crate::state::nonce::CapturedNonces;
 use crate::state::stored::Stored;
 use sha2::{Digest as _, Sha256};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub use crate::state::archive_row::Bounds;
@@ -85,8 +86,9 @@ pub struct Captured {
     pub(crate) assets: (Chunks<asset::Record>, Vec<Links>),
     pub(crate) contracts: Chunks<Record>,
     pub(crate) rosters: Vec<Arc<[AssetId]>>,
-    pub(crate) books: BTreeMap<Epoch, Arc<Book>>,
-    /// What comes behind the books.
+    pub(crate) books: EpochMap<Arc<Book>>,
+    pub(crate) nonces: CapturedNonces,
+    /// What comes after the nonces.
     pub(crate) behind: Vec<u8>,
 }
 
@@ -113,11 +115,13 @@ impl Captured {
             out.next().count(meters.len());
             meters.iter().for_each(|meter| meter.encode(out.next()));
         }
-        out.next().count(self.books.len());
-        for (epoch, book) in &self.books {
+        out.next().count(self.books.iter().len());
+        for (epoch, book) in self.books.iter() {
             epoch.encode(out.next());
             encode_book(book, &mut out);
         }
+        self.nonces
+            .encode(|bytes| bytes.chunks(PIECE / 16).for_each(|part| out.next().raw(part)));
         out.append(self.behind);
         out.finish();
     }

@@ -71,7 +71,8 @@ impl Archive {
         let ready_at = *ready_at.borrow();
         let ready = ready_at.is_some() && ledger.applied() >= ready_at;
         let held = ledger.memory_usage();
-        let pace = match self.limits.is_full(held) || (ready && self.limits.is_late(held)) {
+        let is_late = self.limits.is_late(held) || ledger.has_archive_backlog();
+        let pace = match self.limits.is_full(held) || (ready && is_late) {
             true => Priority::Beside,
             false => Priority::Behind,
         };

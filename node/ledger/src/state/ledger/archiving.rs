@@ -15,11 +15,11 @@ use std::sync::Arc;
 impl Ledger {
     /// The oldest epoch that the policy selects for eviction and that can be evicted, without regard to groups.
     pub fn evictable(&self, policy: &EvictionPolicy) -> Option<Epoch> {
-        let newest = self.epochs.last_key_value()?.0.get();
+        let newest = self.newest_epoch()?.get();
         let now = self.now.get().checked_div(self.epoch_ms()?)?;
         let reference = newest.min(now);
         let mut held = self.memory_usage();
-        for (epoch, book) in &self.epochs {
+        for (epoch, book) in self.epochs.iter() {
             let aged = epoch.get().saturating_add(policy.after_epochs) < reference;
             if !aged && !held.exceeds(policy.keep_seals, policy.keep_statements) {
                 return None;
@@ -37,7 +37,7 @@ impl Ledger {
 
     /// The newest epoch in memory, from which the age of others is measured.
     pub fn newest_epoch(&self) -> Option<Epoch> {
-        self.epochs.last_key_value().map(|(epoch, _)| *epoch)
+        self.epochs.keys().next_back().copied()
     }
 
     /// The size of the epochs in memory that have seals, evictable or not.
@@ -146,7 +146,7 @@ impl Ledger {
                 }
             }
         }
-        self.epochs.insert(epoch, Arc::clone(&archived.book));
+        *self.epochs.entry(epoch) = Arc::clone(&archived.book);
         true
     }
 

@@ -36,7 +36,7 @@ impl Ledger {
     /// The book of an epoch, to be changed.
     pub(crate) fn book_mut(&mut self, epoch: Epoch) -> &mut Book {
         self.archive.assert_live(epoch);
-        Arc::make_mut(self.epochs.entry(epoch).or_default())
+        Arc::make_mut(self.epochs.entry(epoch))
     }
 
     /// What the numbers in a book's statements mean.
@@ -87,7 +87,7 @@ impl Ledger {
         self.allocations.booked(epoch, &stored);
         self.assets.booked(stored.from, stored.id.index);
         self.assets.booked(stored.to, stored.id.index);
-        let book = Arc::make_mut(self.epochs.entry(epoch).or_default());
+        let book = Arc::make_mut(self.epochs.entry(epoch));
         let (assets, contracts) = (self.assets.records(), self.contracts.records());
         book.push(epoch, stored, assets, contracts, &mut self.leaves);
         SymbolTable {

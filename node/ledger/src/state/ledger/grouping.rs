@@ -196,6 +196,17 @@ impl Ledger {
         Some(ArchiveTask::Group(epochs.collect()))
     }
 
+    /// Whether more than one group's worth is waiting for the archive.
+    pub fn has_archive_backlog(&self) -> bool {
+        let groups = &self.archive.groups;
+        let released = groups.released.iter().filter_map(|epoch| self.epochs.get(epoch));
+        let released = released.filter(|book| self.can_evict(book));
+        let size = released.fold(MemoryUsage::default(), |sum, book| {
+            sum.plus(MemoryUsage::of(book))
+        });
+        groups.planned.len() > 1 || size.exceeds(GROUP_SEALS, GROUP_STATEMENTS)
+    }
+
     /// Whether these epochs are the next planned group. They aren't if the ledger was replaced by a snapshot since.
     pub fn is_next_group(&self, epochs: &[ArchivedEpoch]) -> bool {
         self.archive.groups.planned.front().is_some_and(|planned| {

@@ -30,6 +30,7 @@ pub use self::preparation::PreparationStep;
 
 use self::preparation::Prepared;
 use crate::base::canonical::{Canonical, Encoder};
+use crate::base::epoch_map::EpochMap;
 use crate::base::units::{Epoch, Timestamp};
 use crate::crypto::digest::{ClusterId, Digest};
 use crate::crypto::key::PublicKey;
@@ -70,7 +71,7 @@ pub struct Ledger {
     pub(crate) contracts: Contracts,
     pub(crate) rosters: Rosters,
     /// Shared with snapshots and archives in the making: a book is cloned if it changes before they are through.
-    pub(crate) epochs: BTreeMap<Epoch, Arc<Book>>,
+    pub(crate) epochs: EpochMap<Arc<Book>>,
     pub(crate) archive: Archive,
     pub(crate) nonces: NonceTable,
     pub(crate) membership: Membership,
@@ -153,7 +154,7 @@ impl Ledger {
             assets: Assets::new(),
             contracts: Contracts::default(),
             rosters: Rosters::new(),
-            epochs: BTreeMap::new(),
+            epochs: EpochMap::default(),
             archive: Archive::default(),
             nonces: NonceTable::default(),
             membership: Membership::default(),

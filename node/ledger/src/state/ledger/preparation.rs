@@ -97,8 +97,8 @@ impl Ledger {
     /// The next step that would make sealing the next epoch quicker, if there is one. Call it between entries.
     pub fn next_preparation(&mut self) -> Option<PreparationStep<'_>> {
         let epoch = self.choose_prepared_epoch()?;
-        let mut counts = self.epochs.range(epoch..).map(|(_, book)| book.statements.len());
-        let (statements, following) = (counts.next()?, counts.next().unwrap_or(0));
+        let count = |nth| Some(self.epochs.range(epoch..).nth(nth)?.1.statements.len());
+        let (statements, following) = (count(0)?, count(1).unwrap_or(0));
         let (assets, contracts) = (self.assets.records().len(), self.contracts.records().len());
         let allocates = contracts > 0 && self.in_force.rules == Rules::Two;
         let cache = &mut self.allocations;

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use ledger::base::chunks::Chunks;
+use ledger::base::epoch_map::EpochMap;
 use ledger::crypto::merkle;
 use ledger::log::event::Sealed;
 use ledger::model::seal::Seal;
@@ -61,9 +62,12 @@ impl Batch {
     /// # Errors
     /// The first seal that differs from the ledger's.
     pub(crate) fn hash(self) -> Result<Vec<Hashed>, String> {
-        let hash =
-            |(job, before): (Job, Hashes)| job.hash(before, &self.statements, &self.names, &self.leaves);
-        self.jobs.into_iter().map(hash).collect()
+        // `collect` would reuse the jobs' buffer, which is three times as large, and keep it until the entry ends.
+        let mut hashed = Vec::with_capacity(self.jobs.len());
+        for (job, before) in self.jobs {
+            hashed.push(job.hash(before, &self.statements, &self.names, &self.leaves)?);
+        }
+        Ok(hashed)
     }
 }
 
@@ -172,6 +176,11 @@ impl PendingSeals {
             return None;
         };
         let seals = self.epochs.entry(job.seal.epoch).or_default();
+        if seals.jobs.capacity() == 0 && seals.count == self.count {
+            seals
+                .jobs
+                .reserve(self.claimed.min(self.batch_weight / SEAL_WEIGHT));
+        }
         seals.weight += job.open.len() + SEAL_WEIGHT;
         seals.jobs.push((job, before));
         if seals.weight < self.batch_weight {
@@ -192,7 +201,7 @@ impl PendingSeals {
     pub(super) fn finish(
         &mut self,
         batches: Vec<Vec<Hashed>>,
-        books: &mut BTreeMap<Epoch, EpochBook>,
+        books: &mut EpochMap<Box<EpochBook>>,
         names: &AssetNumbers,
     ) -> Result<Vec<Digest>, String> {
         const LOST: &str = "the shadow ledger has lost a seal that it was hashing";

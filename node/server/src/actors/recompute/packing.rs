@@ -16,8 +16,25 @@ const RECORD_BYTES: usize = 224;
 
 /// Energy and CO2.
 type Pair = (i128, i128);
-/// An asset, its seal's version, its balance, its hashes, its foreign flows and its lines.
-type Record<'a> = (AssetNum, u32, [Pair; 4], &'a [u8], [Pair; 2], Vec<(Line, Pair)>);
+/// An asset, its seal's version, its balance, its foreign flows and its lines. Its hashes follow as canonical bytes.
+type Record = (AssetNum, u32, [Pair; 4], [Pair; 2], Vec<(Line, Pair)>);
+
+/// Appends postcard's output to a vector. Most numbers take one byte, for which its own flavours call `memcpy`.
+struct Append<'a>(&'a mut Vec<u8>);
+
+impl postcard::ser_flavors::Flavor for Append<'_> {
+    type Output = ();
+
+    #[inline]
+    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
+        self.0.push(byte);
+        Ok(())
+    }
+
+    fn finalize(self) -> postcard::Result<()> {
+        Ok(())
+    }
+}
 
 impl EpochBook {
     /// Packs the book, unless something in it is open.
@@ -45,15 +62,15 @@ impl EpochBook {
             let account = account.unwrap_or(&nothing);
             let pair = |mix: EnergyCo2| (mix.energy, mix.co2);
             let lines = account.lines.iter().map(|(line, mix)| (*line, pair(*mix)));
-            let record: Record<'_> = (
+            let record: Record = (
                 asset,
                 past.version,
                 balance.map(|flow| (flow.energy, flow.co2)),
-                hashes.as_bytes(),
                 [account.got, account.gave].map(pair),
                 lines.collect(),
             );
-            packed = postcard::to_extend(&record, packed).ok()?;
+            postcard::serialize_with_flavor(&record, Append(&mut packed)).ok()?;
+            packed.extend_from_slice(hashes.as_bytes());
         }
         Some(packed)
     }
@@ -66,12 +83,12 @@ impl EpochBook {
         self.accounts = (self.rules == Some(Rules::Two)).then(Accounts::default);
         let mut rest = &*packed;
         while !rest.is_empty() {
-            let record: Record<'_>;
+            let record: Record;
             (record, rest) = postcard::take_from_bytes(rest).ok()?;
-            let (asset, version, balance, hashes, foreign, lines) = record;
+            let (asset, version, balance, foreign, lines) = record;
             let [production, consumption, inflow, outflow] =
                 balance.map(|(energy, co2)| Flow { energy, co2 });
-            let mut hashes = Decoder::new(hashes);
+            let mut hashes = Decoder::new(rest);
             let past = SealedPart {
                 version,
                 sealed: Balance {
@@ -85,6 +102,7 @@ impl EpochBook {
                     frontier: Frontier::decode(&mut hashes).ok()?,
                 }),
             };
+            rest = &rest[rest.len() - hashes.remaining()..];
             self.restore(asset, past);
             if let Some(accounts) = &mut self.accounts {
                 let (account, mix) = (accounts.entry(asset), |(energy, co2)| EnergyCo2 { energy, co2 });

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::sync::Arc;
 
+use ledger::base::epoch_map::EpochMap;
 use ledger::log::event::{JournalImage, Sealed};
 use ledger::model::balance::Balance;
 use ledger::model::balancing_rule::Rule;
@@ -36,7 +37,7 @@ pub(crate) struct ShadowLedger {
     pub(super) cluster: ClusterId,
     pub(super) names: AssetNumbers,
     pub(super) terms: Terms,
-    pub(super) books: BTreeMap<Epoch, EpochBook>,
+    pub(super) books: EpochMap<Box<EpochBook>>,
     /// Epochs of the snapshot that no entry has touched yet.
     pub(super) deferred: BTreeMap<Epoch, Export>,
     pub(super) allocations: AllocationCache,
@@ -163,7 +164,7 @@ impl ShadowLedger {
             sealed,
             hashes: None,
         };
-        let book = self.books.entry(seal.epoch).or_default();
+        let book = self.books.entry(seal.epoch);
         let (open, before) = book.seal(asset, past, rules);
         let job = Job {
             place: cursor.seals.push(seal.epoch),
@@ -212,7 +213,7 @@ impl ShadowLedger {
 
     /// Gives an epoch under rules 2 its accounts, unless it has them. Nothing is sealed before that, so the book has all statements.
     pub(super) fn open_accounts(&mut self, epoch: Epoch) {
-        let book = self.books.entry(epoch).or_default();
+        let book = self.books.entry(epoch);
         if book.accounts.is_some() {
             return;
         }
@@ -230,12 +231,12 @@ impl ShadowLedger {
     }
 
     pub(super) fn book_of(&mut self, epoch: Epoch) -> &mut EpochBook {
-        self.books.entry(epoch).or_default()
+        self.books.entry(epoch)
     }
 
     /// Takes a settlement's statement into the journals, and into what is open of them.
     pub(super) fn settle(&mut self, row: &Row, epoch: Epoch, open: [bool; 2]) {
-        let book = self.books.entry(epoch).or_default();
+        let book = self.books.entry(epoch);
         book.settle(row, open, epoch, &self.names);
         let change = metered(row);
         if let Some(accounts) = &mut book.accounts {
@@ -265,7 +266,7 @@ impl ShadowLedger {
             self.settle(&row, epoch, open);
             return;
         }
-        let book = self.books.entry(epoch).or_default();
+        let book = self.books.entry(epoch);
         book.add(statement, [from, to], open);
         if book.accounts.is_some()
             && let Some(change) = change(statement, book, &mut self.names, &self.terms)

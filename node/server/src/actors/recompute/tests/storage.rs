@@ -16,7 +16,12 @@ fn a_sealed_epoch_is_packed_and_unpacked_for_a_correction() {
         let (mut both, mut signed) = founded(rules);
         both.apply(signed(settle(0..20, 0))).expect("no alarm");
         assert!(
-            both.memory.books[&epoch(0)].accounts.is_none(),
+            both.memory
+                .books
+                .get(&epoch(0))
+                .expect("a book")
+                .accounts
+                .is_none(),
             "nothing needs them yet"
         );
         for (action, expected) in [
