@@ -106,8 +106,10 @@ impl Signer {
                 return;
             }
             own = now;
+            let certified = self.gateway.ledger().read().certified();
             let signatures = headers
                 .drain(..)
+                .filter(|header| Some(header.index) > certified)
                 .flat_map(|header| byzantine::signed(self.falsify, header))
                 .map(|header| self.sign(&header))
                 .collect();
@@ -122,7 +124,9 @@ impl Signer {
 
     fn sign(&self, header: &Header) -> Attestation {
         let public = self.public();
-        let signature = Signature(self.key.sign(header.signing_input(&public).as_bytes()).to_bytes());
+        let input = header.signing_input(&public);
+        let signature = Signature(self.key.sign(input.as_bytes()).to_bytes());
+        public.has_signed(input.as_bytes(), &signature);
         Attestation {
             node: self.node,
             index: header.index,
