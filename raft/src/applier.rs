@@ -3,7 +3,7 @@
 //! # Invariants
 //!
 //! - The state machine, the last applied log id and the membership change under one lock, so a snapshot names exactly the
-//!   entries that it contains.
+//!   entries that it contains. A batch may hold that lock for seconds, so other tasks wait for it off the executor.
 //! - A snapshot is installed only once it is durable.
 //! - A snapshot gets its final name only once the log it covers is on disk and the entries which that log replaced are gone:
 //!   entries are applied as soon as they are queued, and after a crash a snapshot must not contradict the log.
@@ -51,6 +51,8 @@ struct Applied {
     membership: StoredMembership,
     /// Payload bytes since the last snapshot, plus the machine's extra work.
     bytes: u64,
+    /// The extra work alone.
+    extra_work: u64,
     /// A snapshot was asked for, and waits until the machine is settled.
     awaited: bool,
 }
@@ -89,6 +91,7 @@ impl Applier {
             last: None,
             membership: StoredMembership::default(),
             bytes: 0,
+            extra_work: 0,
             awaited: false,
         };
         let applier = Applier {
@@ -129,7 +132,7 @@ impl Applier {
 
     /// The members, as of the last applied entry, and where they are.
     pub(crate) fn members(&self) -> BTreeMap<u64, PeerAddr> {
-        let membership = self.applied.lock().membership.clone();
+        let membership = self.applied.lock_off_executor().membership.clone();
         membership.nodes().map(|(id, addr)| (*id, addr.clone())).collect()
     }
 
@@ -158,6 +161,7 @@ impl Applier {
             applied.last = Some(last);
             applied.membership = meta.last_membership.clone();
             applied.bytes = 0;
+            applied.extra_work = 0;
             applied.awaited = false;
             drop(applied);
             self.progress.send_replace(Some(last.index()));
@@ -169,7 +173,7 @@ impl Applier {
     /// Removes the attachments that nothing refers to any more.
     async fn sweep(&self) -> io::Result<()> {
         let keep = || -> BTreeSet<String> {
-            let mut kept = self.applied.lock().machine.attached();
+            let mut kept = self.applied.lock_off_executor().machine.attached();
             if let Some((_, newest)) = &*self.newest.lock() {
                 kept.extend(newest.attachments.iter().map(|a| a.name.clone()));
             }
@@ -223,7 +227,9 @@ impl Applier {
         block_in_place_if(large, || applied.machine.apply(committed));
         applied.last = Some(last);
         // One expensive batch alone must not make a snapshot overdue, which would not wait until the machine is settled.
-        applied.bytes += bytes as u64 + applied.machine.take_extra_work().min(self.due());
+        let extra_work = applied.machine.take_extra_work();
+        applied.bytes += bytes as u64 + extra_work.min(self.due());
+        applied.extra_work += extra_work;
         if let Some(membership) = newest_membership {
             applied.membership = membership;
         }
@@ -333,8 +339,9 @@ impl RaftStateMachine<TypeConfig> for Applier {
             last_log_id: applied.last,
             last_membership: applied.membership.clone(),
         };
-        // The one before took so long that this one is overdue.
-        let priority = match since >= due.saturating_mul(2) {
+        // It is urgent if the previous one took so long that this one is overdue, or if it saves a restart much extra work.
+        let extra_work = std::mem::take(&mut applied.extra_work);
+        let priority = match since >= due.saturating_mul(2) || extra_work >= due / 2 {
             true => Priority::Beside,
             false => Priority::Behind,
         };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -19,7 +19,8 @@ use crate::fatal::FatalReporter;
 use crate::log_store::LogStore;
 use crate::snapshot::{SnapshotFile, SnapshotStore};
 use crate::threads::{ChunkStream, Priority};
-use crate::types::{LeaderId, LogId, SnapshotMeta};
+use crate::types::{Entry, LeaderId, LogId, SnapshotMeta};
+use crate::{Capture, Committed, RestoreError, StateMachine};
 
 /// The shelf on a disk, and the newest snapshot on it.
 async fn open(disk: &MemoryDisk) -> (SnapshotStore, Option<(SnapshotMeta, SnapshotFile)>) {
@@ -39,13 +40,21 @@ fn meta(index: u64) -> SnapshotMeta {
 
 /// A log, and what feeds a machine from it.
 async fn applier(disk: &MemoryDisk, store: &SnapshotStore) -> (LogStore, Applier) {
+    applier_of(Journal::default(), disk, store).await
+}
+
+async fn applier_of(
+    machine: impl StateMachine,
+    disk: &MemoryDisk,
+    store: &SnapshotStore,
+) -> (LogStore, Applier) {
     let policy = LogPolicy {
         segment_bytes: 8 << 10,
         ..LogPolicy::default()
     };
     let log = LogStore::open(Arc::new(disk.clone()), [1; 32], 1, 9, &policy, Box::new(|_| {})).await;
     let log = log.expect("a log");
-    let machine = Box::new(Journal::default());
+    let machine = Box::new(machine);
     let (snapshots, faults) = (SnapshotPolicy::default(), FatalReporter::new());
     let applier = Applier::open(machine, log.clone(), store.clone(), None, &snapshots, 1, faults).await;
     (log, applier.expect("an empty machine"))
@@ -182,4 +191,69 @@ async fn a_snapshot_that_was_received_is_not_there_before_the_log_gave_way() {
     disk.hold(None);
     installing.await.expect("a good disk");
     assert_eq!(names(&disk).await, ["00000000000000000005.snap"]);
+}
+
+/// A machine whose every batch waits for a message from the test.
+struct Stalling {
+    applying: mpsc::Sender<()>,
+    go_on: mpsc::Receiver<()>,
+}
+
+impl StateMachine for Stalling {
+    fn apply(&mut self, _: Vec<Committed>) {
+        crate::block_in_place(|| {
+            self.applying.send(()).expect("the test waits");
+            let _ = self.go_on.recv();
+        });
+    }
+
+    fn snapshot(&mut self) -> Capture {
+        Journal::default().snapshot()
+    }
+
+    fn restore(&mut self, _: Bytes, _: u64) -> Result<(), RestoreError> {
+        Ok(())
+    }
+}
+
+/// A node on two cores has one worker thread, which also sends the heartbeats.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_snapshot_that_ends_during_a_long_batch_blocks_no_other_task() {
+    let disk = MemoryDisk::default();
+    let (store, _) = open(&disk).await;
+    let ((applying, is_applying), (release, go_on)) = (mpsc::channel(), mpsc::channel());
+    let (_log, mut applier) = applier_of(Stalling { applying, go_on }, &disk, &store).await;
+    let (mut builder, mut observer) = (applier.get_snapshot_builder().await, applier.clone());
+    let entry = Entry {
+        log_id: meta(0).last_log_id.expect("an id"),
+        payload: openraft::EntryPayload::Blank,
+    };
+    let batch = tokio::spawn(async move { applier.apply(futures::stream::iter([Ok((entry, None))])).await });
+    is_applying.recv().expect("the batch begins");
+
+    let building = tokio::spawn(async move { builder.build_snapshot().await.map(drop) });
+    let (beat, heartbeat) = mpsc::channel();
+    tokio::spawn(async move {
+        while observer
+            .get_current_snapshot()
+            .await
+            .expect("a good disk")
+            .is_none()
+        {
+            tokio::task::yield_now().await;
+        }
+        // The builder's next step is to ask the machine for its attachments.
+        for _ in 0..100 {
+            tokio::task::yield_now().await;
+        }
+        beat.send(())
+    });
+    heartbeat
+        .recv_timeout(Duration::from_secs(60))
+        .expect("the worker thread is free");
+    assert!(!building.is_finished(), "it waits for the machine");
+    release.send(()).expect("the batch waits");
+    for task in [batch, building] {
+        task.await.expect("no panic").expect("a good disk");
+    }
 }

@@ -33,7 +33,7 @@ use self::source::Source;
 pub(crate) use self::source::attachment;
 use crate::base::config::Archiving;
 use crate::runtime::feed::{ApplyEvent, Backlog};
-use crate::runtime::status::CachedCount;
+use crate::runtime::status::{self, CachedCount};
 
 /// The archive of one node.
 pub(crate) struct Archive {
@@ -291,11 +291,13 @@ impl Archive {
         let _alone = self.loading.lock().await;
         if let Some((archived, files)) = self.read_epoch(epoch, AttachmentReader::Guest).await? {
             let most = self.limits.cache_statements;
-            let gone = self
-                .ledger
-                .write()
-                .cache_archived(Arc::new(archived), &files, most);
-            raft::block_in_place(|| drop(gone));
+            raft::block_in_place(|| {
+                let gone = self
+                    .ledger
+                    .write()
+                    .cache_archived(Arc::new(archived), &files, most);
+                drop(gone);
+            });
         }
         Ok(())
     }
@@ -308,7 +310,7 @@ impl Archive {
         asset: &AssetId,
     ) -> Result<(i128, i128), AttachmentError> {
         let (statements, number, held) = {
-            let ledger = self.ledger.read();
+            let ledger = status::read(&self.ledger);
             let (Some(tables), Some(number)) = (Source::all(&ledger, epoch), ledger.asset_number(asset))
             else {
                 return Ok(ledger.exchanged(epoch, asset));
@@ -325,7 +327,7 @@ impl Archive {
         let contents = self.read(&statements, AttachmentReader::Guest).await?;
         drop(held);
         let nets = raft::block_in_place(|| format::nets(epoch, &contents, number))?;
-        let exchanged = self.ledger.read().exchanged_with(epoch, number, nets.into_iter());
+        let exchanged = status::read(&self.ledger).exchanged_with(epoch, number, nets.into_iter());
         let mut remembered = self.exchanged.lock();
         if remembered.len() >= REMEMBERED {
             remembered.clear();
@@ -355,7 +357,7 @@ impl Archive {
         reader: AttachmentReader,
     ) -> Result<Option<(ArchivedEpoch, Vec<ArchiveFile>)>, AttachmentError> {
         let (tables, bounds, held) = {
-            let ledger = self.ledger.read();
+            let ledger = status::read(&self.ledger);
             let Some(tables) = Source::all(&ledger, epoch) else {
                 return Ok(None);
             };
