@@ -52,6 +52,7 @@ pub(super) async fn run(setup: &Setup, days: u64) -> Result<Finding, Failure> {
     let seconds = import(setup, &cluster, &file, [values, 0, epochs]).await?;
     let cpu_s = cpu()? - idle;
     let (files, stored) = (archived(&cluster).await?, cluster.stored()?);
+    let peak_rss = cluster.peak_rss()?;
     let repeat = import(setup, &cluster, &file, [0, values, 0]).await?;
 
     cluster.crash().await?;
@@ -65,15 +66,16 @@ pub(super) async fn run(setup: &Setup, days: u64) -> Result<Finding, Failure> {
     Ok(Finding {
         json: json!({
             "meters": METERS, "days": days, "values": values, "seconds": seconds, "values_per_s": rate, "node_cpu_s": cpu_s,
-            "repeat_seconds": repeat, "disk_bytes": stored, "archive_files": files, "compared": values,
+            "repeat_seconds": repeat, "disk_bytes": stored, "archive_files": files, "compared": values, "peak_rss_bytes": peak_rss,
         }),
         text: format!(
             "{} values booked and sealed in {seconds:.1} s ({} a second, {cpu_s:.1} CPU seconds on the nodes), imported again in \
-             {repeat:.1} s; a node has {} MB and {} archive files; all values compared after kill -9",
+             {repeat:.1} s; a node has {} MB and {} archive files, and needed {} MiB of memory; all values compared after kill -9",
             thousands(values.into()),
             thousands(rate as i128),
             stored / 1_000_000,
-            thousands(files.into())
+            thousands(files.into()),
+            peak_rss >> 20
         ),
     })
 }

@@ -1,24 +1,25 @@
 //! Measures the time to seal a whole epoch, from a thousand assets to a million.
 //!
-//! The meters have no rules or contracts and one settlement each, so only the number of statements grows. The time runs from
-//! the request until a node reports the epoch as sealed, to exclude building a response with a million seals. It is the
+//! The meters have no rules or contracts and one settlement each, so only the number of statements grows. The time is that of
+//! `balancing.sealEpochs`, whose response doesn't list the seals; for builds without it, listing them is included. It is the
 //! median of several epochs, each sealed after the previous one is certified. The cost per seal leaves out what the request costs by
 //! itself, which is the time for an epoch of one asset.
+//!
+//! The cluster has one node. With more nodes than cores, the time would depend on whether the leader has to share its core.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::super::super::Failure;
+use super::super::super::support::sealing::seal_epochs;
 use super::super::super::table::thousands;
-use super::super::cluster::{Cluster, Setup};
+use super::super::cluster::{Cluster, Layout, Setup};
 use super::super::payload::{self, Encoder, Encoding};
 use super::super::population::{FIRST_EPOCH, Population, Slice};
 use super::super::sealer::certified_everywhere;
 use super::Finding;
-use server::client::{ApiRequest, Client};
 
 /// Assets of the epochs that are sealed.
 const SIZES: [usize; 4] = [1_000, 10_000, 100_000, 1_000_000];
@@ -26,10 +27,6 @@ const SIZES: [usize; 4] = [1_000, 10_000, 100_000, 1_000_000];
 const EPOCHS: std::ops::RangeInclusive<usize> = 5..=101;
 /// Settlements a request.
 const BATCH: usize = 8_000;
-/// Between two looks.
-const PAUSE: Duration = Duration::from_millis(1);
-/// How long an epoch may take.
-const TIMEOUT: Duration = Duration::from_secs(300);
 
 pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     let mut sizes = Vec::new();
@@ -56,7 +53,12 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
 
 /// The median time to seal an epoch of so many assets, in a fresh cluster.
 async fn median(setup: &Setup, size: usize) -> Result<Duration, Failure> {
-    let cluster = Cluster::start(setup).await?;
+    let layout = Layout {
+        nodes: 1,
+        rules: setup.rules,
+        options: String::new(),
+    };
+    let cluster = Cluster::start_as(setup, &layout).await?;
     let population = Population::flat(size);
     let encoder = payload::encoder(Encoding::Packed, &cluster.client, &population, BATCH).await?;
     let epochs = (200_000 / size).clamp(*EPOCHS.start(), *EPOCHS.end());
@@ -88,36 +90,14 @@ async fn seal(
         client.call(leader, &ask).await?.ok(&ask.action)?;
     }
     let begun = Instant::now();
-    let call = tokio::spawn(ask_to_seal(Arc::clone(client), leader, epoch));
-    let last = ApiRequest::new(
-        "balancing.isSealed",
-        &json!({"assetId": population.meter(size - 1), "epoch": epoch}),
-    )
-    .local();
-    while client.call(leader, &last).await?.ok(&last.action)? != Value::Bool(true) {
-        if begun.elapsed() > TIMEOUT {
-            return Err(Failure::Broken(format!(
-                "an epoch of {size} assets isn't sealed after {} s",
-                TIMEOUT.as_secs()
-            )));
-        }
-        sleep(PAUSE).await;
-    }
+    let sealed = seal_epochs(client, leader, &[epoch], &format!("seal-{epoch}")).await?;
     let took = begun.elapsed();
-    call.abort();
+    if sealed != [epoch] {
+        return Err(Failure::Broken(format!("epoch {epoch} had nothing to seal")));
+    }
     let status = cluster.status(leader).await?;
     let block = status["newest_block"]["index"].as_u64();
     let block = block.ok_or_else(|| Failure::Broken(format!("the leader reports no block: {status}")))?;
     certified_everywhere(client, block).await?;
     Ok(took)
-}
-
-/// The answer may be late or too long; what counts is what the ledger says.
-async fn ask_to_seal(client: Arc<Client>, node: usize, epoch: u64) {
-    let ask = ApiRequest::once(
-        "balancing.sealEpoch",
-        &json!({"epoch": epoch, "brief": true}),
-        format!("seal-{epoch}"),
-    );
-    let _ = client.send(node, &ask).await;
 }
