@@ -209,6 +209,11 @@ impl Client {
             for action in ["audit.approve", "balancing.seal", "balancing.correct"] {
                 self.call_any_node(action, &place).await?;
             }
+            // Nor is the approval of an auditor whom the rule no longer lists.
+            let other = json!({"assetId": asset, "approvals": 1, "auditors": [IDLE_AUDITOR]});
+            self.call_any_node("audit.setRule", &other).await?;
+            self.call_any_node("balancing.sealEpoch", &json!({"epoch": place["epoch"]}))
+                .await?;
             // One approval is, and it stays when the asset becomes an upstream.
             let below = json!({"assetId": BELOW_AUDITED, "balancerule": {"from": asset, "to": asset}});
             let one = json!({"assetId": asset, "approvals": 1});
