@@ -65,17 +65,7 @@ pub(super) async fn check(
         known.entry(slice.epoch).or_default().unknown.push(*slice);
     }
     let sides = population.sides();
-    let mut turns: Vec<(u64, usize)> = known
-        .iter()
-        .flat_map(|(&epoch, expected)| expected.sides(&sides).map(move |side| (epoch, side)))
-        .collect();
-    turns.sort_unstable();
-    turns.dedup();
-    // A node caches only one large archived epoch, so a run of journals is read from each before the next.
-    turns.sort_unstable_by_key(|&(epoch, side)| {
-        let run = mixed(side as u64) % sides.len().div_ceil(RUN) as u64;
-        (mixed(epoch ^ run << 40), mixed(epoch ^ (side as u64) << 40))
-    });
+    let turns = order(&known, &sides);
     let mut checked = Checked {
         compared: 0,
         of: sent.settlements(),
@@ -98,17 +88,31 @@ struct Expected {
     unknown: Vec<Slice>,
 }
 
-impl Expected {
-    /// The sides, by position, that have any of it.
-    fn sides(&self, sides: &[Side]) -> impl Iterator<Item = usize> {
-        let slices = self.acknowledged.iter().chain(&self.unknown);
-        slices.flat_map(|slice| {
-            let meters = slice.meters();
-            let first = sides.partition_point(|side| side.meters.end <= meters.start);
-            let end = sides.partition_point(|side| side.meters.start < meters.end);
-            first..end
-        })
+/// The journals to compare, as epochs and positions in `sides`. Those with acknowledged settlements come first: while the nodes are
+/// down, the load sends whole epochs that never arrive, and their empty journals could use up the time.
+fn order(known: &BTreeMap<u64, Expected>, sides: &[Side]) -> Vec<(u64, usize)> {
+    let mut turns = Vec::new();
+    for (&epoch, expected) in known {
+        for (slices, is_unknown) in [(&expected.acknowledged, false), (&expected.unknown, true)] {
+            for meters in slices.iter().map(Slice::meters) {
+                let first = sides.partition_point(|side| side.meters.end <= meters.start);
+                let end = sides.partition_point(|side| side.meters.start < meters.end);
+                turns.extend((first..end).map(|side| (epoch, side, is_unknown)));
+            }
+        }
     }
+    turns.sort_unstable();
+    turns.dedup_by_key(|(epoch, side, _)| (*epoch, *side));
+    // A node caches only one large archived epoch, so a run of journals is read from each before the next.
+    turns.sort_unstable_by_key(|&(epoch, side, is_unknown)| {
+        let run = mixed(side as u64) % sides.len().div_ceil(RUN) as u64;
+        (
+            is_unknown,
+            mixed(epoch ^ run << 40),
+            mixed(epoch ^ (side as u64) << 40),
+        )
+    });
+    turns.into_iter().map(|(epoch, side, _)| (epoch, side)).collect()
 }
 
 /// Compares one journal; returns how many statements were there.
@@ -197,4 +201,26 @@ async fn journal(
         )));
     }
     Ok(found.iter().map(|&count| u64::from(count)).sum())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn journals_with_acknowledged_settlements_are_compared_first_and_each_once() {
+        let slice = |epoch, first, len| Slice { epoch, first, len };
+        let mut known = BTreeMap::<u64, Expected>::new();
+        known.entry(0).or_default().acknowledged.push(slice(0, 0, 150));
+        for epoch in 0..20 {
+            known
+                .entry(epoch)
+                .or_default()
+                .unknown
+                .push(slice(epoch, 150, 150));
+        }
+        let mut turns = order(&known, &Population::grid(300, 0).sides());
+        turns[..2].sort_unstable();
+        assert_eq!((&turns[..2], turns.len()), (&[(0, 0), (0, 1)][..], 41));
+    }
 }
