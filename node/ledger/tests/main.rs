@@ -12,6 +12,7 @@ mod consent;
 mod generations;
 mod oracle;
 mod preparation;
+mod read_copy;
 mod readings;
 mod replay;
 mod scripts;

@@ -50,7 +50,7 @@ impl Ledger {
             None if self.access.admins.iter().eq([old]) => return Err(Refusal::LastAdmin {}),
             None => {}
         }
-        let access = &mut self.access;
+        let access = &mut *self.access;
         for keys in [&mut access.admins, &mut access.gateways] {
             if keys.remove(old) {
                 keys.extend(new);

@@ -29,7 +29,7 @@ impl Ledger {
             signatures: BTreeMap::new(),
             certified: false,
         };
-        self.chain.blocks.insert(index, block);
+        self.chain.blocks.insert(index, Arc::new(block));
         header
     }
 
@@ -38,7 +38,7 @@ impl Ledger {
         let result = self.check_attestation(attestation);
         let (node, index) = (attestation.node, attestation.index);
         if result.is_ok()
-            && let Some(block) = self.chain.blocks.get_mut(&index)
+            && let Some(block) = self.chain.blocks.get_mut(&index).map(Arc::make_mut)
         {
             block.signatures.insert(node, attestation.signature);
             self.chain.touched.insert(index);

@@ -139,7 +139,7 @@ impl Ledger {
         }
         self.cluster = genesis.cluster();
         self.membership.begin(&genesis.nodes);
-        self.access = Access::of(genesis);
+        *self.access = Access::of(genesis);
         self.genesis = Some(genesis.clone());
         Ok(Outcome::Began {
             cluster: self.cluster,

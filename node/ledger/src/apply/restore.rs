@@ -35,7 +35,7 @@ impl Ledger {
     pub fn capture(&self) -> Captured {
         let mut out = Encoder::new();
         let version = match (self.in_force.is_old(), self.readings.is_empty()) {
-            _ if self.access.joint || self.access != first_rights(self.genesis.as_ref()) => VERSION,
+            _ if self.access.joint || *self.access != first_rights(self.genesis.as_ref()) => VERSION,
             _ if !self.archive.groups.files.is_empty() => BEFORE_ACCESS,
             _ if !self.generations.recoveries.is_empty() => BEFORE_GROUPS,
             (true, _) => BEFORE_RULES,
@@ -137,9 +137,9 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
     }
     ledger.nonces = NonceTable::decode(from)?;
     ledger.membership = Canonical::decode(from)?;
-    let blocks: BTreeMap<u64, Block> = Canonical::decode(from)?;
+    let blocks: BTreeMap<u64, Arc<Block>> = Canonical::decode(from)?;
     ledger.chain = Chain::restore(blocks, Canonical::decode(from)?).ok_or(inconsistent("blocks"))?;
-    ledger.archive = Archive::decode(from)?;
+    *ledger.archive = Archive::decode(from)?;
     if version > BEFORE_RULES {
         ledger.in_force = Canonical::decode(from)?;
         if !ledger.assets.restore_dated(Canonical::decode(from)?) {
@@ -153,7 +153,7 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
         }
     }
     if version > BEFORE_READINGS {
-        ledger.readings = Canonical::decode(from)?;
+        *ledger.readings = Canonical::decode(from)?;
         if ledger.readings.keys().any(|meter| *meter >= bounds.assets) {
             return Err(inconsistent("readings"));
         }
@@ -164,7 +164,7 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
     if version > BEFORE_GROUPS {
         ledger.archive.groups = Groups::decode(from)?;
     }
-    ledger.access = match version > BEFORE_ACCESS {
+    *ledger.access = match version > BEFORE_ACCESS {
         true => Access::decode(from)?,
         false => first_rights(ledger.genesis.as_ref()),
     };

@@ -6,5 +6,6 @@ pub mod epoch_map;
 pub(crate) mod id;
 pub mod multimap;
 pub mod radix_map;
+pub(crate) mod shared;
 pub mod small_list;
 pub mod units;

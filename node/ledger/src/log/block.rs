@@ -1,6 +1,7 @@
 //! Seal blocks, which nodes sign. Each log entry that produces seals produces one block, and blocks form a hash chain.
 
 use crate::base::canonical::canonical_struct;
+use crate::base::shared::Shared;
 use crate::crypto::digest::{ClusterId, Digest, digest};
 use crate::crypto::jws;
 use crate::crypto::key::{PublicKey, Signature};
@@ -108,9 +109,9 @@ canonical_struct!(Block {
 
 /// All blocks, by index. What always holds: each names the digest of the one before, and certified blocks come
 /// before uncertified ones.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Chain {
-    pub(crate) blocks: BTreeMap<u64, Block>,
+    pub(crate) blocks: Shared<BTreeMap<u64, Arc<Block>>>,
     /// Blocks up to this index are certified.
     pub(crate) certified: Option<u64>,
     /// Blocks that got a signature since [`Chain::certify`] last looked.
@@ -119,7 +120,7 @@ pub(crate) struct Chain {
 
 impl Chain {
     /// A chain from a snapshot, if its blocks are one.
-    pub(crate) fn restore(blocks: BTreeMap<u64, Block>, certified: Option<u64>) -> Option<Chain> {
+    pub(crate) fn restore(blocks: BTreeMap<u64, Arc<Block>>, certified: Option<u64>) -> Option<Chain> {
         let mut previous = Digest::ZERO;
         for (index, block) in &blocks {
             let fits = block.header.index == *index
@@ -132,7 +133,7 @@ impl Chain {
             previous = block.digest;
         }
         Some(Chain {
-            blocks,
+            blocks: Shared::new(blocks),
             certified,
             touched: BTreeSet::new(),
         })
@@ -159,7 +160,7 @@ impl Chain {
         let first = self.certified.map_or(0, |certified| certified + 1);
         let mut certified = Vec::new();
         for (index, block) in self.blocks.range_mut(first..=newest) {
-            block.certified = true;
+            Arc::make_mut(block).certified = true;
             certified.push(*index);
         }
         self.certified = Some(newest);

@@ -114,7 +114,7 @@ pub struct Member {
 canonical_struct!(Member { node, key, peer });
 
 /// Who votes now, and which keys nodes have.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Membership {
     configs: Vec<BTreeSet<NodeId>>,
     keys: BTreeMap<NodeId, PublicKey>,

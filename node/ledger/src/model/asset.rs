@@ -4,6 +4,7 @@
 
 use crate::base::canonical::canonical_struct;
 use crate::base::chunks::Chunks;
+use crate::base::shared::Shared;
 use crate::base::units::Epoch;
 use crate::model::audit::AuditRule;
 use crate::model::balancing_rule::Rule;
@@ -152,20 +153,20 @@ impl Links {
 }
 
 /// All assets, by number and by name.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Assets {
     records: Chunks<Record>,
     /// Of the same assets.
     links: Vec<Links>,
     /// The upstreams of those whose rule isn't the same in all epochs.
-    dated: BTreeMap<Handle, ByEpoch<Links>>,
-    by_id: BTreeMap<AssetId, Handle>,
+    dated: Shared<BTreeMap<Handle, ByEpoch<Links>>>,
+    by_id: Shared<BTreeMap<AssetId, Handle>>,
     /// The same for look-ups, which every settlement makes.
     #[expect(
         clippy::disallowed_types,
         reason = "used only for lookups, so its order can't leak"
     )]
-    index: std::collections::HashMap<AssetId, Handle>,
+    index: Shared<std::collections::HashMap<AssetId, Handle>>,
 }
 
 impl Assets {
@@ -173,8 +174,8 @@ impl Assets {
         let mut assets = Assets {
             records: Chunks::default(),
             links: Vec::new(),
-            dated: BTreeMap::new(),
-            by_id: BTreeMap::new(),
+            dated: Shared::default(),
+            by_id: Shared::default(),
             index: Default::default(),
         };
         assets.push(Record::new(ROOT.clone(), 0));
@@ -331,7 +332,7 @@ impl Assets {
                 self.get_mut(upstream).downstream.insert(*handle);
             }
         }
-        self.dated = dated;
+        *self.dated = dated;
         self.dated.retain(|_, by_epoch| !by_epoch.is_constant());
         true
     }

@@ -5,6 +5,7 @@
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct, string_enum};
 use crate::base::chunks::Chunks;
 use crate::base::id::name;
+use crate::base::shared::Shared;
 use crate::base::units::{EPOCHS, Epoch, MicroCurrency, Wh};
 use crate::crypto::digest::{Digest, digest_of};
 use crate::model::asset::{AssetId, Handle};
@@ -371,10 +372,10 @@ fn last() -> Epoch {
 }
 
 /// All contracts, numbered in the order in which they were made, and by name.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Contracts {
     records: Chunks<Record>,
-    by_id: BTreeMap<ContractId, u32>,
+    by_id: Shared<BTreeMap<ContractId, u32>>,
 }
 
 impl Contracts {

@@ -138,7 +138,7 @@ impl Canonical for Rows {
 }
 
 /// A roster and which assets its meters are.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Roster {
     pub(crate) meters: Arc<[AssetId]>,
     /// [`UNNAMED`] where a meter is no asset yet, as far as this roster knows.

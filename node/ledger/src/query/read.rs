@@ -463,7 +463,7 @@ impl Ledger {
 
     /// The block that the entry at `index` made.
     pub fn block(&self, index: u64) -> Option<&Block> {
-        self.chain.blocks.get(&index)
+        self.chain.blocks.get(&index).map(|block| &**block)
     }
 
     /// The blocks from `index` on, at most `limit`.
@@ -471,21 +471,21 @@ impl Ledger {
         self.chain
             .blocks
             .range(from..)
-            .map(|(_, block)| block)
+            .map(|(_, block)| &**block)
             .take(limit)
     }
 
     /// The newest blocks from `index` on, at most `limit`, oldest first.
     pub fn newest_blocks(&self, from: u64, limit: usize) -> Vec<&Block> {
         let newest = self.chain.blocks.range(from..).rev().take(limit);
-        let mut blocks: Vec<&Block> = newest.map(|(_, block)| block).collect();
+        let mut blocks: Vec<&Block> = newest.map(|(_, block)| &**block).collect();
         blocks.reverse();
         blocks
     }
 
     /// The newest block.
     pub fn head(&self) -> Option<&Block> {
-        self.chain.blocks.last_key_value().map(|(_, block)| block)
+        self.chain.blocks.last_key_value().map(|(_, block)| &**block)
     }
 
     /// The index up to which blocks are certified.

@@ -85,7 +85,7 @@ pub enum ArchiveTask {
 pub(crate) type Planned = Vec<(Epoch, Arc<Book>)>;
 
 /// The groups that are written or planned.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Groups {
     /// The files of each written group.
     pub(crate) files: Vec<Vec<ArchiveFile>>,

@@ -79,7 +79,7 @@ impl MemoryUsage {
 }
 
 /// What stays in memory of an archived epoch.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct ArchivedEpochRef {
     pub(crate) files: Vec<ArchiveFile>,
     pub(crate) bitmap: AssetBitmap,
@@ -88,7 +88,7 @@ pub(crate) struct ArchivedEpochRef {
 }
 
 /// All archived epochs.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Archive {
     pub(crate) epochs: BTreeMap<Epoch, ArchivedEpochRef>,
     /// The cached epochs, oldest entry first.

@@ -100,7 +100,7 @@ impl Ledger {
         for (index, (own, _)) in &archived.blocks {
             let count = self.archive.leaves.entry(*index).or_default();
             *count = count.saturating_add(*own);
-            if let Some(block) = self.chain.blocks.get_mut(index)
+            if let Some(block) = self.chain.blocks.get_mut(index).map(Arc::make_mut)
                 && block.header.count == *count
             {
                 block.seals = Vec::new();
@@ -134,7 +134,7 @@ impl Ledger {
             *self.contracts.get_mut(*contract).booked.entry(epoch) = *energy;
         }
         for (index, (own, leaves)) in &archived.blocks {
-            if let Some(block) = self.chain.blocks.get_mut(index)
+            if let Some(block) = self.chain.blocks.get_mut(index).map(Arc::make_mut)
                 && block.seals.is_empty()
             {
                 block.seals.clone_from(leaves);

@@ -247,7 +247,7 @@ impl Ledger {
     /// Forgets all files if no epoch is archived, so that the snapshot equals that of a ledger that never archived.
     pub fn forget_archive_files(&mut self) {
         if self.archive.epochs.is_empty() {
-            self.archive = crate::state::archive::Archive::default();
+            *self.archive = crate::state::archive::Archive::default();
         }
     }
 }

@@ -24,6 +24,7 @@ mod archiving;
 mod books;
 mod grouping;
 mod preparation;
+mod read_copy;
 mod terms;
 
 pub use self::preparation::PreparationStep;
@@ -31,6 +32,7 @@ pub use self::preparation::PreparationStep;
 use self::preparation::Prepared;
 use crate::base::canonical::{Canonical, Encoder};
 use crate::base::epoch_map::EpochMap;
+use crate::base::shared::Shared;
 use crate::base::units::{Epoch, Timestamp};
 use crate::crypto::digest::{ClusterId, Digest};
 use crate::crypto::key::PublicKey;
@@ -69,18 +71,18 @@ pub struct Ledger {
     pub(crate) state: Digest,
     pub(crate) assets: Assets,
     pub(crate) contracts: Contracts,
-    pub(crate) rosters: Rosters,
+    pub(crate) rosters: Shared<Rosters>,
     /// Shared with snapshots and archives in the making: a book is cloned if it changes before they are through.
     pub(crate) epochs: EpochMap<Arc<Book>>,
-    pub(crate) archive: Archive,
+    pub(crate) archive: Shared<Archive>,
     pub(crate) nonces: NonceTable,
     pub(crate) membership: Membership,
-    pub(crate) access: Access,
+    pub(crate) access: Shared<Access>,
     pub(crate) chain: Chain,
     pub(crate) generations: Generations,
     pub(crate) in_force: InForce,
     /// The last of each meter.
-    pub(crate) readings: BTreeMap<Handle, Reading>,
+    pub(crate) readings: Shared<BTreeMap<Handle, Reading>>,
     /// What contracts deliver, worked out last: it follows from the rest.
     pub(crate) allocations: AllocationCache,
     /// Of the epoch that is being closed.
@@ -153,16 +155,16 @@ impl Ledger {
             state: Digest::ZERO,
             assets: Assets::new(),
             contracts: Contracts::default(),
-            rosters: Rosters::new(),
+            rosters: Shared::default(),
             epochs: EpochMap::default(),
-            archive: Archive::default(),
+            archive: Shared::default(),
             nonces: NonceTable::default(),
             membership: Membership::default(),
-            access: Access::default(),
+            access: Shared::default(),
             chain: Chain::default(),
             generations: Generations::default(),
             in_force: InForce::default(),
-            readings: BTreeMap::new(),
+            readings: Shared::default(),
             allocations: AllocationCache::default(),
             leaves: LeafHashCache::default(),
             prepared: Prepared::default(),

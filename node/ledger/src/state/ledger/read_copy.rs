@@ -1,0 +1,71 @@
+//! A copy of the ledger that serves queries while the original seals a large epoch.
+
+use crate::log::action::Action;
+use crate::log::entry::{Body, Entry};
+use crate::state::allocation_cache::AllocationCache;
+use crate::state::ledger::Ledger;
+
+/// Sealing this many assets takes tens of milliseconds.
+const LARGE_SEAL: usize = 4096;
+/// While a copy exists, sealing duplicates the epoch's earlier seals. That is worth it for up to this many per new seal.
+const COPIED_PER_SEAL: usize = 8;
+
+impl Ledger {
+    /// The present state, for queries. It shares the large tables with the original, which copies what it changes.
+    ///
+    /// It lacks the outcomes that are remembered for retries, so it must not check envelopes, apply entries or be snapshotted.
+    pub fn read_copy(&self) -> Ledger {
+        Ledger {
+            cluster: self.cluster,
+            genesis: self.genesis.clone(),
+            applied: self.applied,
+            now: self.now,
+            state: self.state,
+            assets: self.assets.clone(),
+            contracts: self.contracts.clone(),
+            rosters: self.rosters.clone(),
+            epochs: self.epochs.clone(),
+            archive: self.archive.clone(),
+            membership: self.membership.clone(),
+            access: self.access.clone(),
+            chain: self.chain.clone(),
+            generations: self.generations.clone(),
+            in_force: self.in_force.clone(),
+            readings: self.readings.clone(),
+            allocations: AllocationCache {
+                complete: self.allocations.complete.clone(),
+                ..AllocationCache::default()
+            },
+            nonces: Default::default(),
+            leaves: Default::default(),
+            prepared: Default::default(),
+        }
+    }
+
+    /// Whether an entry is expected to seal for so long that readers should get a [`Ledger::read_copy`].
+    pub fn is_large_seal(&self, entry: &Entry) -> bool {
+        let Body::Envelopes { envelopes } = &entry.body else {
+            return false;
+        };
+        let (mut work, mut copied) = (0, 0);
+        for envelope in envelopes {
+            let Action::SealEpoch { epoch, under } = &envelope.action else {
+                continue;
+            };
+            let book = self.epochs.get(epoch);
+            let open = book.map_or(0, |book| book.open.len());
+            // Without a cached allocation every contract is visited, even if nothing is open.
+            let contracts = match self.allocations.has_newest(*epoch) {
+                true => 0,
+                false => self.contracts.records().len(),
+            };
+            let sealed = match under.as_ref().and_then(|top| self.assets.handle(top.as_str())) {
+                Some(top) => open.min(self.subtree(top, *epoch).len()),
+                None => open,
+            };
+            work += sealed.max(contracts);
+            copied += book.map_or(0, |book| book.sealed);
+        }
+        work >= LARGE_SEAL.max(copied / COPIED_PER_SEAL)
+    }
+}
