@@ -17,6 +17,7 @@ mod payload;
 mod plan;
 mod population;
 mod procfs;
+mod reader;
 mod report;
 mod sealer;
 mod throttle;

@@ -53,6 +53,8 @@ pub(super) struct Row {
     pub(super) restart: Duration,
     pub(super) checked: Checked,
     pub(super) seals: Seals,
+    /// The times of reads while epochs were sealed, by consistency.
+    pub(super) reads: Vec<(&'static str, Latencies)>,
 }
 
 impl Row {
@@ -115,6 +117,12 @@ impl Row {
                 thousands(seals.seals.into()),
                 seals.epochs.at(0.5) as f64 / 1_000.0,
                 seals.certified.at(0.5) as f64 / 1_000.0
+            ));
+        }
+        for (consistency, mut times) in self.reads.iter().cloned() {
+            let [p50, p99] = [0.5, 0.99].map(|share| times.at(share) as f64 / 1_000.0);
+            note.push_str(&format!(
+                "; {consistency} reads {p50:.0} / {p99:.0} ms (p50 / p99)"
             ));
         }
         if self.pushed_back > 0 {

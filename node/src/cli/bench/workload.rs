@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::try_join_all;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use raft::DiskWork;
 use serde_json::{Value, json};
@@ -18,7 +19,7 @@ use super::population::Population;
 use super::report::{CpuShares, Row, Seals};
 use super::sealer::Sealer;
 use super::throttle::{RateLimit, Throttle};
-use super::{check, procfs};
+use super::{check, procfs, reader};
 use server::client::stream::StreamClient;
 use server::client::{ApiRequest, Client};
 
@@ -30,6 +31,9 @@ const SETUP_BATCH: usize = 5_000;
 const AT_ONCE: usize = 64;
 /// How long the nodes run on under load after the measurement, before they are killed.
 const BEFORE_THE_CRASH: Duration = Duration::from_millis(100);
+
+/// The kinds of reads that are timed while epochs are sealed.
+const CONSISTENCIES: [&str; 2] = ["linearizable", "local"];
 
 /// A timestamped sample of all processes' resource usage.
 struct Usage {
@@ -100,14 +104,21 @@ pub(super) async fn run(setup: &Setup, workload: &Workload, rate: Option<u32>) -
     });
     let begun = Instant::now();
     let progress = load.progress();
-    let marks = tokio::select! {
+    let (marks, reads) = tokio::select! {
         marks = async {
             sleep_until(begun + workload.warm_up).await;
             let from = Usage::take(&cluster).await?;
-            // However slow the machine is, there is something to measure.
-            tokio::join!(sleep_until(from.at + workload.measured), progress.notified());
-            let to = Usage::take(&cluster).await?;
-            Ok::<_, Failure>((from, to))
+            let until = from.at + workload.measured;
+            let end = async {
+                // However slow the machine is, there is something to measure.
+                tokio::join!(sleep_until(until), progress.notified());
+                Usage::take(&cluster).await
+            };
+            let (client, asset) = (&cluster.client, population.meter(0));
+            let readers = CONSISTENCIES.into_iter().filter(|_| workload.seals());
+            let readers = readers.map(|consistency| reader::time_reads(client, asset, consistency, until));
+            let (to, reads) = tokio::try_join!(end, try_join_all(readers))?;
+            Ok::<_, Failure>(((from, to), reads))
         } => marks?,
         failure = load.failed() => return Err(failure),
     };
@@ -135,6 +146,7 @@ pub(super) async fn run(setup: &Setup, workload: &Workload, rate: Option<u32>) -
         restart,
         checked,
         seals,
+        reads: CONSISTENCIES.into_iter().zip(reads).collect(),
         ..measured(workload, marks, &sent, peak_rss)
     })
 }
