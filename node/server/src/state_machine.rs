@@ -24,6 +24,7 @@ use crate::keys::peer_keys::PeerKeys;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::{ApplyEvent, Backlog, RestorePoint};
+use crate::runtime::read_view::ReadView;
 use crate::runtime::status::StatusCell;
 
 /// Blocks of which contradicting signatures are counted.
@@ -41,6 +42,8 @@ const LARGE_STEP: usize = 1024;
 /// The machine of one node.
 pub(crate) struct Machine {
     pub(crate) ledger: Arc<RwLock<Ledger>>,
+    /// Serves queries during long steps.
+    pub(crate) view: ReadView,
     /// Where the ledger stands, for whoever can't wait for it.
     pub(crate) status_cell: StatusCell,
     /// Where it tells what happened.
@@ -98,7 +101,10 @@ impl Machine {
                 applied
             }
             // Sealing an epoch takes as long as there are assets; heartbeats must not wait behind it.
-            _ if seals_epoch(&entry) => raft::block_in_place(|| ledger.apply(index, &entry)),
+            _ if seals_epoch(&entry) => raft::block_in_place(|| match ledger.is_large_seal(&entry) {
+                true => self.view.with_copy(ledger, |ledger| ledger.apply(index, &entry)),
+                false => ledger.apply(index, &entry),
+            }),
             _ => ledger.apply(index, &entry),
         };
         self.status_cell.update(ledger);
@@ -258,12 +264,13 @@ impl StateMachine for Machine {
                 Payload::Membership(configs) => ledger.apply_membership(committed.index, configs),
                 Payload::Blank => ledger.apply_blank(committed.index),
             }
+            self.status_cell.set_applied_term(committed.term);
             self.archive.plan(&mut ledger);
             self.peer_keys.publish(&ledger);
         }
         self.status_cell.update(&ledger);
         self.archive.applied(&mut ledger, certified);
-        prepare_sealing(&mut ledger);
+        prepare_sealing(&mut ledger, &self.view);
     }
 
     fn take_extra_work(&mut self) -> u64 {
@@ -371,13 +378,18 @@ pub(crate) fn capture(ledger: &Ledger, kept: Option<Contents>) -> Capture {
 }
 
 /// Runs some steps that prepare the next epoch for sealing. The batch's outcomes are already delivered.
-fn prepare_sealing(ledger: &mut Ledger) {
+fn prepare_sealing(ledger: &mut Ledger, view: &ReadView) {
     let mut done = 0;
     while done < PREPARED_PER_BATCH
         && let Some(step) = ledger.next_preparation()
     {
         done += step.size();
-        raft::block_in_place_if(step.size() >= LARGE_STEP, || step.run());
+        if step.size() >= PREPARED_PER_BATCH {
+            let run = |ledger: &mut Ledger| ledger.next_preparation().map(|step| step.run());
+            raft::block_in_place(|| view.with_copy(ledger, run));
+        } else {
+            raft::block_in_place_if(step.size() >= LARGE_STEP, || step.run());
+        }
     }
 }
 
@@ -418,11 +430,12 @@ mod tests {
     /// The machine of a node that has applied nothing yet, and what hears from it.
     fn machine(cluster: Digest) -> (Machine, mpsc::UnboundedReceiver<ApplyEvent>) {
         let ledger = Arc::new(RwLock::new(Ledger::new()));
+        let view = ReadView::new(Arc::clone(&ledger));
         let backlog = Backlog::new(8 << 20);
         let (actors, feed) = mpsc::unbounded_channel();
         // Nothing is archived here, so no file is ever touched.
         let archive = Archive::new(
-            Arc::clone(&ledger),
+            view.clone(),
             Attachments::new(Arc::new(FileDisk::new("/dev/null"))),
             Archiving::default(),
             cluster,
@@ -431,6 +444,7 @@ mod tests {
         );
         let machine = Machine {
             ledger,
+            view,
             status_cell: StatusCell::new(),
             events: Events::default(),
             waiters: Waiters::new(9),

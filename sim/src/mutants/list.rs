@@ -160,6 +160,7 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(3, "gateway-as-admin", &["authority"], "a gateway may perform admin actions"),
     mutant(4, "read-before-applied", READS, "a read obtains its read index, but does not wait until it is applied"),
     mutant(4, "read-one-short", READS, "a read waits only for the entry before its read index"),
+    mutant(4, "read-ignores-other-members", READS, "a read passes an unapplied entry that another member has applied"),
     mutant(4, "late-reader", READS, "a read joins a read-index request that is already in flight"),
     mutant(4, "follower-read-without-barrier", READS, "a follower answers a read without a read barrier"),
     mutant(4, "stale-leader-read", READS, "a leader answers reads without confirming its leadership"),

@@ -15,7 +15,6 @@ use crate::api::http::{ApiError, ApiRequest, Route, parse};
 use crate::api::reader::{self, Part, Reader};
 use crate::backend::{Backend, Receipt, RequestError};
 use crate::keys::reader_token::{self, TokenError};
-use crate::runtime::status;
 
 /// How long a node's own token lasts, in milliseconds. The node that gets it may be well ahead of this one.
 const NODE_TOKEN_MS: u64 = 60 * 60 * 1000;
@@ -165,7 +164,7 @@ pub(crate) fn restrict(backend: &dyn Backend, envelope: &[u8], mut receipt: Rece
     let reader = envelope
         .as_ref()
         .map_or(Reader::Anonymous, |envelope| Reader::Key(envelope.signer));
-    let ledger = status::read(backend.ledger());
+    let ledger = backend.query();
     let reads = |asset: &AssetId| reader.reads(&ledger, Part::Whole, asset);
     let is_shown = match &mut receipt.outcome {
         Outcome::EpochSealed { seals, held, .. } => {

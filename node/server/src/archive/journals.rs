@@ -19,7 +19,6 @@ use raft::{AttachmentError, AttachmentReader};
 use super::source::{Source, attachment};
 use super::{Archive, format};
 use crate::bill::{Draft, Journal, Proof, Query, TooLarge};
-use crate::runtime::status;
 
 /// The most bytes of archived epochs that one bill may read.
 const MOST_BYTES: u64 = 2 << 30;
@@ -37,7 +36,7 @@ impl Archive {
         query: Query,
     ) -> Result<Result<Option<Proof>, TooLarge>, AttachmentError> {
         let (epochs, number, bytes) = {
-            let ledger = status::read(&self.ledger);
+            let ledger = self.view.read();
             let epochs = query.epochs(&ledger);
             let bytes: u64 = epochs
                 .iter()
@@ -53,7 +52,7 @@ impl Archive {
         let (mut draft, mut group) = (Draft::new(query), GroupFiles::new());
         for epoch in epochs {
             let found = {
-                let ledger = status::read(&self.ledger);
+                let ledger = self.view.read();
                 match Source::all(&ledger, epoch).zip(number) {
                     Some((tables, number)) => Err((self.hold(&tables), tables, number)),
                     None => Ok(draft.copy(&ledger, epoch)),
@@ -73,7 +72,7 @@ impl Archive {
             }
             tokio::task::yield_now().await;
         }
-        Ok(Ok(raft::block_in_place(|| draft.finish(&self.ledger.read()))))
+        Ok(Ok(raft::block_in_place(|| draft.finish(&self.view.read()))))
     }
 
     async fn read_grouped(
@@ -138,7 +137,7 @@ impl Archive {
             }
             _ => Vec::new(),
         };
-        let ledger = status::read(&self.ledger);
+        let ledger = self.view.read();
         let statements = rows
             .into_iter()
             .map(|(row, label)| ledger.statement_of_row(epoch, row, label));

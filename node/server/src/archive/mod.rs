@@ -33,11 +33,14 @@ use self::source::Source;
 pub(crate) use self::source::attachment;
 use crate::base::config::Archiving;
 use crate::runtime::feed::{ApplyEvent, Backlog};
-use crate::runtime::status::{self, CachedCount};
+use crate::runtime::read_view::ReadView;
+use crate::runtime::status::CachedCount;
 
 /// The archive of one node.
 pub(crate) struct Archive {
     ledger: Arc<RwLock<Ledger>>,
+    /// The same ledger, for queries.
+    view: ReadView,
     attachments: Attachments,
     limits: Archiving,
     cluster: ClusterId,
@@ -103,7 +106,7 @@ pub struct ArchiveStatus {
 impl Archive {
     /// An archive of this ledger's epochs.
     pub(crate) fn new(
-        ledger: Arc<RwLock<Ledger>>,
+        view: ReadView,
         attachments: Attachments,
         limits: Archiving,
         cluster: ClusterId,
@@ -111,7 +114,8 @@ impl Archive {
         backlog: Arc<Backlog>,
     ) -> Archive {
         Archive {
-            ledger,
+            ledger: Arc::clone(view.ledger()),
+            view,
             attachments,
             limits,
             cluster,
@@ -293,8 +297,8 @@ impl Archive {
             let most = self.limits.cache_statements;
             raft::block_in_place(|| {
                 let gone = self
-                    .ledger
-                    .write()
+                    .view
+                    .write_cache()
                     .cache_archived(Arc::new(archived), &files, most);
                 drop(gone);
             });
@@ -310,7 +314,7 @@ impl Archive {
         asset: &AssetId,
     ) -> Result<(i128, i128), AttachmentError> {
         let (statements, number, held) = {
-            let ledger = status::read(&self.ledger);
+            let ledger = self.view.read();
             let (Some(tables), Some(number)) = (Source::all(&ledger, epoch), ledger.asset_number(asset))
             else {
                 return Ok(ledger.exchanged(epoch, asset));
@@ -327,7 +331,7 @@ impl Archive {
         let contents = self.read(&statements, AttachmentReader::Guest).await?;
         drop(held);
         let nets = raft::block_in_place(|| format::nets(epoch, &contents, number))?;
-        let exchanged = status::read(&self.ledger).exchanged_with(epoch, number, nets.into_iter());
+        let exchanged = self.view.read().exchanged_with(epoch, number, nets.into_iter());
         let mut remembered = self.exchanged.lock();
         if remembered.len() >= REMEMBERED {
             remembered.clear();
@@ -357,7 +361,7 @@ impl Archive {
         reader: AttachmentReader,
     ) -> Result<Option<(ArchivedEpoch, Vec<ArchiveFile>)>, AttachmentError> {
         let (tables, bounds, held) = {
-            let ledger = status::read(&self.ledger);
+            let ledger = self.view.read();
             let Some(tables) = Source::all(&ledger, epoch) else {
                 return Ok(None);
             };

@@ -19,7 +19,7 @@ use ledger::log::generation::Lineage;
 use ledger::{
     Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, Outcome, PublicKey, Signature, Timestamp,
 };
-use parking_lot::RwLock;
+use parking_lot::{RwLock, RwLockReadGuard};
 use raft::DiskWork;
 use serde::{Deserialize, Serialize};
 
@@ -30,7 +30,7 @@ use crate::bill::{Draft, Period, Proof, Query, TooLarge};
 use crate::fault_injection::ParentChannel;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
-use crate::runtime::status::LedgerStatus;
+use crate::runtime::status::{self, LedgerStatus};
 
 #[doc(hidden)]
 pub use crate::compat::backend_names::*;
@@ -50,6 +50,16 @@ pub trait Backend: Send + Sync + 'static {
 
     /// The ledger. Take short read guards, and never hold one across an await.
     fn ledger(&self) -> &Arc<RwLock<Ledger>>;
+
+    /// [`Backend::barrier`] for [`Backend::query`]. A node may pass committed entries that no client can have seen yet.
+    fn query_barrier(&self) -> BoxFuture<'_, Result<(), RequestError>> {
+        self.barrier()
+    }
+
+    /// A read guard for a query. During a large seal, a node gives the [state before it](Ledger::read_copy) instead of waiting.
+    fn query(&self) -> RwLockReadGuard<'_, Ledger> {
+        status::read(self.ledger())
+    }
 
     /// Where the ledger stands. In a node it never waits for the ledger, which may be held for seconds.
     fn glance(&self) -> LedgerStatus {

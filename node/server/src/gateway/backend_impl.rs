@@ -6,10 +6,11 @@ use std::time::Duration;
 use ed25519_dalek::Signer;
 use ledger::log::generation::Lineage;
 use ledger::{Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, PublicKey, Refusal, Signature};
-use parking_lot::RwLock;
+use parking_lot::{RwLock, RwLockReadGuard};
 use raft::{AttachmentError, BoxFuture};
 use tokio::time::Instant;
 
+use super::read_barrier::CatchUp;
 use super::{Gateway, admin_commands, coalescer};
 use crate::archive::ArchiveStatus;
 use crate::audit::kept_log::Part;
@@ -18,7 +19,7 @@ use crate::bill::{Period, Proof, TooLarge};
 use crate::fault_injection::ParentChannel;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
-use crate::runtime::status::{self, LedgerStatus};
+use crate::runtime::status::LedgerStatus;
 
 /// How long a client waits for this node's signature under a block.
 const SIGNATURE_PATIENCE: Duration = Duration::from_secs(1);
@@ -149,17 +150,15 @@ impl Backend for Gateway {
     }
 
     fn barrier(&self) -> BoxFuture<'_, Result<(), RequestError>> {
-        Box::pin(async move {
-            self.check_member()?;
-            let index = self.read_point().await?;
-            let applied = self.inner.replica.wait_applied(index, self.inner.patience).await;
-            applied.map_err(|error| match error {
-                raft::WaitError::Stopped => RequestError::Stopping,
-                raft::WaitError::Deadline => RequestError::NoLeader,
-            })?;
-            self.inner.freshness.renew(self.read_ledger().await.now());
-            Ok(())
-        })
+        Box::pin(self.catch_up(CatchUp::Committed))
+    }
+
+    fn query_barrier(&self) -> BoxFuture<'_, Result<(), RequestError>> {
+        Box::pin(self.catch_up(CatchUp::Visible))
+    }
+
+    fn query(&self) -> RwLockReadGuard<'_, Ledger> {
+        self.inner.view.read()
     }
 
     fn ledger(&self) -> &Arc<RwLock<Ledger>> {
@@ -231,7 +230,7 @@ impl Backend for Gateway {
         // A block that it signed before it was restarted has its signature in the log.
         let node = self.inner.replica.status().id;
         let in_log = || {
-            let ledger = status::read(&self.inner.ledger);
+            let ledger = self.query();
             let block = ledger.block(index);
             block.is_some_and(|block| block.signatures.contains_key(&node))
         };
@@ -243,7 +242,7 @@ impl Backend for Gateway {
             let deadline = Instant::now() + CERTIFICATE_PATIENCE;
             loop {
                 let applied = {
-                    let ledger = status::read(&self.inner.ledger);
+                    let ledger = self.query();
                     if ledger.block(index).is_some_and(|block| block.certified) {
                         return true;
                     }

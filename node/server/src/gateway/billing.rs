@@ -43,7 +43,7 @@ impl Gateway {
             .await
             .map_err(|_| busy)?;
         let (query, voters) = {
-            let ledger = self.read_ledger().await;
+            let ledger = self.inner.view.read();
             (Query::now(&ledger, asset, period), ledger.voters().clone())
         };
         // Each confirmation costs its voter as much as the bill, so only a quorum is asked at first.
@@ -123,7 +123,7 @@ impl Gateway {
             let _turn = self.inner.peers.confirming.acquire().await.ok()?;
             self.replica().wait_applied(query.entry, PATIENCE).await.ok()?;
             {
-                let ledger = self.read_ledger().await;
+                let ledger = self.inner.view.read();
                 query.period.clock(ledger.epoch_ms()?).ok()?;
                 let is_certified = query.block == 0 || ledger.block(query.block)?.certified;
                 (is_certified && query.block <= query.entry).then_some(())?;

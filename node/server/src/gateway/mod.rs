@@ -28,6 +28,7 @@ mod read_barrier;
 mod seal_pacing;
 mod signature_buffer;
 mod timestamp;
+mod visible_index;
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -35,7 +36,7 @@ use std::time::Duration;
 use ed25519_dalek::SigningKey;
 use ledger::log::generation::Lineage;
 use ledger::{ClusterId, EnvelopeRef, Ledger};
-use parking_lot::{RwLock, RwLockReadGuard};
+use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use raft::{Disk, Replica};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::Instant;
@@ -43,6 +44,7 @@ use tokio::time::Instant;
 use crate::audit::kept_log::KeptLog;
 pub use crate::backend::{Backend, NodeStatus, Receipt, RequestError};
 pub use crate::keys::identity::sign_envelope;
+use crate::runtime::read_view::ReadView;
 pub(crate) use admin_commands::SeenCommands;
 pub(crate) use archive_budget::ARCHIVE_SHARES;
 pub(crate) use batcher::Batcher;
@@ -98,6 +100,9 @@ pub struct Gateway {
 pub(crate) struct Inner {
     pub(crate) replica: Replica,
     pub(crate) ledger: Arc<RwLock<Ledger>>,
+    pub(crate) view: ReadView,
+    /// When a member last failed to understand a request of [`visible_index`].
+    pub(crate) older_build_seen: Mutex<Option<Instant>>,
     pub(crate) status_cell: StatusCell,
     pub(crate) events: Events,
     pub(crate) parent: OnceLock<ParentChannel>,
@@ -184,6 +189,16 @@ impl Gateway {
     /// The replica underneath, for membership and shutdown.
     pub(crate) fn replica(&self) -> &Replica {
         &self.inner.replica
+    }
+
+    #[cfg(test)]
+    pub(crate) fn backlog(&self) -> &Backlog {
+        &self.inner.backlog
+    }
+
+    #[cfg(test)]
+    pub(crate) fn view(&self) -> &ReadView {
+        &self.inner.view
     }
 
     /// This node's alarms.

@@ -25,6 +25,8 @@ pub(crate) enum Request {
     ChangeMembers(Bytes),
     /// Asks any voter to assemble this bill and sign its reference. Builds without bills answer `Malformed`.
     ConfirmBill(Query),
+    /// Asks any member for its [`Progress`]. Older builds answer `Malformed`.
+    Progress,
 }
 
 impl Request {
@@ -47,6 +49,17 @@ pub(crate) struct Report {
     pub(crate) asker_removed: bool,
     /// Whether it has seen that all members read entries of version 3.
     pub(crate) all_upgraded: bool,
+}
+
+/// How much of the log a member may have shown to clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    /// Its Raft term.
+    pub(crate) term: u64,
+    /// The index of the newest membership entry in its log.
+    pub(crate) membership_at: Option<u64>,
+    /// It has applied no later entry, not even before a restart.
+    pub(crate) applied: u64,
 }
 
 /// The answer.
@@ -72,6 +85,8 @@ pub(crate) enum Response {
     ChangeRefused(ChangeRefusal),
     /// The answer to [`Request::ConfirmBill`]; a node that doesn't sign answers `Busy`.
     BillConfirmed(ledger::Signature),
+    /// The answer to [`Request::Progress`]; a node that is starting answers `Busy`.
+    Progress(Progress),
 }
 
 const VERSION: u8 = 1;

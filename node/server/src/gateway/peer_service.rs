@@ -8,8 +8,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use bytes::Bytes;
 use ledger::base::canonical::Canonical;
 use ledger::log::block::Attestation;
-use ledger::{Envelope, Ledger, Refusal};
-use parking_lot::RwLock;
+use ledger::{Envelope, Refusal};
 use raft::{BoxFuture, ReadError, Replica, Service};
 use tokio::sync::{Mutex, Semaphore, mpsc, oneshot};
 
@@ -17,12 +16,12 @@ use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
 use super::{Gateway, Inner, archive_budget, membership_check};
-use crate::runtime::status;
+use crate::runtime::read_view::ReadView;
 
 /// The service behind the peers' port.
 pub(crate) struct PeerService {
     offers: mpsc::Sender<Offer>,
-    ledger: Arc<RwLock<Ledger>>,
+    pub(crate) view: ReadView,
     /// Known only after the replica, which serves this, has started.
     replica: Arc<OnceLock<Replica>>,
     pub(crate) prober: Arc<PeerProber>,
@@ -50,13 +49,13 @@ impl PeerService {
     /// A service that offers to the batcher and, once `replica` is set, gives read points.
     pub(crate) fn new(
         offers: mpsc::Sender<Offer>,
-        ledger: Arc<RwLock<Ledger>>,
+        view: ReadView,
         replica: Arc<OnceLock<Replica>>,
         prober: Arc<PeerProber>,
     ) -> Self {
         PeerService {
             offers,
-            ledger,
+            view,
             replica,
             prober,
             changing: Mutex::new(()),
@@ -67,9 +66,10 @@ impl PeerService {
     }
 
     /// `None` if no node sends such an envelope.
-    fn intake(&self, bytes: &[u8]) -> Option<Intake> {
+    async fn intake(&self, bytes: &[u8]) -> Option<Intake> {
         let envelope = Envelope::from_bytes(bytes).ok()?;
-        let ledger = status::read(&self.ledger);
+        // A peer's calls share one task, and its reads must not wait behind this.
+        let ledger = self.view.read_original().await;
         let refusal = ledger.check_envelope(&envelope).err();
         if matches!(refusal, Some(Refusal::BadSignature {})) {
             return None;
@@ -106,7 +106,7 @@ impl PeerService {
         let mut changes = Vec::new();
         let mut responses = Vec::new();
         for bytes in envelopes {
-            match self.intake(&bytes) {
+            match self.intake(&bytes).await {
                 Some(Intake::Propose) => taken.push(bytes),
                 Some(Intake::Check(envelope)) => changes.push(envelope),
                 // Other clients' parts don't wait for it.
@@ -151,7 +151,7 @@ impl PeerService {
     pub(super) async fn change_members(&self, envelope: &Envelope) -> Result<(), NotProposed> {
         let replica = self.replica.get().ok_or(NotProposed::NoLeader)?;
         let _turn = self.changing.try_lock().map_err(|_| NotProposed::Busy)?;
-        let checked = membership_check::check_as_leader(replica, &self.ledger, envelope).await;
+        let checked = membership_check::check_as_leader(replica, self.view.ledger(), envelope).await;
         if let Err(NotProposed::Refused(refusal)) = &checked {
             tracing::warn!(%refusal, "refused a membership change");
         }
@@ -191,7 +191,7 @@ impl Service for PeerService {
         Box::pin(async move {
             let response = match peer_protocol::decode(&request) {
                 Some(request) if request == Request::PROBE => Response::Report(self.prober.report(from)),
-                Some(Request::ChangeMembers(bytes)) => match self.intake(&bytes) {
+                Some(Request::ChangeMembers(bytes)) => match self.intake(&bytes).await {
                     Some(Intake::Check(envelope)) => respond(self.change_members(&envelope).await),
                     _ => Response::Malformed,
                 },
@@ -206,6 +206,11 @@ impl Service for PeerService {
                     }
                     None => Response::Busy,
                 },
+                Some(Request::Progress) => {
+                    let inner = self.gateway.get().and_then(Weak::upgrade);
+                    let progress = inner.and_then(|inner| Gateway { inner }.progress());
+                    progress.map_or(Response::Busy, Response::Progress)
+                }
                 Some(Request::ReadPoint) => self.read_point().await,
                 None => {
                     tracing::warn!(from, bytes = request.len(), "malformed peer request");
@@ -222,7 +227,10 @@ mod tests {
     use ed25519_dalek::{Signer as _, SigningKey};
     use futures::FutureExt as _;
     use ledger::state::archive::ArchiveFile;
-    use ledger::{Action, Body, Digest, Entry, Epoch, GramsCo2, Settlement, Signature, Timestamp, Wh};
+    use ledger::{
+        Action, Body, Digest, Entry, Epoch, GramsCo2, Ledger, Settlement, Signature, Timestamp, Wh,
+    };
+    use parking_lot::RwLock;
 
     use super::*;
     use crate::base::config::Sealing;
@@ -240,7 +248,7 @@ mod tests {
             StatusCell::new(),
             Sealing::default(),
         );
-        PeerService::new(offers, ledger, Arc::default(), prober)
+        PeerService::new(offers, ReadView::new(ledger), Arc::default(), prober)
     }
 
     fn epoch(n: u64) -> Epoch {

@@ -124,7 +124,32 @@ pub(crate) fn start_barrier(
     readers
 }
 
+/// How far a barrier waits.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum CatchUp {
+    /// For everything that is committed.
+    Committed,
+    /// For what a client may have seen ([`super::visible_index`]).
+    Visible,
+}
+
 impl Gateway {
+    pub(super) async fn catch_up(&self, goal: CatchUp) -> Result<(), RequestError> {
+        self.check_member()?;
+        let index = self.read_point().await?;
+        let applied = tokio::select! {
+            biased;
+            applied = self.inner.replica.wait_applied(index, self.inner.patience) => applied,
+            () = self.wait_visible(index), if goal == CatchUp::Visible => return Ok(()),
+        };
+        applied.map_err(|error| match error {
+            raft::WaitError::Stopped => RequestError::Stopping,
+            raft::WaitError::Deadline => RequestError::NoLeader,
+        })?;
+        self.inner.freshness.renew(self.inner.status_cell.get().now);
+        Ok(())
+    }
+
     /// Asks again and again whether a majority answers. The first answer is what was committed when the node started, so that it can say
     /// when it is ready.
     pub(crate) async fn listen(&self) {

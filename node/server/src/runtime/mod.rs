@@ -8,6 +8,7 @@ pub(crate) mod feed;
 pub(crate) mod http_server;
 mod https;
 pub(crate) mod notices;
+pub(crate) mod read_view;
 pub mod status;
 pub(crate) mod supervisor;
 

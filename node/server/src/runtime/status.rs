@@ -4,6 +4,7 @@
 //! status after each entry, before it delivers the entry's outcomes.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use ledger::log::block::{Block, Header};
@@ -14,7 +15,7 @@ use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 pub use crate::compat::status_names::*;
 
 /// How long applying most entries takes at most.
-const MOMENT: Duration = Duration::from_millis(1);
+pub(super) const MOMENT: Duration = Duration::from_millis(1);
 
 /// The ledger's status after an entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -90,19 +91,34 @@ pub(crate) fn has_uncertified(ledger: &Ledger, most: u64) -> bool {
 
 /// Shared handle to the latest ledger status.
 #[derive(Clone, Debug)]
-pub(crate) struct StatusCell(Arc<RwLock<LedgerStatus>>);
+pub(crate) struct StatusCell {
+    status: Arc<RwLock<LedgerStatus>>,
+    applied_term: Arc<AtomicU64>,
+}
 
 impl StatusCell {
     pub(crate) fn new() -> StatusCell {
-        StatusCell(Arc::new(RwLock::new(LedgerStatus::of(&Ledger::new()))))
+        StatusCell {
+            status: Arc::new(RwLock::new(LedgerStatus::of(&Ledger::new()))),
+            applied_term: Arc::default(),
+        }
     }
 
     pub(crate) fn update(&self, ledger: &Ledger) {
-        *self.0.write() = LedgerStatus::of(ledger);
+        *self.status.write() = LedgerStatus::of(ledger);
     }
 
     pub(crate) fn get(&self) -> LedgerStatus {
-        self.0.read().clone()
+        self.status.read().clone()
+    }
+
+    /// The Raft term of the last entry that this process applied; 0 if there was none.
+    pub(crate) fn applied_term(&self) -> u64 {
+        self.applied_term.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn set_applied_term(&self, term: u64) {
+        self.applied_term.store(term, Ordering::Release);
     }
 }
 

@@ -45,6 +45,7 @@ use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
 use crate::runtime::http_server::{self, HttpListener};
 use crate::runtime::notices::Notices;
+use crate::runtime::read_view::ReadView;
 use crate::runtime::status::StatusCell;
 use crate::runtime::supervisor::Supervisor;
 use crate::state_machine::Machine;
@@ -168,6 +169,7 @@ pub fn start_encrypted(
             .map_err(StartError::Provenance)?;
 
         let ledger = Arc::new(RwLock::new(Ledger::new()));
+        let view = ReadView::new(Arc::clone(&ledger));
         let status_cell = StatusCell::new();
         let alarms = Alarms::new(genesis.is_joint());
         let waiters = Waiters::new(cluster.limits.pending);
@@ -180,7 +182,7 @@ pub fn start_encrypted(
         let (fed, feed) = mpsc::unbounded_channel();
         let (foreign, foreign_seen) = watch::channel(None);
         let archive = Arc::new(Archive::new(
-            Arc::clone(&ledger),
+            view.clone(),
             Attachments::new(Arc::clone(&seams.disk)),
             cluster.archive,
             cluster_id,
@@ -192,6 +194,7 @@ pub fn start_encrypted(
             .then(|| KeptLog::new(archive.attachments().clone()));
         let machine = Machine {
             kept_log: kept_log.clone(),
+            view: view.clone(),
             ledger: Arc::clone(&ledger),
             status_cell: status_cell.clone(),
             events: events.clone(),
@@ -235,7 +238,7 @@ pub fn start_encrypted(
         );
         let peers = Arc::new(PeerService::new(
             offers.clone(),
-            Arc::clone(&ledger),
+            view,
             Arc::clone(&known_replica),
             prober,
         ));
@@ -444,6 +447,8 @@ async fn finish(
     let gateway = Gateway::new(Inner {
         replica: replica.clone(),
         ledger: Arc::clone(&ledger),
+        view: peers.view.clone(),
+        older_build_seen: Default::default(),
         status_cell,
         events: events.clone(),
         parent: OnceLock::new(),

@@ -7,7 +7,6 @@ use ledger::{Action, Epoch, Ledger, ROOT, Refusal};
 
 use super::error::ApiError;
 use crate::backend::Backend;
-use crate::runtime::status;
 
 /// What is wrong in a row: its place, the field, its value, and what would be right.
 type BadRow = (usize, &'static str, String, String);
@@ -33,7 +32,7 @@ pub(crate) fn locate(
             refusal:
                 refusal @ (Refusal::OutOfRange { .. } | Refusal::RootIsNoMeter {} | Refusal::RulesTooOld { .. }),
             ..
-        } => action().and_then(|action| bad_row(&status::read(backend.ledger()), &action, refusal)),
+        } => action().and_then(|action| bad_row(&backend.query(), &action, refusal)),
         _ => None,
     };
     match found {
@@ -47,7 +46,7 @@ pub(crate) fn locate(
 
 /// The error for an action that needs newer rules. For an asset or contract batch it names the first item that does.
 pub(crate) fn not_adopted(backend: &dyn Backend, action: &Action) -> ApiError {
-    let ledger = status::read(backend.ledger());
+    let ledger = backend.query();
     let mut items = action.items().enumerate();
     let (field, got) = match items.find(|(_, item)| ledger.check_rules(item).is_err()) {
         Some((row, Action::UpsertAssetFrom { valid_from, .. })) => {

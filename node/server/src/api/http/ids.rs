@@ -12,7 +12,6 @@ use super::json::Json;
 use super::params::Params;
 use super::spec::Access;
 use crate::backend::Backend;
-use crate::runtime::status;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {
@@ -108,7 +107,7 @@ pub(crate) async fn normalize_params(
     if access == Access::Write {
         backend.barrier().await?;
     }
-    let ledger = status::read(backend.ledger());
+    let ledger = backend.query();
     each_id(params, batch, &mut |kind, id| {
         if let Some(normalized) = replacement(&ledger, kind, id) {
             *id = normalized;
@@ -172,7 +171,7 @@ pub(crate) async fn check(backend: &dyn Backend, action: &Action) -> Result<(), 
     }
     // The id may have been created through another node.
     backend.barrier().await?;
-    let ledger = status::read(backend.ledger());
+    let ledger = backend.query();
     first_unnormalized(action, None, &|kind, id| kind.has(&ledger, id)).map_or(Ok(()), Err)
 }
 
@@ -188,7 +187,7 @@ pub(crate) async fn normalize_meters(
         return Ok(());
     }
     backend.barrier().await?;
-    let ledger = status::read(backend.ledger());
+    let ledger = backend.query();
     for settlement in settlements {
         let normalized = replacement(&ledger, Kind::Asset, settlement.meter.as_str());
         if let Some(meter) = normalized.and_then(|id| id.parse().ok()) {

@@ -22,7 +22,6 @@ use super::state::{AppState, ClusterNodes, Limits};
 use super::{batch_errors, epochs, ids, plain_batch, query};
 use crate::api::reader::Reader;
 use crate::backend::{Backend, Receipt, RequestError};
-use crate::runtime::status;
 
 /// The header that makes an unsigned request exactly-once.
 pub(crate) const IDEMPOTENCY_KEY: &str = "idempotency-key";
@@ -181,7 +180,7 @@ impl ApiRequest {
     ) -> Result<(), ApiError> {
         let reads = matches!(access, Access::Read | Access::ReadSealed);
         if reads && consistency == Consistency::Linearizable {
-            self.backend.barrier().await?;
+            self.backend.query_barrier().await?;
         }
         if access == Access::ReadSealed
             && let Some(reason) = self.backend.status().alarms.into_iter().next()
@@ -219,7 +218,7 @@ impl ApiRequest {
 
     /// The ledger, for a short look. Of epochs in the archive it shows nothing: see [`ApiRequest::ledger_at`].
     pub(crate) fn ledger(&self) -> RwLockReadGuard<'_, Ledger> {
-        status::read(self.backend.ledger())
+        self.backend.query()
     }
 }
 
@@ -232,7 +231,7 @@ pub(crate) async fn admit(backend: &dyn Backend, limits: Limits, action: &Action
 
 /// Refuses what belongs to rules that aren't in force.
 async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
-    let check = || status::read(backend.ledger()).check_rules(action);
+    let check = || backend.query().check_rules(action);
     if check().is_err() {
         // Others may have adopted them.
         backend.barrier().await?;
@@ -252,7 +251,7 @@ pub(crate) async fn ledger_at(
 ) -> Result<RwLockReadGuard<'_, Ledger>, ApiError> {
     loop {
         {
-            let ledger = status::read(backend.ledger());
+            let ledger = backend.query();
             if ledger.uncached_files(epoch).is_none() {
                 return Ok(ledger);
             }

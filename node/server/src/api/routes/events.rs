@@ -37,7 +37,6 @@ use crate::api::reader::{Part, Reader};
 use crate::api::wire;
 use crate::backend::{Backend, RequestError};
 use crate::runtime::events::{EventId, NodeEvent, Subscription, SubscriptionItem};
-use crate::runtime::status;
 
 pub(crate) const PATH: &str = "/api/events";
 
@@ -168,7 +167,7 @@ async fn open(state: &AppState, request: Request) -> Result<Response, ApiError> 
 
 fn authorize(backend: &dyn Backend, token: &Token, filter: &EventFilter) -> Result<Session, ApiError> {
     let session = token.verify(backend)?;
-    let ledger = status::read(backend.ledger());
+    let ledger = backend.query();
     let reader = session.reader(&ledger)?;
     if let Some(asset) = &filter.asset {
         guard::require(&ledger, reader, Part::Values, asset)?;
@@ -299,14 +298,14 @@ impl EventWriter {
 
     /// Why the reader may no longer listen.
     fn denial(&self) -> Option<ApiError> {
-        let reader = self.session?.reader(&status::read(self.backend.ledger()));
+        let reader = self.session?.reader(&self.backend.query());
         reader.err().map(ApiError::from)
     }
 
     /// Whether the reader's grants allow an event now.
     fn allows(&self, test: impl FnOnce(Reader, &Ledger) -> bool) -> bool {
         self.session
-            .is_none_or(|session| test(Reader::Key(session.key), &status::read(self.backend.ledger())))
+            .is_none_or(|session| test(Reader::Key(session.key), &self.backend.query()))
     }
 
     fn event(&mut self, kind: Kind, data: &impl Serialize) {
@@ -422,7 +421,7 @@ impl EventWriter {
         for begin in (first..end).step_by(READ as usize) {
             let some = READ.min(end - begin);
             let statements: Vec<Statement> = {
-                let ledger = status::read(self.backend.ledger());
+                let ledger = self.backend.query();
                 ledger.booked(epoch, index, begin, some).collect()
             };
             if statements.len() < some as usize {

@@ -26,6 +26,7 @@ use super::Archive;
 use super::format::{self, Names};
 use crate::base::config::Archiving;
 use crate::gateway::sign_envelope;
+use crate::runtime::read_view::ReadView;
 
 const EAGER: EvictionPolicy = EvictionPolicy {
     after_epochs: 0,
@@ -427,7 +428,7 @@ fn archive_of(
     let cluster = ledger.cluster();
     let (fed, feed) = mpsc::unbounded_channel();
     let archive = Archive::new(
-        Arc::new(RwLock::new(ledger)),
+        ReadView::new(Arc::new(RwLock::new(ledger))),
         Attachments::new(Arc::new(FileDisk::new(directory))),
         FULL,
         cluster,

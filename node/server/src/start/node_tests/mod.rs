@@ -2,6 +2,7 @@
 
 mod batches;
 mod members;
+mod reads;
 mod three_nodes;
 mod time;
 

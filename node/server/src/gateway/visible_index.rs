@@ -1,0 +1,105 @@
+//! Lets a linearizable read pass entries that are committed, but that no member has applied yet, such as a large seal.
+//!
+//! A client learns of an entry only from a node that has applied it. A read that reflects the highest index applied by any member,
+//! asked after the read began, is therefore linearizable. This needs an answer from every member, learners included, and no other
+//! node may have the entries in question. Otherwise the read waits for its read index as usual.
+
+use std::time::Duration;
+
+use futures::future::try_join_all;
+use ledger::NodeId;
+use tokio::time::{Instant, sleep};
+
+use super::Gateway;
+use super::peer_protocol::{self, Progress, Request, Response};
+
+/// Most entries are applied sooner than this, and cause no request.
+const POLL: Duration = Duration::from_millis(10);
+/// How long a member may take to answer.
+const TIMEOUT: Duration = Duration::from_secs(1);
+/// An older build logs a warning for each of these requests, so it is asked only this often.
+const OLDER_BUILD_PAUSE: Duration = Duration::from_secs(60);
+
+impl Gateway {
+    /// Waits until this node has applied all that clients may have seen of the entries up to `read_index`.
+    pub(super) async fn wait_visible(&self, read_index: u64) {
+        sleep(POLL).await;
+        while self.replica().status().committed < Some(read_index) {
+            sleep(POLL).await;
+        }
+        let index = self.visible_index().await.unwrap_or(read_index).min(read_index);
+        // Raft reports whole batches only, and the batch may hold a large seal after `index`.
+        while self.inner.status_cell.get().applied < index {
+            sleep(POLL).await;
+        }
+    }
+
+    /// What this node tells a member that asks; `None` until it has heard from a leader since its start.
+    pub(super) fn progress(&self) -> Option<Progress> {
+        // It may have applied this much before a restart.
+        let before_start = (*self.inner.ready_at.borrow())?;
+        let status = self.replica().status();
+        Some(Progress {
+            term: status.term,
+            membership_at: status.membership_at,
+            applied: self.inner.status_cell.get().applied.max(before_start),
+        })
+    }
+
+    async fn visible_index(&self) -> Option<u64> {
+        let older_build_seen = *self.inner.older_build_seen.lock();
+        if older_build_seen.is_some_and(|seen| seen.elapsed() < OLDER_BUILD_PAUSE) {
+            return None;
+        }
+        // Then all unapplied entries are from the present leader, which has sent them only to these members.
+        let status = self.replica().status();
+        let is_stable = status.addrs.contains_key(&status.leader?)
+            && status.membership_at <= status.applied
+            && self.inner.status_cell.applied_term() == status.term;
+        if !is_stable {
+            return None;
+        }
+        let others = status.addrs.keys().filter(|node| **node != status.id);
+        let asked = others.map(|node| async { self.ask_progress(*node).await.ok_or(()) });
+        let mut members = try_join_all(asked).await.ok()?;
+        members.push(self.progress()?);
+        highest_applied(status.term, status.membership_at, &members)
+    }
+
+    async fn ask_progress(&self, node: NodeId) -> Option<Progress> {
+        let request = peer_protocol::encode(&Request::Progress);
+        match peer_protocol::decode(&self.replica().call(node, request, TIMEOUT).await.ok()?)? {
+            Response::Progress(progress) => Some(progress),
+            Response::Malformed => {
+                *self.inner.older_build_seen.lock() = Some(Instant::now());
+                None
+            }
+            _ => None,
+        }
+    }
+}
+
+/// `None` unless all members are in this term and membership.
+fn highest_applied(term: u64, membership_at: Option<u64>, members: &[Progress]) -> Option<u64> {
+    members.iter().try_fold(0, |highest, member| {
+        (member.term == term && member.membership_at == membership_at).then_some(member.applied.max(highest))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn another_term_or_membership_leaves_the_index_unknown() {
+        let member = |term, membership_at, applied| Progress {
+            term,
+            membership_at: Some(membership_at),
+            applied,
+        };
+        let with = |other| highest_applied(2, Some(5), &[member(2, 5, 8), other, member(2, 5, 7)]);
+        assert_eq!(with(member(2, 5, 9)), Some(9));
+        assert_eq!(with(member(3, 5, 9)), None);
+        assert_eq!(with(member(2, 10, 9)), None);
+    }
+}
