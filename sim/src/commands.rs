@@ -208,12 +208,14 @@ pub fn mutants(args: &mutants::Options) -> io::Result<bool> {
 }
 
 const COMMUNITY_OPTIONS: &str =
-    "--seed, --nodes, --grace and --out need exactly one scenario, with a [community]";
+    "--seed needs exactly one scenario; --nodes, --grace and --out need exactly one with a [community]";
 
 /// Reads a scenario without a community.
 fn load(file: &Path, options: &community::Options) -> io::Result<Case> {
-    let case = case::load(file).map_err(io::Error::other)?;
-    if *options != community::Options::default() {
+    let mut case = case::load(file).map_err(io::Error::other)?;
+    let mut options = options.clone();
+    case.seed = options.overrides.seed.take().unwrap_or(case.seed);
+    if options != community::Options::default() {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, COMMUNITY_OPTIONS));
     }
     Ok(case)

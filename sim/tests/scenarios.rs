@@ -117,6 +117,32 @@ fn what_is_not_as_expected_is_said_by_whatever_runs_it() {
 }
 
 #[test]
+fn the_seed_option_replaces_the_seed_of_a_scenario() {
+    let dir = dir();
+    let [one, two] = [1, 2].map(|seed| {
+        let file = dir.path().join(format!("{seed}.toml"));
+        let case = format!("title = \"mine\"\nseed = {seed}\nnodes = 1\nclients = 1\nduration = \"1s\"\n");
+        std::fs::write(&file, case).expect("a file");
+        file.display().to_string()
+    });
+    let report = |args: &[&str]| -> Value {
+        serde_json::from_slice(&sim(&[args, &["--json"]].concat()).stdout).expect("one JSON object")
+    };
+    let expected = report(&["replay", &two]);
+    let replaced = &report(&["scenario", &one, "--seed", "2"])["report"];
+    assert_eq!(replaced["seed"], 2);
+    assert_eq!(replaced["trace"], expected["trace"]);
+    for refused in [
+        ["scenario", &one, &two, "--seed=2"],
+        ["scenario", &one, "--seed=2", "--nodes=3"],
+    ] {
+        let out = sim(&refused);
+        assert_eq!(out.status.code(), Some(2), "{refused:?}");
+        assert!(text(&out.stderr).contains("exactly one"), "{refused:?}");
+    }
+}
+
+#[test]
 fn replicas_alone_take_no_option_that_needs_the_ledger() {
     for option in [
         &["--joiner"][..],

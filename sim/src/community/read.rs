@@ -26,7 +26,7 @@ const LISTED: usize = 20;
 /// Settings that replace those in the file.
 #[derive(Args, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Overrides {
-    /// With a community: replaces the file's seed.
+    /// Replaces the file's seed; needs a single scenario.
     #[arg(long)]
     pub seed: Option<u64>,
     /// With a community: replaces the file's number of nodes.

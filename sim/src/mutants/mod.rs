@@ -26,7 +26,7 @@ pub struct Options {
     /// Run only the first bug of each family.
     #[arg(long)]
     pub families: bool,
-    /// Maximum number of seeds per bug.
+    /// Maximum number of seeds per bug, and per targeted case.
     #[arg(long, default_value_t = 200)]
     pub max_seeds: u64,
     /// Number of parallel runs.
@@ -68,8 +68,10 @@ pub fn run(options: &Options, tell: impl Fn(&Verdict) + Sync) -> io::Result<Outc
         Some(binary) => binary.clone(),
         None => build::build()?,
     };
-    let aimed = child::each(&chosen, options.jobs, |mutant| search::aimed(&binary, mutant))?;
-    let aimed: Vec<Verdict> = aimed.into_iter().flatten().inspect(&tell).collect();
+    let aimed = child::each(&chosen, options.jobs, |mutant| {
+        Ok(search::aimed(&binary, mutant, options.max_seeds)?.inspect(&tell))
+    })?;
+    let aimed: Vec<Verdict> = aimed.into_iter().flatten().collect();
     chosen.retain(|mutant| aimed.iter().all(|verdict| verdict.name != mutant.name));
     let run = |run, plant: Option<&str>| search::run(&binary, run, plant);
     let mut outcome = search::all(run, &chosen, options.max_seeds, options.jobs, &tell)?;
@@ -113,7 +115,7 @@ impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let checker = self.checker.as_deref().unwrap_or("nobody");
         let run = match self.aimed {
-            true => "its case".to_owned(),
+            true => format!("its case with seed {}", self.seed),
             false => format!("seed {}", self.seed),
         };
         match self.caught {

@@ -6,10 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::list::Mutant;
 use crate::support::child::{self, Outcome};
@@ -104,30 +105,63 @@ pub(super) fn all(
     Ok(super::Outcome { verdicts, control })
 }
 
-/// Tries the case that is aimed at a bug, `sim/planted/cases/NAME.toml`. `None` if there is none, or it doesn't show the bug any more.
+/// Tries the bug's targeted case, `sim/planted/cases/NAME.toml`. `None` if there is none, or no seed of it exposes the bug.
 ///
 /// # Errors
-/// As [`run`]; or the case breaks a promise without the bug.
-pub(super) fn aimed(binary: &Path, mutant: &Mutant) -> io::Result<Option<Verdict>> {
-    let case = format!(
+/// As [`run`]; or the case is invalid, or fails without the bug.
+pub(super) fn aimed(binary: &Path, mutant: &Mutant, max_seeds: u64) -> io::Result<Option<Verdict>> {
+    let file = format!(
         "{}/planted/cases/{}.toml",
         env!("CARGO_MANIFEST_DIR"),
         mutant.name
     );
-    if !Path::new(&case).exists() {
+    if !Path::new(&file).exists() {
         return Ok(None);
     }
-    let replay = |plant| start(binary, vec!["replay".into(), (&case).into()], plant);
-    if let Some(broken) = replay(None)?.violations.first() {
-        return Err(io::Error::other(format!(
-            "{case}, without a bug: {}",
-            broken.what
-        )));
+    let first = seed_of(&file)?;
+    let replay = |seed: u64, plant: Option<&str>| {
+        let args = ["replay", &file, "--seed", &seed.to_string()].map(Into::into);
+        start(binary, args.into(), plant)
+    };
+    search_case(replay, mutant, first..first.saturating_add(max_seeds))
+}
+
+/// Reads only the seed of a case file; the child process validates the rest.
+fn seed_of(file: &str) -> io::Result<u64> {
+    #[derive(Deserialize)]
+    struct Seeded {
+        #[serde(default)]
+        seed: u64,
     }
+    match toml::from_str(&std::fs::read_to_string(file)?) {
+        Ok(Seeded { seed }) => Ok(seed),
+        Err(error) => Err(io::Error::other(format!("{file}: {error}"))),
+    }
+}
+
+/// Runs a case with one seed after another, because any change to the code changes what a seed does.
+fn search_case(
+    replay: impl Fn(u64, Option<&str>) -> io::Result<Outcome>,
+    mutant: &Mutant,
+    seeds: Range<u64>,
+) -> io::Result<Option<Verdict>> {
     let mut verdict = Verdict::open(mutant);
     verdict.aimed = true;
-    verdict.judge(&replay(Some(mutant.name))?);
-    Ok(verdict.caught.then_some(verdict))
+    for seed in seeds {
+        verdict.seed = seed;
+        verdict.judge(&replay(seed, Some(mutant.name))?);
+        if !verdict.caught {
+            continue;
+        }
+        return match replay(seed, None)?.violations.first() {
+            Some(violation) => Err(io::Error::other(format!(
+                "the case of {} fails with seed {seed} even without the bug: {}",
+                mutant.name, violation.what
+            ))),
+            None => Ok(Some(verdict)),
+        };
+    }
+    Ok(None)
 }
 
 /// Runs one in a process of its own.
@@ -276,6 +310,18 @@ mod tests {
             (4, None),
         ];
         assert_eq!(runs.into_inner(), expected);
+    }
+
+    #[test]
+    fn a_case_is_tried_with_further_seeds_and_must_pass_without_the_bug() {
+        let bug = mutant("sealed-twice");
+        let replay = |seed, plant: Option<&str>| Ok(said((seed, false), plant));
+        let verdict = search_case(replay, bug, 1..9).expect("it runs").expect("caught");
+        assert_eq!((verdict.caught, verdict.aimed, verdict.seed), (true, true, 3));
+        assert!(search_case(replay, bug, 1..3).expect("it runs").is_none());
+        let always_fails = |seed, _: Option<&str>| replay(seed, Some(bug.name));
+        let error = search_case(always_fails, bug, 1..9).expect_err("it proves nothing");
+        assert!(error.to_string().contains("seed 3 even without"), "{error}");
     }
 
     #[test]
