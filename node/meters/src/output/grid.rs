@@ -27,7 +27,7 @@ pub(crate) struct Grid {
 }
 
 impl Grid {
-    /// Sets the size. The cells keep old contents, and must be overwritten.
+    /// Sets the size. The cells keep old contents, and must be cleared.
     pub(crate) fn resize(&mut self, width: usize, height: usize) {
         self.width = width;
         self.cells.resize(width * height, None);
@@ -46,8 +46,15 @@ impl Grid {
         rows.filter_map(move |row| self.cells[row * self.width + column].as_ref())
     }
 
+    /// Empties some columns.
+    pub(crate) fn clear(&mut self, columns: Range<usize>) {
+        for row in self.cells.chunks_mut(self.width.max(1)) {
+            row[columns.clone()].fill(None);
+        }
+    }
+
     #[inline]
-    pub(crate) fn set(&mut self, row: usize, column: usize, quarter: Option<Quarter>) {
-        self.cells[row * self.width + column] = quarter;
+    pub(crate) fn set(&mut self, row: usize, column: usize, quarter: Quarter) {
+        self.cells[row * self.width + column] = Some(quarter);
     }
 }

@@ -70,8 +70,14 @@ impl<'a> Lane<'a> {
         self.register.meaning.source
     }
 
-    /// Does what [`Register::push`] does for each number in a column, but writes the amounts to the block instead of booking them.
-    pub(crate) fn push_column(&mut self, block: &mut Block, column: usize, width: usize) {
+    /// Does what [`Register::push`] does for each number in a column, but writes the amounts to a cleared column of the grid instead of
+    /// booking them.
+    pub(crate) fn push_column<'b>(
+        &mut self,
+        numbers: impl Iterator<Item = (&'b RowTime, &'b Simple)>,
+        grid: &mut Grid,
+        column: usize,
+    ) {
         let register = &mut *self.register;
         let (meaning, mut trend) = (register.meaning, register.trend);
         let Reading {
@@ -84,27 +90,21 @@ impl<'a> Lane<'a> {
         // The rows of the last number, and of the one before it.
         let (mut last, mut before) = (None, None);
         let mut booked_until = 0;
-        for (row, time) in block.times.iter().enumerate() {
-            let Some(next) = block.numbers[row * width + column].decimal() else {
-                block.booked.set(row, column, None);
-                continue;
-            };
+        for (row, (time, next)) in numbers.enumerate() {
+            let Some(next) = next.decimal() else { continue };
             let (epoch, (start, end)) = (self.epoch, span_of(self.epoch.into()));
             let energy = (unit.energy(number, EPOCH_SECONDS)).expect("checked when the row was parsed");
             trend.add(number.lossy());
             (register.daily).add((start + self.offset, end + self.offset), energy.lossy());
             self.booked.mark(epoch.into());
             let energy = meaning.direct(energy);
-            block.booked.set(
-                row,
-                column,
-                Some(Quarter {
-                    energy,
-                    line,
-                    epoch,
-                    estimated,
-                }),
-            );
+            let quarter = Quarter {
+                energy,
+                line,
+                epoch,
+                estimated,
+            };
+            grid.set(row, column, quarter);
             (number, line, estimated, self.epoch) = (next, time.line, false, time.epoch);
             (last, before, booked_until) = (Some(time), last, end);
         }

@@ -27,6 +27,9 @@ use crate::table::register::lane::{Block, Lane};
 
 /// Cells in a block that make a second thread worthwhile.
 const THREAD_CELLS: usize = if cfg!(test) { 97 } else { 10_000 };
+/// Columns that stage 2 copies and clears together, row by row. Going down a column of a block that the other core has just used
+/// would wait for one cache miss after another.
+const TILE: usize = if cfg!(test) { 3 } else { 32 };
 /// Blocks that are parsed ahead of the one that goes to the sink.
 const AHEAD: usize = 2;
 /// Rows after which a run is tried again at the latest.
@@ -185,8 +188,18 @@ impl<'a> Lanes<'a> {
 /// Stage 2.
 fn convert(block: &mut Block, lanes: &mut [Lane<'_>], series: &[usize], repeats: &mut Repeats) {
     block.booked.resize(series.len(), block.times.len());
-    for (column, lane) in lanes.iter_mut().enumerate() {
-        lane.push_column(block, column, series.len());
+    let mut tile = Vec::new();
+    for (first, lanes) in (0..).step_by(TILE).zip(lanes.chunks_mut(TILE)) {
+        let columns = first..first + lanes.len();
+        tile.clear();
+        for row in block.numbers.chunks(series.len()) {
+            tile.extend_from_slice(&row[columns.clone()]);
+        }
+        block.booked.clear(columns.clone());
+        for (column, lane) in columns.clone().zip(lanes) {
+            let numbers = tile.chunks_exact(columns.len()).map(|row| &row[column - first]);
+            lane.push_column(block.times.iter().zip(numbers), &mut block.booked, column);
+        }
     }
     repeats.remember_grid(series, &block.booked);
 }
