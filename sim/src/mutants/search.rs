@@ -147,19 +147,20 @@ fn search_case(
 ) -> io::Result<Option<Verdict>> {
     let mut verdict = Verdict::open(mutant);
     verdict.aimed = true;
-    for seed in seeds {
+    for seed in seeds.clone() {
         verdict.seed = seed;
         verdict.judge(&replay(seed, Some(mutant.name))?);
-        if !verdict.caught {
-            continue;
-        }
-        return match replay(seed, None)?.violations.first() {
-            Some(violation) => Err(io::Error::other(format!(
+        if (verdict.caught || seed == seeds.start)
+            && let Some(violation) = replay(seed, None)?.violations.first()
+        {
+            return Err(io::Error::other(format!(
                 "the case of {} fails with seed {seed} even without the bug: {}",
                 mutant.name, violation.what
-            ))),
-            None => Ok(Some(verdict)),
-        };
+            )));
+        }
+        if verdict.caught {
+            return Ok(Some(verdict));
+        }
     }
     Ok(None)
 }
@@ -322,6 +323,8 @@ mod tests {
         let always_fails = |seed, _: Option<&str>| replay(seed, Some(bug.name));
         let error = search_case(always_fails, bug, 1..9).expect_err("it proves nothing");
         assert!(error.to_string().contains("seed 3 even without"), "{error}");
+        let only_control_fails = |seed, plant: Option<&str>| replay(seed, plant.xor(Some(bug.name)));
+        assert!(search_case(only_control_fails, bug, 3..9).is_err());
     }
 
     #[test]
