@@ -1,4 +1,4 @@
-# The gate, as on any machine, and a check of the dependencies' licences and advisories.
+# The gate and the release stages, as on any machine, and a check of the dependencies' licences and advisories.
 name: ci
 on:
   push:
@@ -8,11 +8,25 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
       - run: rustup toolchain install 1.95 --profile minimal --component rustfmt,clippy && rustup default 1.95
       - run: .ci/run
+  release:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [package, sim, planted]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade rehearsal builds the last release from the history.
+          fetch-depth: 0
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: .ci/release ${{ matrix.stage }}
   deny:
     runs-on: ubuntu-latest
     steps:

@@ -23,7 +23,7 @@ fn trace(sim: &str, command: &str, seed: u64) -> String {
 }
 
 #[test]
-#[ignore = "slow: .ci/run runs it"]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn one_seed_is_one_run_in_one_process() {
     let _alone = crate::SIMULATING.lock();
     let output = OutputArgs::default();
@@ -48,13 +48,19 @@ fn one_seed_is_one_run_in_two_processes_and_two_seeds_are_two() {
     compare([SIM, SIM], 2, 1);
 }
 
-/// What `.ci/run` simulates with is optimised, and has the bugs in it. While none is planted it must be the simulator of these sources.
 #[test]
-#[ignore = "needs the simulator that `sim mutants` builds"]
-fn the_simulator_with_bugs_runs_as_this_one_and_repeats_many_seeds() {
+#[ignore = "needs the simulator that `.ci/release sim` builds"]
+fn the_optimised_simulator_runs_as_this_one_and_repeats_many_seeds() {
+    let optimised = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/checked/debug/sim");
+    compare([SIM, optimised], 1, 1);
+    compare([optimised, optimised], 24, 12);
+}
+
+#[test]
+#[ignore = "needs the simulator that `.ci/release planted` builds"]
+fn planted_bugs_change_no_trace_while_disabled() {
     let with_bugs = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/mutants/debug/sim");
     compare([SIM, with_bugs], 1, 2);
-    compare([with_bugs, with_bugs], 24, 12);
 }
 
 /// Has both run so many seeds of replicas alone, and so many of the product with one party and with three.

@@ -41,7 +41,7 @@ fn noticed_by(report: &Report) -> Vec<&'static str> {
 }
 
 #[test]
-#[ignore = "slow: .ci/run runs it"]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn replicas_keep_their_promises() {
     for seed in 1..=4 {
         let report = replicas(seed, false);
@@ -51,7 +51,7 @@ fn replicas_keep_their_promises() {
 }
 
 #[test]
-#[ignore = "slow: .ci/run runs it"]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn replicas_on_lying_disks_are_noticed() {
     for seed in 1..=4 {
         let report = replicas(seed, true);
@@ -64,7 +64,7 @@ fn replicas_on_lying_disks_are_noticed() {
 }
 
 #[test]
-#[ignore = "slow: .ci/run runs it"]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn the_product_survives_a_blackout_and_lying_disks_are_noticed() {
     let honest = blackout(1, false);
     assert!(honest.ok, "{}", honest.to_text());

@@ -1,4 +1,4 @@
-//! Tests the subcommands through the built binary. The bundled scenarios take minutes and run in `.ci/run`.
+//! Tests the subcommands through the built binary. The bundled scenarios take minutes and run in `.ci/release sim`.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -39,7 +39,7 @@ fn a_mistake_in_a_file_is_said_with_its_line() {
 }
 
 #[test]
-#[ignore = "slow: .ci/run runs it"]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn a_failing_run_is_shrunk_replayed_and_drawn() {
     let dir = dir();
     let path = |name: &str| dir.path().join(name).display().to_string();

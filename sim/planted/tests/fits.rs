@@ -3,7 +3,8 @@
 use std::path::Path;
 
 #[test]
-fn every_bug_can_be_made_in_the_sources_as_they_are() {
+#[ignore = "run by `.ci/release planted`"]
+fn planted_patches_apply_to_the_sources() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     if let Err(misfits) = planted::patch::apply(&root) {
         panic!("{misfits}");

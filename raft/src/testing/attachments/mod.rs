@@ -520,7 +520,7 @@ async fn whoever_asks_for_another_file_of_that_name_does_not_make_it_a_damaged_o
 }
 
 #[tokio::test(start_paused = true)]
-#[ignore = "slow: .ci/run runs it"]
+#[ignore = "slow: run by `.ci/release sim`"]
 async fn a_disk_that_fails_or_a_crash_at_any_moment_loses_nothing_acknowledged() {
     let mut hit = 0;
     for (at, failure) in (1..)
