@@ -8,7 +8,7 @@ use crate::log::batch::{AssetUpsert, NewContract};
 use crate::log::voters::{NodeId, Voter};
 use crate::model::asset::AssetId;
 use crate::model::balancing_rule::Rule;
-use crate::model::contract::{Change, ContractId, Delivery, Status, Terms};
+use crate::model::contract::{Change, ContractId, Status, Terms};
 use crate::model::role::Grant;
 use crate::model::roster::RosterBatch;
 use crate::model::seal_policy::SealPolicy;
@@ -262,43 +262,6 @@ impl Action {
     /// The digest of its canonical bytes. It identifies a pending action.
     pub fn digest(&self) -> Digest {
         digest("action", &self.to_bytes())
-    }
-
-    /// Whether it is refused under rules 1.
-    pub(crate) fn needs_rules_2(&self) -> bool {
-        match self {
-            Action::KnowRules { .. } | Action::AdoptRules { .. } | Action::Endorse { .. } => false,
-            Action::UpsertAssets { .. } | Action::AddContracts { .. } => {
-                self.items().any(|item| item.needs_rules_2())
-            }
-            _ => self.version() > 1,
-        }
-    }
-
-    /// The lowest version of a log entry that can hold it.
-    pub fn version(&self) -> u8 {
-        match self {
-            Action::UpsertAssets { .. } | Action::AddContracts { .. } => BATCH_VERSION,
-            Action::ProposeContract { .. }
-            | Action::ConfirmContract { .. }
-            | Action::Grant { .. }
-            | Action::Revoke { .. }
-            | Action::SetAdmins { .. }
-            | Action::ReplaceKey { .. }
-            | Action::SetSealPolicy { .. }
-            | Action::Endorse { .. }
-            | Action::Withdraw { .. } => ACCESS_VERSION,
-            Action::UpsertAssetFrom { .. }
-            | Action::ChangeContractFrom { .. }
-            | Action::SetMeritOrderFrom { .. }
-            | Action::SetTotals { .. }
-            | Action::SetRosterTotals { .. }
-            | Action::UpdateReading { .. }
-            | Action::KnowRules { .. }
-            | Action::AdoptRules { .. } => 2,
-            Action::AddContract { terms, .. } if matches!(terms.delivery, Delivery::Shared { .. }) => 2,
-            _ => 1,
-        }
     }
 }
 

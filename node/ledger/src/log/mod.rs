@@ -1,6 +1,7 @@
 //! The input and output of the ledger: log entries and their actions, outcomes, refusals, events and blocks.
 
 pub mod action;
+mod action_properties;
 pub mod batch;
 pub mod block;
 pub mod entry;

@@ -67,15 +67,7 @@ impl Gateway {
             let ledger = self.read_ledger().await;
             let share = needed(&ledger, action)?;
             // To seal or correct is how room is made.
-            let adds = matches!(
-                action,
-                Action::Settle { .. }
-                    | Action::SettleRoster { .. }
-                    | Action::SetTotals { .. }
-                    | Action::SetRosterTotals { .. }
-                    | Action::UpdateReading { .. }
-            );
-            if adds && share > 0 && !self.inner.archive.has_room_for_late(&ledger) {
+            if action.books_values() && share > 0 && !self.inner.archive.has_room_for_late(&ledger) {
                 return Err(busy);
             }
             share

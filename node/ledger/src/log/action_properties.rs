@@ -1,0 +1,76 @@
+//! The properties of each action, in one table without a wildcard, so that a new action doesn't compile until it has a row.
+
+use crate::log::action::{ACCESS_VERSION, Action, BATCH_VERSION};
+use crate::model::contract::Delivery;
+
+/// One row of the table.
+struct Properties {
+    /// The lowest version of a log entry that can hold the action.
+    version: u8,
+    /// The oldest rules that accept it. The items of a batch may need newer ones.
+    rules: u32,
+    /// Whether it books meter values.
+    books_values: bool,
+}
+
+impl Action {
+    #[deny(clippy::wildcard_enum_match_arm)]
+    fn properties(&self) -> Properties {
+        let (version, rules, books_values) = match self {
+            Action::Settle { .. } | Action::SettleRoster { .. } => (1, 1, true),
+            Action::UpsertAsset { .. }
+            | Action::ChangeContract { .. }
+            | Action::SetMeritOrder { .. }
+            | Action::AddRoster { .. }
+            | Action::Seal { .. }
+            | Action::Correct { .. }
+            | Action::SealEpoch { .. }
+            | Action::SetAuditRule { .. }
+            | Action::Approve { .. }
+            | Action::RegisterNode { .. }
+            | Action::PromoteNode { .. }
+            | Action::RevokeNode { .. } => (1, 1, false),
+            Action::AddContract { terms, .. } => match terms.delivery {
+                Delivery::Shared { .. } => (2, 2, false),
+                Delivery::AsAvailable | Delivery::Matched | Delivery::Firm => (1, 1, false),
+            },
+            Action::KnowRules { .. } | Action::AdoptRules { .. } => (2, 1, false),
+            Action::SetTotals { .. } | Action::SetRosterTotals { .. } | Action::UpdateReading { .. } => {
+                (2, 2, true)
+            }
+            Action::UpsertAssetFrom { .. }
+            | Action::ChangeContractFrom { .. }
+            | Action::SetMeritOrderFrom { .. } => (2, 2, false),
+            Action::UpsertAssets { .. } | Action::AddContracts { .. } => (BATCH_VERSION, 1, false),
+            Action::Endorse { .. } => (ACCESS_VERSION, 1, false),
+            Action::ProposeContract { .. }
+            | Action::ConfirmContract { .. }
+            | Action::Grant { .. }
+            | Action::Revoke { .. }
+            | Action::SetAdmins { .. }
+            | Action::ReplaceKey { .. }
+            | Action::SetSealPolicy { .. }
+            | Action::Withdraw { .. } => (ACCESS_VERSION, 2, false),
+        };
+        Properties {
+            version,
+            rules,
+            books_values,
+        }
+    }
+
+    /// The lowest version of a log entry that can hold it.
+    pub fn version(&self) -> u8 {
+        self.properties().version
+    }
+
+    /// Whether it books meter values, which reopen an epoch that was archived.
+    pub fn books_values(&self) -> bool {
+        self.properties().books_values
+    }
+
+    /// Whether it is refused under rules 1.
+    pub(crate) fn needs_rules_2(&self) -> bool {
+        self.properties().rules > 1 || self.items().any(|item| item.needs_rules_2())
+    }
+}
