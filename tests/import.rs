@@ -95,7 +95,7 @@ fn what_is_missing_or_too_much_is_named() {
 
 #[test]
 fn a_file_counts_once_and_better_values_correct() {
-    let cluster = Plan::nodes(1).start();
+    let cluster = Plan::nodes(1).rules(1).start();
     let import = |text: &str, options: &[&str]| {
         let file = cluster.path("day.csv");
         std::fs::write(&file, text).expect("written");
@@ -156,7 +156,6 @@ struct Node(Cluster);
 impl Node {
     fn start() -> Self {
         let cluster = Plan::nodes(1).start();
-        cluster.adopt_rules(2);
         Self(cluster)
     }
 
@@ -485,7 +484,6 @@ impl Node {
     /// A node that archives an epoch as soon as it can.
     fn archiving() -> Self {
         let cluster = Plan::nodes(1).options("[archive]\nafter_epochs = 1\n").start();
-        cluster.adopt_rules(2);
         Self(cluster)
     }
 

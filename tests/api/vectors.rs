@@ -37,7 +37,7 @@ fn vectors(which: impl Fn(&str) -> bool) -> Vec<Vector> {
 
 /// Plays a vector on a fresh cluster, each step on another node.
 fn play(vector: &Vector, nodes: u64) {
-    let cluster = Plan::nodes(nodes).start();
+    let cluster = Plan::nodes(nodes).rules(1).start();
     let ids = cluster.ids();
     for (number, step) in vector.content["steps"]
         .as_array()

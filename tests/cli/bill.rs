@@ -125,10 +125,7 @@ fn wait_archived(cluster: &Cluster, node: u64, name: &str) {
 
 #[test]
 fn a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
-    let mut cluster = Plan::nodes(3)
-        .newest_rules()
-        .options("[archive]\nafter_epochs = 0\n")
-        .start();
+    let mut cluster = Plan::nodes(3).options("[archive]\nafter_epochs = 0\n").start();
     add_contract(&cluster);
     // The first of these is in October.
     trade(
@@ -231,7 +228,7 @@ fn a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
 
 #[test]
 fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
-    let mut cluster = Plan::nodes(1).newest_rules().start();
+    let mut cluster = Plan::nodes(1).start();
     add_contract(&cluster);
     trade(&cluster, &[1], &[NOVEMBER], 400);
     let both = cluster.ok(

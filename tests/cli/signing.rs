@@ -21,7 +21,7 @@ AT0020000000000000000000000099902;01.06.2020;00:15;00:30;0,25
 const METER: &str = "AT0020000000000000000000000099902";
 
 fn production() -> Cluster {
-    Plan::nodes(1).in_production().newest_rules().start()
+    Plan::nodes(1).in_production().start()
 }
 
 fn file(cluster: &Cluster, name: &str) -> String {
@@ -78,7 +78,7 @@ fn an_independent_implementation_reproduces_the_signing_vectors() {
 
 #[test]
 fn signed_writes_get_the_responses_of_unsigned_ones() {
-    let (signed, unsigned) = (production(), Plan::nodes(1).newest_rules().start());
+    let (signed, unsigned) = (production(), Plan::nodes(1).start());
     let batch = |name: &str, items: Value| {
         std::fs::write(signed.path(name), items.to_string()).expect("written");
         format!("@{}", file(&signed, name))

@@ -115,7 +115,7 @@ fn an_example_becomes_a_community_of_ones_own_and_its_report() {
 
 #[test]
 fn a_cluster_comes_to_the_same_figures_and_signs_them() {
-    let cluster = Plan::nodes(3).start();
+    let cluster = Plan::nodes(3).rules(1).start();
     let place = |name: &str| cluster.path(name).display().to_string();
     std::fs::write(place("neighbours.toml"), NEIGHBOURS).expect("written");
     std::fs::write(place("meters.csv"), neighbours()).expect("written");
@@ -212,7 +212,7 @@ market = { kind = "uniform", bids = { random = 7 } }
 
 #[test]
 fn results_are_verified_as_a_whole() {
-    let cluster = Plan::nodes(1).newest_rules().start();
+    let cluster = Plan::nodes(1).start();
     let place = |name: &str| cluster.path(name).display().to_string();
     let read = |name: &str| std::fs::read_to_string(place(name)).expect("it is there");
     let write = |name: &str, text: &str| std::fs::write(place(name), text).expect("written");

@@ -179,7 +179,6 @@ fn a_reading_reaches_back_over_more_archived_epochs_than_may_come_back_at_once()
     const FIRST: u64 = 1_900_000;
     const COUNT: u64 = 90;
     let cluster = Plan::nodes(1).options("[archive]\nafter_epochs = 0\n").start();
-    cluster.adopt_rules(2);
     let others = (FIRST..FIRST + COUNT)
         .map(|epoch| json!({"meterId": "other", "epoch": epoch, "drawn": 5, "label": "l"}));
     cluster.ok(1, "balancing.setSettlements", &others.collect());

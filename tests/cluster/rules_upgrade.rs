@@ -72,7 +72,7 @@ fn load(apis: &[String], stop: &AtomicBool, last: &AtomicI64) {
 
 #[test]
 fn a_cluster_goes_on_under_newer_rules_with_what_it_has() {
-    let mut cluster = Plan::nodes(3).start();
+    let mut cluster = Plan::nodes(3).rules(1).start();
     build(&cluster);
     for epoch in [1, 2] {
         settle(&cluster, epoch);
@@ -145,7 +145,7 @@ fn a_cluster_goes_on_under_newer_rules_with_what_it_has() {
 
 #[test]
 fn an_admin_adopts_rules_from_the_command_line() {
-    let cluster = Plan::nodes(3).in_production().start();
+    let cluster = Plan::nodes(3).rules(1).in_production().start();
     let data = cluster.data();
     let (code, _, error) = cluster.cli(&["rules", "adopt", "3", "--data", &data]);
     assert_eq!(code, 1, "{error}");
@@ -170,7 +170,7 @@ fn an_admin_adopts_rules_from_the_command_line() {
 #[test]
 fn a_new_cluster_works_by_the_newest_rules_from_its_first_write() {
     // One founder is late, and the admin's key is not on the nodes' machines.
-    let mut cluster = Plan::nodes(3).newest_rules().prepare();
+    let mut cluster = Plan::nodes(3).prepare();
     let (key, away) = (cluster.path("data/admin.key"), cluster.path("admin.key"));
     std::fs::rename(&key, &away).expect("the admin's key");
     for id in [1, 2] {
@@ -202,7 +202,7 @@ fn a_new_cluster_works_by_the_newest_rules_from_its_first_write() {
 
 #[test]
 fn a_genesis_keeps_the_rules_that_it_was_made_with() {
-    let mut cluster = Plan::nodes(1).prepare();
+    let mut cluster = Plan::nodes(1).rules(1).prepare();
     let data = cluster.data();
     for (option, expected) in [
         ("--rules=2", "starts the cluster with rules 1"),

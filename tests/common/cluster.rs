@@ -33,7 +33,7 @@ pub struct Plan {
     pub env: BTreeMap<u64, Vec<(String, OsString)>>,
     /// A node whose log can't be written.
     pub mute: Option<u64>,
-    /// The `--rules` of `keys init`: 1, so that tests can adopt later ones. `None` leaves the option out.
+    /// The `--rules` of `keys init`. `None` leaves the option out, which gives the newest rules.
     pub rules: Option<u32>,
 }
 
@@ -46,7 +46,7 @@ impl Plan {
             options: String::new(),
             env: BTreeMap::new(),
             mute: None,
-            rules: Some(1),
+            rules: None,
         }
     }
 
@@ -72,9 +72,12 @@ impl Plan {
         }
     }
 
-    /// With the rules that a new cluster gets by default.
-    pub fn newest_rules(self) -> Self {
-        Self { rules: None, ..self }
+    /// Starts with older rules than a new cluster gets by default.
+    pub fn rules(self, rules: u32) -> Self {
+        Self {
+            rules: Some(rules),
+            ..self
+        }
     }
 
     pub fn mute(self, node: u64) -> Self {

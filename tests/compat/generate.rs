@@ -159,7 +159,7 @@ fn archived(cluster: &Cluster, id: u64, least: u64) {
 
 /// Makes the directory and packs it.
 pub(crate) fn fixture(archive: &Path) {
-    let mut cluster = Plan::nodes(2).options(OPTIONS).start();
+    let mut cluster = Plan::nodes(2).rules(1).options(OPTIONS).start();
     terms(&cluster, "first");
     for epoch in 96..=105 {
         values(&cluster, epoch, "first");

@@ -56,6 +56,7 @@ fn what_was_stored_opens_whole_and_goes_on() {
 /// A new cluster under rules 1, as recorded clients expect it. It archives nothing: some answers say what is archived, which depends on timing.
 fn node_for_clients() -> Cluster {
     let cluster = Plan::nodes(1)
+        .rules(1)
         .options("[archive]\nafter_epochs = 100_000_000\n")
         .start();
     cluster.wait_until_rules_are_known();

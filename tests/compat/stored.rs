@@ -63,7 +63,7 @@ pub(crate) fn responses(cluster: &Cluster, id: u64) -> Vec<Value> {
 
 /// The cluster of an archive, as it was left, on ports of today.
 fn unpack(archive: &Path) -> Cluster {
-    let cluster = Plan::nodes(2).options(OPTIONS).prepare();
+    let cluster = Plan::nodes(2).rules(1).options(OPTIONS).prepare();
     std::fs::remove_dir_all(cluster.data()).expect("the new cluster's data");
     let unpacked = Command::new("tar")
         .arg("-xpzf")

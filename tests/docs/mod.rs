@@ -33,7 +33,6 @@ const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
 #[test]
 fn every_example_runs_and_prints_what_the_page_shows() {
     let cluster = Plan::nodes(3).options(OPTIONS).start();
-    cluster.adopt_rules(2);
     let shell = Shell::new(&cluster);
     shell.run(&Page::read("README.md"));
     // Typed again, the first example books nothing: it would be late.
@@ -60,7 +59,7 @@ fn every_example_runs_and_prints_what_the_page_shows() {
 
 #[test]
 fn the_drill_of_backup_and_recovery_runs() {
-    Shell::new(&Plan::nodes(3).newest_rules().prepare()).run_drill(&Page::read("docs/operating.md"));
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/operating.md"));
 }
 
 #[test]
