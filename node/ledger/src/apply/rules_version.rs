@@ -91,7 +91,7 @@ impl Ledger {
         let handle = self.sealable(asset)?;
         match self.rules_of(epoch) {
             Rules::One => self.seal_v1(work, handle, epoch),
-            Rules::Two => self.seal_v2(work, handle, epoch),
+            Rules::Two | Rules::Three => self.seal_v2(work, handle, epoch),
         }
     }
 
@@ -105,7 +105,7 @@ impl Ledger {
         let handle = self.sealable(asset)?;
         match self.rules_of(epoch) {
             Rules::One => self.correct_v1(work, handle, epoch),
-            Rules::Two => self.correct_v2(work, handle, epoch),
+            Rules::Two | Rules::Three => self.correct_v2(work, handle, epoch),
         }
     }
 
@@ -126,7 +126,7 @@ impl Ledger {
         };
         let (seals, held) = match self.rules_of(epoch) {
             Rules::One => self.seal_epoch_v1(work, epoch, scope.as_ref()),
-            Rules::Two => self.seal_epoch_v2(work, epoch, scope.as_ref())?,
+            Rules::Two | Rules::Three => self.seal_epoch_v2(work, epoch, scope.as_ref())?,
         };
         Ok(Outcome::EpochSealed {
             index: work.index,

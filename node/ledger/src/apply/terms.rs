@@ -18,7 +18,7 @@ impl Ledger {
     ) -> Option<Epoch> {
         match self.in_force.rules {
             Rules::One => None,
-            Rules::Two => Some(given.unwrap_or_else(|| usual(self))),
+            Rules::Two | Rules::Three => Some(given.unwrap_or_else(|| usual(self))),
         }
     }
 

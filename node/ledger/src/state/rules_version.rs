@@ -15,7 +15,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 /// The newest rules that this build knows.
-pub const NEWEST: u32 = 2;
+pub const NEWEST: u32 = 3;
 
 /// A version of the rules.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,6 +25,8 @@ pub(crate) enum Rules {
     One,
     /// Deliveries are allocated for the epoch as a whole; sealing an asset books its adjustments. Terms belong to epochs.
     Two,
+    /// Like rules 2, but priorities hold across owners, and confirmed contracts are protected against one-sided changes.
+    Three,
 }
 
 impl Rules {
@@ -32,11 +34,12 @@ impl Rules {
         match self {
             Rules::One => 1,
             Rules::Two => 2,
+            Rules::Three => 3,
         }
     }
 
     pub(crate) fn of(number: u32) -> Option<Rules> {
-        [Rules::One, Rules::Two]
+        [Rules::One, Rules::Two, Rules::Three]
             .into_iter()
             .find(|rules| rules.number() == number)
     }
@@ -51,7 +54,7 @@ impl Rules {
 
     /// Whether closing an asset again looks at all that was booked in the epoch, instead of what came since.
     pub(crate) fn looks_back(self) -> bool {
-        self == Rules::Two
+        self >= Rules::Two
     }
 
     /// Whom an asset draws from, and whom it delivers to.
@@ -59,7 +62,7 @@ impl Rules {
         match self {
             Rules::One => links.upstreams(),
             // One that is missing is the other.
-            Rules::Two => [links.from().or(links.to()), links.to().or(links.from())]
+            Rules::Two | Rules::Three => [links.from().or(links.to()), links.to().or(links.from())]
                 .map(|upstream| upstream.unwrap_or(ROOT_HANDLE)),
         }
     }
@@ -69,7 +72,7 @@ impl Rules {
         match self {
             Rules::One => settlement::sides(links, meter, consumption),
             // Delivered goes to the one upstream, drawn comes from the other.
-            Rules::Two => self.flow(links, meter, links.to().is_some() == (consumption >= 0)),
+            Rules::Two | Rules::Three => self.flow(links, meter, links.to().is_some() == (consumption >= 0)),
         }
     }
 
@@ -95,7 +98,7 @@ impl Order {
     pub(crate) fn compare(self, a: &contract::Record, b: &contract::Record) -> Ordering {
         match self.rules {
             Rules::One => a.rank_in(self.epoch).cmp(&b.rank_in(self.epoch)),
-            Rules::Two => a.place_in(self.epoch).cmp(&b.place_in(self.epoch)),
+            Rules::Two | Rules::Three => a.place_in(self.epoch).cmp(&b.place_in(self.epoch)),
         }
     }
 }

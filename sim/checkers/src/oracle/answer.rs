@@ -125,7 +125,7 @@ fn refused(code: &str) -> Answer {
 
 /// Executes an action and returns its answer. Batches and actions on nodes, keys and proposals are handled by [`super::book`].
 pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answer {
-    let by_two = oracle.in_force == Rules::Two;
+    let by_two = oracle.in_force >= Rules::Two;
     let changed = |result: Result<u64, String>| match result {
         Err(code) => Answer::Refused(code),
         Ok(valid_from) if by_two => Answer::From(valid_from),

@@ -221,8 +221,10 @@ impl Book {
         if self.configs.is_empty() {
             self.configs = vec![self.voters.clone()];
         }
-        if genesis.rules == 2 {
-            self.oracle.in_force = Rules::Two;
+        match genesis.rules {
+            2 => self.oracle.in_force = Rules::Two,
+            3 => self.oracle.in_force = Rules::Three,
+            _ => {}
         }
         self.parties = Parties::of(&genesis);
         self.genesis = Some(genesis);
@@ -547,6 +549,7 @@ impl Book {
         let wanted = match rules {
             1 => Rules::One,
             2 => Rules::Two,
+            3 => Rules::Three,
             _ => return Answer::Refused("out_of_range".to_owned()),
         };
         if wanted < self.oracle.in_force {
@@ -565,6 +568,7 @@ impl Book {
         Answer::Rules(match self.oracle.in_force {
             Rules::One => 1,
             Rules::Two => 2,
+            Rules::Three => 3,
         })
     }
 

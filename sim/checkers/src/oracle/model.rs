@@ -21,6 +21,8 @@ pub enum Rules {
     One,
     /// Section 10.
     Two,
+    /// The current rules.
+    Three,
 }
 
 /// One booking.
@@ -298,7 +300,7 @@ impl Oracle {
         let Rule { from, to } = self.rule(asset, epoch);
         let (from, to) = match self.rules_of(epoch) {
             Rules::One => (from, to),
-            Rules::Two => (from.clone().or(to.clone()), to.or(from)),
+            Rules::Two | Rules::Three => (from.clone().or(to.clone()), to.or(from)),
         };
         let or_root = |upstream: Option<String>| upstream.unwrap_or_else(|| ROOT.to_owned());
         (or_root(from), or_root(to))
@@ -353,7 +355,7 @@ impl Oracle {
     pub(super) fn valid_from(&self, given: Option<u64>, usual: impl FnOnce(&Self) -> u64) -> u64 {
         match self.in_force {
             Rules::One => 0,
-            Rules::Two => given.unwrap_or_else(|| usual(self)),
+            Rules::Two | Rules::Three => given.unwrap_or_else(|| usual(self)),
         }
     }
 
@@ -428,7 +430,7 @@ impl Oracle {
         self.name(&terms.asset);
         self.name(&terms.partner);
         let valid_from = self.valid_from(terms.valid_from, |oracle| oracle.after_sealed(&terms.asset));
-        if self.in_force == Rules::Two {
+        if self.in_force >= Rules::Two {
             terms.valid_from = Some(valid_from);
         }
         let cancelled = status == "cancelled";
@@ -508,7 +510,7 @@ impl Oracle {
         match self.rules_of(epoch) {
             // They stand in the order of their names.
             Rules::One => order.sort_by_key(|c| *c.priority.at(epoch)),
-            Rules::Two => order.sort_by_key(|c| (c.sells(), *c.priority.at(epoch), c.age)),
+            Rules::Two | Rules::Three => order.sort_by_key(|c| (c.sells(), *c.priority.at(epoch), c.age)),
         }
         order
     }
@@ -608,7 +610,7 @@ impl Oracle {
                 };
                 if consumption < 0 { (to, from) } else { (from, to) }
             }
-            Rules::Two => self.flow(meter, epoch, rule.to.is_some() == (consumption >= 0)),
+            Rules::Two | Rules::Three => self.flow(meter, epoch, rule.to.is_some() == (consumption >= 0)),
         };
         self.append(Statement {
             from,

@@ -100,7 +100,7 @@ impl Ledger {
         let count = |nth| Some(self.epochs.range(epoch..).nth(nth)?.1.statements.len());
         let (statements, following) = (count(0)?, count(1).unwrap_or(0));
         let (assets, contracts) = (self.assets.records().len(), self.contracts.records().len());
-        let allocates = contracts > 0 && self.in_force.rules == Rules::Two;
+        let allocates = contracts > 0 && self.in_force.rules >= Rules::Two;
         let cache = &mut self.allocations;
         // Terms may change again and again, so setting up must be paid for by values.
         let affordable = 2 * cache.credit >= assets.max(contracts).max(statements);

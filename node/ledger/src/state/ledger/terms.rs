@@ -58,7 +58,7 @@ impl Ledger {
     pub fn check_totals(&self, epoch: Epoch) -> Result<(), Refusal> {
         match self.rules_of(epoch) {
             Rules::One => Err(TOO_OLD),
-            Rules::Two => Ok(()),
+            Rules::Two | Rules::Three => Ok(()),
         }
     }
 

@@ -162,7 +162,7 @@ impl ShadowLedger {
                 }
             }
             Action::SealEpoch { epoch, under } => {
-                if self.touch(*epoch)? == Rules::Two {
+                if self.touch(*epoch)? >= Rules::Two {
                     self.trades(cursor, *epoch, under.as_ref())?;
                 }
             }
@@ -200,7 +200,7 @@ impl ShadowLedger {
         let number = self.names.number(asset);
         let sealed = match self.touch(epoch)? {
             Rules::One => self.seal_v1(cursor, number, claim),
-            Rules::Two => self.seal_v2(cursor, number, claim),
+            Rules::Two | Rules::Three => self.seal_v2(cursor, number, claim),
         };
         sealed.map_err(|what| format!("seal of {asset}/{epoch}: {what}"))?;
         Ok(number)

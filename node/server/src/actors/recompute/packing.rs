@@ -80,7 +80,7 @@ impl EpochBook {
         let Some(packed) = self.packed.take() else {
             return Some(());
         };
-        self.accounts = (self.rules == Some(Rules::Two)).then(Accounts::default);
+        self.accounts = (self.rules >= Some(Rules::Two)).then(Accounts::default);
         let mut rest = &*packed;
         while !rest.is_empty() {
             let record: Record;

@@ -10,7 +10,7 @@ impl ShadowLedger {
     /// Does what can be done ahead. Call it between entries; it changes no result.
     pub(crate) fn prepare(&mut self) {
         let contracts = self.terms.contract_count();
-        if self.in_force != Rules::Two || contracts == 0 {
+        if self.in_force < Rules::Two || contracts == 0 {
             return;
         }
         // Terms may change again and again, so choosing an epoch must be paid for by values.

@@ -5,11 +5,12 @@ use ledger::model::statement::MeterSide;
 use super::asset_numbers::{AssetNum, ROOT_NUM};
 
 /// A version of the rules.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rules {
     #[default]
     One,
     Two,
+    Three,
 }
 
 /// An asset's upstreams as its rule names them.
@@ -25,6 +26,7 @@ impl Rules {
         match number {
             1 => Some(Rules::One),
             2 => Some(Rules::Two),
+            3 => Some(Rules::Three),
             _ => None,
         }
     }
@@ -33,7 +35,7 @@ impl Rules {
     pub(crate) fn upstreams(self, Links { from, to }: Links) -> [AssetNum; 2] {
         let [from, to] = match self {
             Rules::One => [from, to],
-            Rules::Two => [from.or(to), to.or(from)],
+            Rules::Two | Rules::Three => [from.or(to), to.or(from)],
         };
         [from.unwrap_or(ROOT_NUM), to.unwrap_or(ROOT_NUM)]
     }
@@ -47,7 +49,7 @@ impl Rules {
                 let upstream = links.to.or(links.from).unwrap_or(ROOT_NUM);
                 (if fed { MeterSide::From } else { MeterSide::To }, upstream)
             }
-            Rules::Two => self.flow(links, fed),
+            Rules::Two | Rules::Three => self.flow(links, fed),
         }
     }
 

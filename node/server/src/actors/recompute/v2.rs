@@ -37,7 +37,7 @@ impl ShadowLedger {
     /// Books what a total lacks.
     pub(super) fn total(&mut self, cursor: &mut EntryCursor<'_>, total: &Settlement) -> Result<(), String> {
         let epoch = total.epoch;
-        if self.touch(epoch)? != Rules::Two {
+        if self.touch(epoch)? < Rules::Two {
             return Err(format!(
                 "epoch {epoch} follows rules 1, which don't support totals"
             ));
