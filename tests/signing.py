@@ -18,6 +18,7 @@ STRUCTS = {
     "row": "place:u32 consumption:int co2eq:int",
     "upsert": "asset:str type:text? rule:rule? metadata:map valid_from:int?",
     "contract": "terms:terms status:str priority:int",
+    "allowance": "meter:str first:int last:int count:int old_drawn:int old_fed_in:int drawn:int fed_in:int",
     "voter": "node:int key:raw?",
 }
 ACTIONS = {
@@ -55,6 +56,10 @@ ACTIONS = {
     31: "auto:bool grace_epochs:int correction_epochs:int",
     32: "action:raw",
     33: "voters:voter* admins:set",
+    34: "meter:str fed_in:bool",
+    35: "meter:str time:int? reading:int",
+    36: "allowances:allowance*",
+    37: "action:raw",
 }
 
 

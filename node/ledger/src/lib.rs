@@ -30,6 +30,7 @@ pub mod query;
 pub mod sealing;
 pub mod state;
 
+pub use apply::authorization::Disclosure;
 pub use base::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};
 pub use crypto::digest::{ClusterId, Digest};
 pub use crypto::key::{PublicKey, Signature};

@@ -406,6 +406,9 @@ impl Memory {
             | Event::ContractSetFrom { .. }
             | Event::CourseRestored { .. }
             | Event::Read { .. }
+            | Event::DirectionSet { .. }
+            | Event::Exchanged { .. }
+            | Event::LinkEnded { .. }
             | Event::RulesAdopted { .. } => {}
         }
     }
@@ -416,10 +419,10 @@ fn a_snapshot_says_what_is_wrong_with_it() {
     let good = Cluster::new().ledger.snapshot();
     assert!(Ledger::restore(&good).is_ok());
     let mut version = good.clone();
-    version[0] = 9;
+    version[0] = 10;
     assert_eq!(
         Ledger::restore(&version).err(),
-        Some(SnapshotError::Version { found: 9 })
+        Some(SnapshotError::Version { found: 10 })
     );
     let mut rotten = good.clone();
     rotten[40] ^= 1;

@@ -94,6 +94,13 @@ impl Call {
         if let Some(waiting) = answer.pending() {
             text::note(&as_called(&format!("{}: {waiting}", ask.action)));
         }
+        if ask.action == "metering.updateReading" && answer.body["processed"] == false {
+            text::note(&format!(
+                "warning: the reading was ignored and nothing was booked, because it is lower than the last one ({} Wh) or not newer. \
+                 If the meter was exchanged, declare that with metering.exchange",
+                answer.body["reading"]
+            ));
+        }
         if let (Some(key), 401 | 403, None) = (no_file, answer.status, client.signer()) {
             text::note(&format!(
                 "{key} is not a key file, so --key was taken as an Idempotency-Key"

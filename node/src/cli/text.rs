@@ -5,9 +5,9 @@ use std::fmt::Write as _;
 
 use super::Failure;
 
-/// Characters that a terminal acts on instead of showing them: control codes, and overrides of the writing direction.
+/// Characters that a terminal acts on instead of showing them: control codes, zero-width spaces, and overrides of the writing direction.
 fn is_command(c: char) -> bool {
-    c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    c.is_control() || matches!(c, '\u{200b}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}')
 }
 
 /// One line that a terminal only displays. Escapes look like `\u001b`, which JSON and TOML read as the original character.

@@ -3,7 +3,8 @@
 
 use ed25519_dalek::SigningKey;
 use ledger::base::units::{EPOCHS, Epoch, Timestamp};
-use ledger::model::contract::{Change, Status};
+use ledger::model::allowance::Allowance;
+use ledger::model::contract::{Change, LAST_PRIORITY, Status};
 use ledger::state::access::PENDING_MS;
 use ledger::{
     Action, AssetId, Body, Digest, Envelope, Genesis, Grant, PublicKey, Role, Scope, SealPolicy, Signature,
@@ -60,7 +61,7 @@ impl Log {
         };
         if joint {
             genesis.gateways.clear();
-            genesis = genesis.jointly(2);
+            genesis = genesis.jointly(rng.pick(&[2, 3, 3, 3]));
         }
         let assets = 5 + rng.below(8);
         let mut generator = ActionGenerator::community(assets);
@@ -89,7 +90,17 @@ impl Log {
         }
         parties.found();
         parties.log.cluster.now = epoch_ms * parties.log.rng.pick(&[7, 8, 9, 10, 11]);
-        for _ in 0..entries {
+        for entry in 0..entries {
+            if !joint && entry == entries / 3 {
+                parties.log.cluster.adopt(3);
+            }
+            if parties.log.rng.chance(if parties.log.cluster.ledger.rules() > 2 {
+                25
+            } else {
+                2
+            }) {
+                parties.step_of_rules_3();
+            }
             parties.step();
         }
         if seed.is_multiple_of(16) {
@@ -109,7 +120,10 @@ impl Parties {
                 scope: scope.parse().expect("a scope"),
             },
         };
-        let mut grants = vec![grant(METERING, Role::Metering, "*")];
+        let mut grants = vec![
+            grant(METERING, Role::Metering, "*"),
+            grant(OPERATORS[0], Role::Operator, "p/"),
+        ];
         for number in 0..self.assets {
             let operator = self.log.rng.pick(&OPERATORS);
             grants.push(grant(operator, Role::Operator, &format!("a{number}")));
@@ -117,6 +131,13 @@ impl Parties {
         for operator in OPERATORS {
             let role = self.log.rng.pick(&[Role::Member, Role::Member, Role::Metering]);
             grants.push(grant(operator, role, self.log.rng.pick(&["a*", "a0", "a1*"])));
+        }
+        for number in 0..3 {
+            grants.push(grant(
+                self.log.rng.pick(&OPERATORS),
+                Role::Member,
+                &format!("a{number}"),
+            ));
         }
         grants.push(self.policy());
         self.by_admins(grants);
@@ -169,6 +190,99 @@ impl Parties {
             _ => return self.tick(),
         };
         self.submit(action);
+    }
+
+    /// The actions of rules 3, and undated changes that they may defer.
+    fn step_of_rules_3(&mut self) {
+        let action = match (self.log.rng.below(12), self.log.reading(self.epoch_ms)) {
+            (0, Action::UpdateReading { meter, .. }) => Action::SetMeterDirection {
+                meter,
+                fed_in: self.log.rng.chance(50),
+            },
+            (
+                1,
+                Action::UpdateReading {
+                    meter, time, reading, ..
+                },
+            ) => Action::ExchangeMeter { meter, time, reading },
+            (2, reading) => reading,
+            (3, _) => return self.old_import(),
+            (4..7, _) => self.log.upstreams(),
+            (7, _) => {
+                let grants = self.log.cluster.ledger.access().grants().iter();
+                let members = Vec::from_iter(grants.filter(|grant| grant.role == Role::Member).cloned());
+                let Some(grant) = one_of(&mut self.log.rng, &members) else {
+                    return;
+                };
+                Action::Revoke { grant }
+            }
+            (8, _) => self.backdated(),
+            _ => {
+                let mut proposal = self.proposal();
+                if let Action::ProposeContract {
+                    terms,
+                    priority,
+                    notice,
+                } = &mut proposal
+                {
+                    let rng = &mut self.log.rng;
+                    terms.id = format!("{}{}", rng.pick(&["k", "k", "k", "p/"]), rng.below(1000))
+                        .parse()
+                        .expect("a name");
+                    (terms.valid_from, *notice) = (None, 1 + rng.below(4));
+                    *priority = rng.pick(&[*priority, 1, LAST_PRIORITY]);
+                    if rng.chance(10) {
+                        terms.energy =
+                            ledger::Wh::new((1i64 << 40) - rng.between(-1, 200)).expect("in range");
+                    }
+                }
+                self.submit(proposal);
+                self.confirmation()
+            }
+        };
+        self.submit(action);
+    }
+
+    /// Asks for an allowance, signs it or the totals by digest, and sends the totals twice.
+    fn old_import(&mut self) {
+        let (Action::Settle {
+            settlements: mut totals,
+        }
+        | Action::SetTotals { mut totals }) = self.log.values()
+        else {
+            return;
+        };
+        let mut allowances = std::collections::BTreeMap::new();
+        for total in &mut totals {
+            total.co2eq = ledger::GramsCo2::ZERO;
+            let allowance = allowances
+                .entry(total.meter.clone())
+                .or_insert(Allowance::empty(total.meter.clone(), total.epoch));
+            allowance.include(
+                total.epoch,
+                0,
+                total.consumption.get() - i64::from(self.log.rng.chance(3)),
+            );
+        }
+        let (allowances, totals) = (allowances.into_values().collect(), Action::SetTotals { totals });
+        let asked = if self.log.rng.chance(70) {
+            Action::AllowValues { allowances }
+        } else {
+            totals.clone()
+        };
+        self.submit(asked.clone());
+        for _ in 0..3 {
+            let signer = self.signer(&asked);
+            self.submit_by(
+                &signer,
+                Action::Cosign {
+                    action: asked.digest(),
+                },
+            );
+        }
+        for _ in 0..2 {
+            self.submit_by(&key(METERING), totals.clone());
+        }
     }
 
     /// To the last or the first millisecond of an epoch, or seldom of a pending action.
@@ -248,7 +362,11 @@ impl Parties {
         let envelope = self.log.cluster.signed(signer, action.clone());
         self.log.sent.push(envelope.clone());
         let outcome = self.log.cluster.submit(envelope);
-        if matches!(outcome, ledger::Outcome::Pending { .. }) && !self.waited.contains(&action) {
+        if matches!(
+            outcome,
+            ledger::Outcome::Pending { .. } | ledger::Outcome::Deferred { .. }
+        ) && !self.waited.contains(&action)
+        {
             self.waited.push(action);
         }
     }

@@ -260,7 +260,7 @@ impl ClusterSetup {
         if case.parties {
             genesis.admins = (0..3).map(|admin| public(&key(seed, "admin", admin))).collect();
             genesis.gateways.clear();
-            genesis = genesis.jointly(2);
+            genesis = genesis.jointly(3);
         }
         Ok(ClusterSetup {
             seed,

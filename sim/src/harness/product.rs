@@ -287,6 +287,12 @@ fn answer_of(outcome: &Outcome) -> String {
             let parties = missing.parties.iter().map(ToString::to_string).collect();
             Answer::Pending(parties, missing.admins as usize).to_string()
         }
+        Outcome::Deferred {
+            missing, valid_from, ..
+        } => {
+            let parties = missing.parties.iter().map(ToString::to_string).collect();
+            Answer::Deferred(parties, valid_from.get()).to_string()
+        }
         Outcome::Rules { rules, .. } => format!("rules {rules}"),
         _ => "done".to_owned(),
     }

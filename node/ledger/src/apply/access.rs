@@ -1,9 +1,12 @@
 //! Changes grants, admins and keys.
 
+use crate::base::units::{EPOCHS, Epoch};
 use crate::crypto::key::PublicKey;
+use crate::log::event::Event;
 use crate::log::refusal::Refusal;
-use crate::model::role::Grant;
-use crate::state::ledger::Ledger;
+use crate::model::asset::{Handle, ROOT_HANDLE};
+use crate::model::role::{Grant, Role};
+use crate::state::ledger::{ApplyContext, Ledger};
 use std::collections::BTreeSet;
 
 impl Ledger {
@@ -25,6 +28,74 @@ impl Ledger {
         }
     }
 
+    /// The pairs of an asset and a future upstream that end with this grant of `member`: its key operates the asset and not the
+    /// upstream, and no other grant makes an operator of the asset a member.
+    pub(crate) fn links_granted_by(&self, grant: &Grant) -> Vec<(Handle, Handle)> {
+        let mut links = Vec::new();
+        if !self.has_safeguards() || grant.role != Role::Member {
+            return links;
+        }
+        let future = (self.epoch_after(0).get(), EPOCHS);
+        let operates = |key: &PublicKey, asset| self.access.holds(key, Role::Operator, self.assets.id(asset));
+        let groups = self.assets.ordered().filter(|(id, group)| {
+            *group != ROOT_HANDLE && grant.scope.contains(id) && !operates(&grant.key, *group)
+        });
+        for (id, group) in groups {
+            for &member in &self.assets.get(group).downstream {
+                let allows = |other: &Grant| {
+                    other != grant
+                        && other.role == Role::Member
+                        && other.scope.contains(id)
+                        && operates(&other.key, member)
+                };
+                if operates(&grant.key, member)
+                    && self
+                        .assets
+                        .links_within(member, future)
+                        .iter()
+                        .any(|(links, _)| links.names(group))
+                    && !self.access.grants.iter().any(allows)
+                {
+                    links.push((member, group));
+                }
+            }
+        }
+        links
+    }
+
+    /// Puts the root in the place of those upstreams, from an epoch on.
+    pub(crate) fn end_links(&mut self, work: &mut ApplyContext, grant: &Grant, valid_from: Epoch) {
+        for (member, group) in self.links_granted_by(grant) {
+            let replaced = |upstream| if upstream == group { ROOT_HANDLE } else { upstream };
+            for (links, (first, _)) in self.assets.links_within(member, (valid_from.get(), EPOCHS)) {
+                let first = Epoch::new(first).unwrap_or(valid_from);
+                self.assets.link_from(
+                    member,
+                    links.from().map(replaced),
+                    links.to().map(replaced),
+                    first,
+                );
+                self.assets.get_mut(member).asset.rule = self.rule_in(self.assets.id(member), first);
+            }
+            self.allocations.forget();
+            let [asset, upstream] = [member, group].map(|handle| self.assets.id(handle).clone());
+            work.event(Event::LinkEnded {
+                asset,
+                upstream,
+                valid_from,
+            });
+        }
+    }
+
+    /// Whether a key's grants keep it from succeeding another key or becoming a node's. Under rules 3 those of operators don't, or any
+    /// operator could block the admins.
+    pub(crate) fn is_taken_by_grants(&self, key: &PublicKey) -> bool {
+        match self.has_safeguards() {
+            true => self.access.is_appointed(key),
+            false => self.access.has_grants(key),
+        }
+    }
+
     pub(crate) fn set_admins(&mut self, admins: &BTreeSet<PublicKey>) -> Result<(), Refusal> {
         if admins.is_empty() {
             return Err(Refusal::LastAdmin {});
@@ -36,16 +107,15 @@ impl Ledger {
 
     /// Revokes a key for good, with its signatures of pending actions, and passes its rights on to the new key.
     pub(crate) fn replace_key(&mut self, old: &PublicKey, new: Option<&PublicKey>) -> Result<(), Refusal> {
-        let has_rights = |key| {
-            let access = &self.access;
-            access.admins.contains(key) || access.gateways.contains(key) || access.has_grants(key)
-        };
-        if !has_rights(old) {
+        let is_listed = |key| self.access.admins.contains(key) || self.access.gateways.contains(key);
+        if !is_listed(old) && !self.access.has_grants(old) {
             return Err(Refusal::UnknownKey {});
         }
         match new {
             // Two admins must not become one by a replacement.
-            Some(new) if has_rights(new) => return Err(Refusal::KeyTaken {}),
+            Some(new) if new == old || is_listed(new) || self.is_taken_by_grants(new) => {
+                return Err(Refusal::KeyTaken {});
+            }
             Some(new) => self.check_usable(new)?,
             None if self.access.admins.iter().eq([old]) => return Err(Refusal::LastAdmin {}),
             None => {}

@@ -6,9 +6,10 @@ use crate::log::action::Action;
 use crate::log::envelope::Envelope;
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
-use crate::model::contract::{Change, ContractId, Status, Terms};
+use crate::model::asset::Handle;
+use crate::model::contract::{Change, ContractId, Record, Status, Terms};
 use crate::model::role::Role;
-use crate::state::access::Agreement;
+use crate::state::access::{Agreement, PENDING_MS};
 use crate::state::ledger::{ApplyContext, Ledger};
 use std::sync::Arc;
 
@@ -48,7 +49,58 @@ impl Ledger {
         self.access
             .agreements
             .insert(terms.id.clone(), Arc::new(agreement));
+        if self.has_safeguards() {
+            let (now, open) = (self.now, &mut self.safeguards.proposals);
+            open.retain(|_, expires| *expires >= now);
+            open.insert(terms.id.clone(), now.plus(PENDING_MS));
+        }
         Ok(outcome)
+    }
+
+    /// Whether a contract is a proposal that can no longer be confirmed.
+    pub fn has_lapsed(&self, id: &ContractId) -> bool {
+        self.has_safeguards()
+            && self.is_proposal(id)
+            && self
+                .safeguards
+                .proposals
+                .get(id)
+                .is_none_or(|expires| *expires < self.now)
+    }
+
+    fn is_proposal(&self, id: &ContractId) -> bool {
+        self.access.agreement(id).is_some()
+            && self
+                .contract(id)
+                .is_some_and(|contract| contract.status == Status::Proposed)
+    }
+
+    /// The side that proposed a contract.
+    pub(crate) fn proposing_side(&self, record: &Record) -> Option<Handle> {
+        let offered_to = &self.access.agreement(&record.contract.terms.id)?.offered_to;
+        record
+            .sides()
+            .into_iter()
+            .find(|side| self.assets.id(*side) != offered_to)
+    }
+
+    /// Gives the proposals from before rules 3 their 30 days.
+    pub(crate) fn carry_over_proposals(&mut self) {
+        let open = self.access.agreements.keys().filter(|id| self.is_proposal(id));
+        self.safeguards.proposals = open.map(|id| (id.clone(), self.now.plus(PENDING_MS))).collect();
+        self.lapse_orphaned_proposals();
+    }
+
+    /// Lets the proposals lapse whose key could no longer make them.
+    pub(crate) fn lapse_orphaned_proposals(&mut self) {
+        let is_backed = |id: &ContractId| {
+            let key = &self.access.agreement(id)?.proposal.signer;
+            let side = self.assets.id(self.proposing_side(self.contracts.named(id)?)?);
+            Some(self.access.is_unrestricted(key) || self.access.holds(key, Role::Operator, side))
+        };
+        let mut open = self.safeguards.proposals.clone();
+        open.retain(|id, _| is_backed(id) == Some(true));
+        self.safeguards.proposals = open;
     }
 
     /// The terms of a contract that can be confirmed under this digest, and the epoch from which it would be active.
@@ -58,8 +110,12 @@ impl Ledger {
         digest: &Digest,
     ) -> Result<(&Terms, Epoch), Refusal> {
         let contract = &self.contracts.get(self.contracts.known(id)?).contract;
+        let confirmation = Action::ConfirmContract {
+            contract: id.clone(),
+            terms: *digest,
+        };
         // A second confirmation would undo a suspension.
-        if contract.status != Status::Proposed {
+        if contract.status != Status::Proposed && self.deferred_until(&confirmation.digest()).is_none() {
             return Err(Refusal::ContractStatus {
                 contract: id.clone(),
                 status: contract.status,
@@ -73,10 +129,11 @@ impl Ledger {
         {
             return Err(Refusal::TermsDiffer { contract: id.clone() });
         }
+        if self.has_lapsed(id) {
+            return Err(Refusal::ProposalLapsed { contract: id.clone() });
+        }
         let first = contract.terms.valid_from.unwrap_or_default();
-        let undated = agreement.is_some_and(|agreement| {
-            matches!(&agreement.proposal.action, Action::ProposeContract { terms, .. } if terms.valid_from.is_none())
-        });
+        let undated = agreement.is_some_and(|agreement| !agreement.is_dated());
         // Nobody asked for the time between such a proposal and its confirmation.
         let valid_from = if undated {
             first.max(self.epoch_after(0))
@@ -93,9 +150,11 @@ impl Ledger {
         confirmation: &Envelope,
         id: &ContractId,
         digest: &Digest,
+        deferred_until: Option<Epoch>,
     ) -> Result<Outcome, Refusal> {
         let (_, valid_from) = self.check_confirmation(id, digest)?;
-        let outcome = self.change_contract(work, id, Change::Confirm, Some(valid_from))?;
+        let outcome = self.change_contract(work, id, Change::Confirm, deferred_until.or(Some(valid_from)))?;
+        self.safeguards.proposals.remove(id);
         if let Some(agreement) = self.access.agreements.get_mut(id) {
             Arc::make_mut(agreement).confirmation = Some(confirmation.clone());
         }

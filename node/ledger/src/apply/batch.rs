@@ -66,7 +66,7 @@ impl Ledger {
     }
 }
 
-fn accepted(work: &ApplyContext, items: usize) -> Outcome {
+pub(super) fn accepted(work: &ApplyContext, items: usize) -> Outcome {
     Outcome::Batch {
         index: work.index,
         // The encoding has a 4-byte count.

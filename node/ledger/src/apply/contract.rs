@@ -82,7 +82,7 @@ impl Ledger {
     }
 
     /// Reports a contract that was made or changed, from an epoch on or for ever.
-    fn contract_set(
+    pub(super) fn contract_set(
         &mut self,
         work: &mut ApplyContext,
         contract: Contract,

@@ -5,14 +5,17 @@
 
 mod access;
 mod agreement;
+mod allowance;
 mod asset;
 mod audit;
 pub(crate) mod authorization;
 mod batch;
 mod block;
 mod contract;
+mod deferral;
 mod endorsement;
 mod envelope;
+mod meter;
 mod pending;
 mod reading;
 mod recovery;
@@ -23,7 +26,7 @@ mod settlement;
 mod terms;
 
 use crate::base::canonical::Canonical;
-use crate::base::units::Timestamp;
+use crate::base::units::{Epoch, Timestamp};
 use crate::crypto::digest::{Digest, finish, hasher};
 use crate::log::action::Action;
 use crate::log::entry::{Body, Entry};
@@ -39,6 +42,15 @@ use crate::state::nonce::NonceEntry;
 use authorization::Decision;
 use sha2::Digest as _;
 use std::collections::BTreeSet;
+
+/// How consent for the future affects an execution.
+#[derive(Clone, Copy)]
+struct Timing {
+    /// The later date, for the actions that have no field for it.
+    deferred_until: Option<Epoch>,
+    /// The action was deferred, and is now brought forward.
+    advances: bool,
+}
 
 impl Ledger {
     /// Applies the entry at `index`. Indices grow; an entry at an index that was reached before does nothing at all.
@@ -187,17 +199,48 @@ impl Ledger {
         envelope: &Envelope,
         digest: Digest,
     ) -> Result<Outcome, Refusal> {
-        let (author, dated) = match self.authorize(&envelope.signer, &envelope.action, &digest)? {
+        let (author, dated, deferral) = match self.authorize(&envelope.signer, &envelope.action, &digest)? {
             Decision::Wait(missing) => return self.add_signature(work.index, envelope, digest, missing),
-            Decision::Execute { author, dated } => (author, dated),
+            Decision::Execute {
+                author,
+                dated,
+                deferral,
+            } => (author, dated, deferral),
         };
-        let pending = self
-            .access
-            .pending(&digest, self.now)
-            .filter(|_| author != envelope.signer);
-        let authors = pending.and_then(|pending| pending.envelope(&author));
-        let envelope = authors.as_ref().unwrap_or(envelope);
-        let outcome = self.execute(work, envelope, dated.as_deref().unwrap_or(&envelope.action))?;
+        let pending = self.access.pending(&digest, self.now);
+        if deferral.is_some() && pending.is_none() {
+            // Refused now, before anything has changed, if the signer has too many.
+            self.start_pending(envelope)?;
+        }
+        let authors = pending
+            .filter(|_| author != envelope.signer)
+            .and_then(|pending| pending.envelope(&author));
+        let timing = Timing {
+            deferred_until: deferral.as_ref().map(|(epoch, _)| *epoch),
+            advances: self.deferred_until(&digest).is_some() && !self.access.is_unrestricted(&author),
+        };
+        let lapsing = self.lapsing_proposals(&author, &envelope.action);
+        let action = dated.as_deref().unwrap_or(&envelope.action);
+        let ranked = self.with_last_priority(action);
+        let outcome = self.execute(
+            work,
+            authors.as_ref().unwrap_or(envelope),
+            ranked.as_ref().unwrap_or(action),
+            timing,
+        )?;
+        for proposal in lapsing {
+            self.safeguards.proposals.remove(&proposal);
+        }
+        if matches!(
+            action,
+            Action::Revoke { .. } | Action::ReplaceKey { .. } | Action::SetAdmins { .. }
+        ) {
+            self.lapse_orphaned_proposals();
+        }
+        self.supersede_deferred(action);
+        if let Some(deferral) = deferral {
+            return self.defer(work.index, envelope, digest, deferral);
+        }
         self.access.pending.remove(&digest);
         Ok(outcome)
     }
@@ -208,6 +251,7 @@ impl Ledger {
         work: &mut ApplyContext,
         envelope: &Envelope,
         action: &Action,
+        timing: Timing,
     ) -> Result<Outcome, Refusal> {
         let index = work.index;
         let changed = |()| Outcome::Access { index };
@@ -218,10 +262,22 @@ impl Ledger {
                 notice,
             } => self.propose_contract(work, envelope, terms, *priority, *notice),
             Action::ConfirmContract { contract, terms } => {
-                self.confirm_contract(work, envelope, contract, terms)
+                self.confirm_contract(work, envelope, contract, terms, timing.deferred_until)
             }
             Action::Grant { grant } => self.grant(grant).map(changed),
-            Action::Revoke { grant } => self.revoke(grant).map(changed),
+            Action::Revoke { grant } => {
+                if !timing.advances {
+                    self.revoke(grant)?;
+                }
+                self.end_links(work, grant, timing.deferred_until.unwrap_or(self.epoch_after(0)));
+                Ok(Outcome::Access { index })
+            }
+            Action::AllowValues { allowances } => self.allow_values(allowances).map(changed),
+            Action::Cosign { action } => self.cosign(index, envelope, *action),
+            Action::SetMeterDirection { meter, fed_in } => self.set_direction(work, meter, *fed_in),
+            Action::ExchangeMeter { meter, time, reading } => {
+                self.exchange_meter(work, meter, *time, *reading)
+            }
             Action::SetAdmins { admins } => self.set_admins(admins).map(changed),
             Action::ReplaceKey { old, new } => self.replace_key(old, new.as_ref()).map(changed),
             Action::SetSealPolicy { policy } => {
@@ -246,6 +302,13 @@ impl Ledger {
                 let (kind, rule) = (kind.as_ref(), rule.as_ref());
                 self.upsert_asset(work, asset, kind, rule, metadata, Some(*valid_from))
             }
+            Action::AddContract { terms, .. } if timing.advances => self.advance_contract(work, terms),
+            Action::AddContracts { contracts } if timing.advances => {
+                for item in contracts {
+                    self.advance_contract(work, &item.terms)?;
+                }
+                Ok(batch::accepted(work, contracts.len()))
+            }
             Action::AddContract {
                 terms,
                 status,
@@ -267,7 +330,9 @@ impl Ledger {
                 contracts,
                 valid_from,
             } => self.set_merit_order(work, asset, contracts, Some(*valid_from)),
-            Action::SetTotals { totals } => self.set_totals(work, totals),
+            Action::SetTotals { totals } => self
+                .set_totals(work, totals)
+                .inspect(|_| self.spend_allowances(totals)),
             Action::SetRosterTotals { batch } => self.set_roster_totals(work, batch),
             Action::UpdateReading {
                 meter,
@@ -300,14 +365,15 @@ impl Ledger {
             }
             Action::Approve { asset, epoch } => self.approve(work, envelope.signer, asset, *epoch),
             Action::RegisterNode { key, .. }
-                if self.access.revoked.contains(key) || self.access.has_grants(key) =>
+                if self.access.revoked.contains(key) || self.is_taken_by_grants(key) =>
             {
                 Err(Refusal::KeyTaken {})
             }
-            Action::RegisterNode { node, key, peer } => self
-                .membership
-                .register(*node, *key, peer.as_ref())
-                .map(|()| Outcome::Node { index }),
+            Action::RegisterNode { node, key, peer } => {
+                self.membership.register(*node, *key, peer.as_ref())?;
+                self.access.grants.retain(|grant| grant.key != *key);
+                Ok(Outcome::Node { index })
+            }
             Action::PromoteNode { node } => self.membership.promote(*node).map(|()| Outcome::Node { index }),
             Action::RevokeNode { node } => self.membership.revoke(*node).map(|()| Outcome::Node { index }),
         }

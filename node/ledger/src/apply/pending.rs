@@ -1,7 +1,9 @@
 //! Collects the signatures of actions that need several.
 
+use super::authorization::Decision;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
+use crate::log::action::Action;
 use crate::log::envelope::Envelope;
 use crate::log::outcome::{Missing, Outcome};
 use crate::log::refusal::Refusal;
@@ -30,6 +32,9 @@ impl Ledger {
         let rest = ((envelope.nonce, envelope.not_after), envelope.signature);
         pending.signatures.insert(envelope.signer, rest);
         self.access.pending.retain(|_, pending| pending.expires >= now);
+        self.safeguards
+            .deferred
+            .retain(|digest, _| self.access.pending.contains_key(digest));
         self.access.pending.insert(action, pending);
         missing.parties.truncate(Missing::LISTED);
         Ok(Outcome::Pending {
@@ -39,7 +44,35 @@ impl Ledger {
         })
     }
 
-    fn start_pending(&self, envelope: &Envelope) -> Result<Pending, Refusal> {
+    /// Signs a pending action with meter values by its digest. Values are booked only by an entry that contains them, so their author
+    /// must send them again afterwards.
+    pub(crate) fn cosign(
+        &mut self,
+        index: u64,
+        envelope: &Envelope,
+        digest: Digest,
+    ) -> Result<Outcome, Refusal> {
+        let pending = self
+            .access
+            .pending(&digest, self.now)
+            .filter(|pending| pending.action.has_values());
+        let action = pending
+            .ok_or(Refusal::UnknownPending { action: digest })?
+            .action
+            .clone();
+        let missing = match (self.authorize(&envelope.signer, &action, &digest)?, &*action) {
+            (Decision::Wait(missing), _) => missing,
+            (Decision::Execute { .. }, Action::AllowValues { allowances }) => {
+                self.allow_values(allowances)?;
+                self.access.pending.remove(&digest);
+                return Ok(Outcome::Access { index });
+            }
+            (Decision::Execute { .. }, _) => Missing::default(),
+        };
+        self.add_signature(index, envelope, digest, missing)
+    }
+
+    pub(super) fn start_pending(&self, envelope: &Envelope) -> Result<Pending, Refusal> {
         let new = Pending::new(&envelope.action, self.now);
         let all = self.access.pending.values();
         let own = all.filter(|pending| {

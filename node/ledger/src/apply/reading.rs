@@ -1,6 +1,6 @@
 //! Applies cumulative meter readings.
 
-use crate::base::units::{GramsCo2, Timestamp, Wh};
+use crate::base::units::{Epoch, GramsCo2, Timestamp, Wh};
 use crate::log::event::Event;
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
@@ -41,6 +41,7 @@ impl Ledger {
         };
         let mut next = Reading::first(time, reading);
         let mut settlements = Vec::new();
+        let since = Epoch::new(last.map_or(time, |last| last.time).get() / epoch_ms).unwrap_or_default();
         if let Some(last) = &last {
             if !last.precedes(time, reading) {
                 let (consumption, co2eq) = (Wh::ZERO, GramsCo2::ZERO);
@@ -57,10 +58,10 @@ impl Ledger {
             if beyond(reading.get() - last.reading.get()) {
                 return Err(out_of_range("reading"));
             }
-            let handle = self.assets.known(meter)?;
+            let is_fixed = self.fixes_directions();
             settlements = last.settlements(meter, (time, reading), epoch_ms, |epoch| {
-                let links = self.links_in(handle, epoch);
-                [links.from().is_some(), links.to().is_some()]
+                self.meter_direction(meter, if is_fixed { since } else { epoch })
+                    .as_rule()
             });
             let [by_day, by_night] = last.flowed(time, reading);
             let sum =
@@ -78,6 +79,7 @@ impl Ledger {
         next.stage = stage;
         let answer = answer(next, true);
         let handle = self.named(work, meter);
+        self.fix_directions(work, [(meter, since)]);
         self.readings.insert(handle, next);
         work.event(Event::Read {
             meter: meter.clone(),

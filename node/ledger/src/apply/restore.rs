@@ -16,8 +16,8 @@ use crate::state::journal::{Book, SealRecord};
 use crate::state::ledger::Ledger;
 use crate::state::nonce::NonceTable;
 use crate::state::snapshot::{
-    BEFORE_ACCESS, BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RULES, Bounds, Captured,
-    OLDEST, SnapshotError, VERSION, decode_stored, inconsistent, restore_seals,
+    BEFORE_ACCESS, BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RULES, BEFORE_SAFEGUARDS,
+    Bounds, Captured, OLDEST, SnapshotError, VERSION, decode_stored, inconsistent, restore_seals,
 };
 use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +35,10 @@ impl Ledger {
     pub fn capture(&self) -> Captured {
         let mut out = Encoder::new();
         let version = match (self.in_force.is_old(), self.readings.is_empty()) {
-            _ if self.access.joint || *self.access != first_rights(self.genesis.as_ref()) => VERSION,
+            _ if *self.safeguards != Default::default() => VERSION,
+            _ if self.access.joint || *self.access != first_rights(self.genesis.as_ref()) => {
+                BEFORE_SAFEGUARDS
+            }
             _ if !self.archive.groups.files.is_empty() => BEFORE_ACCESS,
             _ if !self.generations.recoveries.is_empty() => BEFORE_GROUPS,
             (true, _) => BEFORE_RULES,
@@ -71,6 +74,9 @@ impl Ledger {
         }
         if version > BEFORE_ACCESS {
             self.access.encode(&mut behind);
+        }
+        if version > BEFORE_SAFEGUARDS {
+            self.safeguards.encode(&mut behind);
         }
         Captured {
             out,
@@ -168,6 +174,17 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
         true => Access::decode(from)?,
         false => first_rights(ledger.genesis.as_ref()),
     };
+    if version > BEFORE_SAFEGUARDS {
+        *ledger.safeguards = Canonical::decode(from)?;
+        if ledger
+            .safeguards
+            .directions
+            .keys()
+            .any(|meter| *meter >= bounds.assets)
+        {
+            return Err(inconsistent("directions"));
+        }
+    }
     if ledger.epochs.keys().any(|epoch| ledger.archive.contains(*epoch)) {
         return Err(inconsistent("archived epochs"));
     }

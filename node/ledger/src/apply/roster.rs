@@ -49,9 +49,9 @@ impl Ledger {
         let Some(roster) = self.rosters.get(&batch.roster) else {
             return Err(Refusal::UnknownRoster { roster: batch.roster });
         };
-        let meters = roster.handles.len();
+        let meters = Arc::clone(&roster.meters);
         for row in batch.rows.iter() {
-            if row.place as usize >= meters {
+            if row.place as usize >= meters.len() {
                 return Err(out_of_range("place"));
             } else if beyond(row.consumption) {
                 return Err(out_of_range("consumption"));
@@ -63,6 +63,13 @@ impl Ledger {
         let count = u32::try_from(batch.rows.len()).unwrap_or(u32::MAX);
         if !batch.rows.is_empty() {
             self.name_meters(work, batch);
+            self.fix_directions(
+                work,
+                batch
+                    .rows
+                    .iter()
+                    .map(|row| (&meters[row.place as usize], batch.epoch)),
+            );
             let sums = self.book_rows(work, batch);
             work.event(Event::RosterBooked {
                 epoch: batch.epoch,
@@ -117,8 +124,12 @@ impl Ledger {
         let mut transcript = Vec::with_capacity(batch.rows.len() * 24);
         for row in batch.rows.iter() {
             let meter = roster.handles[row.place as usize];
-            let (side, from, to) =
-                rules.sides(self.assets.links_in(meter, batch.epoch), meter, row.consumption);
+            let (side, from, to) = self.safeguards.sides(
+                rules,
+                self.assets.links_in(meter, batch.epoch),
+                meter,
+                row.consumption,
+            );
             let stored = Stored {
                 id: work.next_id(),
                 from,

@@ -60,7 +60,11 @@ impl Ledger {
             if !nodes.is_empty() {
                 return Err(Refusal::RulesUnknownTo { rules, nodes });
             }
+            let had_safeguards = self.has_safeguards();
             self.in_force.rules = wanted;
+            if !had_safeguards && self.has_safeguards() {
+                self.carry_over_proposals();
+            }
             self.allocations.forget();
             work.event(Event::RulesAdopted { rules });
         }

@@ -26,6 +26,7 @@ impl Ledger {
                 });
             }
         }
+        self.fix_directions(work, batch.iter().map(|value| (&value.meter, value.epoch)));
         work.make_room(batch.len());
         for settlement in batch {
             self.book_settlement(work, settlement);
@@ -57,7 +58,9 @@ impl Ledger {
         let meter = self.named(work, &settlement.meter);
         let links = self.links_in(meter, settlement.epoch);
         let rules = self.rules_of(settlement.epoch);
-        let (side, from, to) = rules.sides(links, meter, settlement.consumption.get());
+        let (side, from, to) = self
+            .safeguards
+            .sides(rules, links, meter, settlement.consumption.get());
         let label = self.book_mut(settlement.epoch).labels.number(&settlement.label);
         let stored = Stored {
             id: work.next_id(),

@@ -6,6 +6,7 @@ use crate::crypto::digest::{Digest, digest};
 use crate::crypto::key::PublicKey;
 use crate::log::batch::{AssetUpsert, NewContract};
 use crate::log::voters::{NodeId, Voter};
+use crate::model::allowance::Allowance;
 use crate::model::asset::AssetId;
 use crate::model::balancing_rule::Rule;
 use crate::model::contract::{Change, ContractId, Status, Terms};
@@ -192,6 +193,23 @@ pub enum Action {
         /// All admins.
         admins: BTreeSet<PublicKey>,
     },
+    /// Under rules 3: says whether a meter's later readings and positive added settlements are fed in or drawn.
+    SetMeterDirection { meter: AssetId, fed_in: bool },
+    /// Under rules 3: a meter's device was replaced, and later readings count from this one.
+    ExchangeMeter {
+        meter: AssetId,
+        /// When; at the time of the entry if not given.
+        time: Option<Timestamp>,
+        /// What the new device showed.
+        reading: Wh,
+    },
+    /// Under rules 3: lets totals within these bounds be set for 30 days, however old they are.
+    AllowValues { allowances: Vec<Allowance> },
+    /// Under rules 3: consents to a pending action with meter values, which the signer need not be able to read.
+    Cosign {
+        /// [`Action::digest`] of that action.
+        action: Digest,
+    },
 }
 
 /// The entry version of asset and contract batches. A node must not propose one until all members read that version.
@@ -199,6 +217,9 @@ pub const BATCH_VERSION: u8 = 3;
 
 /// The entry version of roles, proposals and jointly founded clusters, with the same condition.
 pub const ACCESS_VERSION: u8 = 4;
+
+/// The entry version of the actions of rules 3. Every build that supports those rules reads it.
+pub const SAFEGUARDS_VERSION: u8 = 5;
 
 impl From<AssetUpsert> for Action {
     fn from(item: AssetUpsert) -> Action {
@@ -300,4 +321,8 @@ canonical_enum!(Action {
     31 => SetSealPolicy { policy },
     32 => Withdraw { action },
     33 => Endorse { voters, admins },
+    34 => SetMeterDirection { meter, fed_in },
+    35 => ExchangeMeter { meter, time, reading },
+    36 => AllowValues { allowances },
+    37 => Cosign { action },
 });

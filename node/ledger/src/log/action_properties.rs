@@ -1,7 +1,7 @@
 //! The properties of each action, in one table without a wildcard, so that a new action doesn't compile until it has a row.
 
-use crate::log::action::{ACCESS_VERSION, Action, BATCH_VERSION};
-use crate::model::contract::Delivery;
+use crate::log::action::{ACCESS_VERSION, Action, BATCH_VERSION, SAFEGUARDS_VERSION};
+use crate::model::contract::{Delivery, LAST_PRIORITY};
 
 /// One row of the table.
 struct Properties {
@@ -51,6 +51,10 @@ impl Action {
             | Action::ReplaceKey { .. }
             | Action::SetSealPolicy { .. }
             | Action::Withdraw { .. } => (ACCESS_VERSION, 2, false),
+            Action::SetMeterDirection { .. }
+            | Action::ExchangeMeter { .. }
+            | Action::AllowValues { .. }
+            | Action::Cosign { .. } => (SAFEGUARDS_VERSION, 3, false),
         };
         Properties {
             version,
@@ -67,6 +71,27 @@ impl Action {
     /// Whether it books meter values, which reopen an epoch that was archived.
     pub fn books_values(&self) -> bool {
         self.properties().books_values
+    }
+
+    /// Whether it contains meter values or their sums.
+    pub fn has_values(&self) -> bool {
+        self.books_values() || matches!(self, Action::AllowValues { .. })
+    }
+
+    /// Whether it creates a contract with [`LAST_PRIORITY`].
+    pub fn ranks_last(&self) -> bool {
+        match self {
+            Action::AddContract { priority, .. } | Action::ProposeContract { priority, .. } => {
+                *priority == LAST_PRIORITY
+            }
+            Action::AddContracts { contracts } => contracts.iter().any(|item| item.priority == LAST_PRIORITY),
+            _ => false,
+        }
+    }
+
+    /// Whether it is refused under rules 1 and 2.
+    pub(crate) fn needs_rules_3(&self) -> bool {
+        self.properties().rules > 2
     }
 
     /// Whether it is refused under rules 1.

@@ -12,7 +12,7 @@ use crate::log::genesis::Genesis;
 pub const VERSION: u8 = 1;
 /// The highest version that this build knows. Version 2 came with rules 2; every node that speaks version 4 of the peers' protocol reads it,
 /// so it may be written at any time. A higher one may be written only to found a cluster, or once all members' builds read it.
-pub const NEWEST: u8 = 4;
+pub const NEWEST: u8 = 5;
 /// The version of [`Body::Jump`].
 pub const JUMP_VERSION: u8 = 3;
 

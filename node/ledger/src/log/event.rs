@@ -11,7 +11,7 @@ use crate::model::balance::Balance;
 use crate::model::balancing_rule::Rule;
 use crate::model::by_epoch::ByEpoch;
 use crate::model::contract::{Contract, ContractId, Status};
-use crate::model::reading::Reading;
+use crate::model::reading::{MeterDirection, Reading};
 use crate::model::roster::RosterId;
 use crate::model::seal::{Seal, Turn};
 use crate::model::statement::{Statement, StatementId};
@@ -123,6 +123,25 @@ pub enum Event {
         statement: Statement,
         /// Whether it is past the watermark of its `from`, and of its `to`. Never of the root.
         open: [bool; 2],
+    },
+    /// A meter's direction no longer follows its rule.
+    DirectionSet {
+        meter: AssetId,
+        direction: MeterDirection,
+        /// If its first value fixed it: the epoch whose rule decided.
+        by_rule_of: Option<Epoch>,
+    },
+    /// A meter's device was replaced.
+    Exchanged {
+        meter: AssetId,
+        /// The new baseline.
+        reading: Reading,
+    },
+    /// The role `member` was revoked: from an epoch on, an asset's rules name the root instead of this upstream.
+    LinkEnded {
+        asset: AssetId,
+        upstream: AssetId,
+        valid_from: Epoch,
     },
 }
 

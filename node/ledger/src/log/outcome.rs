@@ -145,6 +145,14 @@ pub enum Outcome {
         action: Digest,
         missing: Missing,
     },
+    /// A change of terms applies from a later epoch than usual. It stays pending, and the missing signatures bring it forward.
+    Deferred {
+        index: u64,
+        /// The action's digest.
+        action: Digest,
+        valid_from: Epoch,
+        missing: Missing,
+    },
 }
 
 canonical_enum!(Outcome {
@@ -169,6 +177,7 @@ canonical_enum!(Outcome {
     18 => Batch { index, count },
     19 => Access { index },
     20 => Pending { index, action, missing },
+    21 => Deferred { index, action, valid_from, missing },
 });
 
 impl Outcome {
@@ -197,6 +206,7 @@ impl Outcome {
             | Outcome::Batch { index, .. }
             | Outcome::Access { index }
             | Outcome::Pending { index, .. }
+            | Outcome::Deferred { index, .. }
             | Outcome::Roster { index, .. }
             | Outcome::AssetFrom { index, .. }
             | Outcome::ContractFrom { index, .. }

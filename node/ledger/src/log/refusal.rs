@@ -283,6 +283,27 @@ pub enum Refusal {
     /// An endorsement is not true.
     #[error("these voters are not in force and never were at a block, or these are not the current admins")]
     NotInForce {},
+    /// A proposal can no longer be confirmed.
+    #[error(
+        "the proposal `{contract}` has lapsed: it is older than 30 days, its key lost the role, or terms that it depends on changed; it must be proposed again under a new id"
+    )]
+    ProposalLapsed { contract: ContractId },
+    /// A contract's id has another operator's prefix.
+    #[error(
+        "the id `{contract}` is reserved for the operator of `{scope}`; choose one under your own prefix, or under none"
+    )]
+    ForeignId { contract: ContractId, scope: Scope },
+    /// A contract could make a seal's figures overflow.
+    #[error(
+        "contract `{contract}` is too large to seal; lower its `energy` or `price`. Per epoch, it may be worth 2^52 millionths; your firm contracts together may have that value and 2^40 Wh, and the as-available ones among your assets 2^50 Wh"
+    )]
+    ContractTooLarge { contract: ContractId },
+    /// There is no register to replace.
+    #[error("`{meter}` has no reading yet; send its first one with `metering.updateReading`")]
+    NoReading { meter: AssetId },
+    /// An exchange is dated before the last reading, or in the future.
+    #[error("the `time` of an exchange must be between the last reading's, {earliest}, and a day from now")]
+    ExchangeTime { earliest: Timestamp },
 }
 
 canonical_enum!(Refusal {
@@ -346,6 +367,11 @@ canonical_enum!(Refusal {
     57 => UnknownPending { action },
     58 => TooManyPending {},
     59 => NotInForce {},
+    60 => ProposalLapsed { contract },
+    61 => ForeignId { contract, scope },
+    62 => ContractTooLarge { contract },
+    63 => NoReading { meter },
+    64 => ExchangeTime { earliest },
 });
 
 impl Refusal {
@@ -364,7 +390,9 @@ impl Refusal {
             Refusal::ContractStatus { .. } => "contract_status",
             Refusal::ForeignContract { .. } => "foreign_contract",
             Refusal::RepeatedContract { .. } => "repeated_contract",
-            Refusal::OutOfRange { .. } => "out_of_range",
+            Refusal::OutOfRange { .. } | Refusal::ContractTooLarge { .. } | Refusal::ExchangeTime { .. } => {
+                "out_of_range"
+            }
             Refusal::NothingToSeal { .. } => "nothing_to_seal",
             Refusal::AlreadySealed { .. } => "already_sealed",
             Refusal::DownstreamOpen { .. } => "downstream_open",
@@ -411,6 +439,9 @@ impl Refusal {
             Refusal::UnknownPending { .. } => "unknown_pending",
             Refusal::TooManyPending {} => "too_many_pending",
             Refusal::NotInForce {} => "not_in_force",
+            Refusal::ProposalLapsed { .. } => "proposal_lapsed",
+            Refusal::ForeignId { .. } => "foreign_id",
+            Refusal::NoReading { .. } => "no_reading",
         }
     }
 

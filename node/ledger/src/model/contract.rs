@@ -114,6 +114,9 @@ string_enum!(
 /// A share of everything, in millionths.
 pub const WHOLE_SHARE: u32 = 1_000_000;
 
+/// Under rules 3, asks for the priority behind all contracts that a new one could compete with.
+pub const LAST_PRIORITY: i64 = i64::MAX;
+
 /// What the parties agreed on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Terms {
@@ -314,17 +317,65 @@ impl Record {
 
     /// Whether it is served in this epoch or any later one.
     pub(crate) fn served_since(&self, epoch: Epoch) -> bool {
+        self.end_of_service(epoch, EPOCHS).is_some()
+    }
+
+    fn end_of_service(&self, epoch: Epoch, before: u64) -> Option<u64> {
         let terms = &self.contract.terms;
         let first = epoch.max(terms.valid_from.unwrap_or_default()).get();
-        let end = terms.valid_until.map_or(EPOCHS, |last| last.get() + 1);
+        let end = terms
+            .valid_until
+            .map_or(before, |last| before.min(last.get() + 1));
         match &self.history {
-            None => first < end && self.contract.status == Status::Active,
+            None => (first < end && self.contract.status == Status::Active).then_some(end),
             Some(history) => {
                 let end = history.end.map_or(end, |cancelled| end.min(cancelled.get()));
-                let mut statuses = history.status.within((first, end));
-                statuses.any(|(status, _)| *status == Status::Active)
+                let statuses = history.status.within((first, end));
+                statuses
+                    .filter(|(status, _)| **status == Status::Active)
+                    .map(|(_, (_, end))| end)
+                    .max()
             }
         }
+    }
+
+    /// The epoch after the last one of `from..before` in which it is served.
+    pub(crate) fn served_until(&self, from: Epoch, before: Epoch) -> Option<Epoch> {
+        Epoch::new(self.end_of_service(from, before.get())?).ok()
+    }
+
+    /// Its end, if a cancellation from this epoch would move that to later, and so put it in force again.
+    pub(crate) fn revived_from(&self, cancellation: Epoch) -> Option<Epoch> {
+        let history = self.history.as_ref()?;
+        let end = history.end?;
+        let mut between = history.status.within((end.get(), cancellation.get()));
+        between
+            .any(|(status, _)| *status == Status::Active)
+            .then_some(end)
+    }
+
+    /// Its best and its worst priority from an epoch on.
+    pub(crate) fn priorities_since(&self, epoch: Epoch) -> (i64, i64) {
+        let last = self.contract.priority;
+        let all = self
+            .history
+            .iter()
+            .flat_map(|history| history.priority.within((epoch.get(), EPOCHS)));
+        all.fold((last, last), |(best, worst), (priority, _)| {
+            (best.min(*priority), worst.max(*priority))
+        })
+    }
+
+    pub(crate) fn sides(&self) -> [Handle; 2] {
+        [self.owner, self.partner]
+    }
+
+    pub(crate) fn is_firm(&self) -> bool {
+        self.contract.terms.delivery == Delivery::Firm
+    }
+
+    pub(crate) fn is_shared(&self) -> bool {
+        matches!(self.contract.terms.delivery, Delivery::Shared { .. })
     }
 
     /// The contract as it is in an epoch.
@@ -389,6 +440,10 @@ impl Contracts {
 
     pub(crate) fn number(&self, id: &str) -> Option<u32> {
         self.by_id.get(id).copied()
+    }
+
+    pub(crate) fn named(&self, id: &ContractId) -> Option<&Record> {
+        self.number(id.as_str()).map(|number| self.get(number))
     }
 
     /// In id order.

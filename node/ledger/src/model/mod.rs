@@ -1,5 +1,6 @@
 //! The domain types, a file for each term of `docs/rules.md`.
 
+pub mod allowance;
 pub mod asset;
 pub mod audit;
 pub mod balance;

@@ -14,6 +14,43 @@ pub const MOST_EPOCHS: u64 = 10_000;
 /// How far ahead of the ledger's time a counter may have been read: clocks are wrong, by time zones too.
 pub const AHEAD_MS: u64 = 24 * 60 * 60 * 1000;
 
+/// Which of a meter's values count as fed in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MeterDirection {
+    readings: bool,
+    positive_settlements: bool,
+}
+
+canonical_struct!(MeterDirection {
+    readings,
+    positive_settlements
+});
+
+impl MeterDirection {
+    /// The same for readings and positive settlements.
+    pub fn uniform(fed_in: bool) -> MeterDirection {
+        MeterDirection::of_rule([false, fed_in])
+    }
+
+    /// That of a rule, by whether it has a `from` and a `to`.
+    pub fn of_rule([from, to]: [bool; 2]) -> MeterDirection {
+        MeterDirection {
+            readings: to && !from,
+            positive_settlements: to,
+        }
+    }
+
+    /// A rule that has this direction, in the same form.
+    pub fn as_rule(self) -> [bool; 2] {
+        [!self.readings, self.positive_settlements]
+    }
+
+    /// Whether an added settlement is fed in.
+    pub fn feeds_in(self, consumption: i64) -> bool {
+        self.positive_settlements == (consumption >= 0)
+    }
+}
+
 /// The last reading of a meter, and what has come of all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reading {

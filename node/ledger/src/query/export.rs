@@ -10,6 +10,7 @@ use crate::model::asset::{self, AssetId, Handle, Links, ROOT_HANDLE};
 use crate::model::balancing_rule::Rule;
 use crate::model::by_epoch::ByEpoch;
 use crate::model::contract;
+use crate::model::reading::MeterDirection;
 use crate::model::roster::RosterId;
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
@@ -29,6 +30,7 @@ pub struct Export {
     rules: Option<u32>,
     /// The upstreams that differ between epochs.
     dated: BTreeMap<Handle, ByEpoch<Links>>,
+    directions: BTreeMap<Handle, MeterDirection>,
     /// It tells of this epoch, and nothing that belongs to none.
     only: Option<Epoch>,
 }
@@ -45,6 +47,7 @@ impl Ledger {
             books: books.map(|(epoch, book)| (*epoch, Arc::clone(book))).collect(),
             rules: Some(self.rules()).filter(|rules| *rules > 1),
             dated: self.assets.dated().clone(),
+            directions: self.safeguards.directions.clone(),
             ..self.export_words(None)
         }
     }
@@ -67,6 +70,7 @@ impl Ledger {
             books: Vec::new(),
             rules: None,
             dated: BTreeMap::new(),
+            directions: BTreeMap::new(),
             only,
         }
     }
@@ -84,6 +88,7 @@ impl Export {
                 books: vec![(epoch, book)],
                 rules: None,
                 dated: BTreeMap::new(),
+                directions: BTreeMap::new(),
                 only: Some(epoch),
             };
             (epoch, export)
@@ -112,6 +117,14 @@ impl Export {
         });
         let dated = self.dated.iter();
         let dated = dated.flat_map(|(asset, dated)| self.dated_rules(*asset, dated));
+        let directions = self
+            .directions
+            .iter()
+            .map(|(meter, direction)| Event::DirectionSet {
+                meter: self.assets.at(*meter as usize).asset.id.clone(),
+                direction: *direction,
+                by_rule_of: None,
+            });
         let audited = named().filter(|record| record.asset.audit != Default::default());
         let audits = audited.map(|record| Event::AuditRuleSet {
             asset: record.asset.id.clone(),
@@ -126,6 +139,7 @@ impl Export {
             .chain(rosters)
             .chain(rules)
             .chain(dated)
+            .chain(directions)
             .chain(audits)
             .chain(contracts)
             .chain(books)

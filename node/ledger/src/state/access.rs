@@ -130,6 +130,12 @@ impl Access {
             .any(|role| self.scopes(key, *role).next().is_some())
     }
 
+    /// Whether a key has a role that only the admins can grant.
+    pub(crate) fn is_appointed(&self, key: &PublicKey) -> bool {
+        let mut roles = Role::ALL.iter().filter(|role| !role.is_granted_by_operator());
+        roles.any(|role| self.scopes(key, *role).next().is_some())
+    }
+
     /// Whether a key has a role on all of a scope.
     pub fn holds_on(&self, key: &PublicKey, role: Role, scope: &Scope) -> bool {
         // Single assets are many, so they are looked up instead of compared one by one.
@@ -198,7 +204,7 @@ impl Pending {
         self.signatures.keys()
     }
 
-    /// The envelope in which a key signed it.
+    /// The envelope in which a key signed it. That of an [`Action::Cosign`] verifies only with that action in its place.
     pub fn envelope(&self, signer: &PublicKey) -> Option<Envelope> {
         let ((nonce, not_after), signature) = *self.signatures.get(signer)?;
         Some(Envelope {
@@ -222,6 +228,13 @@ pub struct Agreement {
     pub proposal: Envelope,
     /// The [`Action::ConfirmContract`], once it has taken effect.
     pub confirmation: Option<Envelope>,
+}
+
+impl Agreement {
+    /// Whether the proposal named its `valid_from`.
+    pub(crate) fn is_dated(&self) -> bool {
+        !matches!(&self.proposal.action, Action::ProposeContract { terms, .. } if terms.valid_from.is_none())
+    }
 }
 
 canonical_struct!(Agreement {

@@ -8,6 +8,7 @@ pub mod journal;
 pub mod ledger;
 pub mod nonce;
 pub mod rules_version;
+pub(crate) mod safeguards;
 pub mod snapshot;
 pub(crate) mod stored;
 mod stored_outcome;

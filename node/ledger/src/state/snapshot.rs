@@ -19,8 +19,9 @@
 //! | 6 | appends the generations |
 //! | 7 | appends the groups of archived epochs, whose files older builds can't read |
 //! | 8 | appends the keys' rights, pending actions and signatures of contracts |
+//! | 9 | appends the data of rules 3: open proposals, deferred actions, meters' directions and allowances |
 //!
-//! A ledger is written in the oldest of versions 3 to 8 that can represent it.
+//! A ledger is written in the oldest of versions 3 to 9 that can represent it.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::chunks::Chunks;
@@ -41,7 +42,9 @@ use std::sync::Arc;
 pub use crate::state::archive_row::Bounds;
 
 /// The version of the layout.
-pub const VERSION: u8 = 8;
+pub const VERSION: u8 = 9;
+/// The version that is written while rules 3 have recorded nothing.
+pub(crate) const BEFORE_SAFEGUARDS: u8 = 8;
 /// The version that is written while one party founded the cluster and all rights are those of the genesis.
 pub(crate) const BEFORE_ACCESS: u8 = 7;
 /// The version that is written while no archived epochs share their files.

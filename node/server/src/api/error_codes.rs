@@ -76,6 +76,11 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
         "too_many_pending",
         "the signer has too many pending actions; withdraw some with access.withdraw",
     ),
+    (
+        409,
+        "foreign_id",
+        "a new contract's id has another operator's prefix",
+    ),
     (403, "not_admin", "only an admin may do this"),
     (403, "not_auditor", "the signer is not an auditor of the asset"),
     (

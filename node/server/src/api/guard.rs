@@ -188,6 +188,7 @@ pub(crate) fn restrict(backend: &dyn Backend, envelope: &[u8], mut receipt: Rece
         // These have nothing of an asset but what the signer sent, or the parties that it has to ask.
         Outcome::Refused { .. }
         | Outcome::Pending { .. }
+        | Outcome::Deferred { .. }
         | Outcome::Began { .. }
         | Outcome::Asset { .. }
         | Outcome::AssetFrom { .. }

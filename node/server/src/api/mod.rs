@@ -47,6 +47,8 @@ use http::state::{ClusterNodes, Limits};
 use http::{ApiError, ApiRequest, ApiResponse, AppState, Route, csrf, ids};
 use routes::{events, fault_injection, health, stream, web_page};
 
+pub use crate::base::id_text::quoted_id;
+pub use http::ids::normalized as normalized_id;
 pub use routes::takes_text;
 pub use wire::summary::{details, summary, terms_in_words};
 

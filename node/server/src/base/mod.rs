@@ -2,6 +2,7 @@
 
 pub mod config;
 pub(crate) mod https;
+pub(crate) mod id_text;
 pub mod output;
 pub mod seams;
 pub mod stream_protocol;

@@ -4,6 +4,7 @@ use hyper::body::Bytes;
 use serde_json::Value;
 
 use super::Error;
+use crate::base::id_text::quoted_id;
 
 /// A response with its body unparsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -67,9 +68,12 @@ impl ApiResponse {
         // An asset's metadata may have a field of that name.
         let is_write = self.body["missing"]["parties"].is_array() && self.body["assetId"].is_null();
         is_write.then(|| {
+            let otherwise = self.body["valid_from"].as_u64().map(|epoch| {
+                format!(". Without them it applies from epoch {epoch} on, after the notice of the contracts that it touches")
+            });
             format!(
-                "signed, but not in effect: it waits for {}, who sign with `gridseal approve {digest} --key FILE`",
-                missing_in_words(&self.body["missing"])
+                "signed, but not in effect: it waits for {}, who sign with `gridseal approve {digest} --key FILE`{}",
+                missing_in_words(&self.body["missing"]), otherwise.unwrap_or_default()
             )
         })
     }
@@ -103,10 +107,7 @@ impl ApiResponse {
 #[must_use]
 pub fn missing_in_words(missing: &Value) -> String {
     let parties = missing["parties"].as_array().into_iter().flatten();
-    let parties: Vec<String> = parties
-        .filter_map(Value::as_str)
-        .map(|party| format!("`{party}`"))
-        .collect();
+    let parties: Vec<String> = parties.filter_map(Value::as_str).map(quoted_id).collect();
     let operators = (!parties.is_empty()).then(|| format!("the operators of {}", parties.join(", ")));
     let admins = match missing["admins"].as_u64().unwrap_or(0) {
         0 => None,

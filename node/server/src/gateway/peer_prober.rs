@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use ledger::log::action::{ACCESS_VERSION, BATCH_VERSION};
+use ledger::log::action::{ACCESS_VERSION, BATCH_VERSION, SAFEGUARDS_VERSION};
 use ledger::log::entry::{JUMP_VERSION, NEWEST};
 use ledger::{Action, Ledger, NodeId, SealPolicy, Timestamp};
 use parking_lot::{Mutex, RwLock};
@@ -266,6 +266,8 @@ impl PeerProber {
             BATCH_VERSION => state.jump_blockers(self.node).collect(),
             // A build that doesn't read the version can't read the genesis either.
             ACCESS_VERSION if state.joint => Vec::new(),
+            // Refused before rules 3, which only builds that read the version support.
+            SAFEGUARDS_VERSION => Vec::new(),
             version => state.not_seen_to_read(version, self.node).collect(),
         };
         let (old, unknown): (Vec<_>, Vec<_>) =

@@ -29,6 +29,8 @@ function terms(proposal, ms) {
     Number.isInteger(proposal.load_max) && `at most ${energy(proposal.load_max)} per epoch`,
     Number.isInteger(proposal.energy_total) && `at most ${energy(proposal.energy_total)} in all`,
     `notice of ${plural(notice, 'epoch')}`,
+    proposal.disclosure?.ahead > 0 && `up to ${energy(proposal.disclosure.ahead)} per epoch rank ahead or level`,
+    proposal.disclosure?.firmSupply > 0 && `the supply includes ${energy(proposal.disclosure.firmSupply)} per epoch of unmetered firm purchases`,
   ].filter(Boolean).join(', ')
 }
 

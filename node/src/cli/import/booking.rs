@@ -11,6 +11,7 @@ use serde_json::json;
 use super::super::progress::Progress;
 use super::super::table::thousands;
 use super::super::{Failure, text};
+use super::approval::Remainder;
 use super::lookup::{AT_ONCE, Lookup};
 use super::plan::{Change, Labels, Planner};
 use super::sending::Sender;
@@ -94,14 +95,17 @@ pub(super) async fn run(
             .lines(files.paths)
             .chain(planner.take_lines())
             .for_each(|line| text::note(&line));
-        match seal {
-            true => {
-                sender
-                    .book_and_seal(&window, &changes, &lookup.up_to_date)
-                    .await?
+        let sent = match seal {
+            true => sender.book_and_seal(&window, &changes, &lookup.up_to_date).await,
+            false => sender.book(&window, &changes).await,
+        };
+        if let Some(batch) = sender.waiting.get() {
+            let remainder = remainder(client, files, &ranges[place..], &mut planner).await?;
+            if let Some(message) = remainder.request(client, batch).await? {
+                return Err(Failure::Refused(message));
             }
-            false => sender.book(&window, &changes).await?,
         }
+        sent?;
         values_left = values_left.saturating_sub(window.entries.len() as u64);
     }
     progress.add(values_left);
@@ -113,6 +117,25 @@ pub(super) async fn run(
         late: sender.late,
         sealed: sender.sealed,
     })
+}
+
+/// Sums up what these ranges have yet to book.
+async fn remainder(
+    client: &Client,
+    files: &Files<'_>,
+    ranges: &[RangeInclusive<u64>],
+    planner: &mut Planner<'_>,
+) -> Result<Remainder, Failure> {
+    let mut remainder = Remainder::default();
+    for epochs in ranges {
+        let window = files.load(epochs, &mut Overruled::default())?;
+        let lookup = Lookup::new(client, &window).await?;
+        remainder.add(
+            &window,
+            &plan(&lookup, files, &window, planner, "the old values were not booked").await?,
+        )?;
+    }
+    Ok(remainder)
 }
 
 /// Compares a whole window with the ledger, so that a question comes before any of it is booked.

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::super::Failure;
+use super::super::{Failure, text};
 use super::window::{Entry, Window, tidy};
 use server::client::{ApiRequest, Client};
 
@@ -283,6 +283,37 @@ impl Statement {
             }),
         }
     }
+}
+
+/// Names the meters that nobody has set up. An exchanged meter often has a new id, and its values then reach no contract.
+pub(super) async fn note_new_meters(
+    client: &Client,
+    meters: impl Iterator<Item = &str>,
+) -> Result<(), Failure> {
+    /// Each takes a request.
+    const CHECKED: usize = 2_000;
+    const NAMED: usize = 10;
+    let check = |meter| async move {
+        let answer = client
+            .call(0, &ApiRequest::new("asset.get", &json!({"assetId": meter})))
+            .await?;
+        let is_new = answer.code() == "unknown_asset" || (answer.is_ok() && answer.body["assetId"].is_null());
+        Ok::<_, Failure>(is_new.then_some(meter))
+    };
+    let found: Vec<Option<&str>> = stream::iter(meters.take(CHECKED))
+        .map(check)
+        .buffered(AT_ONCE)
+        .try_collect()
+        .await?;
+    let new = Vec::from_iter(found.into_iter().flatten());
+    if !new.is_empty() {
+        let more = if new.len() > NAMED { " and more" } else { "" };
+        text::note(&format!(
+            "new to the ledger, and so without a group or a contract: {}{more}. If a meter was exchanged, book its values under the old id",
+            new[..new.len().min(NAMED)].join(", ")
+        ));
+    }
+    Ok(())
 }
 
 fn broken(ask: &ApiRequest, error: &serde_json::Error) -> Failure {

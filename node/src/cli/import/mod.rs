@@ -1,5 +1,6 @@
 //! `gridseal import`: books meter files into a running cluster.
 
+mod approval;
 mod booking;
 mod dry_run;
 mod layout;
@@ -150,6 +151,7 @@ impl Import {
         let nodes = call::addresses(&self.node, self.cluster.as_deref())?;
         let client = totals::connect(nodes, &self.credentials).await?;
         let seal = self.seal && seal_right::check(&client).await?;
+        lookup::note_new_meters(&client, review.meters()).await?;
         let booked = booking::run(
             &client,
             &files,

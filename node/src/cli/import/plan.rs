@@ -29,6 +29,14 @@ pub(super) struct Change<'a> {
     pub(super) entry: &'a Entry,
     /// A label to set to 0 for the entry's meter and epoch, instead of booking the entry.
     pub(super) clear: Option<Arc<str>>,
+    /// The total that it replaces.
+    pub(super) old: i64,
+}
+
+impl Change<'_> {
+    pub(super) fn drawn(&self) -> i64 {
+        if self.clear.is_some() { 0 } else { self.entry.drawn }
+    }
 }
 
 /// A value in the ledger that only the user can decide about.
@@ -74,7 +82,11 @@ impl<'a> Planner<'a> {
     ) -> Result<(), Question> {
         if totals.is_empty() {
             self.new += cell.len() as u64;
-            changes.extend(cell.iter().map(|entry| Change { entry, clear: None }));
+            changes.extend(cell.iter().map(|entry| Change {
+                entry,
+                clear: None,
+                old: 0,
+            }));
             return Ok(());
         }
         for Total { label, .. } in totals {
@@ -115,6 +127,7 @@ impl<'a> Planner<'a> {
                 changes.push(Change {
                     entry: &cell[0],
                     clear: Some(Arc::clone(&channel.label)),
+                    old: total.drawn,
                 });
             }
             let (count, energy) = self.fates.entry((*fate, Arc::clone(&channel.label))).or_default();
@@ -129,7 +142,14 @@ impl<'a> Planner<'a> {
                 Verdict::Correction => &mut self.changed,
             } += 1;
             if verdict != Verdict::Known {
-                changes.push(Change { entry, clear: None });
+                let known = totals
+                    .iter()
+                    .find(|total| total.label == *window.channel(entry).label);
+                changes.push(Change {
+                    entry,
+                    clear: None,
+                    old: known.map_or(0, |total| total.drawn),
+                });
             }
         }
         Ok(())

@@ -87,6 +87,11 @@ impl Review {
         self.zone = self.zone.take().or_else(|| zone.cloned());
     }
 
+    /// The meters of all files.
+    pub(super) fn meters(&self) -> impl Iterator<Item = &str> {
+        self.spans.keys().map(String::as_str)
+    }
+
     /// The clock of the first file that has one.
     pub(super) fn clock(&self) -> Clock {
         Clock::of(self.zone.as_deref())

@@ -4,6 +4,7 @@
 //! contracts with a lifetime cap deliver to the epochs that are sealed first. Booking ahead doesn't affect that.
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use serde::Serialize;
 
@@ -11,6 +12,7 @@ use super::super::progress::Progress;
 use super::super::support::client::random_key;
 use super::super::support::sealing::seal_epochs;
 use super::super::{Failure, totals};
+use super::approval::Waiting;
 use super::pace::Pace;
 use super::plan::Change;
 use super::window::{Entry, Window};
@@ -30,6 +32,8 @@ pub(super) struct Sender<'a> {
     pub(super) late: u64,
     /// Epochs in which anything was sealed.
     pub(super) sealed: u64,
+    /// The batch at which it stopped for lack of consent.
+    pub(super) waiting: OnceLock<Waiting>,
 }
 
 /// One row of `balancing.setSettlements`.
@@ -51,6 +55,7 @@ impl<'a> Sender<'a> {
             pace: Pace::default(),
             late: 0,
             sealed: 0,
+            waiting: OnceLock::new(),
         }
     }
 
@@ -116,9 +121,13 @@ impl<'a> Sender<'a> {
                 continue;
             }
             if let Some(waiting) = answer.pending() {
+                self.waiting.get_or_init(|| Waiting {
+                    digest: answer.body["pending"].as_str().unwrap_or_default().to_owned(),
+                    values: batch.len(),
+                });
                 return Err(Failure::Refused(format!(
                     "{} values were not booked, because some are older than the correction window. They are {waiting}. Then run \
-                     this import again for the values after them",
+                     this import again",
                     batch.len()
                 )));
             }
@@ -160,12 +169,12 @@ fn batch_length(changes: &[Change], most: usize) -> usize {
 fn request(window: &Window, batch: &[Change]) -> Result<ApiRequest, Failure> {
     let totals: Vec<Total> = batch
         .iter()
-        .map(|Change { entry, clear }| {
+        .map(|change @ Change { entry, clear, .. }| {
             let channel = window.channel(entry);
             Total {
                 meter_id: &channel.meter,
                 epoch: entry.epoch,
-                drawn: if clear.is_some() { 0 } else { entry.drawn },
+                drawn: change.drawn(),
                 label: clear.as_ref().unwrap_or(&channel.label),
             }
         })

@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use meters::overlap::{Amount, Channel, Channels, Fate, Verdict, compare};
 use meters::{Clock, Options, Value};
-use unicode_normalization::UnicodeNormalization as _;
 
 use super::super::Failure;
 use super::super::table::thousands;
@@ -91,10 +90,7 @@ pub(super) fn ranges(counts: &Counts) -> Vec<RangeInclusive<u64>> {
 
 /// An id in the form that the ledger gives new ones.
 pub(super) fn tidy(id: &str) -> Cow<'_, str> {
-    match id.is_ascii() {
-        true => id.trim().into(),
-        false => id.trim().nfc().collect::<String>().into(),
-    }
+    server::api::normalized_id(id).map_or(Cow::Borrowed(id), Cow::Owned)
 }
 
 /// Whether two files have the same name, apart from the extension, in different folders.

@@ -1,19 +1,24 @@
 //! `gridseal approve`: signs a pending action or confirms a proposed contract, after checking it against its digest.
 
 use clap::Args;
-use ledger::Action;
+use ledger::{Action, Digest};
 use serde_json::{Value, json};
 
+use super::context::Calendar;
 use super::shown::{self, Proposal};
-use super::{Connection, say};
+use super::{Connection, explain, say};
 use crate::cli::support::program_name::as_called;
 use crate::cli::{Failure, text};
 use server::api::{details, summary};
 use server::client::{ApiRequest, Client};
 
+/// So many values are listed without `--values`.
+const FEW_VALUES: usize = 20;
+
 /// Confirm a proposed contract, or add your signature to a pending action.
 ///
-/// It prints what it signs. The digest is computed here from what is printed, so a node can't have you sign anything else.
+/// It prints what it signs. The digest is computed here from what is printed, so a node can't have you sign anything else. The
+/// exception is meter values that you may not read: these you sign by their digest alone.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Approve {
     /// A pending action's digest, or a contract's id, as `gridseal pending` lists them.
@@ -25,6 +30,9 @@ pub(in crate::cli) struct Approve {
     /// Show it, but don't sign.
     #[arg(long)]
     dry_run: bool,
+    /// List every meter value, besides their sums.
+    #[arg(long)]
+    values: bool,
     #[command(flatten)]
     connection: Connection,
 }
@@ -47,6 +55,12 @@ impl Approve {
             return Ok(());
         }
         let answer = client.submit(&action).await?;
+        if matches!(action, Action::Cosign { .. })
+            && answer.body["missing"] == json!({"parties": [], "admins": 0})
+        {
+            say("Signed by all. The values are booked when the metering party sends them again.");
+            return Ok(());
+        }
         if let Some(waiting) = answer.pending() {
             say(&as_called(&format!("It is {waiting}.")));
             return Ok(());
@@ -54,6 +68,9 @@ impl Approve {
         let done = answer.ok("approve")?;
         match done["valid_from"].as_u64() {
             Some(epoch) => say(&format!("Signed, and in effect from epoch {epoch} on.")),
+            None if matches!(action, Action::Cosign { .. } | Action::AllowValues { .. }) => {
+                say("Signed, and in effect: the metering party can now run its import again.");
+            }
             None => say("Signed, and in effect."),
         }
         Ok(())
@@ -67,9 +84,22 @@ impl Approve {
                 self.what
             )));
         }
-        let action = shown::action(&waiting["actions"][0], &self.what)?;
-        say(&summary(&action));
-        details(&action).iter().for_each(|line| say(&format!("  {line}")));
+        let (item, calendar) = (&waiting["actions"][0], Calendar::of(client).await?);
+        let mut digest = Digest::ZERO;
+        if item["withheld"] == true && hex::decode_to_slice(&self.what, &mut digest.0).is_ok() {
+            explain(
+                &format!("The node says: {}", item["summary"].as_str().unwrap_or_default()),
+                item,
+                calendar,
+            );
+            return Ok(Action::Cosign { action: digest });
+        }
+        let action = shown::action(item, &self.what)?;
+        explain(&summary(&action), item, calendar);
+        let details = details(&action);
+        if self.values || details.len() <= FEW_VALUES || !action.has_values() || item["values"].is_null() {
+            details.iter().for_each(|line| say(&format!("  {line}")));
+        }
         // Admins and counterparties who consent may be unable to read the contract.
         if let Action::ConfirmContract { contract, terms } = &action
             && let Ok(shown) = read(client, "contract.get", json!({"contractId": contract.as_str()})).await
@@ -94,7 +124,7 @@ impl Approve {
             return refused("was not made with contract.propose, so it needs no other side's confirmation");
         }
         let proposal = Proposal::read(&shown)?;
-        say(&proposal.in_words());
+        explain(&proposal.in_words(), &shown, Calendar::of(client).await?);
         say(&format!("  Terms: {}", proposal.digest));
         let digest = proposal.digest.to_string();
         match &self.terms {
@@ -103,6 +133,9 @@ impl Approve {
             }
             None if proposal.terms.id.as_str() != self.what => {
                 refused("is shown under another id; name it exactly, or pass --terms")
+            }
+            _ if shown["lapsed"] == true => {
+                refused("has lapsed, so the other side must propose it again under a new id")
             }
             _ if shown["confirmed"] == true => refused("is confirmed already"),
             _ => Ok(Action::ConfirmContract {

@@ -1,6 +1,7 @@
 //! Commands for a key's holder: `gridseal token`, `pending` and `approve`.
 
 mod approve;
+mod context;
 mod pending;
 mod shown;
 
@@ -49,6 +50,15 @@ impl Connection {
 /// Prints a line that has other parties' text in it.
 fn say(line: &str) {
     outln!("{}", text::printable(line));
+}
+
+/// Prints a sentence, and what the node adds about its subject.
+fn explain(sentence: &str, shown: &serde_json::Value, calendar: context::Calendar) {
+    say(sentence);
+    calendar
+        .explain(sentence, shown)
+        .iter()
+        .for_each(|line| say(line));
 }
 
 /// Print a reader token, with which a browser or another program reads what your key may read.

@@ -3,12 +3,13 @@
 use clap::Args;
 use serde_json::{Value, json};
 
+use super::context::Calendar;
 use super::shown::{self, Proposal};
-use super::{Connection, say};
+use super::{Connection, explain, say};
 use crate::cli::support::client;
 use crate::cli::support::program_name::{as_called, quoted};
 use crate::cli::{Failure, text};
-use server::api::summary;
+use server::api::{quoted_id, summary};
 use server::client::{ApiRequest, missing_in_words};
 use server::keys::identity::key_x;
 
@@ -42,19 +43,23 @@ impl Pending {
         if self.json {
             return client::print(&waiting, false);
         }
+        let calendar = Calendar::of(&client).await?;
         let [actions, proposals, approvals] = ["actions", "proposals", "approvals"]
             .map(|list| waiting[list].as_array().map_or(&[][..], Vec::as_slice));
         proposals
             .iter()
-            .try_for_each(|proposal| self.show_proposal(proposal))?;
-        actions.iter().try_for_each(|action| self.show_action(action))?;
+            .try_for_each(|proposal| self.show_proposal(proposal, calendar))?;
+        actions
+            .iter()
+            .try_for_each(|action| self.show_action(action, calendar))?;
         for approval in approvals {
             let (asset, epoch) = (
                 string(&approval["assetId"]),
                 approval["epoch"].as_u64().unwrap_or_default(),
             );
             say(&format!(
-                "The seal of `{asset}` in epoch {epoch} waits for an auditor's approval."
+                "The seal of {} in epoch {epoch} waits for an auditor's approval.",
+                quoted_id(asset)
             ));
             let asset = quoted(&format!("assetId={asset}"));
             self.show_command("approve", &format!("call audit.approve {asset} epoch={epoch}"));
@@ -74,14 +79,17 @@ impl Pending {
         Ok(())
     }
 
-    fn show_proposal(&self, shown: &Value) -> Result<(), Failure> {
+    fn show_proposal(&self, shown: &Value, calendar: Calendar) -> Result<(), Failure> {
         let proposal = Proposal::read(shown)?;
         let id = proposal.terms.id.as_str();
-        say(&proposal.in_words());
-        say(&format!(
-            "  It waits for the operator of `{}`.",
-            string(&shown["offeredTo"])
-        ));
+        explain(&proposal.in_words(), shown, calendar);
+        match shown["lapsed"] == true {
+            true => say("  It has lapsed. Propose it again under a new id."),
+            false => say(&format!(
+                "  It waits for the operator of {}.",
+                quoted_id(string(&shown["offeredTo"]))
+            )),
+        }
         let cancel = format!("call contract.cancel {}", quoted(&format!("contractId={id}")));
         if self.signed {
             self.show_command("withdraw", &cancel);
@@ -98,15 +106,14 @@ impl Pending {
         Ok(())
     }
 
-    fn show_action(&self, shown: &Value) -> Result<(), Failure> {
+    fn show_action(&self, shown: &Value, calendar: Calendar) -> Result<(), Failure> {
         let digest = string(&shown["digest"]);
-        match shown["action"].is_null() {
-            true => say(&format!(
-                "A large action; the node says: {}",
-                string(&shown["summary"])
-            )),
-            false => say(&summary(&shown::action(shown, digest)?)),
-        }
+        let sentence = match shown["action"].is_null() {
+            true if shown["withheld"] == true => format!("The node says: {}", string(&shown["summary"])),
+            true => format!("A large action; the node says: {}", string(&shown["summary"])),
+            false => summary(&shown::action(shown, digest)?),
+        };
+        explain(&sentence, shown, calendar);
         let signers: Vec<&str> = shown["signers"]
             .as_array()
             .into_iter()

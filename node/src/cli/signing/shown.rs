@@ -7,7 +7,7 @@ use ledger::{Action, Digest, Epoch, MicroCurrency, Wh};
 use serde_json::Value;
 
 use crate::cli::Failure;
-use server::api::terms_in_words;
+use server::api::{quoted_id, terms_in_words};
 
 /// A proposed contract whose digest was computed here.
 #[derive(Debug)]
@@ -35,12 +35,12 @@ impl Proposal {
 
     pub(super) fn in_words(&self) -> String {
         format!(
-            "Contract `{}`: {}, with a notice of {} epochs. It has priority {} in the merit order of `{}`.",
-            self.terms.id,
+            "Contract {}: {}, with a notice of {} epochs. It has priority {} in the merit order of {}.",
+            quoted_id(&self.terms.id),
             terms_in_words(&self.terms),
             self.notice,
             self.priority,
-            self.terms.asset
+            quoted_id(&self.terms.asset)
         )
     }
 }

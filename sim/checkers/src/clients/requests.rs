@@ -93,7 +93,9 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
                 .or_else(|| both.find_map(|(request, item)| batch_item(request, item)))
         }
         Action::AddRoster { meters, .. } => fields(request, [("meters", json!(meters))]),
-        Action::UpdateReading { meter, .. } => fields(request, [("meterId", json!(meter))]),
+        Action::UpdateReading { meter, .. }
+        | Action::SetDirection { meter, .. }
+        | Action::Exchange { meter, .. } => fields(request, [("meterId", json!(meter))]),
         Action::AddContract { .. }
         | Action::Propose { .. }
         | Action::Confirm { .. }
@@ -103,6 +105,8 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
         | Action::PromoteNode { .. }
         | Action::KnowRules { .. }
         | Action::Endorse { .. }
+        | Action::Allow(_)
+        | Action::Cosign(_)
         | Action::AdoptRules { .. } => None,
     }
 }

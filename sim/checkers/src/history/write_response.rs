@@ -38,7 +38,10 @@ pub fn parse(action: &str, request: &Value, body: &Value) -> WriteResponse {
                 .flatten()
                 .map(text)
                 .collect();
-            format!("pending: {parties:?} or {} admins", missing["admins"])
+            match body["valid_from"].as_u64() {
+                Some(from) => format!("pending: {parties:?} or from {from}"),
+                None => format!("pending: {parties:?} or {} admins", missing["admins"]),
+            }
         }
         "audit.approve" => format!("approved: {}", body["approvals"]),
         _ => "done".to_owned(),

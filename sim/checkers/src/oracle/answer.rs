@@ -38,6 +38,8 @@ pub enum Answer {
     Approved(usize),
     /// Not done yet: the assets whose operators have to sign, and how many admins would do instead.
     Pending(Vec<String>, usize),
+    /// Done from this epoch on, and earlier if the operators of these assets sign.
+    Deferred(Vec<String>, u64),
 }
 
 impl Answer {
@@ -111,6 +113,7 @@ impl fmt::Display for Answer {
                 let seals: Vec<String> = seals.iter().map(name).collect();
                 write!(f, "sealed: {seals:?}, held: {held:?}")
             }
+            Answer::Deferred(parties, from) => write!(f, "pending: {parties:?} or from {from}"),
             Answer::Approved(approvals) => write!(f, "approved: {approvals}"),
             Answer::Pending(parties, admins) => write!(f, "pending: {parties:?} or {admins} admins"),
         }
@@ -242,6 +245,16 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
             .map_or_else(Answer::Refused, |(last, processed)| {
                 Answer::Reading(last, processed)
             }),
+        Action::SetDirection { meter, .. } if meter == model::ROOT => refused("root_is_no_meter"),
+        Action::SetDirection { meter, .. } if !oracle.known(meter) => refused("unknown_asset"),
+        Action::SetDirection { meter, fed_in } => {
+            let (from, to) = (None, fed_in.then(|| model::ROOT.to_owned()));
+            oracle.directions.insert(meter.clone(), Rule { from, to });
+            Answer::Done
+        }
+        Action::Exchange { meter, time, reading } => oracle
+            .exchange(meter, *time, (*reading).into())
+            .map_or_else(Answer::Refused, |new| Answer::Reading(new, true)),
         // No wildcard: a new action must not be answered "done" by default.
         Action::Batch { .. }
         | Action::Propose { .. }
@@ -252,6 +265,8 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
         | Action::PromoteNode { .. }
         | Action::KnowRules { .. }
         | Action::Endorse { .. }
+        | Action::Allow(_)
+        | Action::Cosign(_)
         | Action::AdoptRules { .. } => Answer::Done,
     }
 }

@@ -8,8 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::answer::{self, Answer};
 use super::digest::{self, Hash};
 use super::entry::{self, Action, Attestation, Body, Envelope, Genesis, Key, Nonce};
+use super::grant::AccessChange;
 use super::model::{Oracle, Rules, Seal, Statement};
-use super::parties::{Decision, Parties, Past, View};
+use super::parties::{Allowed, Decision, Parties, Past, View};
 
 /// `not_after` may lie at most this far ahead, in milliseconds.
 const LIFETIME_MS: u64 = 15 * 60 * 1_000;
@@ -286,6 +287,9 @@ impl Book {
         if envelope.newer && !prepares && self.oracle.in_force == Rules::One {
             return Err("rules_too_old".into());
         }
+        if envelope.action_bytes[0] >= 34 && self.oracle.in_force <= Rules::Two {
+            return Err("rules_too_old".into());
+        }
         if !is_signed() {
             return Err("bad_signature".into());
         }
@@ -309,20 +313,41 @@ impl Book {
     /// Executes an admitted action with this digest, or records its signature.
     fn perform(&mut self, index: u64, envelope: &Envelope, action: &Hash, applied: &mut Applied) -> Answer {
         let signer = &envelope.signer;
+        if let Action::Cosign(digest) = &envelope.action {
+            return self.cosign(envelope, digest).unwrap_or_else(Answer::Refused);
+        }
         let allowed = match self.view().decide(signer, &envelope.action, action) {
             Err(code) => return Answer::Refused(code),
             Ok(Decision::Wait(parties, admins)) => {
-                let signed = self
-                    .parties
-                    .sign(signer, action, envelope.action_bytes.len(), self.now);
+                let signed = self.parties.sign(envelope, action, self.now);
                 return signed.map_or_else(Answer::Refused, |()| Answer::Pending(parties, admins));
             }
             Ok(Decision::Execute(allowed)) => allowed,
         };
         let past = Past::before(&self.view(), &allowed);
-        let answer = self.execute(index, &allowed.action, &allowed.author, applied);
+        if allowed.deferral.is_some()
+            && let Err(code) = self.parties.clone().sign(envelope, action, self.now)
+        {
+            return Answer::Refused(code);
+        }
+        let (lapsing, rules) = (
+            self.view().lapsing(&allowed.author, &envelope.action),
+            self.oracle.in_force,
+        );
+        let has_metering = self.parties.grants.iter().any(|grant| grant.role == "metering");
+        self.oracle.fixes_directions = rules > Rules::Two && (self.parties.joint || has_metering);
+        let mut answer = self.execute_on_time(index, &allowed, applied);
         if answer.code().is_none() {
-            self.parties.forget(action);
+            self.parties
+                .follow(&envelope.action, &lapsing, self.oracle.in_force > rules, self.now);
+            match allowed.deferral.clone() {
+                Some((parties, from)) if self.parties.sign(envelope, action, self.now).is_ok() => {
+                    self.parties
+                        .defer(action, (from - 1).saturating_mul(self.oracle.clock.1));
+                    answer = Answer::Deferred(parties, from);
+                }
+                _ => self.parties.forget(action),
+            }
             applied.reached.extend(&allowed.reached);
             for (contract, unsigned) in past.changed(&self.view(), &allowed) {
                 applied.reached.push("a past delivery changed");
@@ -337,12 +362,85 @@ impl Book {
         answer
     }
 
+    fn cosign(&mut self, envelope: &Envelope, digest: &Hash) -> Result<Answer, String> {
+        let action = match self.parties.waiting(digest, self.now) {
+            Some(
+                action @ (Action::Settle { .. }
+                | Action::SetTotals { .. }
+                | Action::SettleRoster { .. }
+                | Action::UpdateReading { .. }
+                | Action::Allow(_)),
+            ) => action.clone(),
+            _ => return Err("unknown_pending".into()),
+        };
+        let answer = match (self.view().decide(&envelope.signer, &action, digest)?, &action) {
+            (Decision::Wait(parties, admins), _) => Answer::Pending(parties, admins),
+            (_, Action::Allow(all)) => {
+                self.parties.allowances.grant(all, self.now)?;
+                self.parties.forget(digest);
+                return Ok(Answer::Done);
+            }
+            _ => Answer::Pending(Vec::new(), 0),
+        };
+        self.parties.sign(envelope, digest, self.now).map(|()| answer)
+    }
+
+    /// Executes an action that may be deferred, or brought forward.
+    fn execute_on_time(&mut self, index: u64, allowed: &Allowed, applied: &mut Applied) -> Answer {
+        let (later, next) = (
+            allowed.deferral.as_ref().map(|(_, from)| *from),
+            self.now / self.oracle.clock.1 + 1,
+        );
+        match (&allowed.action, allowed.action.items()) {
+            (Action::Confirm { contract, .. }, _) if later.is_some() => self
+                .oracle
+                .change_contract(contract, "confirm", later)
+                .map_or_else(Answer::Refused, Answer::From),
+            (action @ Action::Access(AccessChange::Revoke(grant)), _) => {
+                let answer = if allowed.advances {
+                    Answer::Done
+                } else {
+                    self.execute(index, action, &allowed.author, applied)
+                };
+                for (asset, upstream) in self
+                    .view()
+                    .links_of(grant)
+                    .iter()
+                    .filter(|_| answer == Answer::Done)
+                {
+                    self.oracle.unlink(asset, upstream, later.unwrap_or(next));
+                    self.rule_changes.push((next, self.oracle.statements.len()));
+                    applied.reached.push("a member's link ended");
+                }
+                answer
+            }
+            (action, items @ [Action::AddContract { .. }, ..]) if allowed.advances => {
+                for item in items {
+                    if let Action::AddContract { terms, .. } = item {
+                        self.oracle
+                            .contracts
+                            .entry(terms.id.clone())
+                            .and_modify(|known| known.terms = terms.clone());
+                    }
+                }
+                if matches!(action, Action::Batch { .. }) {
+                    Answer::Done
+                } else {
+                    Answer::From(next)
+                }
+            }
+            (action, _) => self.execute(index, action, &allowed.author, applied),
+        }
+    }
+
     fn execute(&mut self, index: u64, action: &Action, signer: &Key, applied: &mut Applied) -> Answer {
         let refused = |code: &str| Answer::Refused(code.to_owned());
         match action {
             Action::Access(change) => {
                 let of_nodes = self.all_keys.iter().map(|(_, key)| *key).collect();
-                let changed = self.parties.change(change, signer, &of_nodes, self.now);
+                let changed = self
+                    .parties
+                    .change(change, signer, &of_nodes, self.oracle.in_force, self.now);
                 return changed.map_or_else(Answer::Refused, |()| Answer::Done);
             }
             Action::Propose {
@@ -360,6 +458,13 @@ impl Book {
                 let active =
                     from.and_then(|from| self.oracle.change_contract(contract, "confirm", Some(from)));
                 return active.map_or_else(Answer::Refused, Answer::From);
+            }
+            Action::Allow(all) => {
+                return self
+                    .parties
+                    .allowances
+                    .grant(all, self.now)
+                    .map_or_else(Answer::Refused, |()| Answer::Done);
             }
             Action::RegisterNode { node, key, .. } => return self.register(*node, *key),
             Action::PromoteNode { node } => {
@@ -481,7 +586,7 @@ impl Book {
     }
 
     fn register(&mut self, node: u64, key: Key) -> Answer {
-        if self.parties.revoked.contains(&key) || self.parties.has_grants(&key) {
+        if self.parties.revoked.contains(&key) || self.parties.is_taken(&key, self.oracle.in_force) {
             return Answer::Refused("key_taken".to_owned());
         }
         if self.removed.contains(&node) {
@@ -495,6 +600,7 @@ impl Book {
             return Answer::Refused("key_taken".to_owned());
         }
         self.all_keys.insert((node, key));
+        self.parties.grants.retain(|grant| grant.key != key);
         if let Some(old) = self.keys.insert(node, key).filter(|old| *old != key) {
             self.revoked.insert(old);
         }

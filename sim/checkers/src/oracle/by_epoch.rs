@@ -27,6 +27,12 @@ impl<T> ByEpoch<T> {
         self.0.push((from, value));
     }
 
+    /// The value of an epoch and the later ones, each with its first epoch from there on.
+    pub(super) fn since(&self, epoch: u64) -> impl Iterator<Item = (u64, &T)> {
+        let later = self.values().filter(move |(from, _)| *from > epoch);
+        std::iter::once((epoch, self.at(epoch))).chain(later)
+    }
+
     /// Each value, with the first epoch that it holds for.
     pub fn values(&self) -> impl Iterator<Item = (u64, &T)> {
         self.0.iter().map(|(from, value)| (*from, value))

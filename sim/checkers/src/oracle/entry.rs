@@ -109,6 +109,17 @@ pub struct Settlement {
     pub autoseal: Option<u64>,
 }
 
+/// Bounds on the old totals that a meter may get.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Allowance {
+    pub(super) meter: String,
+    pub(super) first: u64,
+    pub(super) last: u64,
+    pub(super) count: u64,
+    /// Drawn, and fed in.
+    pub(super) sums: [u64; 2],
+}
+
 /// What clients can ask.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(
@@ -220,6 +231,34 @@ pub enum Action {
         voters: Vec<(u64, Option<Key>)>,
         admins: Vec<Key>,
     },
+    SetDirection {
+        meter: String,
+        fed_in: bool,
+    },
+    Exchange {
+        meter: String,
+        time: Option<u64>,
+        reading: i64,
+    },
+    Allow(Vec<Allowance>),
+    Cosign(Hash),
+}
+
+impl Action {
+    /// The items of a batch, or the action itself.
+    pub(super) fn items(&self) -> &[Action] {
+        match self {
+            Action::Batch { items } => items,
+            single => std::slice::from_ref(single),
+        }
+    }
+
+    pub(super) fn items_mut(&mut self) -> &mut [Action] {
+        match self {
+            Action::Batch { items } => items,
+            single => std::slice::from_mut(single),
+        }
+    }
 }
 
 /// The entry of these bytes; `None` if they are none.
@@ -328,6 +367,7 @@ impl Reader<'_> {
         let is_batch = |envelope: &Envelope| matches!(envelope.action, Action::Batch { .. });
         let of_parties = |envelope: &Envelope| envelope.action_bytes[0] >= 25;
         let expected = match &body {
+            Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 34) => 5,
             Body::Envelopes(all) if all.iter().any(of_parties) => 4,
             Body::Envelopes(all) if all.iter().any(is_batch) => 3,
             _ => 1 + u8::from(newer),
@@ -497,6 +537,27 @@ impl Reader<'_> {
                 voters: self.list(|from| Some((from.uint()?, from.option(Self::array)?)))?,
                 admins: self.list(Self::array)?,
             },
+            34 => Action::SetDirection {
+                meter: self.name()?,
+                fed_in: self.flag()?,
+            },
+            35 => Action::Exchange {
+                meter: self.name()?,
+                time: self.option(Self::uint)?,
+                reading: self.int()?,
+            },
+            36 => Action::Allow(self.list(|from| {
+                let (meter, first, last, count) = (from.name()?, from.uint()?, from.uint()?, from.uint()?);
+                let (_old, sums) = ([from.uint()?, from.uint()?], [from.uint()?, from.uint()?]);
+                Some(Allowance {
+                    meter,
+                    first,
+                    last,
+                    count,
+                    sums,
+                })
+            })?),
+            37 => Action::Cosign(self.array()?),
             _ => return None,
         })
     }

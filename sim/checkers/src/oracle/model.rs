@@ -173,6 +173,31 @@ impl Contract {
         candidates.any(|from| from >= epoch && self.is_valid(from))
     }
 
+    /// The last epoch before this one in which it is valid.
+    pub(super) fn last_valid_before(&self, epoch: u64) -> Option<u64> {
+        let changes = self
+            .status
+            .values()
+            .map(|(from, _)| from)
+            .chain(self.end)
+            .chain([epoch]);
+        let candidates = changes
+            .filter_map(|from| from.checked_sub(1))
+            .chain(self.terms.valid_until);
+        candidates
+            .filter(|last| *last < epoch && self.is_valid(*last))
+            .max()
+    }
+
+    /// Its end, if it would be active after that once it is cancelled from this epoch instead.
+    pub(super) fn revived_by(&self, cancellation: u64) -> Option<u64> {
+        self.end.filter(|end| {
+            self.status
+                .since(*end)
+                .any(|(from, status)| from < cancellation && status == "active")
+        })
+    }
+
     pub(super) fn sells(&self) -> bool {
         self.terms.direction == "to"
     }
@@ -260,6 +285,10 @@ pub struct Oracle {
     pub rosters: BTreeMap<[u8; 32], Vec<String>>,
     /// The last reading of each meter.
     pub(super) readings: BTreeMap<String, Reading>,
+    /// For a meter whose direction is fixed: a rule that has this direction.
+    pub(super) directions: BTreeMap<String, Rule>,
+    /// Whether a meter's first value fixes it.
+    pub(super) fixes_directions: bool,
     /// In booking order.
     pub statements: Vec<Statement>,
     /// In the order in which they were made.
@@ -399,6 +428,20 @@ impl Oracle {
             .or_insert_with(|| ByEpoch::always(Rule::default()))
             .set(valid_from, rule);
         Ok(())
+    }
+
+    /// Puts the root in the place of an upstream, from an epoch on.
+    pub(super) fn unlink(&mut self, asset: &str, upstream: &str, valid_from: u64) {
+        let Some(dated) = self.rules.get_mut(asset) else {
+            return;
+        };
+        for (epoch, rule) in dated.clone().since(valid_from) {
+            let [from, to] = [&rule.from, &rule.to].map(|side| {
+                side.as_deref()
+                    .map(|name| if name == upstream { ROOT } else { name }.to_owned())
+            });
+            dated.set(epoch, Rule { from, to });
+        }
     }
 
     /// Adds a contract; the answer is from when on it holds.
@@ -597,11 +640,27 @@ impl Oracle {
 
 /// Settlements and seals.
 impl Oracle {
+    /// The rule that decides the direction of a meter's value. The first value may fix it.
+    pub(super) fn direction(&mut self, meter: &str, epoch: u64) -> Rule {
+        let rule = self
+            .directions
+            .get(meter)
+            .cloned()
+            .unwrap_or_else(|| self.rule(meter, epoch));
+        if self.fixes_directions {
+            self.directions.insert(meter.to_owned(), rule.clone());
+        }
+        rule
+    }
+
     /// Books a settlement.
     pub fn settle(&mut self, meter: &str, epoch: u64, consumption: i128, co2: i128, label: &str) {
         self.name(meter);
-        let rule = self.rule(meter, epoch);
+        let rule = self.direction(meter, epoch);
         let (from, to) = match self.rules_of(epoch) {
+            _ if self.directions.contains_key(meter) => {
+                self.flow(meter, epoch, rule.to.is_some() == (consumption >= 0))
+            }
             // Section 2: a deficit comes from the same upstream to which a surplus would go.
             Rules::One => {
                 let (from, to) = match (rule.to, rule.from) {

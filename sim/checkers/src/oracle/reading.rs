@@ -59,8 +59,30 @@ impl Oracle {
             next.co2 = co2 + if last.stage { last.co2 } else { 0 };
         }
         self.name(meter);
+        self.direction(meter, time / epoch_ms);
         self.readings.insert(meter.to_owned(), next);
         Ok((next, true))
+    }
+
+    /// Makes a new device's register the baseline.
+    pub(super) fn exchange(
+        &mut self,
+        meter: &str,
+        time: Option<u64>,
+        value: i128,
+    ) -> Result<Reading, Refused> {
+        let (last, now) = (self.readings.get_mut(meter).ok_or("no_reading")?, self.clock.0);
+        let time = time.unwrap_or(now);
+        if time < last.time || time > now + DAY_MS || value < 0 {
+            return Err("out_of_range".into());
+        }
+        *last = Reading {
+            time,
+            value,
+            totals: last.totals,
+            ..Reading::default()
+        };
+        Ok(*last)
     }
 
     /// Spreads `energy` over `from..to`. Returns the energy of each tariff, and the CO2 booked.
@@ -74,7 +96,7 @@ impl Oracle {
         for epoch in from / epoch_ms..to.div_ceil(epoch_ms) {
             let before = durations(from, from.max(epoch * epoch_ms));
             let after = durations(from, to.min((epoch + 1) * epoch_ms));
-            let rule = self.rule(meter, epoch);
+            let rule = self.direction(meter, epoch);
             for tariff in (0..2).filter(|tariff| after[*tariff] > before[*tariff]) {
                 let until = |elapsed: [i128; 2]| by_tariff[tariff] * elapsed[tariff] / whole[tariff];
                 let part = until(after) - until(before);

@@ -47,6 +47,9 @@ fn the_ledger_and_the_oracle_agree_on_who_may_do_what() {
         "the past changed with the admins' consent",
         "a past delivery changed",
         "a grant revoked",
+        "a change deferred",
+        "a deferred change brought forward",
+        "a member's link ended",
         "a key replaced",
         "the admins replaced",
         "an envelope of a revoked key refused",
@@ -68,6 +71,9 @@ fn the_ledger_and_the_oracle_agree_on_who_may_do_what() {
         "unknown_key",
         "unknown_pending",
         "too_many_pending",
+        "proposal_lapsed",
+        "foreign_id",
+        "no_reading",
     ] {
         assert!(codes.contains(code), "no log has the refusal {code}: {codes:?}");
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ledger::model::balancing_rule::Rule;
-use ledger::model::contract::{Change, Delivery, Direction, Terms};
+use ledger::model::contract::{Change, Delivery, Direction, LAST_PRIORITY, Terms};
 use ledger::{Action, AssetId, Epoch, GramsCo2, Grant, MicroCurrency, Role, SealPolicy, Settlement, Wh};
 
 use super::client::{Client, Signer};
@@ -200,7 +200,7 @@ impl Client {
         };
         let proposal = Action::ProposeContract {
             terms: terms.clone(),
-            priority: 1,
+            priority: *self.rng.pick(&[1, LAST_PRIORITY]),
             notice,
         };
         let signer = self.mostly(Holder::Operator(party));

@@ -52,6 +52,16 @@ impl Ledger {
                 change,
                 valid_from,
             } => self.change_consent(contract, *change, Some(*valid_from))?,
+            Action::SetTotals { totals } if self.allowances_after(totals).is_some() => Consent::default(),
+            Action::AllowValues { allowances } => {
+                let meters = allowances
+                    .iter()
+                    .map(|allowance| (Changed::only(&allowance.meter), allowance.first));
+                Consent {
+                    counterparties: self.counterparties_since_first(&meters.collect::<Vec<_>>()),
+                    ..Consent::default()
+                }
+            }
             Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
                 self.values_consent(settlements.iter().map(|value| (&value.meter, value.epoch)))
             }
@@ -134,7 +144,8 @@ impl Ledger {
         if !ends || valid_from < earliest || cuts_firm || then == Status::Cancelled {
             consent.sides = [terms.asset.clone(), terms.partner.clone()].into();
         }
-        consent.counterparties = self.if_begun(terms, valid_from);
+        let revived = record.revived_from(valid_from).filter(|_| self.has_safeguards());
+        consent.counterparties = self.if_begun(terms, revived.unwrap_or(valid_from));
         Ok(consent)
     }
 
@@ -196,7 +207,7 @@ fn changed_terms(action: &Action) -> Option<(Vec<Changed<'_>>, Option<Epoch>)> {
 }
 
 /// The same action with this `valid_from` wherever it has none.
-fn dated(action: &Action, valid_from: Epoch) -> Action {
+pub(super) fn dated(action: &Action, valid_from: Epoch) -> Action {
     let asset = |item: AssetUpsert| AssetUpsert {
         valid_from: item.valid_from.or(Some(valid_from)),
         ..item
@@ -240,6 +251,11 @@ fn dated(action: &Action, valid_from: Epoch) -> Action {
         Action::SetMeritOrder { asset, contracts } => Action::SetMeritOrderFrom {
             asset,
             contracts,
+            valid_from,
+        },
+        Action::ChangeContract { contract, change } => Action::ChangeContractFrom {
+            contract,
+            change,
             valid_from,
         },
         other => other,

@@ -72,7 +72,7 @@ impl Ledger {
     }
 
     /// The sides of each contract that is served from an epoch on, in both orders, sorted.
-    fn trading_pairs(&self, since: Epoch) -> Vec<(Handle, Handle)> {
+    pub(super) fn trading_pairs(&self, since: Epoch) -> Vec<(Handle, Handle)> {
         let records = self.contracts.records().iter();
         let mut pairs: Vec<_> = records
             .filter(|record| record.served_since(since))

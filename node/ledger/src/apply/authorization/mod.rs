@@ -2,11 +2,20 @@
 //!
 //! In a cluster that one party founded, admins and gateways may do everything alone, except that a gateway may take admin actions
 //! only in a development cluster. Every other key needs a role (`roles`), and for some actions the consent of others (`consent`).
+//! Rules 3 add consent for the future (`notice`) and bounds on contracts (`limits`).
 
 mod consent;
 mod counterparties;
+mod impact;
+mod limits;
+mod notice;
+mod ranking;
+mod reach;
 mod roles;
 
+pub use ranking::Disclosure;
+
+use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
 use crate::log::action::Action;
@@ -28,6 +37,8 @@ pub(crate) enum Decision {
         author: PublicKey,
         /// The action to execute instead: the same with `valid_from` filled in.
         dated: Option<Box<Action>>,
+        /// If it applies later than usual: from when, and whose signatures would bring it forward.
+        deferral: Option<(Epoch, Missing)>,
     },
     /// It waits.
     Wait(Missing),
@@ -75,6 +86,7 @@ impl Ledger {
         let alone = Decision::Execute {
             author: *signer,
             dated: None,
+            deferral: None,
         };
         let is_admin = self.access.admins.contains(signer);
         if self.access.is_unrestricted(signer) {
@@ -90,7 +102,7 @@ impl Ledger {
             .flat_map(Pending::signers);
         let signers: BTreeSet<PublicKey> = earlier.chain([signer]).copied().collect();
         let refusal = match self.check_role(signer, action) {
-            Ok(()) => return self.decide(signer, action, &signers),
+            Ok(()) => return self.decide(signer, action, digest, &signers),
             Err(refusal) => refusal,
         };
         let author = self.author(action, &signers);
@@ -111,8 +123,15 @@ impl Ledger {
         };
         let needs = self.consent(&author, action)?;
         let concerned = |party: &AssetId| self.access.holds(signer, Role::Operator, party);
-        match is_admin || needs.sides.iter().chain(&needs.counterparties).any(concerned) {
-            true => self.decide(&author, action, &signers),
+        let protected = self.protected(&author, action, &BTreeSet::new());
+        let needed = [
+            needs.sides,
+            needs.counterparties,
+            protected.required,
+            protected.deferring,
+        ];
+        match is_admin || needed.iter().flatten().any(concerned) || self.can_attest_move(signer, action) {
+            true => self.decide(&author, action, digest, &signers),
             false => Err(refusal),
         }
     }
@@ -129,7 +148,7 @@ impl Ledger {
             let (action, signers) = (pending.action(), pending.signers().copied().collect());
             let decision = self
                 .author(action, &signers)
-                .map(|author| self.decide(&author, action, &signers));
+                .map(|author| self.decide(&author, action, digest, &signers));
             let missing = match decision {
                 Some(Ok(Decision::Wait(missing))) => missing,
                 None if is_admin_action(action) => Missing {
@@ -155,9 +174,12 @@ impl Ledger {
         &self,
         author: &PublicKey,
         action: &Action,
+        digest: &Digest,
         signers: &BTreeSet<PublicKey>,
     ) -> Result<Decision, Refusal> {
         let needs = self.consent(author, action)?;
+        self.check_limits(author, needs.dated.as_ref().unwrap_or(action))?;
+        let protected = self.protected(author, action, signers);
         let unsigned = |parties: BTreeSet<AssetId>| -> BTreeSet<AssetId> {
             let signed = |party: &AssetId| {
                 signers
@@ -167,20 +189,38 @@ impl Ledger {
             parties.into_iter().filter(|party| !signed(party)).collect()
         };
         let (mut parties, admins) = (unsigned(needs.sides), self.missing_admins(signers));
+        let is_deferred = self.deferred_until(digest).is_some();
+        parties.extend(protected.required);
+        if is_deferred {
+            parties.extend(protected.deferring.iter().cloned());
+        }
         // The admins can stand in for counterparties, but never for a side of the contract itself.
         let admins_suffice = parties.is_empty();
         if admins > 0 {
             parties.extend(unsigned(needs.counterparties));
         }
-        Ok(match parties.is_empty() {
-            true => Decision::Execute {
-                author: *author,
-                dated: needs.dated.map(Box::new),
-            },
-            false => Decision::Wait(Missing {
-                parties: parties.into_iter().collect(),
-                admins: if admins_suffice { admins } else { 0 },
-            }),
+        let missing = |parties: BTreeSet<AssetId>, admins| Missing {
+            parties: parties.into_iter().collect(),
+            admins,
+        };
+        if !parties.is_empty() {
+            return Ok(Decision::Wait(missing(
+                parties,
+                if admins_suffice { admins } else { 0 },
+            )));
+        }
+        let dated = match protected.until {
+            Some(epoch) => Some(consent::dated(action, epoch)),
+            None => needs
+                .dated
+                .or_else(|| is_deferred.then(|| consent::dated(action, self.epoch_after(0)))),
+        };
+        Ok(Decision::Execute {
+            author: *author,
+            dated: dated.map(Box::new),
+            deferral: protected
+                .until
+                .map(|epoch| (epoch, missing(protected.deferring, 0))),
         })
     }
 

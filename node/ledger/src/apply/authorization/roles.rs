@@ -68,7 +68,12 @@ impl Ledger {
             Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
                 self.meters_of(batch).try_for_each(meters)
             }
-            Action::UpdateReading { meter, .. } => meters(meter),
+            Action::UpdateReading { meter, .. }
+            | Action::SetMeterDirection { meter, .. }
+            | Action::ExchangeMeter { meter, .. } => meters(meter),
+            Action::AllowValues { allowances } => allowances
+                .iter()
+                .try_for_each(|allowance| meters(&allowance.meter)),
             Action::SealEpoch { epoch, under: None } if self.is_node(key) => {
                 match self
                     .access
@@ -97,7 +102,10 @@ impl Ledger {
                 self.require_on(key, Role::Operator, &grant.scope)
             }
             // These check their signer when they are executed.
-            Action::KnowRules { .. } | Action::Withdraw { .. } | Action::Endorse { .. } => Ok(()),
+            Action::KnowRules { .. }
+            | Action::Withdraw { .. }
+            | Action::Endorse { .. }
+            | Action::Cosign { .. } => Ok(()),
             Action::SetAuditRule { .. }
             | Action::AdoptRules { .. }
             | Action::RegisterNode { .. }

@@ -270,6 +270,10 @@ impl Ledger {
             | Action::SetSealPolicy { .. }
             | Action::Withdraw { .. }
             | Action::Endorse { .. }
+            | Action::SetMeterDirection { .. }
+            | Action::ExchangeMeter { .. }
+            | Action::AllowValues { .. }
+            | Action::Cosign { .. }
             | Action::AdoptRules { .. } => {}
         }
     }

@@ -16,6 +16,7 @@
 //! | `08` | the outcome of a genesis or an undecodable entry |
 //! | `09` | roster batch: epoch, label, row count (4 bytes), and per row from and to (handles, 4 bytes each), energy, co2eq |
 //! | `0a`, `0d`, `0e` | roster added: its id; rules adopted: their number; reading: meter, reading |
+//! | `0f`, `10`, `11` | direction set: meter, direction; exchange: meter, reading; link ended: asset, upstream, first epoch |
 //!
 //! Attestations, ticks and membership changes leave `state` unchanged.
 
@@ -57,6 +58,7 @@ use crate::state::archive_row::Bounds;
 use crate::state::journal::Book;
 use crate::state::nonce::NonceTable;
 use crate::state::rules_version::InForce;
+use crate::state::safeguards::Safeguards;
 use sha2::{Digest as _, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -78,6 +80,7 @@ pub struct Ledger {
     pub(crate) nonces: NonceTable,
     pub(crate) membership: Membership,
     pub(crate) access: Shared<Access>,
+    pub(crate) safeguards: Shared<Safeguards>,
     pub(crate) chain: Chain,
     pub(crate) generations: Generations,
     pub(crate) in_force: InForce,
@@ -161,6 +164,7 @@ impl Ledger {
             nonces: NonceTable::default(),
             membership: Membership::default(),
             access: Shared::default(),
+            safeguards: Shared::default(),
             chain: Chain::default(),
             generations: Generations::default(),
             in_force: InForce::default(),
@@ -333,6 +337,23 @@ impl ApplyContext {
             Event::Read { meter, reading, .. } => self.record(14, |out| {
                 meter.encode(out);
                 reading.encode(out);
+            }),
+            Event::DirectionSet { meter, direction, .. } => self.record(15, |out| {
+                meter.encode(out);
+                direction.encode(out);
+            }),
+            Event::Exchanged { meter, reading } => self.record(16, |out| {
+                meter.encode(out);
+                reading.encode(out);
+            }),
+            Event::LinkEnded {
+                asset,
+                upstream,
+                valid_from,
+            } => self.record(17, |out| {
+                asset.encode(out);
+                upstream.encode(out);
+                valid_from.encode(out);
             }),
             Event::AuditRuleSet { asset, rule } => self.record(4, |out| {
                 asset.encode(out);

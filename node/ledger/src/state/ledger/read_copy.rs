@@ -28,6 +28,7 @@ impl Ledger {
             archive: self.archive.clone(),
             membership: self.membership.clone(),
             access: self.access.clone(),
+            safeguards: self.safeguards.clone(),
             chain: self.chain.clone(),
             generations: self.generations.clone(),
             in_force: self.in_force.clone(),

@@ -19,6 +19,11 @@ impl Ledger {
         self.in_force.rules.number()
     }
 
+    /// Whether the rules in force protect contracts and meters from one-sided changes.
+    pub fn has_safeguards(&self) -> bool {
+        self.rules() >= 3
+    }
+
     /// The newest rules that a node's build knows, as the node said; rules 1 if it said nothing.
     pub fn known_rules(&self, node: NodeId) -> u32 {
         self.in_force.known.get(&node).copied().unwrap_or(1)
@@ -46,6 +51,7 @@ impl Ledger {
     /// The refusal that applying it would answer.
     pub fn check_rules(&self, action: &Action) -> Result<(), Refusal> {
         match self.in_force.rules {
+            Rules::One | Rules::Two if action.needs_rules_3() => Err(Refusal::RulesTooOld { needed: 3 }),
             Rules::One if action.needs_rules_2() => Err(TOO_OLD),
             _ => Ok(()),
         }

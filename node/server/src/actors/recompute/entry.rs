@@ -53,6 +53,9 @@ impl ShadowLedger {
             self.take(Event::RulesAdopted { rules })?;
         }
         for (action, signer, outcome) in event_check::accepted(entry, applied) {
+            if action.books_values() {
+                self.fix_directions(&mut cursor)?;
+            }
             self.act(&mut cursor, action, signer)?;
             self.seals_of(&mut cursor, action, outcome)?;
         }
@@ -147,6 +150,12 @@ impl ShadowLedger {
                     self.act(cursor, &effect, signer)?;
                 }
             }
+            Action::Revoke { grant } => {
+                let is_covered = |event: &&Event| matches!(event, Event::LinkEnded { upstream, .. } if grant.scope.contains(upstream));
+                while let Some(event) = cursor.claimed.next_if(is_covered) {
+                    self.agree(action, event)?;
+                }
+            }
             Action::SettleRoster { batch } => self.batch(cursor, batch)?,
             Action::SetTotals { totals } => {
                 for total in totals {
@@ -183,6 +192,9 @@ impl ShadowLedger {
         self.allocations.forget();
         match event {
             Event::ContractSetFrom { contract, valid_from } => {
+                if matches!(action, Action::AddContract { .. }) {
+                    self.terms.advance(&contract.terms.id, *valid_from);
+                }
                 let aspect = match action {
                     Action::SetMeritOrder { .. } | Action::SetMeritOrderFrom { .. } => Aspect::Priority,
                     _ => Aspect::Status,

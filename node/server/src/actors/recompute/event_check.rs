@@ -4,6 +4,7 @@
 //! Events follow the order of the actions, one each, except that a merit order emits one per contract and a known roster none.
 
 use ledger::model::contract::{Change, Contract, Terms};
+use ledger::model::reading::MeterDirection;
 use ledger::{Action, Applied, AssetId, Body, ContractId, Entry, Event, Outcome, PublicKey};
 
 /// The first thing in which a ledger's events differ from what an entry's accepted actions agree on.
@@ -76,6 +77,8 @@ pub(super) fn event_count(action: &Action) -> usize {
         | Action::Approve { .. }
         | Action::AddRoster { .. }
         | Action::AdoptRules { .. }
+        | Action::SetMeterDirection { .. }
+        | Action::ExchangeMeter { .. }
         | Action::UpsertAsset { rule: Some(_), .. }
         | Action::UpsertAssetFrom { rule: Some(_), .. } => 1,
         _ => 0,
@@ -94,6 +97,8 @@ fn is_agreed(event: &Event) -> bool {
             | Event::AuditRuleSet { .. }
             | Event::Approved { .. }
             | Event::RosterAdded { .. }
+            | Event::DirectionSet { by_rule_of: None, .. }
+            | Event::Exchanged { .. }
     )
 }
 
@@ -143,7 +148,9 @@ pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event
                 valid_from: given,
                 ..terms.clone()
             };
-            terms == contract.terms && *status == contract.status && *priority == contract.priority
+            terms == contract.terms
+                && *status == contract.status
+                && (*priority == contract.priority || action.ranks_last())
         }
         (
             Action::ChangeContract { contract: id, change },
@@ -175,6 +182,19 @@ pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event
                 valid_from: from,
             },
         ) => orders(asset, contracts, place, contract) && valid_from == from,
+        (
+            Action::SetMeterDirection { meter, fed_in },
+            Event::DirectionSet {
+                meter: of, direction, ..
+            },
+        ) => meter == of && *direction == MeterDirection::uniform(*fed_in),
+        (
+            Action::ExchangeMeter { meter, time, reading },
+            Event::Exchanged {
+                meter: of,
+                reading: new,
+            },
+        ) => meter == of && *reading == new.reading && time.is_none_or(|time| time == new.time),
         (Action::AdoptRules { rules }, Event::RulesAdopted { rules: claimed }) => rules == claimed,
         (
             Action::SetAuditRule {

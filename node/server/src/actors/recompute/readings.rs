@@ -1,10 +1,38 @@
 //! Recomputes the settlements that follow from two consecutive readings of a meter.
 
-use ledger::{AssetId, Event, Timestamp, Wh};
+use ledger::model::reading::MeterDirection;
+use ledger::{AssetId, Epoch, Event, Timestamp, Wh};
 
+use super::asset_numbers::AssetNum;
 use super::shadow_ledger::{EntryCursor, ShadowLedger};
 
 impl ShadowLedger {
+    fn direction(&self, meter: AssetNum, epoch: Epoch) -> MeterDirection {
+        let links = self.terms.links_in(meter, epoch);
+        let by_rule = MeterDirection::of_rule([links.from.is_some(), links.to.is_some()]);
+        self.directions.get(&meter).copied().unwrap_or(by_rule)
+    }
+
+    /// Checks and records the directions that the next values fix.
+    pub(super) fn fix_directions(&mut self, cursor: &mut EntryCursor<'_>) -> Result<(), String> {
+        while let Some(Event::DirectionSet {
+            meter,
+            direction,
+            by_rule_of: Some(epoch),
+        }) = cursor.claimed.peek()
+        {
+            let number = self.names.number(meter);
+            if *direction != self.direction(number, *epoch) {
+                return Err(format!(
+                    "the ledger gave {meter} another direction than it has in epoch {epoch}"
+                ));
+            }
+            self.directions.insert(number, *direction);
+            cursor.claimed.next();
+        }
+        Ok(())
+    }
+
     /// Makes the settlements that a reading comes to. Of one that changed nothing the ledger says nothing.
     pub(super) fn read(
         &mut self,
@@ -45,10 +73,7 @@ impl ShadowLedger {
         }
         self.readings.insert(number, *reading);
         let Some(last) = last else { return Ok(()) };
-        let rule_in = |epoch| {
-            let links = self.terms.links_in(number, epoch);
-            [links.from.is_some(), links.to.is_some()]
-        };
+        let rule_in = |epoch| self.direction(number, epoch).as_rule();
         for settlement in last.settlements(meter, (reading.time, shown), *epoch_ms, rule_in) {
             self.settled(cursor, &settlement)?;
         }

@@ -2,14 +2,24 @@
 
 use std::sync::Arc;
 
-use ledger::model::statement::Metered;
-use ledger::{Event, RosterBatch, Settlement};
+use ledger::model::statement::{MeterSide, Metered};
+use ledger::{Epoch, Event, RosterBatch, Settlement};
 
 use super::asset_numbers::AssetNum;
+use super::rules_version::Rules;
 use super::shadow_ledger::{EntryCursor, ShadowLedger, expect_booked, sides};
 use super::statements::Row;
 
 impl ShadowLedger {
+    /// On which side a meter stands when it reports this, and who stands on the other.
+    fn side(&self, rules: Rules, meter: AssetNum, epoch: Epoch, consumption: i64) -> (MeterSide, AssetNum) {
+        let links = self.terms.links_in(meter, epoch);
+        match self.directions.get(&meter) {
+            None => rules.side(links, consumption),
+            Some(direction) => rules.flow(links, direction.feeds_in(consumption)),
+        }
+    }
+
     /// Makes a settlement's statement from the log's settlement and the meter's rule.
     pub(super) fn settled(
         &mut self,
@@ -18,8 +28,7 @@ impl ShadowLedger {
     ) -> Result<(), String> {
         let (epoch, rules) = (settlement.epoch, self.touch(settlement.epoch)?);
         let meter = self.names.number(&settlement.meter);
-        let links = self.terms.links_in(meter, epoch);
-        let (meter_side, other) = rules.side(links, settlement.consumption.get());
+        let (meter_side, other) = self.side(rules, meter, epoch, settlement.consumption.get());
         let [from, to] = sides(meter_side, meter, other);
         let row = Row {
             id: cursor.take_next(),
@@ -69,8 +78,7 @@ impl ShadowLedger {
             let meter = *meters
                 .get(row.place as usize)
                 .ok_or_else(|| nowhere(batch, row.place))?;
-            let links = self.terms.links_in(meter, epoch);
-            let (meter_side, other) = rules.side(links, row.consumption);
+            let (meter_side, other) = self.side(rules, meter, epoch, row.consumption);
             let [from, to] = sides(meter_side, meter, other);
             let row = Row {
                 id: cursor.take_next(),

@@ -11,7 +11,7 @@ use ledger::base::epoch_map::EpochMap;
 use ledger::log::event::{JournalImage, Sealed};
 use ledger::model::balance::Balance;
 use ledger::model::balancing_rule::Rule;
-use ledger::model::reading::Reading;
+use ledger::model::reading::{MeterDirection, Reading};
 use ledger::model::seal::Seal;
 use ledger::model::statement::{Kind, MeterSide};
 use ledger::query::export::Export;
@@ -44,6 +44,8 @@ pub(crate) struct ShadowLedger {
     pub(super) rosters: BTreeMap<RosterId, Arc<[AssetNum]>>,
     /// The last of each meter that was read since the start.
     pub(super) readings: BTreeMap<AssetNum, Reading>,
+    /// Of the meters whose direction doesn't follow their rule.
+    pub(super) directions: BTreeMap<AssetNum, MeterDirection>,
     /// The rules that epochs without a seal follow.
     pub(super) in_force: Rules,
 }
@@ -118,6 +120,20 @@ impl ShadowLedger {
             Event::RosterAdded { roster, meters } => {
                 let numbers = meters.iter().map(|meter| self.names.number(meter));
                 self.rosters.insert(roster, numbers.collect());
+            }
+            Event::DirectionSet { meter, direction, .. } => {
+                self.directions.insert(self.names.number(&meter), direction);
+            }
+            Event::Exchanged { meter, reading } => {
+                self.readings.insert(self.names.number(&meter), reading);
+            }
+            Event::LinkEnded {
+                asset,
+                upstream,
+                valid_from,
+            } => {
+                let [asset, upstream] = [asset, upstream].map(|id| self.names.number(&id));
+                self.terms.unlink(asset, upstream, valid_from);
             }
             Event::JournalRestored(image) => self.restore(*image),
             Event::OpenRestored { statement, open } => self.enter(&statement, open),

@@ -170,6 +170,37 @@ impl Terms {
         }
     }
 
+    /// Puts the root in the place of an upstream, from an epoch on.
+    pub(crate) fn unlink(&mut self, asset: AssetNum, upstream: AssetNum, valid_from: Epoch) {
+        let changes = self
+            .dated
+            .get(&asset)
+            .into_iter()
+            .flat_map(ByEpoch::iter)
+            .map(|(epoch, _)| epoch);
+        let epochs = [valid_from]
+            .into_iter()
+            .chain(changes.filter(|epoch| *epoch > valid_from));
+        for (epoch, links) in Vec::from_iter(epochs.map(|epoch| (epoch, self.links_in(asset, epoch)))) {
+            let [from, to] = [links.from, links.to].map(|side| {
+                if side == Some(upstream) {
+                    Some(ROOT_NUM)
+                } else {
+                    side
+                }
+            });
+            self.link(asset, Links { from, to }, Some(epoch));
+        }
+    }
+
+    /// Lets a deferred contract begin earlier.
+    pub(crate) fn advance(&mut self, id: &ContractId, valid_from: Epoch) {
+        if let Some(known) = self.known(id) {
+            let first = &mut known.contract.terms.valid_from;
+            *first = Some(valid_from).min(*first);
+        }
+    }
+
     /// Replaces an audit rule.
     pub(crate) fn audit(&mut self, asset: AssetNum, rule: AuditRule) {
         self.audits.insert(asset, rule);

@@ -482,6 +482,9 @@ fn refusal_data(refusal: &Refusal) -> Value {
         | Refusal::ContractExists { contract }
         | Refusal::NotAParty { contract }
         | Refusal::TermsDiffer { contract }
+        | Refusal::ProposalLapsed { contract }
+        | Refusal::ContractTooLarge { contract }
+        | Refusal::ForeignId { contract, .. }
         | Refusal::RepeatedContract { contract } => json!({ "contractId": contract }),
         Refusal::NeedsBothSides { contract, other } => json!({ "contractId": contract, "assetId": other }),
         Refusal::UnknownRoster { roster } => json!({ "roster": roster }),

@@ -1,17 +1,20 @@
 //! Normalizes ids, so that two strings that look the same don't become two meters.
 //!
-//! `"pv1 "` and `"pv1"` look the same, and so do a precomposed and a decomposed `ä`. So a *new* id is normalized to Unicode NFC and
-//! trimmed. An id that the ledger already has in another form, from before this rule or from a node without it, is used as sent. An
+//! `"pv1 "` and `"pv1"` look the same, and so do a precomposed and a decomposed `ä`. So a *new* id is normalized to Unicode NFC,
+//! trimmed, and stripped of invisible characters.
+//!
+//! An id that the ledger already has in another form, from before this rule or from a node without it, is used as sent. An
 //! action that can't be changed, because it is signed or named by its digest, is refused if it would create an unnormalized id.
 
 use ledger::{Action, AssetId, Ledger, Settlement};
-use unicode_normalization::{UnicodeNormalization as _, is_nfc};
+use unicode_normalization::UnicodeNormalization as _;
 
 use super::error::ApiError;
 use super::json::Json;
 use super::params::Params;
 use super::spec::Access;
 use crate::backend::Backend;
+use crate::base::id_text::{is_invisible, is_shaping};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {
@@ -47,7 +50,8 @@ pub(crate) fn has_ids(parameter: &str) -> bool {
 }
 
 /// The normalized form of an id; `None` if it already has it.
-pub(crate) fn normalized(id: &str) -> Option<String> {
+#[must_use]
+pub fn normalized(id: &str) -> Option<String> {
     // Nearly all ids are of this kind, and each settlement has one.
     if let [first, .., last] = id.as_bytes()
         && first.is_ascii_graphic()
@@ -56,8 +60,10 @@ pub(crate) fn normalized(id: &str) -> Option<String> {
     {
         return None;
     }
-    let trimmed = id.trim();
-    (trimmed.len() < id.len() || !is_nfc(id)).then(|| trimmed.nfc().collect())
+    let tidy = |text: String| -> String { text.trim().nfc().collect() };
+    let visible = tidy(id.replace(is_invisible, ""));
+    let plain = tidy(visible.replace(is_shaping, ""));
+    Some(if plain.is_ascii() { plain } else { visible }).filter(|form| form != id)
 }
 
 /// What an id has to be replaced by, for the ledger doesn't have it as it was sent.
@@ -127,7 +133,9 @@ fn first_unnormalized(
         Some(ApiError::invalid(
             field(),
             Json::Text(id.to_owned()).excerpt(),
-            format!("{normalized:?}: new ids must be in Unicode NFC, without leading or trailing spaces"),
+            format!(
+                "{normalized:?}: new ids must be in Unicode NFC, without leading or trailing spaces or invisible characters"
+            ),
         ))
     };
     let name = |field: &str| item.map_or_else(|| field.to_owned(), |item| format!("[{item}].{field}"));
@@ -212,6 +220,9 @@ mod tests {
             ("Za\u{308}hler", Some("Zähler")),
             ("\u{212b}", Some("Å")),
             (" ", Some("")),
+            ("sun\u{200b}", Some("sun")),
+            ("s\u{200d}un \u{feff}", Some("sun")),
+            ("\u{647}\u{200c}\u{647}", None),
         ] {
             assert_eq!(normalized(sent).as_deref(), form, "{sent:?}");
         }

@@ -231,7 +231,13 @@ pub(crate) async fn admit(backend: &dyn Backend, limits: Limits, action: &Action
 
 /// Refuses what belongs to rules that aren't in force.
 async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
-    let check = || backend.query().check_rules(action);
+    let check = || {
+        let ledger = backend.query();
+        match action.ranks_last() && !ledger.has_safeguards() {
+            true => Err(ledger::Refusal::RulesTooOld { needed: 3 }),
+            false => ledger.check_rules(action),
+        }
+    };
     if check().is_err() {
         // Others may have adopted them.
         backend.barrier().await?;
@@ -239,7 +245,10 @@ async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), ApiEr
             // The first leader has yet to write the entry that names the rules.
             return Err(RequestError::NoLeader.into());
         }
-        check().map_err(|_| batch_errors::not_adopted(backend, action))?;
+        check().map_err(|refusal| match refusal {
+            ledger::Refusal::RulesTooOld { needed: 2 } => batch_errors::not_adopted(backend, action),
+            refusal => refusal.into(),
+        })?;
     }
     Ok(())
 }

@@ -3,7 +3,9 @@
 use ledger::base::units::MAX_FIGURE;
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::base64url;
-use ledger::model::contract::{Change, Contract, ContractId, Delivery, Direction, Record, Status, Terms};
+use ledger::model::contract::{
+    Change, Contract, ContractId, Delivery, Direction, LAST_PRIORITY, Record, Status, Terms,
+};
 use ledger::query::listing::Listing;
 use ledger::{Action, NewContract, Nonce, Outcome, Refusal, Wh};
 
@@ -41,8 +43,8 @@ const ADD: &[Param] = &[
     optional("status", STATUS, "`active` if not given"),
     optional(
         "priority",
-        schema::SIGNED,
-        "its place in the merit order, the lowest first; default 1",
+        r#"{"oneOf":[{"type":"number","minimum":-9007199254740991,"maximum":9007199254740991},{"type":"string","enum":["last"]}]}"#,
+        "its place in the merit order, the lowest first, or `last` for behind all that it could compete with; default 1",
     ),
     optional(
         "delivery",
@@ -202,6 +204,7 @@ pub(crate) const ROUTES: &[Route] = &[
             "contract_status",
             "rules_too_old",
             "terms_differ",
+            "proposal_lapsed",
             "member_too_old",
             "member_version_unknown",
         ],
@@ -258,7 +261,10 @@ fn read_contract(params: &Params, id_seed: impl FnOnce() -> Vec<u8>) -> Result<N
         terms,
         status: params.optional("status", words)?.unwrap_or(Status::Active),
         priority: params
-            .optional("priority", whole(-MAX_FIGURE, MAX_FIGURE))?
+            .optional("priority", |json| match json.as_text() {
+                Some("last") => Ok(LAST_PRIORITY),
+                _ => whole(-MAX_FIGURE, MAX_FIGURE)(json),
+            })?
             .unwrap_or(1),
     })
 }
@@ -390,7 +396,7 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let epoch = request.params.terms_of()?;
     let ledger = request.ledger();
     match ledger.contract_in(&id, epoch.unwrap_or_else(|| ledger.epoch_now())) {
-        Some(contract) => Ok(ApiResponse::json(wire::offered(&ledger, &contract))),
+        Some(contract) => Ok(ApiResponse::json(wire::disclosed(&ledger, &contract))),
         None => Err(Refusal::UnknownContract { contract: id }.into()),
     }
 }

@@ -52,6 +52,7 @@ pub(crate) const ROUTES: &[Route] = &[Route {
         "epoch_not_ended",
         "not_due",
         "too_many_pending",
+        "foreign_id",
     ],
     handler: |request| Box::pin(submit(request)),
     ..Route::WRITE

@@ -1,4 +1,4 @@
-//! Meter register readings: `metering.updateReading`, `.lastReading`, `.assets`.
+//! Meter register readings: `metering.updateReading`, `.exchange`, `.setDirection`, `.lastReading`, `.assets`.
 //!
 //! The ledger stores each meter's last reading and books the consumption since. A reading that spans more epochs than one log entry
 //! may fill, or more archived epochs than can be loaded at once, is submitted in stages, as interpolated readings. If the request is
@@ -40,6 +40,46 @@ pub(crate) const ROUTES: &[Route] = &[
         ],
         to_action: Some(reading),
         handler: |request| Box::pin(update(request)),
+        ..Route::WRITE
+    },
+    Route {
+        name: "metering.exchange",
+        about: "Declares that a meter's device was replaced: later readings count from this one. It books nothing, so send the old \
+                device's final reading first.",
+        params: &[
+            required("meterId", schema::ID, "the meter"),
+            required(
+                "reading",
+                schema::ENERGY,
+                "the new device's register value, in Wh",
+            ),
+            optional(
+                "time",
+                schema::TIME,
+                "when it was installed, not before the last reading; now if not given",
+            ),
+        ],
+        response: schema::of::<wire::CounterReading>,
+        refusals: &["no_reading", "out_of_range", "rules_too_old"],
+        to_action: Some(exchange),
+        handler: |request| Box::pin(outcome::write(request, exchange)),
+        ..Route::WRITE
+    },
+    Route {
+        name: "metering.setDirection",
+        about: "Says whether a meter's later readings and positive added settlements are drawn or fed in, whatever its rule.",
+        params: &[
+            required("meterId", schema::ID, "the meter"),
+            required(
+                "direction",
+                r#"{"type":"string","enum":["drawn","fed_in"]}"#,
+                "what it counts",
+            ),
+        ],
+        response: schema::of::<outcome::Written>,
+        refusals: &["unknown_asset", "root_is_no_meter", "rules_too_old"],
+        to_action: Some(set_direction),
+        handler: |request| Box::pin(outcome::write(request, set_direction)),
         ..Route::WRITE
     },
     Route {
@@ -102,6 +142,23 @@ fn reading(input: &Input) -> Result<Action, ApiError> {
         time: params.optional("time", epochs::moment)?,
         reading: params.required("reading", parse::energy)?,
         stage: false,
+    })
+}
+
+fn exchange(input: &Input) -> Result<Action, ApiError> {
+    let params = &input.params;
+    Ok(Action::ExchangeMeter {
+        meter: params.required("meterId", parse::asset)?,
+        time: params.optional("time", epochs::moment)?,
+        reading: params.required("reading", parse::energy)?,
+    })
+}
+
+fn set_direction(input: &Input) -> Result<Action, ApiError> {
+    let direction = parse::word(&[false, true], |fed_in| if fed_in { "fed_in" } else { "drawn" });
+    Ok(Action::SetMeterDirection {
+        meter: input.params.required("meterId", parse::asset)?,
+        fed_in: input.params.required("direction", direction)?,
     })
 }
 

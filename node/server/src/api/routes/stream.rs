@@ -267,6 +267,18 @@ fn reply(receipt: &Receipt) -> StreamResponse {
                 ),
             };
         }
+        Outcome::Deferred {
+            action, valid_from, ..
+        } => {
+            return StreamResponse::Failed {
+                status: StatusCode::ACCEPTED.as_u16(),
+                now: receipt.now,
+                code: "pending".to_owned(),
+                message: format!(
+                    "action {action} applies only from epoch {valid_from} on, unless others sign it"
+                ),
+            };
+        }
         Outcome::Settled { first, count, .. } | Outcome::Totals { first, count, .. } => (*first, *count),
         _ => (0, 0),
     };

@@ -32,7 +32,8 @@ pub(super) fn good(action: &str) -> Value {
         "access.list" | "access.pending" => json!({}),
         "meritorder.set" => json!({ "assetId": "a", "mol": ["c"] }),
         "balancing.addSettlement" => json!({ "meterId": "a", "epoch": 1, "consumption": 1, "label": "x" }),
-        "metering.updateReading" => json!({ "meterId": "a", "reading": 1 }),
+        "metering.setDirection" => json!({ "meterId": "a", "direction": "drawn" }),
+        "metering.updateReading" | "metering.exchange" => json!({ "meterId": "a", "reading": 1 }),
         "metering.lastReading" => json!({ "meterId": "a" }),
         "metering.assets" => json!({}),
         "balancing.setSettlement" => json!({ "meterId": "a", "epoch": 1, "drawn": 1, "label": "x" }),
@@ -123,6 +124,7 @@ fn each_action_refuses_each_bad_parameter_and_names_it() {
                 Some("integer") => bad.extend([json!("x"), json!(1.5), json!(-1), json!("")]),
                 Some("number") => bad.extend([json!("x"), json!("NaN"), json!(1e300), json!("1e999")]),
                 Some("array") => bad.extend([json!("x"), json!([7.5])]),
+                None if param.name == "priority" => bad.extend([json!("x"), json!("NaN"), json!(1e300)]),
                 _ => bad.extend([json!("x"), json!(7)]),
             }
             if schema["maxLength"] == 128 {

@@ -227,6 +227,11 @@ fn every_answer_is_as_promised() {
         ("metering.updateReading", json!({ "meterId": "m", "reading": 5 })),
         ("metering.lastReading", json!({ "meterId": "m" })),
         ("metering.assets", json!({})),
+        ("metering.exchange", json!({ "meterId": "m", "reading": 0 })),
+        (
+            "metering.setDirection",
+            json!({ "meterId": "m", "direction": "drawn" }),
+        ),
         (
             "contract.add",
             json!({ "contractId": "k", "assetId": "g", "partnerId": "m", "direction": "to", "energy": 9, "delivery": "shared", "share": 0.5 }),

@@ -67,6 +67,19 @@ fn without_route(vector: &Value) -> Action {
             voters: serde_json::from_value(fields["voters"].clone()).expect("voters"),
             admins: serde_json::from_value(fields["admins"].clone()).expect("keys"),
         },
+        "AllowValues" => {
+            let epoch = |number| ledger::Epoch::new(number).expect("an epoch");
+            let mut allowance =
+                ledger::model::allowance::Allowance::empty("m".parse().expect("an id"), epoch(7));
+            allowance.include(epoch(7), 1, 3);
+            allowance.include(epoch(9), -2, -4);
+            Action::AllowValues {
+                allowances: vec![allowance],
+            }
+        }
+        "Cosign" => Action::Cosign {
+            action: Digest(bytes(&fields["action"])),
+        },
         other => panic!("{other} has no call"),
     }
 }

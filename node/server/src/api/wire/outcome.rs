@@ -40,6 +40,9 @@ pub(crate) struct Pending<'a> {
     /// The action's digest.
     pending: Hex,
     missing: Missing<'a>,
+    /// If the change was deferred: the epoch from which it applies even without the missing signatures.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    valid_from: Option<u64>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -334,11 +337,14 @@ pub(crate) async fn settlement_response(
             body.index = Some(index);
             ApiResponse::json(body)
         }
-        Outcome::Pending { action, missing, .. } => ApiResponse::json(Pending {
-            index,
-            pending: Hex(*action),
-            missing: missing.into(),
-        }),
+        Outcome::Pending { action, missing, .. } | Outcome::Deferred { action, missing, .. } => {
+            ApiResponse::json(Pending {
+                index,
+                pending: Hex(*action),
+                missing: missing.into(),
+                valid_from: valid_from.map(Epoch::get),
+            })
+        }
         &Outcome::Batch { count: accepted, .. } => ApiResponse::json(AcceptedItems { index, accepted }),
         &Outcome::Rules { rules, .. } => ApiResponse::json(Rules { index, rules }),
         &Outcome::Roster { roster, .. } => ApiResponse::json(Roster {
@@ -391,6 +397,7 @@ fn changed_from(outcome: &Outcome) -> Option<Epoch> {
     match outcome {
         Outcome::AssetFrom { valid_from, .. }
         | Outcome::ContractFrom { valid_from, .. }
+        | Outcome::Deferred { valid_from, .. }
         | Outcome::MeritOrderFrom { valid_from, .. } => Some(*valid_from),
         _ => None,
     }

@@ -121,6 +121,37 @@ pub(crate) struct Offer {
     offered_to: String,
     /// Whether it has. `status` stays `proposed` until the contract's first epoch.
     confirmed: bool,
+    /// True if it can no longer be confirmed.
+    #[serde(skip_serializing_if = "Not::not")]
+    lapsed: bool,
+    /// For an open proposal, in contract.get and access.pending.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    disclosure: Option<Disclosure>,
+}
+
+/// What exists on the proposer's side. Energies are the most Wh per epoch.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct Disclosure {
+    /// In competing contracts that are firm, or have the same priority or a better one.
+    ahead: Sum,
+    /// If the proposer sells: in firm purchases, which no meter needs to back.
+    firm_supply: Sum,
+    /// The first later epoch for which another balancing rule is set already.
+    rules_change: Option<u64>,
+}
+
+/// [`offered`] with the [`Disclosure`], which takes a pass over all contracts.
+pub(crate) fn disclosed<'a>(ledger: &Ledger, contract: &'a contract::Contract) -> Contract<'a> {
+    let mut shown = offered(ledger, contract);
+    if let Some(offer) = &mut shown.offer {
+        offer.disclosure = ledger.disclosure(&contract.terms.id).map(|found| Disclosure {
+            ahead: Sum(found.ahead),
+            firm_supply: Sum(found.firm_supply),
+            rules_change: found.rules_change.map(Epoch::get),
+        });
+    }
+    shown
 }
 
 pub(crate) fn offer(ledger: &Ledger, terms: &contract::Terms) -> Option<Offer> {
@@ -130,6 +161,8 @@ pub(crate) fn offer(ledger: &Ledger, terms: &contract::Terms) -> Option<Offer> {
         terms: Hex(terms.digest(agreement.notice)),
         offered_to: agreement.offered_to.to_string(),
         confirmed: agreement.confirmation.is_some(),
+        lapsed: ledger.has_lapsed(&terms.id),
+        disclosure: None,
     })
 }
 

@@ -3,9 +3,12 @@
 use std::fmt::Display;
 
 use ledger::crypto::jws::base64url;
+use ledger::model::allowance::Allowance;
 use ledger::model::balancing_rule::Rule;
-use ledger::model::contract::{Delivery, Direction, Terms};
+use ledger::model::contract::{Delivery, Direction, LAST_PRIORITY, Terms};
 use ledger::{Action, AssetId, Epoch, PublicKey, ROOT, RosterBatch, Settlement};
+
+use crate::base::id_text::quoted_id;
 
 /// A sentence names this many items of a list.
 const NAMED: usize = 8;
@@ -41,9 +44,10 @@ pub fn summary(action: &Action) -> String {
             status,
             priority,
         } => format!(
-            "Add the contract `{}` as {status}, with priority {priority}: {}",
-            terms.id,
-            terms_in_words(terms)
+            "Add the contract {} as {status}, with priority {priority}: {}",
+            quoted_id(&terms.id),
+            terms_in_words(terms),
+            priority = rank(*priority)
         ),
         Action::AddContracts { contracts } => {
             format!(
@@ -56,25 +60,35 @@ pub fn summary(action: &Action) -> String {
             priority,
             notice,
         } => format!(
-            "Propose the contract `{}`, with priority {priority} and a notice of {notice} epochs: {}",
-            terms.id,
-            terms_in_words(terms)
+            "Propose the contract {}, with priority {priority} and a notice of {notice} epochs: {}",
+            quoted_id(&terms.id),
+            terms_in_words(terms),
+            priority = rank(*priority)
         ),
         Action::ConfirmContract { contract, terms } => {
-            format!("Confirm the contract `{contract}` with the terms {terms}")
+            format!(
+                "Confirm the contract {contract} with the terms {terms}",
+                contract = quoted_id(contract)
+            )
         }
-        Action::ChangeContract { contract, change } => format!("{change} the contract `{contract}`"),
+        Action::ChangeContract { contract, change } => {
+            format!("{change} the contract {contract}", contract = quoted_id(contract))
+        }
         Action::ChangeContractFrom {
             contract,
             change,
             valid_from,
         } => {
-            format!("{change} the contract `{contract}` from epoch {valid_from} on")
+            format!(
+                "{change} the contract {contract} from epoch {valid_from} on",
+                contract = quoted_id(contract)
+            )
         }
         Action::SetMeritOrder { asset, contracts } => {
             format!(
-                "Serve the contracts of `{asset}` in the order {}",
-                quoted(contracts.iter())
+                "Serve the contracts of {asset} in the order {}",
+                quoted(contracts.iter()),
+                asset = quoted_id(asset)
             )
         }
         Action::SetMeritOrderFrom {
@@ -82,8 +96,9 @@ pub fn summary(action: &Action) -> String {
             contracts,
             valid_from,
         } => format!(
-            "Serve the contracts of `{asset}` in the order {}, from epoch {valid_from} on",
-            quoted(contracts.iter())
+            "Serve the contracts of {asset} in the order {}, from epoch {valid_from} on",
+            quoted(contracts.iter()),
+            asset = quoted_id(asset)
         ),
         Action::Settle { settlements } => format!("Book {}", values(settlements)),
         Action::SetTotals { totals } => format!("Replace what is booked with {}", values(totals)),
@@ -96,30 +111,44 @@ pub fn summary(action: &Action) -> String {
             let time = time.and_then(|time| jiff::Timestamp::from_millisecond(time.get().cast_signed()).ok());
             let when = time.map_or_else(|| "now".to_owned(), |time| format!("at {time}"));
             format!(
-                "Record that the register of `{meter}` shows {reading} Wh {when}, and book the consumption since its last reading"
+                "Record that the register of {meter} shows {reading} Wh {when}, and book the consumption since its last reading",
+                meter = quoted_id(meter)
             )
         }
-        Action::Seal { asset, epoch } => format!("Seal epoch {epoch} of `{asset}`"),
-        Action::Correct { asset, epoch } => format!("Correct the seal of `{asset}` in epoch {epoch}"),
+        Action::Seal { asset, epoch } => format!("Seal epoch {epoch} of {asset}", asset = quoted_id(asset)),
+        Action::Correct { asset, epoch } => format!(
+            "Correct the seal of {asset} in epoch {epoch}",
+            asset = quoted_id(asset)
+        ),
         Action::SealEpoch { epoch, under: None } => format!("Seal all that is open in epoch {epoch}"),
         Action::SealEpoch {
             epoch,
             under: Some(asset),
         } => {
-            format!("Seal epoch {epoch} of `{asset}` and of everything downstream of it")
+            format!(
+                "Seal epoch {epoch} of {asset} and of everything downstream of it",
+                asset = quoted_id(asset)
+            )
         }
         Action::SetAuditRule {
             asset, approvals: 0, ..
-        } => format!("Let `{asset}` be sealed without approvals"),
+        } => format!(
+            "Let {asset} be sealed without approvals",
+            asset = quoted_id(asset)
+        ),
         Action::SetAuditRule {
             asset,
             approvals,
             auditors,
         } => format!(
-            "Require for each seal of `{asset}` the approval of {approvals} of the auditors {}",
-            listed(auditors.iter().map(key))
+            "Require for each seal of {asset} the approval of {approvals} of the auditors {}",
+            listed(auditors.iter().map(key)),
+            asset = quoted_id(asset)
         ),
-        Action::Approve { asset, epoch } => format!("Approve the next seal of `{asset}` in epoch {epoch}"),
+        Action::Approve { asset, epoch } => format!(
+            "Approve the next seal of {asset} in epoch {epoch}",
+            asset = quoted_id(asset)
+        ),
         Action::RegisterNode { node, key: new, peer } => {
             let at = peer.as_ref().map(|peer| format!(" at {peer:?}"));
             format!(
@@ -134,17 +163,17 @@ pub fn summary(action: &Action) -> String {
         Action::AdoptRules { rules } => format!("Switch the cluster to rules {rules} for good"),
         Action::Grant { grant } => {
             format!(
-                "Grant the role `{}` on `{}` to the key {}",
-                grant.role,
-                grant.scope,
+                "Grant the role {} on {} to the key {}",
+                quoted_id(grant.role),
+                quoted_id(&grant.scope),
                 key(&grant.key)
             )
         }
         Action::Revoke { grant } => {
             format!(
-                "Take the role `{}` on `{}` from the key {}",
-                grant.role,
-                grant.scope,
+                "Take the role {} on {} from the key {}",
+                quoted_id(grant.role),
+                quoted_id(&grant.scope),
                 key(&grant.key)
             )
         }
@@ -164,6 +193,17 @@ pub fn summary(action: &Action) -> String {
             policy.correction_epochs
         ),
         Action::Withdraw { action } => format!("Withdraw the signature of the pending action {action}"),
+        Action::Cosign { action } => format!("Consent to the pending action {action}"),
+        Action::SetMeterDirection { meter, fed_in } => format!(
+            "Count the later values of {} as {}",
+            quoted_id(meter),
+            if *fed_in { "fed in" } else { "drawn" }
+        ),
+        Action::ExchangeMeter { meter, reading, .. } => format!(
+            "Record that {} has a new device, whose register shows {reading} Wh",
+            quoted_id(meter)
+        ),
+        Action::AllowValues { allowances } => allowed(allowances),
         Action::Endorse { voters, admins } => format!(
             "Endorse a set of {} voters and {} admins",
             voters.len(),
@@ -207,9 +247,9 @@ pub fn details(action: &Action) -> Vec<String> {
             .collect()
         }
         Action::SetMeritOrder { contracts, .. } | Action::SetMeritOrderFrom { contracts, .. } => {
-            if_long(contracts.iter())
+            if_long(contracts.iter().map(quoted_id))
         }
-        Action::AddRoster { meters } => if_long(meters.iter()),
+        Action::AddRoster { meters } => if_long(meters.iter().map(quoted_id)),
         Action::SetAdmins { admins: keys } | Action::SetAuditRule { auditors: keys, .. } => {
             if_long(keys.iter().map(key))
         }
@@ -231,10 +271,10 @@ pub fn terms_in_words(terms: &Terms) -> String {
     };
     let mut parts = vec![
         format!(
-            "`{}` {verb} {bound}{} Wh per epoch {preposition} `{}` at {} per kWh",
-            terms.asset,
+            "{} {verb} {bound}{} Wh per epoch {preposition} {} at {} per kWh",
+            quoted_id(&terms.asset),
             terms.energy,
-            terms.partner,
+            quoted_id(&terms.partner),
             millionths(terms.price.get())
         ),
         format!("delivery `{}`", terms.delivery),
@@ -253,6 +293,13 @@ pub fn terms_in_words(terms: &Terms) -> String {
     parts.join(", ")
 }
 
+fn rank(priority: i64) -> String {
+    match priority {
+        LAST_PRIORITY => "`last`".to_owned(),
+        number => number.to_string(),
+    }
+}
+
 /// With two to six decimals.
 fn millionths(figure: i64) -> String {
     let (sign, size) = (if figure < 0 { "-" } else { "" }, figure.unsigned_abs());
@@ -269,11 +316,24 @@ fn key(key: &PublicKey) -> String {
 }
 
 fn upsert(asset: &AssetId, kind: Option<&str>, rule: Option<&Rule>, fields: usize) -> String {
-    let mut parts = vec![format!("Create or update the asset `{asset}`")];
-    parts.extend(kind.map(|kind| format!("of type {:?}", kind.chars().take(256).collect::<String>())));
+    let mut parts = vec![format!(
+        "Create or update the asset {asset}",
+        asset = quoted_id(asset)
+    )];
+    parts.extend(kind.map(|kind| {
+        format!(
+            "of type {}",
+            quoted_id(kind.chars().take(256).collect::<String>())
+        )
+    }));
     parts.extend(rule.map(|rule| {
-        let [from, to] = [&rule.from, &rule.to].map(|side| side.as_ref().unwrap_or(&ROOT).to_string());
-        format!("drawing from `{from}` and delivering to `{to}`")
+        let [from, to] = [(&rule.from, &rule.to), (&rule.to, &rule.from)]
+            .map(|(side, other)| side.as_ref().or(other.as_ref()).unwrap_or(&ROOT));
+        format!(
+            "drawing from {from} and delivering to {to}",
+            from = quoted_id(from),
+            to = quoted_id(to)
+        )
     }));
     parts.extend((fields > 0).then(|| format!("with {fields} other fields")));
     parts.join(", ")
@@ -284,12 +344,12 @@ fn value(value: &Settlement) -> String {
         .autoseal
         .map(|back| format!(", and seal the epoch {back} before it"));
     format!(
-        "{} Wh and {} g CO2 for `{}` in epoch {} under `{}`{}",
+        "{} Wh and {} g CO2 for {} in epoch {} under {}{}",
         value.consumption,
         value.co2eq,
-        value.meter,
+        quoted_id(&value.meter),
         value.epoch,
-        value.label,
+        quoted_id(&value.label),
         seal.unwrap_or_default()
     )
 }
@@ -306,25 +366,38 @@ fn values(all: &[Settlement]) -> String {
     let meters: std::collections::BTreeSet<_> = all.iter().map(|value| &value.meter).collect();
     let sum: i128 = all.iter().map(|value| value.consumption.wide()).sum();
     format!(
-        "{} values of {sum} Wh in all for {} in epochs {first} to {last}",
+        "{} values of {sum} Wh in all for {} from epoch {first} through epoch {last}",
         all.len(),
         quoted(meters.into_iter())
+    )
+}
+
+fn allowed(all: &[Allowance]) -> String {
+    let sum = |figure: fn(&Allowance) -> u64| all.iter().map(figure).map(u128::from).sum::<u128>();
+    format!(
+        "Let the metering party set {} values of {} from epoch {} through epoch {}, with up to {} Wh drawn and {} Wh fed in",
+        sum(|own| own.count),
+        quoted(all.iter().map(|own| &own.meter)),
+        all.iter().map(|own| own.first).min().unwrap_or_default(),
+        all.iter().map(|own| own.last).max().unwrap_or_default(),
+        sum(|own| own.new.drawn),
+        sum(|own| own.new.fed_in)
     )
 }
 
 fn packed(batch: &RosterBatch) -> String {
     let sum: i128 = batch.rows.iter().map(|row| i128::from(row.consumption)).sum();
     format!(
-        "{} values of {sum} Wh in all for meters of the roster {} in epoch {} under `{}`",
+        "{} values of {sum} Wh in all for meters of the roster {} in epoch {} under {}",
         batch.rows.len(),
         batch.roster,
         batch.epoch,
-        batch.label
+        quoted_id(&batch.label)
     )
 }
 
 fn quoted(ids: impl ExactSizeIterator<Item: Display>) -> String {
-    listed(ids.map(|id| format!("`{id}`")))
+    listed(ids.map(quoted_id))
 }
 
 fn listed(items: impl ExactSizeIterator<Item = String>) -> String {

@@ -6,7 +6,7 @@ use super::roles::View;
 use super::state::{EPOCHS, current_epoch};
 use crate::oracle::digest::{self, Hash, Key};
 use crate::oracle::entry::Action;
-use crate::oracle::model::{Contract, ROOT, Refused, Terms};
+use crate::oracle::model::{Contract, Refused, Rules, Terms};
 
 /// What an action needs.
 pub(super) struct Needs {
@@ -39,11 +39,13 @@ impl Start {
     }
 }
 
-/// The items of a batch, or the action itself.
-fn items(action: &mut Action) -> &mut [Action] {
-    match action {
-        Action::Batch { items } => items,
-        single => std::slice::from_mut(single),
+/// Gives the changes of an action this `valid_from` where they have none.
+pub(super) fn date(action: &mut Action, from: u64) {
+    if let Action::ChangeContract { valid_from, .. } = action {
+        valid_from.get_or_insert(from);
+    }
+    for (_, valid_from) in action.items_mut().iter_mut().filter_map(terms_of) {
+        valid_from.get_or_insert(from);
     }
 }
 
@@ -104,8 +106,37 @@ impl View<'_> {
                     if needs_both {
                         sides.clone_from(&start.with_those_below);
                     }
-                    past.push((start, from));
+                    let revived = contract
+                        .revived_by(from)
+                        .filter(|_| self.oracle.in_force > Rules::Two);
+                    past.push((start, revived.unwrap_or(from)));
                 }
+            }
+            Action::Allow(all) => {
+                let start = Start {
+                    alone: all.iter().map(|own| own.meter.clone()).collect(),
+                    ..Start::default()
+                };
+                let counterparties =
+                    self.counterparties(start, all.iter().map(|own| own.first).min().unwrap_or(0));
+                return Ok(Needs {
+                    sides,
+                    counterparties,
+                    action,
+                });
+            }
+            Action::SetTotals { totals }
+                if self
+                    .parties
+                    .allowances
+                    .after(totals, self.oracle.clock.0)
+                    .is_some() =>
+            {
+                return Ok(Needs {
+                    sides,
+                    counterparties: BTreeSet::new(),
+                    action,
+                });
             }
             _ => {}
         }
@@ -119,7 +150,7 @@ impl View<'_> {
             }
         }
         let mut undated = Start::default();
-        for (start, valid_from) in items(&mut action).iter_mut().filter_map(terms_of) {
+        for (start, valid_from) in action.items_mut().iter_mut().filter_map(terms_of) {
             match (start, *valid_from) {
                 (Some(start), Some(from)) => past.push((start, from)),
                 (Some(start), None) => undated.add(start),
@@ -128,9 +159,7 @@ impl View<'_> {
         }
         let is_foreign = |party: &String| !self.parties.operates(author, party);
         if self.counterparties(undated, 0).iter().any(is_foreign) {
-            for (_, valid_from) in items(&mut action).iter_mut().filter_map(terms_of) {
-                valid_from.get_or_insert(current + 1);
-            }
+            date(&mut action, current + 1);
         }
         let (mut all, mut since) = (Start::default(), current);
         for (start, from) in past.into_iter().filter(|(_, from)| *from <= current) {
@@ -147,11 +176,22 @@ impl View<'_> {
     /// The epoch from which a confirmation of these terms activates a contract.
     pub(in crate::oracle) fn confirmed_from(&self, id: &str, terms: &Hash) -> Result<u64, Refused> {
         let (contract, proposal) = (self.contract(id)?, self.parties.proposals.get(id));
-        if contract.status(EPOCHS - 1) != "proposed" {
+        let (is_proposed, now) = (contract.status(EPOCHS - 1) == "proposed", self.oracle.clock.0);
+        let confirmation = Action::Confirm {
+            contract: id.to_owned(),
+            terms: *terms,
+        };
+        if !is_proposed && !self.parties.is_deferred(&confirmation, now) {
             return Err("contract_status".into());
         }
         if digest::terms(&contract.terms, self.notice(contract)) != *terms {
             return Err("terms_differ".into());
+        }
+        if is_proposed
+            && self.oracle.in_force > Rules::Two
+            && proposal.is_some_and(|proposal| proposal.open_until < Some(now))
+        {
+            return Err("proposal_lapsed".into());
         }
         let first = contract.terms.valid_from.unwrap_or(0);
         Ok(match proposal {
@@ -160,7 +200,7 @@ impl View<'_> {
         })
     }
 
-    fn notice(&self, contract: &Contract) -> u64 {
+    pub(super) fn notice(&self, contract: &Contract) -> u64 {
         let proposal = self.parties.proposals.get(&contract.terms.id);
         proposal.map_or(0, |proposal| proposal.notice)
     }
@@ -193,20 +233,7 @@ impl View<'_> {
         if start.alone.is_empty() && start.with_those_below.is_empty() {
             return BTreeSet::new();
         }
-        // Pairs of an asset and an upstream of it.
-        let mut rules: BTreeSet<(&String, &String)> = BTreeSet::new();
-        for (asset, dated) in &self.oracle.rules {
-            let later = dated
-                .values()
-                .filter(|(from, _)| *from > since)
-                .map(|(_, rule)| rule);
-            let upstreams = later.chain([dated.at(since)]).flat_map(|rule| rule.names());
-            rules.extend(
-                upstreams
-                    .filter(|name| *name != ROOT)
-                    .map(|upstream| (asset, upstream)),
-            );
-        }
+        let rules = self.links(since);
         let valid = self
             .oracle
             .contracts

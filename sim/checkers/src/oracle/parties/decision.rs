@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use super::consent::date;
 use super::roles::{View, is_for_admins};
+use super::state::current_epoch;
 use crate::oracle::digest::{Hash, Key};
 use crate::oracle::entry::Action;
 use crate::oracle::grant::AccessChange;
@@ -23,6 +25,10 @@ pub(in crate::oracle) struct Allowed {
     /// What it shows about a run's coverage.
     pub(in crate::oracle) reached: Vec<&'static str>,
     pub(super) signers: BTreeSet<Key>,
+    /// If it is deferred: who could bring it forward, and from when it applies.
+    pub(in crate::oracle) deferral: Option<(Vec<String>, u64)>,
+    /// Whether it was deferred, and is now brought forward.
+    pub(in crate::oracle) advances: bool,
 }
 
 impl View<'_> {
@@ -37,14 +43,18 @@ impl View<'_> {
         let is_admin = parties.admins.contains(signer);
         let earlier = parties.signers(digest, self.oracle.clock.0);
         let signers: BTreeSet<Key> = earlier.iter().chain([signer]).copied().collect();
-        let execute = |author: &Key, action: Action, why: Option<&'static str>| {
+        let advances = parties.is_deferred(action, self.oracle.clock.0) && !parties.is_gateway(signer);
+        let allow = |author: &Key, action: Action, why: Option<&'static str>, deferral| {
             Ok(Decision::Execute(Box::new(Allowed {
                 reached: why.into_iter().chain(self.kind(author, &action)).collect(),
-                action,
+                action: self.ranked(action),
+                deferral,
+                advances,
                 author: *author,
                 signers: signers.clone(),
             })))
         };
+        let execute = |author: &Key, action, why| allow(author, action, why, None);
         if parties.is_gateway(signer) {
             return match is_admin || parties.development || !is_for_admins(action) {
                 true => execute(signer, action.clone(), None),
@@ -71,10 +81,23 @@ impl View<'_> {
                 _ => Ok(Decision::Wait(Vec::new(), admins)),
             };
         };
-        let needs = self.needs(author, action)?;
-        let mut needed = needs.sides.union(&needs.counterparties);
-        if !is_admin && !needed.any(|party| parties.operates(signer, party)) {
+        let mut needs = self.needs(author, action)?;
+        let all = self.touched(author, action, &BTreeSet::new());
+        let mut needed = needs
+            .sides
+            .union(&needs.counterparties)
+            .chain(&all.by_dated)
+            .chain(&all.by_undated);
+        if !is_admin && !self.attests(signer, action) && !needed.any(|party| parties.operates(signer, party))
+        {
             own?;
+        }
+        self.check_bounds(author, &needs.action)?;
+        let touched = self.touched(author, action, &signers);
+        needs.sides.extend(touched.by_dated);
+        if advances {
+            needs.sides.extend(touched.by_undated.clone());
+            date(&mut needs.action, current_epoch(self.oracle) + 1);
         }
         let lacking = |keys: &BTreeSet<Key>, assets: &BTreeSet<String>| -> BTreeSet<String> {
             let unsigned = |asset: &&String| !keys.iter().any(|key| parties.operates(key, asset));
@@ -91,8 +114,20 @@ impl View<'_> {
             (true, false) => return Ok(Decision::Wait(first(others), admins)),
             (true, true) => {}
         }
+        if let Some(from) = touched.free_from {
+            let mut later = action.clone();
+            date(&mut later, from);
+            return allow(
+                author,
+                later,
+                Some("a change deferred"),
+                Some((first(touched.by_undated), from)),
+            );
+        }
         let alone = [*author].into();
-        let why = if !others.is_empty() {
+        let why = if advances {
+            Some("a deferred change brought forward")
+        } else if !others.is_empty() {
             Some("the past changed with the admins' consent")
         } else if !lacking(&alone, &needs.sides).is_empty() {
             Some("a contract changed by both sides")

@@ -36,6 +36,15 @@ impl Past {
             Action::Settle { settlements } if settlements.iter().any(|value| value.autoseal.is_some()) => {
                 false
             }
+            Action::SetTotals { totals }
+                if view
+                    .parties
+                    .allowances
+                    .after(totals, view.oracle.clock.0)
+                    .is_some() =>
+            {
+                false
+            }
             Action::Settle { .. }
             | Action::SetTotals { .. }
             | Action::SettleRoster { .. }

@@ -113,7 +113,10 @@ impl View<'_> {
                 let values = self.values(action);
                 values.iter().try_for_each(|(meter, _)| on("metering", meter))
             }
-            Action::UpdateReading { meter, .. } => on("metering", meter),
+            Action::UpdateReading { meter, .. }
+            | Action::SetDirection { meter, .. }
+            | Action::Exchange { meter, .. } => on("metering", meter),
+            Action::Allow(all) => all.iter().try_for_each(|own| on("metering", &own.meter)),
             Action::Seal { asset, epoch } | Action::Correct { asset, epoch } => seals(asset, *epoch),
             Action::SealEpoch { epoch, under } => match under.as_deref() {
                 None if self.is_node(key) => self.is_due(*epoch),
@@ -122,9 +125,10 @@ impl View<'_> {
             },
             Action::Approve { asset, .. } if self.audits(key, asset) => Ok(()),
             Action::Approve { .. } => Err("not_auditor".into()),
-            Action::KnowRules { .. } | Action::Endorse { .. } | Action::Access(AccessChange::Withdraw(_)) => {
-                Ok(())
-            }
+            Action::KnowRules { .. }
+            | Action::Cosign(_)
+            | Action::Endorse { .. }
+            | Action::Access(AccessChange::Withdraw(_)) => Ok(()),
             Action::Access(AccessChange::Grant(grant) | AccessChange::Revoke(grant))
                 if grant.role == "member" || grant.role == "reader" =>
             {

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::allowances::Allowances;
 use crate::oracle::digest::{Hash, Key};
-use crate::oracle::entry::Genesis;
+use crate::oracle::entry::{Action, Envelope, Genesis};
 use crate::oracle::grant::{AccessChange, Grant, Policy, Scope};
-use crate::oracle::model::{Oracle, Refused, Terms};
+use crate::oracle::model::{Oracle, Refused, Rules, Terms};
 
 const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
@@ -30,6 +31,7 @@ pub struct Parties {
     first_window: u64,
     pub(super) proposals: BTreeMap<String, Proposal>,
     pending: BTreeMap<Hash, Pending>,
+    pub(in crate::oracle) allowances: Allowances,
 }
 
 /// What a proposal adds to its contract.
@@ -39,24 +41,51 @@ pub(super) struct Proposal {
     pub(super) offered_to: String,
     /// Whether it named a `valid_from`.
     pub(super) dated: bool,
+    pub(super) key: Key,
+    pub(super) offered_by: String,
+    /// Under rules 3: the last moment at which it can be confirmed, unless it has lapsed.
+    pub(super) open_until: Option<u64>,
 }
 
 #[derive(Clone, Debug)]
 struct Pending {
-    first_signed: u64,
+    action: Action,
+    expires: u64,
+    deferred: bool,
     bytes: usize,
     signers: BTreeSet<Key>,
 }
 
 impl Pending {
     fn is_open(&self, now: u64) -> bool {
-        now <= self.first_signed + 30 * DAY_MS && !self.signers.is_empty()
+        now <= self.expires && !self.signers.is_empty()
     }
 }
 
 /// The epoch of the ledger's time.
 pub(super) fn current_epoch(oracle: &Oracle) -> u64 {
     oracle.clock.0 / oracle.clock.1
+}
+
+/// The rules, contracts and grants that an action changes.
+fn subjects(action: &Action) -> BTreeSet<(&'static str, String)> {
+    let of_item = |item: &Action| match item {
+        Action::UpsertAsset {
+            asset, rule: Some(_), ..
+        } => vec![("rule", asset.clone())],
+        Action::AddContract { terms, .. } => vec![("contract", terms.id.clone())],
+        Action::Confirm { contract, .. } | Action::ChangeContract { contract, .. } => {
+            vec![("contract", contract.clone())]
+        }
+        Action::SetMeritOrder { contracts, .. } => {
+            contracts.iter().map(|id| ("contract", id.clone())).collect()
+        }
+        Action::Access(AccessChange::Grant(grant) | AccessChange::Revoke(grant)) => {
+            vec![("grant", format!("{grant:?}"))]
+        }
+        _ => Vec::new(),
+    };
+    action.items().iter().flat_map(of_item).collect()
 }
 
 fn require(holds: bool, otherwise: &str) -> Result<(), Refused> {
@@ -126,14 +155,14 @@ impl Parties {
         open.map(|pending| pending.signers.clone()).unwrap_or_default()
     }
 
-    /// Records a signature of an action that has so many bytes.
+    /// Records a signature of an action with this digest.
     pub(in crate::oracle) fn sign(
         &mut self,
-        key: &Key,
+        envelope: &Envelope,
         action: &Hash,
-        bytes: usize,
         now: u64,
     ) -> Result<(), Refused> {
+        let (key, bytes) = (&envelope.signer, envelope.action_bytes.len());
         self.pending.retain(|_, pending| pending.is_open(now));
         if !self.pending.contains_key(action) {
             let own = || self.pending.values().filter(|own| own.signers.contains(key));
@@ -141,7 +170,9 @@ impl Parties {
             require(own().count() < 256 && all_bytes <= 16 << 20, "too_many_pending")?;
         }
         let pending = self.pending.entry(*action).or_insert(Pending {
-            first_signed: now,
+            action: envelope.action.clone(),
+            expires: now + 30 * DAY_MS,
+            deferred: false,
             bytes,
             signers: BTreeSet::new(),
         });
@@ -154,12 +185,63 @@ impl Parties {
         self.pending.remove(action);
     }
 
+    /// The pending action with this digest.
+    pub(in crate::oracle) fn waiting(&self, action: &Hash, now: u64) -> Option<&Action> {
+        let open = self.pending.get(action).filter(|pending| pending.is_open(now));
+        open.map(|pending| &pending.action)
+    }
+
+    pub(super) fn is_deferred(&self, action: &Action, now: u64) -> bool {
+        self.pending
+            .values()
+            .any(|pending| pending.deferred && pending.is_open(now) && pending.action == *action)
+    }
+
+    /// Marks a pending action as deferred. It can be brought forward before this time.
+    pub(in crate::oracle) fn defer(&mut self, action: &Hash, before: u64) {
+        if let Some(pending) = self.pending.get_mut(action) {
+            (pending.deferred, pending.expires) = (true, pending.expires.min(before - 1));
+        }
+    }
+
+    /// What an executed action does to proposals, allowances and deferred actions. `adopted`: it put rules 3 in force.
+    pub(in crate::oracle) fn follow(&mut self, action: &Action, lapsing: &[String], adopted: bool, now: u64) {
+        let mut proposals = std::mem::take(&mut self.proposals);
+        for (id, proposal) in &mut proposals {
+            if lapsing.contains(id)
+                || !(self.is_gateway(&proposal.key) || self.operates(&proposal.key, &proposal.offered_by))
+            {
+                proposal.open_until = None;
+            } else if adopted {
+                proposal.open_until = Some(now + 30 * DAY_MS);
+            }
+        }
+        self.proposals = proposals;
+        self.pending.retain(|_, pending| {
+            !pending.deferred || subjects(&pending.action).is_disjoint(&subjects(action))
+        });
+        if let Action::SetTotals { totals } = action
+            && let Some(left) = self.allowances.after(totals, now)
+        {
+            self.allowances = left;
+        }
+    }
+
+    /// Whether a key's grants keep it from becoming a successor or a node's key.
+    pub(in crate::oracle) fn is_taken(&self, key: &Key, rules: Rules) -> bool {
+        let counts = |role: &str| rules <= Rules::Two || !["member", "reader"].contains(&role);
+        self.grants
+            .iter()
+            .any(|grant| grant.key == *key && counts(&grant.role))
+    }
+
     /// Executes a change. `of_nodes` has every key that a node ever had.
     pub(in crate::oracle) fn change(
         &mut self,
         change: &AccessChange,
         signer: &Key,
         of_nodes: &BTreeSet<Key>,
+        rules: Rules,
         now: u64,
     ) -> Result<(), Refused> {
         let is_free = |key: &Key| !self.revoked.contains(key) && !of_nodes.contains(key);
@@ -177,7 +259,13 @@ impl Parties {
             AccessChange::ReplaceKey(old, new) => {
                 require(self.has_rights(old), "unknown_key")?;
                 require(
-                    new.is_none_or(|new| is_free(&new) && !self.has_rights(&new)),
+                    new.is_none_or(|new| {
+                        is_free(&new)
+                            && new != *old
+                            && !self.admins.contains(&new)
+                            && !self.gateways.contains(&new)
+                            && !self.is_taken(&new, rules)
+                    }),
                     "key_taken",
                 )?;
                 self.replace(old, *new)?;
@@ -224,9 +312,9 @@ impl Parties {
         priority: i64,
         notice: u64,
     ) -> Result<u64, Refused> {
-        let offered_to = match self.is_gateway(signer) || self.operates(signer, &terms.asset) {
-            true => &terms.partner,
-            false => &terms.asset,
+        let (offered_by, offered_to) = match self.is_gateway(signer) || self.operates(signer, &terms.asset) {
+            true => (&terms.asset, &terms.partner),
+            false => (&terms.partner, &terms.asset),
         };
         let stored = Terms {
             valid_from: terms.valid_from.or(Some(current_epoch(oracle) + 1)),
@@ -240,6 +328,9 @@ impl Parties {
         let proposal = Proposal {
             notice,
             offered_to: offered_to.clone(),
+            key: *signer,
+            offered_by: offered_by.clone(),
+            open_until: Some(oracle.clock.0 + 30 * DAY_MS),
             dated: terms.valid_from.is_some(),
         };
         self.proposals.insert(terms.id.clone(), proposal);

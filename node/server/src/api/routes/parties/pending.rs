@@ -4,17 +4,19 @@ use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
 use ledger::log::outcome::Missing;
 use ledger::model::contract::{Contract, Status};
-use ledger::state::access::{Access, Pending};
-use ledger::{Ledger, PublicKey, Role};
+use ledger::state::access::Pending;
+use ledger::{Action, Ledger, PublicKey, Role};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::pending_values::{self, PendingValues};
 use crate::api::http::paging::OFFSET;
 use crate::api::http::spec::{ReadScope, limit_param, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::reader::{Part, Reader};
 use crate::api::wire::summary::summary;
 use crate::api::wire::{self, Hex, outcome};
+use crate::base::id_text::quoted_id;
 use crate::keys::identity::key_x;
 
 /// A list includes the bytes of actions up to this size.
@@ -62,7 +64,7 @@ struct Waiting<'a> {
 #[schemars(inline)]
 struct WaitingAction<'a> {
     digest: Hex,
-    /// Its canonical bytes in base64url; null if they exceed 4 KiB and `digest` was not given.
+    /// Its canonical bytes in base64url; null if they exceed 4 KiB and `digest` was not given, or if they are `withheld`.
     action: Option<String>,
     /// What it does, in one sentence.
     summary: String,
@@ -70,6 +72,18 @@ struct WaitingAction<'a> {
     missing: outcome::Missing<'a>,
     /// In milliseconds since 1970.
     expires: u64,
+    /// True if it has values that the reader may not read. The action `Cosign` signs it by its digest.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    withheld: bool,
+    /// With `digest`: its values' sums, for each meter that the reader may read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    values: Option<&'a [PendingValues]>,
+    /// The epoch from which it applies even without the missing signatures.
+    #[serde(rename = "deferredUntil", skip_serializing_if = "Option::is_none")]
+    deferred_until: Option<u64>,
+    /// For a change of a contract: what a third party needs to know of that contract, which excludes its price.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    about: Option<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -81,12 +95,16 @@ struct WaitingSeal<'a> {
 }
 
 /// Whether the key's signature would bring the action nearer to its effect.
-fn awaits(access: &Access, key: &PublicKey, pending: &Pending, missing: &Missing) -> bool {
+fn awaits(ledger: &Ledger, key: &PublicKey, pending: &Pending, missing: &Missing) -> bool {
+    let access = ledger.access();
     if pending.signers().any(|signer| signer == key) {
         // Roles or contracts have changed since, so signing it again completes it.
-        return *missing == Missing::default();
+        return *missing == Missing::default()
+            && (!access.is_joint()
+                || pending_values::withheld(ledger, Reader::Key(*key), pending.action()).is_none());
     }
     (missing.admins > 0 && access.admins().contains(key))
+        || (missing.admins == 0 && ledger.can_attest_move(key, pending.action()))
         || missing
             .parties
             .iter()
@@ -99,8 +117,26 @@ fn may_see(ledger: &Ledger, reader: Reader, pending: &Pending, missing: &Missing
     reader.passes(ledger, |key| {
         access.admins().contains(key)
             || pending.signers().any(|signer| signer == key)
-            || awaits(access, key, pending, missing)
+            || awaits(ledger, key, pending, missing)
     })
+}
+
+fn about(ledger: &Ledger, action: &Action) -> Option<String> {
+    let (Action::ConfirmContract { contract, .. }
+    | Action::ChangeContract { contract, .. }
+    | Action::ChangeContractFrom { contract, .. }) = action
+    else {
+        return None;
+    };
+    let Contract { terms, priority, .. } = ledger.contract(contract).filter(|_| ledger.has_safeguards())?;
+    Some(format!(
+        "It is a contract of {} for up to {} Wh per epoch {} {}, with delivery `{}` and priority {priority}.",
+        quoted_id(&terms.asset),
+        terms.energy,
+        terms.direction,
+        quoted_id(&terms.partner),
+        terms.delivery
+    ))
 }
 
 /// The open proposals that were offered to the key, or that it has `signed`.
@@ -115,7 +151,9 @@ fn proposals(ledger: &Ledger, key: Option<PublicKey>, signed: bool) -> impl Iter
         })
     });
     let contracts = meant.filter_map(|(id, _)| ledger.contract(id));
-    contracts.filter(|contract| contract.status == Status::Proposed)
+    contracts.filter(move |contract| {
+        contract.status == Status::Proposed && (signed || !ledger.has_lapsed(&contract.terms.id))
+    })
 }
 
 async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -125,6 +163,15 @@ async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let signed = params.optional("signed", parse::flag)?.unwrap_or(false);
     let wanted = params.optional("digest", parse::digest)?;
     let page = Page::within(params, 100, 1000)?;
+    let with_values = wanted.and_then(|digest| {
+        let ledger = request.ledger();
+        let action = ledger.access().pending(&digest, ledger.now())?.action();
+        action.has_values().then(|| action.clone())
+    });
+    let values = match with_values {
+        Some(action) => Some(pending_values::sums(&request, &action).await?),
+        None => None,
+    };
     let ledger = request.ledger();
     let actions = ledger
         .pending_actions()
@@ -132,7 +179,7 @@ async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         .filter(|(digest, pending, missing)| match (wanted, key) {
             (Some(wanted), _) => *digest == wanted,
             (None, Some(key)) if signed => pending.signers().any(|signer| *signer == key),
-            (None, Some(key)) => awaits(ledger.access(), &key, pending, missing),
+            (None, Some(key)) => awaits(&ledger, &key, pending, missing),
             (None, None) => true,
         });
     let (actions, more_actions) = page.take(actions);
@@ -145,10 +192,17 @@ async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let (approvals, more_approvals) = page.take(approvals.take_while(|_| wanted.is_none() && !signed));
     let actions = actions.iter().map(|(digest, pending, missing)| {
         let bytes = pending.action().to_bytes();
+        let withheld = pending_values::withheld(&ledger, reader, pending.action());
         WaitingAction {
             digest: Hex(*digest),
-            action: (wanted.is_some() || bytes.len() <= LISTED_BYTES).then(|| base64url(&bytes)),
-            summary: summary(pending.action()),
+            action: (withheld.is_none() && (wanted.is_some() || bytes.len() <= LISTED_BYTES))
+                .then(|| base64url(&bytes)),
+            withheld: withheld.is_some(),
+            summary: withheld.unwrap_or_else(|| summary(pending.action())),
+            values: values.as_deref(),
+            deferred_until: ledger.deferred_until(digest).map(ledger::Epoch::get),
+            about: about(&ledger, pending.action())
+                .filter(|_| reader.passes(&ledger, |key| awaits(&ledger, key, pending, missing))),
             signers: pending.signers().map(key_x).collect(),
             missing: missing.into(),
             expires: pending.expires().get(),
@@ -163,7 +217,7 @@ async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         actions: actions.collect(),
         proposals: proposals
             .into_iter()
-            .map(|contract| wire::offered(&ledger, contract))
+            .map(|contract| wire::disclosed(&ledger, contract))
             .collect(),
         approvals: approvals.collect(),
         next,

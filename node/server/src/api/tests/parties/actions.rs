@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use ledger::base::canonical::{Canonical as _, DecodeError};
 use ledger::log::voters::Voter;
+use ledger::model::allowance::Allowance;
 use ledger::model::contract::{Change, ContractId, Status};
 use ledger::model::roster::{Row, Rows, roster_id};
 use ledger::{Action, AssetUpsert, Ledger, NewContract, Role, RosterBatch};
@@ -151,6 +152,8 @@ fn values_and_seals() -> Vec<(Action, Expected)> {
             rows,
         }
     };
+    let mut allowance = Allowance::empty(id("coop/roof"), epoch(5));
+    allowance.include(epoch(5), 0, 9);
     let mut sealing = values("coop/roof", OPEN, 9);
     sealing[0].autoseal = Some(0);
     let (asset, meters) = (|| id("coop/roof"), vec![id("coop/roof"), id("coop/house")].into());
@@ -177,6 +180,37 @@ fn values_and_seals() -> Vec<(Action, Expected)> {
         (Action::SettleRoster { batch: packed() }, BY_METERING),
         (Action::SetRosterTotals { batch: packed() }, BY_METERING),
         (reading("coop/roof", 5_550_200), BY_METERING),
+        (
+            Action::SetMeterDirection {
+                meter: asset(),
+                fed_in: true,
+            },
+            BY_METERING,
+        ),
+        (
+            Action::ExchangeMeter {
+                meter: asset(),
+                time: None,
+                reading: Wh::ZERO,
+            },
+            BY_METERING,
+        ),
+        (
+            Action::AllowValues {
+                allowances: vec![allowance],
+            },
+            (&[(METERS, "pending")], "missing_role"),
+        ),
+        // Only values can be signed unseen.
+        (
+            Action::Cosign {
+                action: policy(77).digest(),
+            },
+            (
+                &[(&[Listed, Node, Stranger], "unknown_signer")],
+                "unknown_pending",
+            ),
+        ),
         (seal(OPEN), BY_OPERATOR),
         (seal(NOW), (&[(OPERATORS, "epoch_not_ended")], "missing_role")),
         (

@@ -43,6 +43,8 @@ const WRITES: &[&str] = &[
     "audit.setRule",
     "audit.approve",
     "metering.updateReading",
+    "metering.exchange",
+    "metering.setDirection",
     "demometer.populate24h",
     "cluster.adoptRules",
     "contract.propose",

@@ -1,5 +1,9 @@
 //! In a jointly founded cluster, nobody changes a contract or another party's past alone.
 
+mod future;
+mod meters;
+mod one_sided;
+
 use std::collections::BTreeMap;
 
 use ledger::model::balancing_rule::Rule;
@@ -16,6 +20,7 @@ const SELLER: u8 = 11;
 const BUYER: u8 = 12;
 const THIRD: u8 = 13;
 const METERING: u8 = 14;
+const NODE: u8 = 101;
 /// The current epoch. The correction window has 8,640.
 const NOW: u64 = 10_000;
 const NOTICE: u64 = 96;
@@ -39,6 +44,12 @@ fn act(cluster: &mut Cluster, signer: u8, action: &Action) -> String {
             "waits for {:?} or {} admins",
             Vec::from_iter(missing.parties.iter().map(AssetId::as_str)),
             missing.admins
+        ),
+        Outcome::Deferred {
+            valid_from, missing, ..
+        } => format!(
+            "from {valid_from}, or sooner with {:?}",
+            Vec::from_iter(missing.parties.iter().map(AssetId::as_str))
         ),
         Outcome::AssetFrom { valid_from, .. } | Outcome::ContractFrom { valid_from, .. } => {
             format!("from {valid_from}")
@@ -106,7 +117,7 @@ fn change(change: Change, valid_from: Option<u64>) -> Action {
 }
 
 /// A roof in the seller's group, and the assets of two other operators.
-fn parties() -> Cluster {
+fn parties(rules: u32) -> Cluster {
     let admins = ADMINS.map(|seed| public(&key(seed))).into();
     let genesis = Genesis {
         admins,
@@ -119,19 +130,16 @@ fn parties() -> Cluster {
         now: NOW * 900_000,
         ..Cluster::new()
     };
-    cluster.apply(Body::founding(genesis.jointly(2)));
+    cluster.apply(Body::founding(genesis.jointly(rules)));
     for (holder, role, scope) in [
         (SELLER, Role::Operator, "a/"),
         (BUYER, Role::Operator, "b/"),
         (THIRD, Role::Operator, "c/"),
         (METERING, Role::Metering, "*"),
     ] {
-        let grant = Grant {
-            key: public(&key(holder)),
-            role,
-            scope: scope.parse().expect("a scope"),
+        let grant = Action::Grant {
+            grant: grant(holder, role, scope),
         };
-        let grant = Action::Grant { grant };
         assert_eq!(act(&mut cluster, ADMINS[0], &grant), "waits for [] or 1 admins");
         assert_eq!(act(&mut cluster, ADMINS[2], &grant), "done");
         // A late signature doesn't start it anew.
@@ -152,15 +160,127 @@ fn parties() -> Cluster {
 
 /// The same, with the contract `ppa` from the group to the flat.
 fn trading(delivery: Delivery) -> Cluster {
-    let (mut cluster, terms) = (parties(), terms("ppa", "b/flat", delivery));
+    let (mut cluster, terms) = (parties(2), terms("ppa", "b/flat", delivery));
     act(&mut cluster, SELLER, &propose(&terms));
     assert_eq!(act(&mut cluster, BUYER, &confirm(&terms)), "from 0");
     cluster
 }
 
+/// A matched `ppa` under rules 3.
+fn protected() -> Cluster {
+    let mut cluster = parties(3);
+    assert_eq!(
+        agree(
+            &mut cluster,
+            [SELLER, BUYER],
+            &terms("ppa", "b/flat", Delivery::Matched),
+            1
+        ),
+        "from 0"
+    );
+    cluster
+}
+
+fn grant(holder: u8, role: Role, scope: &str) -> Grant {
+    Grant {
+        key: public(&key(holder)),
+        role,
+        scope: scope.parse().expect("a scope"),
+    }
+}
+
+/// Of up to 4,000 Wh, without a date.
+fn sale(name: &str, seller: &str, buyer: &str, delivery: Delivery) -> Terms {
+    Terms {
+        asset: id(seller),
+        energy: Wh::new(4000).expect("small"),
+        valid_from: None,
+        ..terms(name, buyer, delivery)
+    }
+}
+
+fn add(terms: Terms, priority: i64) -> Action {
+    Action::AddContract {
+        terms,
+        status: Status::Active,
+        priority,
+    }
+}
+
+fn confirm_stored(cluster: &Cluster, proposed: &Terms) -> Action {
+    confirm(
+        &cluster
+            .ledger
+            .contract(&proposed.id)
+            .expect("it was proposed")
+            .terms,
+    )
+}
+
+/// One party proposes and the other confirms.
+fn agree(cluster: &mut Cluster, [proposer, other]: [u8; 2], terms: &Terms, priority: i64) -> String {
+    act(
+        cluster,
+        proposer,
+        &Action::ProposeContract {
+            terms: terms.clone(),
+            priority,
+            notice: NOTICE,
+        },
+    );
+    let confirmation = confirm_stored(cluster, terms);
+    act(cluster, other, &confirmation)
+}
+
+fn values(at: u64, drawn: &[(&str, i64)]) -> Vec<Settlement> {
+    let value = |&(meter, drawn): &(&str, i64)| Settlement {
+        meter: id(meter),
+        epoch: epoch(at),
+        consumption: Wh::new(drawn).expect("small"),
+        label: "meter".parse().expect("a label"),
+        co2eq: GramsCo2::ZERO,
+        autoseal: None,
+    };
+    drawn.iter().map(value).collect()
+}
+
+/// What a contract delivers when a copy of the cluster seals an epoch with these values.
+fn delivered(cluster: &Cluster, contract: &str, at: u64, drawn: &[(&str, i64)]) -> i128 {
+    let copy = &mut Cluster {
+        ledger: Ledger::restore(&cluster.ledger.snapshot()).expect("its own snapshot"),
+        now: (at + 10) * 900_000,
+        booked: Vec::new(),
+        log: Vec::new(),
+        ..*cluster
+    };
+    assert_eq!(
+        act(
+            copy,
+            METERING,
+            &Action::SetTotals {
+                totals: values(at, drawn)
+            }
+        ),
+        "done"
+    );
+    assert_eq!(
+        act(
+            copy,
+            NODE,
+            &Action::SealEpoch {
+                epoch: epoch(at),
+                under: None
+            }
+        ),
+        "done"
+    );
+    copy.ledger
+        .contract_booked(&contract.parse().expect("an id"), epoch(at))
+}
+
 #[test]
 fn only_the_other_side_confirms_and_only_these_terms_and_only_once() {
-    let (cluster, ppa) = (&mut parties(), terms("ppa", "b/flat", Delivery::Matched));
+    let (cluster, ppa) = (&mut parties(2), terms("ppa", "b/flat", Delivery::Matched));
     let add = Action::AddContract {
         terms: ppa.clone(),
         status: Status::Active,
@@ -274,18 +394,8 @@ fn a_backdated_contract_needs_the_earlier_buyer_and_keeps_its_own_confirmation()
 
 #[test]
 fn values_outside_the_correction_window_wait_for_thirty_days() {
-    let value = |number| {
-        let label = "meter".parse().expect("a label");
-        let (consumption, co2eq) = (Wh::ZERO, GramsCo2::ZERO);
-        let totals = vec![Settlement {
-            meter: id("a/roof"),
-            epoch: epoch(number),
-            consumption,
-            label,
-            co2eq,
-            autoseal: None,
-        }];
-        Action::SetTotals { totals }
+    let value = |number| Action::SetTotals {
+        totals: values(number, &[("a/roof", 0)]),
     };
     let (cluster, old) = (&mut trading(Delivery::Matched), value(NOW - 8641));
     assert_eq!(act(cluster, METERING, &value(NOW - 8640)), "done");

@@ -1,0 +1,63 @@
+//! Records allowances for old values, and deducts the totals that use them.
+
+use crate::base::units::{Epoch, GramsCo2};
+use crate::log::refusal::Refusal;
+use crate::model::allowance::Allowance;
+use crate::model::settlement::Settlement;
+use crate::state::access::PENDING_MS;
+use crate::state::ledger::Ledger;
+use crate::state::safeguards::Allowances;
+
+impl Ledger {
+    pub(crate) fn allow_values(&mut self, allowances: &[Allowance]) -> Result<(), Refusal> {
+        if allowances
+            .iter()
+            .any(|new| new.count == 0 || new.first > new.last)
+        {
+            return Err(Refusal::OutOfRange {
+                figure: "allowances".to_owned(),
+            });
+        }
+        let (now, all) = (self.now, &mut self.safeguards.allowances);
+        all.retain(|_, (_, expires)| *expires >= now);
+        for new in allowances {
+            // A meter's allowances never overlap, so each total has at most one.
+            let earlier = (new.meter.clone(), Epoch::default())..=(new.meter.clone(), new.last);
+            all.extract_if(earlier, |_, (old, _)| old.last >= new.first)
+                .for_each(drop);
+            all.insert(
+                (new.meter.clone(), new.first),
+                (new.clone(), now.plus(PENDING_MS)),
+            );
+        }
+        Ok(())
+    }
+
+    /// What these totals would leave of the allowances that they use; `None` unless all of them are covered.
+    pub(crate) fn allowances_after(&self, totals: &[Settlement]) -> Option<Allowances> {
+        let mut left = Allowances::new();
+        for total in totals {
+            let mut earlier = self
+                .safeguards
+                .allowances
+                .range(..=(total.meter.clone(), total.epoch));
+            let (key, found @ (allowance, expires)) = earlier.next_back()?;
+            let is_within = allowance.meter == total.meter && total.epoch <= allowance.last;
+            if !is_within || *expires < self.now || total.co2eq != GramsCo2::ZERO {
+                return None;
+            }
+            let (allowance, _) = left.entry(key.clone()).or_insert_with(|| found.clone());
+            allowance.spend(total.consumption.get())?;
+        }
+        Some(left)
+    }
+
+    pub(crate) fn spend_allowances(&mut self, totals: &[Settlement]) {
+        for (key, left) in self.allowances_after(totals).into_iter().flatten() {
+            match left.0.count {
+                0 => self.safeguards.allowances.remove(&key),
+                _ => self.safeguards.allowances.insert(key, left),
+            };
+        }
+    }
+}

@@ -1,0 +1,149 @@
+//! Keeps a party's contracts from blocking others: by figures too large to seal, or by taking their ids.
+
+use crate::base::units::Epoch;
+use crate::crypto::key::PublicKey;
+use crate::log::action::Action;
+use crate::log::refusal::Refusal;
+use crate::model::asset::AssetId;
+use crate::model::contract::{Change, Delivery, Terms};
+use crate::model::merit_order::{cap, value};
+use crate::model::role::{Role, Scope};
+use crate::state::ledger::Ledger;
+use std::collections::BTreeSet;
+
+/// Watt-hours per epoch in a party's firm contracts. The bound is per party, because the assets of a group add up in its seal.
+const FIRM_ENERGY: i128 = 1 << 40;
+/// The same in the as-available contracts among its own assets, which can pass one amount around many times.
+const CIRCULATING_ENERGY: i128 = 1 << 50;
+/// Millionths of the currency per epoch, in one contract or in all firm ones.
+const VALUE: i128 = 1 << 52;
+/// A cap counts as at most this, which is more than a meter and firm contracts supply together.
+const SUPPLY: i128 = 1 << 41;
+
+/// The most energy and value of a contract in one epoch.
+fn size(terms: &Terms) -> (i128, i128) {
+    let energy = cap(terms, 0, 0).min(SUPPLY);
+    (energy, value(terms, energy).abs())
+}
+
+impl Ledger {
+    /// Checks the contracts that an action creates or puts in force.
+    pub(super) fn check_limits(&self, author: &PublicKey, action: &Action) -> Result<(), Refusal> {
+        if !self.has_safeguards() {
+            return Ok(());
+        }
+        match action {
+            Action::AddContract { terms, .. } | Action::ProposeContract { terms, .. } => {
+                self.check_id(author, terms, &self.operated_prefixes())?;
+                self.check_size(author, &[terms])
+            }
+            Action::AddContracts { contracts } => {
+                let (all, prefixes) = (
+                    Vec::from_iter(contracts.iter().map(|item| &item.terms)),
+                    self.operated_prefixes(),
+                );
+                for (terms, place) in all.iter().zip(0..) {
+                    self.check_id(author, terms, &prefixes)
+                        .map_err(|why| why.of_item(place))?;
+                }
+                self.check_size(author, &all)
+            }
+            Action::ConfirmContract { contract, .. } => {
+                let record = self.contracts.get(self.contracts.known(contract)?);
+                self.check_size(author, &[&record.contract.terms])
+            }
+            Action::ChangeContractFrom {
+                contract,
+                change,
+                valid_from,
+            } => {
+                let record = self.contracts.get(self.contracts.known(contract)?);
+                match matches!(change, Change::Suspend | Change::Cancel)
+                    && record.revived_from(*valid_from).is_none()
+                {
+                    true => Ok(()),
+                    false => self.check_size(author, &[&record.contract.terms]),
+                }
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn operated_prefixes(&self) -> BTreeSet<&Scope> {
+        let operators = self
+            .access
+            .grants
+            .iter()
+            .filter(|grant| grant.role == Role::Operator);
+        operators
+            .map(|grant| &grant.scope)
+            .filter(|scope| matches!(scope, Scope::Prefix { .. }))
+            .collect()
+    }
+
+    /// An id under an operator's prefix is for those who operate that name, or a side of the contract under that prefix.
+    fn check_id(
+        &self,
+        author: &PublicKey,
+        terms: &Terms,
+        prefixes: &BTreeSet<&Scope>,
+    ) -> Result<(), Refusal> {
+        let Ok(name) = terms.id.as_str().parse::<AssetId>() else {
+            return Ok(());
+        };
+        let is_foreign = |scope: &Scope| {
+            let is_own = |id: &AssetId| scope.contains(id) && self.access.holds(author, Role::Operator, id);
+            scope.contains(&name) && ![&name, &terms.asset, &terms.partner].into_iter().any(is_own)
+        };
+        match prefixes.iter().copied().find(|scope| is_foreign(scope)) {
+            None => Ok(()),
+            Some(scope) => Err(Refusal::ForeignId {
+                contract: terms.id.clone(),
+                scope: scope.clone(),
+            }),
+        }
+    }
+
+    /// Checks the new contracts together with the author's others that are served during any of their time.
+    fn check_size(&self, author: &PublicKey, new: &[&Terms]) -> Result<(), Refusal> {
+        let operated = |terms: &Terms| {
+            [&terms.asset, &terms.partner].map(|side| self.access.holds(author, Role::Operator, side))
+        };
+        let load = |terms: &Terms| match (terms.delivery, size(terms)) {
+            (Delivery::Firm, (energy, value)) if operated(terms).contains(&true) => [energy, value, 0],
+            (Delivery::AsAvailable, (energy, _)) if operated(terms) == [true; 2] => [0, 0, energy],
+            _ => [0; 3],
+        };
+        let ids: BTreeSet<_> = new.iter().map(|terms| &terms.id).collect();
+        let first = new
+            .iter()
+            .map(|terms| terms.valid_from)
+            .min()
+            .flatten()
+            .unwrap_or_default();
+        let last = new
+            .iter()
+            .try_fold(Epoch::default(), |last, terms| Some(last.max(terms.valid_until?)));
+        let served = self
+            .contracts
+            .records()
+            .iter()
+            .filter(|record| record.served_since(first));
+        let others = served
+            .map(|record| &record.contract.terms)
+            .filter(|terms| !ids.contains(&terms.id) && (last.is_none() || terms.valid_from <= last));
+        let plus = |sums: [i128; 3], more: [i128; 3]| [0, 1, 2].map(|n| sums[n] + more[n]);
+        let mut sums = others.map(load).fold([0; 3], plus);
+        for terms in new {
+            let more = load(terms);
+            sums = plus(sums, more);
+            let exceeds = |n: usize| more[n] > 0 && sums[n] > [FIRM_ENERGY, VALUE, CIRCULATING_ENERGY][n];
+            if size(terms).1 > VALUE || (0..3).any(exceeds) {
+                return Err(Refusal::ContractTooLarge {
+                    contract: terms.id.clone(),
+                });
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,127 @@
+//! Where a new contract ranks among the existing ones: what a proposal discloses, and which priority is the last.
+
+use super::reach::around;
+use crate::base::units::{EPOCHS, Epoch, MAX_FIGURE};
+use crate::log::action::Action;
+use crate::model::contract::{ContractId, Direction, LAST_PRIORITY, Record, Status, Terms};
+use crate::model::merit_order::cap;
+use crate::state::ledger::Ledger;
+
+/// What exists on the proposer's side of a proposal. Energies are the most watt-hours per epoch.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Disclosure {
+    /// In contracts that compete with it, and are firm or have its priority or a better one.
+    pub ahead: i128,
+    /// If the proposer sells: in firm purchases, which add to its supply without a meter.
+    pub firm_supply: i128,
+    /// The first later epoch for which another rule is set already.
+    pub rules_change: Option<Epoch>,
+}
+
+/// The seller and the buyer.
+fn roles(record: &Record) -> [u32; 2] {
+    match record.contract.terms.direction {
+        Direction::To => [record.owner, record.partner],
+        Direction::From => [record.partner, record.owner],
+    }
+}
+
+impl Ledger {
+    /// What an open proposal that isn't firm discloses. It says nothing of the other side, which didn't ask for the proposal.
+    pub fn disclosure(&self, id: &ContractId) -> Option<Disclosure> {
+        let (record, agreement) = (self.contracts.named(id)?, self.access.agreement(id)?);
+        if !self.has_safeguards()
+            || record.is_firm()
+            || record.contract.status != Status::Proposed
+            || self.has_lapsed(id)
+        {
+            return None;
+        }
+        let (side, since) = (
+            self.proposing_side(record)?,
+            record.contract.terms.valid_from.unwrap_or_default(),
+        );
+        let reach = self.reach(around([side]).collect(), since, |assets| {
+            self.one_operates([&agreement.proposal.signer], assets)
+        });
+        let (sells, (_, priority)) = (roles(record)[0] == side, record.priorities_since(since));
+        let rules = reach.iter().filter_map(|asset| {
+            self.assets
+                .links_within(*asset, (since.get(), EPOCHS))
+                .get(1)
+                .copied()
+        });
+        let mut disclosure = Disclosure {
+            rules_change: rules.filter_map(|(_, (from, _))| Epoch::new(from).ok()).min(),
+            ..Disclosure::default()
+        };
+        // Of an upstream of another party, the proposer has nothing to disclose.
+        let is_proposers = |asset: u32| {
+            let proposer = &agreement.proposal.signer;
+            reach.contains(&asset)
+                && (self.access.is_unrestricted(proposer) || self.one_operates([proposer], &[asset]))
+        };
+        let family = self.reach(around([side]).collect(), since, |_| false);
+        for other in self
+            .contracts
+            .records()
+            .iter()
+            .filter(|other| other.served_since(since))
+        {
+            let ([seller, buyer], energy) = (roles(other), cap(&other.contract.terms, 0, 0));
+            let ranks_ahead = other.is_firm() || other.priorities_since(since).0 <= priority;
+            let (rival, opposite) = if sells { (seller, buyer) } else { (buyer, seller) };
+            if ranks_ahead
+                && (family.contains(&rival) || !family.contains(&opposite))
+                && opposite != side
+                && is_proposers(rival)
+            {
+                disclosure.ahead += energy;
+            }
+            if sells && other.is_firm() && seller != side && reach.contains(&buyer) {
+                disclosure.firm_supply += energy;
+            }
+        }
+        Some(disclosure)
+    }
+
+    /// The action with a number for each [`LAST_PRIORITY`], if it has any: behind all contracts and proposals of the assets that rules
+    /// and contracts connect with their sides.
+    pub(crate) fn with_last_priority(&self, action: &Action) -> Option<Action> {
+        if !self.has_safeguards() || !action.ranks_last() {
+            return None;
+        }
+        let mut action = action.clone();
+        let mut new: Vec<(&Terms, &mut i64)> = match &mut action {
+            Action::AddContract { terms, priority, .. } | Action::ProposeContract { terms, priority, .. } => {
+                vec![(&*terms, priority)]
+            }
+            Action::AddContracts { contracts } => contracts
+                .iter_mut()
+                .map(|item| (&item.terms, &mut item.priority))
+                .collect(),
+            _ => Vec::new(),
+        };
+        let sides = new.iter().flat_map(|(terms, _)| [&terms.asset, &terms.partner]);
+        let (start, next) = (
+            around(sides.filter_map(|side| self.assets.handle(side.as_str()))),
+            self.epoch_after(0),
+        );
+        let reach = self.reach(start.collect(), next, |_| true);
+        let rivals = self.contracts.records().iter().filter(|record| {
+            record.status_in(next) != Status::Cancelled
+                && record.sides().iter().any(|side| reach.contains(side))
+        });
+        let mut worst = rivals
+            .map(|record| record.priorities_since(next).1)
+            .fold(0, i64::max);
+        for (_, priority) in &mut new {
+            if **priority == LAST_PRIORITY {
+                **priority = worst.saturating_add(1).min(MAX_FIGURE);
+            }
+            worst = worst.max(**priority);
+        }
+        Some(action)
+    }
+}

@@ -1,0 +1,91 @@
+//! Allowances: the counterparties' consent to many old values at once, given for their sums.
+
+use crate::base::canonical::canonical_struct;
+use crate::base::units::Epoch;
+use crate::model::asset::AssetId;
+
+/// The sums of a meter's values, in watt-hours.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Sums {
+    /// Of the values that were drawn.
+    pub drawn: u64,
+    /// Of those that were fed in.
+    pub fed_in: u64,
+}
+
+canonical_struct!(Sums { drawn, fed_in });
+
+impl Sums {
+    fn side(&mut self, drawn: i64) -> &mut u64 {
+        if drawn < 0 {
+            &mut self.fed_in
+        } else {
+            &mut self.drawn
+        }
+    }
+
+    fn include(&mut self, drawn: i64) {
+        let sum = self.side(drawn);
+        *sum = sum
+            .saturating_add(drawn.unsigned_abs())
+            .min(i64::MAX.unsigned_abs());
+    }
+}
+
+/// The totals that may be set for one meter.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Allowance {
+    /// The meter.
+    pub meter: AssetId,
+    /// The first epoch.
+    pub first: Epoch,
+    /// The last epoch.
+    pub last: Epoch,
+    /// How many totals.
+    pub count: u64,
+    /// What they replace, according to the metering party. The ledger doesn't check it, because these epochs may be archived.
+    pub old: Sums,
+    /// The most that they may add up to.
+    pub new: Sums,
+}
+
+canonical_struct!(Allowance {
+    meter,
+    first,
+    last,
+    count,
+    old,
+    new
+});
+
+impl Allowance {
+    /// An allowance for no totals yet.
+    pub fn empty(meter: AssetId, epoch: Epoch) -> Allowance {
+        Allowance {
+            meter,
+            first: epoch,
+            last: epoch,
+            count: 0,
+            old: Sums::default(),
+            new: Sums::default(),
+        }
+    }
+
+    /// Extends it by a total that changes from `old` to `new`. Negative ones are fed in.
+    pub fn include(&mut self, epoch: Epoch, old: i64, new: i64) {
+        (self.first, self.last) = (self.first.min(epoch), self.last.max(epoch));
+        self.count += 1;
+        self.old.include(old);
+        self.new.include(new);
+    }
+
+    /// Deducts a total; `None` if too little is left.
+    pub(crate) fn spend(&mut self, drawn: i64) -> Option<()> {
+        self.count = self.count.checked_sub(1)?;
+        let left = self.new.side(drawn);
+        *left = left.checked_sub(drawn.unsigned_abs())?;
+        Some(())
+    }
+}

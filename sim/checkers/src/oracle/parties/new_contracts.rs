@@ -1,0 +1,143 @@
+//! What rules 3 add to a new contract: bounds on its id and size, and the last priority.
+
+use std::collections::BTreeSet;
+
+use super::future::{priorities, sides};
+use super::roles::View;
+use super::state::current_epoch;
+use crate::oracle::allocation::round_div;
+use crate::oracle::digest::Key;
+use crate::oracle::entry::Action;
+use crate::oracle::grant::Scope;
+use crate::oracle::model::{LIMIT, Refused, Rules, Terms};
+
+fn energy(terms: &Terms) -> i128 {
+    let caps = [terms.load_max, terms.energy_total].into_iter().flatten();
+    caps.fold(terms.energy, i64::min).clamp(0, 1 << 41).into()
+}
+
+fn value(terms: &Terms) -> i128 {
+    round_div(energy(terms) * i128::from(terms.price), 1000).abs()
+}
+
+impl View<'_> {
+    /// Checks an action whose changes of contracts have their dates.
+    pub(super) fn check_bounds(&self, author: &Key, action: &Action) -> Result<(), Refused> {
+        if self.oracle.in_force <= Rules::Two {
+            return Ok(());
+        }
+        let mut new = Vec::new();
+        for (place, item) in action.items().iter().enumerate() {
+            match item {
+                Action::AddContract { terms, .. } | Action::Propose { terms, .. } => {
+                    match (self.is_foreign(author, terms), action) {
+                        (true, Action::Batch { .. }) => return Err(format!("foreign_id in item {place}")),
+                        (true, _) => return Err("foreign_id".into()),
+                        (false, _) => new.push(terms),
+                    }
+                }
+                Action::Confirm { contract, .. } => new.push(&self.contract(contract)?.terms),
+                Action::ChangeContract {
+                    contract,
+                    change,
+                    valid_from,
+                } => {
+                    let contract = self.contract(contract)?;
+                    if change == "activate"
+                        || change == "confirm"
+                        || contract.revived_by(valid_from.unwrap_or(0)).is_some()
+                    {
+                        new.push(&contract.terms);
+                    }
+                }
+                _ => {}
+            }
+        }
+        match self.is_too_large(author, &new) {
+            true => Err("out_of_range".into()),
+            false => Ok(()),
+        }
+    }
+
+    fn is_foreign(&self, author: &Key, terms: &Terms) -> bool {
+        self.parties.grants.iter().any(|grant| match &grant.scope {
+            Scope::Prefix(prefix) if grant.role == "operator" && terms.id.starts_with(prefix) => {
+                let names = [&terms.id, &terms.asset, &terms.partner];
+                !names
+                    .iter()
+                    .any(|name| name.starts_with(prefix) && self.parties.operates(author, name))
+            }
+            _ => false,
+        })
+    }
+
+    fn is_too_large(&self, author: &Key, new: &[&Terms]) -> bool {
+        let is_concurrent = |old: &&crate::oracle::model::Contract| {
+            new.iter().all(|terms| terms.id != old.terms.id)
+                && new
+                    .iter()
+                    .any(|terms| old.is_valid_since(terms.valid_from.unwrap_or(0)))
+                && new
+                    .iter()
+                    .any(|terms| old.terms.valid_from.unwrap_or(0) <= terms.valid_until.unwrap_or(u64::MAX))
+        };
+        let old: Vec<&Terms> = self
+            .oracle
+            .contracts
+            .values()
+            .filter(is_concurrent)
+            .map(|old| &old.terms)
+            .collect();
+        let exceeds = |delivery: &str, own_sides: usize, figure: fn(&Terms) -> i128, bound: i128| {
+            let sum = |all: &[&Terms]| -> i128 {
+                let own = |terms: &Terms| {
+                    [&terms.asset, &terms.partner]
+                        .iter()
+                        .filter(|side| self.parties.operates(author, side))
+                        .count()
+                };
+                all.iter()
+                    .copied()
+                    .filter(|terms| terms.delivery == delivery && own(terms) >= own_sides)
+                    .map(figure)
+                    .sum()
+            };
+            sum(new) > 0 && sum(new) + sum(&old) > bound
+        };
+        new.iter().any(|terms| value(terms) > 1 << 52)
+            || exceeds("firm", 1, energy, 1 << 40)
+            || exceeds("firm", 1, value, 1 << 52)
+            || exceeds("as_available", 2, energy, 1 << 50)
+    }
+
+    /// Replaces each priority of 2^63 − 1 with the last one.
+    pub(super) fn ranked(&self, mut action: Action) -> Action {
+        let (mut start, mut asked) = (BTreeSet::new(), Vec::new());
+        for item in action.items_mut() {
+            if let Action::AddContract { terms, priority, .. } | Action::Propose { terms, priority, .. } =
+                item
+            {
+                start.extend([terms.asset.clone(), terms.partner.clone()]);
+                asked.push(priority);
+            }
+        }
+        if self.oracle.in_force > Rules::Two && asked.iter().any(|priority| **priority == i64::MAX) {
+            let next = current_epoch(self.oracle) + 1;
+            let connected = self.reach([start.clone(), start], next, |_| true);
+            let live = self
+                .oracle
+                .contracts
+                .values()
+                .filter(|old| old.status(next) != "cancelled");
+            let near = live.filter(|old| sides(old).iter().any(|side| connected.contains(*side)));
+            let mut worst = near.map(|old| priorities(old, next).1).fold(0, i64::max);
+            for priority in asked {
+                if *priority == i64::MAX {
+                    *priority = worst + i64::from(i128::from(worst) < LIMIT);
+                }
+                worst = worst.max(*priority);
+            }
+        }
+        action
+    }
+}

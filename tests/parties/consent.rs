@@ -1,0 +1,137 @@
+//! What a person sees and does when asked for consent, on the command line.
+
+use std::fmt::Write as _;
+
+use ledger::Role;
+
+use crate::common::parties::{Parties, Party};
+
+/// The exit code and all output of a command that is signed with the party's key.
+fn run(party: &Party, command: &str) -> (i32, String) {
+    let (code, out, error) = party.run(&Vec::from_iter(command.split(' ').chain(["--key", "own.key"])));
+    (code, out + &error)
+}
+
+#[track_caller]
+fn says(party: &Party, command: &str, code: i32, expected: &str) -> String {
+    let (got, text) = run(party, command);
+    assert!(got == code && text.contains(expected), "{command}: {got}: {text}");
+    text
+}
+
+/// The command that a message asks the others to run.
+fn approval(message: &str) -> String {
+    let (_, rest) = message.split_once(" approve ").expect(message);
+    format!("approve {}", &rest[..64])
+}
+
+fn trading() -> Parties {
+    let parties = Parties::start("");
+    let [coop, factory, grid] = &parties.all;
+    for (party, role, scope) in [
+        (coop, Role::Operator, "coop/"),
+        (factory, Role::Operator, "factory/"),
+        (grid, Role::Metering, "*"),
+    ] {
+        parties.grant(&party.key("own.key"), role, scope);
+    }
+    says(factory, "call asset.upsert assetId=factory/plant", 0, "index");
+    says(
+        coop,
+        &format!("{OFFER} contractId=sun valid_from=2020-01-01 notice=96"),
+        0,
+        "proposed",
+    );
+    says(factory, "approve sun", 0, "begins at 2020-01-01 00:00 UTC");
+    parties
+}
+
+const OFFER: &str = "call contract.propose assetId=coop/roof partnerId=factory/plant direction=to delivery=matched energy=2000";
+
+#[test]
+fn an_old_import_takes_one_round_and_shows_each_approver_only_its_own_sums() {
+    let parties = trading();
+    let [coop, factory, grid] = &parties.all;
+    // The first file takes two requests, and the second corrects it in one.
+    for (homes, drawn, sums, booked) in [
+        (200, 100, "old 0 Wh, new 2", "4 020 values are new"),
+        (1, 30, "new 600 Wh", "40 changed"),
+    ] {
+        let mut file = "meter,start,Consumption (Wh)\n".to_owned();
+        for time in (0..20).map(|quarter| 1_609_459_200 + quarter * 900) {
+            writeln!(file, "factory/plant,{time},{drawn}").expect("a string");
+            (0..homes).for_each(|home| writeln!(file, "home/{home},{time},{}", drawn + 1).expect("a string"));
+        }
+        std::fs::write(grid.dir.join("old.csv"), file).expect("written");
+        let import = "import old.csv --time-zone UTC";
+        let asked = says(grid, import, 1, "older than the correction window");
+        assert_eq!(
+            asked.contains("new to the ledger, and so without a group or a contract: home/0"),
+            homes > 1,
+            "{asked}"
+        );
+        let listed = says(factory, "pending --json", 0, r#""action": null"#);
+        assert!(
+            listed.matches("digest").count() == 1 && !listed.contains("home/"),
+            "{listed}"
+        );
+        let shown = says(
+            factory,
+            &approval(&asked),
+            0,
+            "`factory/plant`, 20 values from 2021-01-01 00:00 UTC to 2021-01-01 05:00 UTC",
+        );
+        assert!(
+            shown.contains(sums) && shown.contains("old 2") == (homes == 1) && !shown.contains("home/"),
+            "{shown}"
+        );
+        assert!(!says(coop, &approval(&asked), 0, "Signed").contains("Wh"));
+        says(grid, import, 0, booked);
+    }
+}
+
+#[test]
+fn responses_say_what_is_deferred_disclosed_lapsed_or_ignored() {
+    let parties = trading();
+    let [coop, factory, grid] = &parties.all;
+    says(
+        coop,
+        &format!("{OFFER} contractId=sun\u{200b}"),
+        1,
+        "contract_exists",
+    );
+    says(
+        coop,
+        &format!("{OFFER} contractId=a`:`b priority=last"),
+        0,
+        r#""priority": 2"#,
+    );
+    assert!(
+        says(factory, "pending", 0, "Up to 2000 Wh per epoch")
+            .starts_with(r"Contract `a\u0060:\u0060b`: `coop/roof` sells")
+    );
+    let deferred = says(
+        coop,
+        "call asset.upsert assetId=coop/roof balancerule.to=coop/group",
+        0,
+        "Without them it applies from epoch",
+    );
+    says(factory, "approve a`:`b", 1, "has lapsed");
+    assert!(
+        says(factory, &approval(&deferred), 0, "drawing from `coop/group`")
+            .contains("Signed, and in effect from epoch")
+    );
+
+    let meter = |action: &str, hour: u32, reading: u32, expected| {
+        says(
+            grid,
+            &format!("call metering.{action} meterId=flat time=2021-06-01T{hour}:00Z reading={reading}"),
+            0,
+            expected,
+        )
+    };
+    meter("updateReading", 10, 8_000_000, r#""processed": true"#);
+    meter("updateReading", 11, 0, "warning: the reading was ignored");
+    meter("exchange", 11, 0, r#""processed": true"#);
+    meter("updateReading", 12, 2000, r#""consumption": 2000"#);
+}
