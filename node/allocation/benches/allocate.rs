@@ -1,8 +1,10 @@
 //! Benchmarks the allocation for a group that trades with every member, and for a trader between sellers and buyers. Time should
-//! grow linearly with size.
+//! grow linearly with the number of assets, and rules 3 should take at most 1.5 times as long as rules 2.
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use gridseal_deal::{Contract, Delivery, Direction, Flow, Network, ROOT, Terms, Values, allocate};
+use gridseal_deal::{
+    Contract, Delivery, Direction, Flow, Network, ROOT, Rules, Terms, Values, allocate_under, splitmix64,
+};
 
 struct Community {
     terms: Terms,
@@ -84,23 +86,40 @@ fn trader(sides: i64) -> Community {
     community
 }
 
+/// A pool that buys from every third member and sells to the others.
+fn pool(members: i64, sales: Delivery) -> Community {
+    let mut community = Community::new();
+    let pool = community.asset(ROOT, 0, 0);
+    for number in 0..members {
+        let (made, direction, delivery) = match number % 3 {
+            0 => (500, Direction::From, Delivery::SharedByNeed),
+            _ => (0, Direction::To, sales),
+        };
+        let member = community.asset(ROOT, made, 200 + number % 7);
+        community.contract(pool, member, direction, delivery, 0);
+    }
+    community
+}
+
 fn allocations(criterion: &mut Criterion) {
     let mut run = |name: &str, make: &dyn Fn(i64) -> Community| {
         let mut group = criterion.benchmark_group(name);
         group.sample_size(10);
-        for size in [5_000, 50_000] {
-            let community = make(size);
+        for (size, priorities) in [(10_000, 1), (100_000, 1), (10_000, 1000), (100_000, 1000)] {
+            let mut community = make(size);
+            for contract in &mut community.terms.contracts {
+                contract.priority = (splitmix64(contract.age) % priorities).cast_signed();
+            }
             group.throughput(Throughput::Elements(size.unsigned_abs()));
-            group.bench_with_input(
-                BenchmarkId::from_parameter(size),
-                &community,
-                |bench, community| {
+            for (number, rules) in [(2, Rules::Two), (3, Rules::Three)] {
+                let id = BenchmarkId::new(format!("rules {number}, {priorities} priorities"), size);
+                group.bench_with_input(id, &community, |bench, community| {
                     bench.iter(|| {
                         let network = Network::new(&community.terms).expect("terms");
-                        allocate(&network, &community.values).expect("values")
+                        allocate_under(rules, &network, &community.values).expect("values")
                     });
-                },
-            );
+                });
+            }
         }
     };
     run("a group sells to its members", &|size| {
@@ -112,7 +131,13 @@ fn allocations(criterion: &mut Criterion) {
     run("a group shares by need", &|size| {
         group(size, Delivery::SharedByNeed, true)
     });
-    run("a trader between sellers and buyers", &trader);
+    run("a trader between sellers and buyers", &|size| trader(size / 2));
+    run("a pool buys and shares", &|size| {
+        pool(size, Delivery::SharedByNeed)
+    });
+    run("a pool buys and sells one by one", &|size| {
+        pool(size, Delivery::Matched)
+    });
 }
 
 criterion_group!(benches, allocations);

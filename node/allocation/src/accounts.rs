@@ -4,8 +4,8 @@
 //! read ([`Accounts::propagate`]).
 
 use crate::flows::{AssetFlows, EnergyCo2};
-use crate::network::Network;
-use crate::types::{ROOT, Values};
+use crate::network::{Network, Trade};
+use crate::types::{Direction, ROOT, Values};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
@@ -85,70 +85,148 @@ pub(crate) struct Accounts<'a> {
     /// The bottom-up ranks of the assets with pending changes, once each.
     waiting: BinaryHeap<Reverse<u32>>,
     is_waiting: Vec<bool>,
-    /// The assets changed since the last [`Self::take_changed`], once each.
+    /// The assets that [`Self::pop_changed`] will return, once each.
     changed: Vec<u32>,
     is_changed: Vec<bool>,
+    /// The assets with a pending [`Self::edit`], once each. They are missing from `siblings`.
+    edited: Vec<u32>,
+    is_edited: Vec<bool>,
+    /// Per (seller, buyer) pair, the energy sold so far.
+    sold: Vec<i128>,
+}
+
+fn refill<T: Clone + Default>(vector: &mut Vec<T>, length: usize) {
+    vector.clear();
+    vector.resize(length, T::default());
 }
 
 impl<'a> Accounts<'a> {
-    /// Starts from the metered values; nothing is passed upstream before [`Self::propagate_all`].
+    /// Starts from the metered values and the firm contracts; nothing is passed upstream before [`Self::propagate_all`].
     pub(crate) fn new(network: &'a Network, values: &Values) -> Accounts<'a> {
-        let accounts = values.made.iter().zip(&values.used).map(|(made, used)| Account {
-            flows: AssetFlows {
-                made: EnergyCo2::new(made.energy, made.co2),
-                used: EnergyCo2::new(used.energy, used.co2),
-                ..AssetFlows::default()
-            },
-            ..Account::default()
-        });
-        let count = network.order.len();
-        Accounts {
+        let mut accounts = Accounts {
             network,
-            accounts: accounts.collect(),
-            passed: vec![Passed::default(); count],
-            siblings: vec![Siblings::default(); network.siblings.len()],
-            arrived: vec![Default::default(); count],
+            accounts: Vec::new(),
+            passed: Vec::new(),
+            siblings: Vec::new(),
+            arrived: Vec::new(),
             waiting: BinaryHeap::new(),
-            is_waiting: vec![false; count],
+            is_waiting: Vec::new(),
             changed: Vec::new(),
-            is_changed: vec![false; count],
+            is_changed: Vec::new(),
+            edited: Vec::new(),
+            is_edited: Vec::new(),
+            sold: Vec::new(),
+        };
+        accounts.reset(values);
+        accounts
+    }
+
+    /// Starts again, in the same memory.
+    pub(crate) fn reset(&mut self, values: &Values) {
+        let (network, count) = (self.network, self.network.order.len());
+        self.accounts.clear();
+        self.accounts
+            .extend(values.made.iter().zip(&values.used).map(|(made, used)| Account {
+                flows: AssetFlows {
+                    made: EnergyCo2::new(made.energy, made.co2),
+                    used: EnergyCo2::new(used.energy, used.co2),
+                    ..AssetFlows::default()
+                },
+                ..Account::default()
+            }));
+        refill(&mut self.siblings, network.siblings.len());
+        refill(&mut self.sold, network.pairs);
+        for flags in [&mut self.is_waiting, &mut self.is_changed, &mut self.is_edited] {
+            refill(flags, count);
         }
+        self.waiting.clear();
+        self.changed.clear();
+        self.edited.clear();
+        for (trade, cap) in network.trades.iter().zip(&values.caps) {
+            if trade.is_firm() && *cap >= trade.terms.load_min {
+                self.book_firm(trade, (*cap).into());
+            }
+        }
+    }
+
+    /// Books a firm contract and its counter before the first turn. Its CO2 is assigned in the owner's turn.
+    fn book_firm(&mut self, trade: &Trade, energy: i128) {
+        let partner = &mut self.accounts[trade.terms.partner as usize];
+        partner.flows.got.energy += trade.sign() * energy;
+        partner.unknown += trade.sign() * energy;
+        let owner = &mut self.accounts[trade.terms.owner as usize];
+        owner.own -= trade.sign() * energy;
+        match trade.terms.direction {
+            Direction::To => owner.counters_to.energy += energy,
+            Direction::From => owner.counters_from.energy += energy,
+        }
+        self.record_sale(trade, energy);
+    }
+
+    pub(crate) fn record_sale(&mut self, trade: &Trade, energy: i128) {
+        self.sold[trade.pair as usize] += energy;
+    }
+
+    /// Whether this is an as-available sale that can't return energy to its source: the partner's surplus doesn't reach the owner,
+    /// and the partner hasn't sold to the owner.
+    pub(crate) fn ignores_demand(&self, trade: &Trade) -> bool {
+        trade.is_as_available_sale()
+            && !trade.reaches_owner
+            && trade.reverse.is_none_or(|pair| self.sold[pair as usize] <= 0)
     }
 
     pub(crate) fn of(&self, asset: u32) -> &Account {
         debug_assert!(
-            self.waiting.is_empty() || self.network.is_leaf[asset as usize],
+            (self.waiting.is_empty() && self.edited.is_empty()) || self.network.is_leaf[asset as usize],
             "account read while changes from downstream are pending"
         );
         &self.accounts[asset as usize]
     }
 
-    /// Returns the energy that the asset sold and bought through non-firm contracts.
-    pub(crate) fn traded(&self, asset: u32) -> [i128; 2] {
-        let account = &self.accounts[asset as usize];
-        [account.sold, account.bought]
+    /// Whether an asset above the seller has sold, or one above the buyer has bought, through non-firm contracts.
+    pub(crate) fn has_traded_above(&self, trade: &Trade) -> bool {
+        let of = |asset: u32| &self.accounts[asset as usize];
+        self.network
+            .receivers(trade.seller)
+            .any(|asset| of(asset).sold != 0)
+            || self
+                .network
+                .suppliers(trade.buyer)
+                .any(|asset| of(asset).bought != 0)
     }
 
     pub(crate) fn group(&self, number: u32) -> &Siblings {
         &self.siblings[number as usize]
     }
 
-    /// Returns and clears the list of changed assets.
-    pub(crate) fn take_changed(&mut self) -> Vec<u32> {
-        for asset in &self.changed {
-            self.is_changed[*asset as usize] = false;
-        }
-        std::mem::take(&mut self.changed)
+    /// Takes an asset from the list of changed ones.
+    pub(crate) fn pop_changed(&mut self) -> Option<u32> {
+        let asset = self.changed.pop()?;
+        self.is_changed[asset as usize] = false;
+        Some(asset)
     }
 
-    /// Gives access to an account without propagation; use before [`Self::propagate_all`].
-    pub(crate) fn prepare(&mut self, asset: u32) -> &mut Account {
+    fn mark_changed(&mut self, asset: u32) {
+        if !std::mem::replace(&mut self.is_changed[asset as usize], true) {
+            self.changed.push(asset);
+        }
+    }
+
+    /// Gives access to an account, and defers all effects to [`Self::propagate`], which must precede the next [`Self::change`].
+    pub(crate) fn edit(&mut self, asset: u32) -> &mut Account {
+        if !std::mem::replace(&mut self.is_edited[asset as usize], true) {
+            self.count(asset, -1);
+            self.edited.push(asset);
+        }
+        self.mark_changed(asset);
         &mut self.accounts[asset as usize]
     }
 
     /// Passes every asset's flows upstream, bottom-up.
     pub(crate) fn propagate_all(&mut self) {
         let network = self.network;
+        refill(&mut self.passed, network.order.len());
+        refill(&mut self.arrived, network.order.len());
         for asset in &network.order {
             self.change(*asset, |_| {});
         }
@@ -158,6 +236,10 @@ impl<'a> Accounts<'a> {
 
     /// Applies the pending changes, bottom-up.
     pub(crate) fn propagate(&mut self) {
+        while let Some(asset) = self.edited.pop() {
+            self.is_edited[asset as usize] = false;
+            self.update(asset, |_| {});
+        }
         while let Some(Reverse(index)) = self.waiting.pop() {
             let asset = self.network.order[index as usize];
             self.is_waiting[asset as usize] = false;
@@ -167,9 +249,14 @@ impl<'a> Accounts<'a> {
 
     /// Changes an account and queues the effect on its upstreams.
     pub(crate) fn change(&mut self, asset: u32, change: impl FnOnce(&mut Account)) {
+        self.count(asset, -1);
+        self.update(asset, change);
+    }
+
+    /// [`Self::change`] for an asset that is missing from its sibling group's sums.
+    fn update(&mut self, asset: u32, change: impl FnOnce(&mut Account)) {
         let index = asset as usize;
         let before = self.passed[index];
-        self.count(asset, -1);
         let (got, gave) = std::mem::take(&mut self.arrived[index]);
         let account = &mut self.accounts[index];
         account.flows.got += got;
@@ -178,9 +265,7 @@ impl<'a> Accounts<'a> {
         let after = account.passes_on();
         self.passed[index] = after;
         self.count(asset, 1);
-        if !std::mem::replace(&mut self.is_changed[index], true) {
-            self.changed.push(asset);
-        }
+        self.mark_changed(asset);
         let (to, from) = (self.network.upstream_to[index], self.network.upstream_from[index]);
         self.arrive(to, after.to - before.to, EnergyCo2::default());
         self.arrive(from, EnergyCo2::default(), after.from - before.from);

@@ -1,25 +1,48 @@
 //! The allocation's main loop: owners take turns, and each serves its contracts and pools in merit order.
 
 use crate::accounts::Accounts;
-use crate::apportion::apportion_in;
+use crate::apportion::{apportion_in, fixed_total};
 use crate::flows::EnergyCo2;
 use crate::network::{Network, Trade};
-use crate::precedence::Precedence;
+use crate::precedence::{Position, Precedence};
+use crate::quantities::quantities;
 use crate::resale::ResaleDemand;
 use crate::turn_order::turn_order;
-use crate::types::{Delivered, Delivery, Direction, Reason, Values};
+use crate::types::{Delivered, Delivery, Direction, Reason, Rules, Values};
 
-/// Shares are given in millionths.
-const FULL_SHARE: i128 = 1_000_000;
+/// Allocates an epoch. The lengths of `values` must fit the network.
+pub(crate) fn run(rules: Rules, network: &Network, values: &Values) -> Vec<Delivered> {
+    let turns = turn_order(network, values.epoch);
+    let mut accounts = Accounts::new(network, values);
+    let (given, resale) = match rules {
+        Rules::Two => (None, ResaleDemand::new(network, &values.caps)),
+        Rules::Three => {
+            let given = quantities(network, values, &mut accounts, &turns);
+            accounts.reset(values);
+            (Some(given), ResaleDemand::default())
+        }
+    };
+    accounts.propagate_all();
+    let allocator = Allocator {
+        network,
+        values,
+        accounts,
+        given,
+        resale,
+        delivered: vec![None; network.trades.len()],
+    };
+    allocator.run(&turns)
+}
 
-pub(crate) struct Allocator<'a> {
+struct Allocator<'a> {
     network: &'a Network,
     values: &'a Values,
     accounts: Accounts<'a>,
+    /// Under rules 3, the energy of the non-firm contracts. One that is below `load_min` delivers nothing.
+    given: Option<Vec<i64>>,
+    /// Empty under rules 3.
     resale: ResaleDemand,
     delivered: Vec<Option<Served>>,
-    /// Per (seller, buyer) pair, the energy sold so far.
-    sold: Vec<i128>,
 }
 
 /// The result for a served contract.
@@ -30,36 +53,10 @@ struct Served {
     reason: Option<Reason>,
 }
 
-/// The two sides of a contract at the moment it is evaluated.
-struct Position {
-    /// The seller's supply.
-    supply: i128,
-    /// The buyer's demand.
-    demand: i128,
-}
-
-impl<'a> Allocator<'a> {
-    pub(crate) fn new(network: &'a Network, values: &'a Values) -> Allocator<'a> {
-        let mut allocator = Allocator {
-            network,
-            values,
-            accounts: Accounts::new(network, values),
-            resale: ResaleDemand::new(network, &values.caps),
-            delivered: vec![None; network.trades.len()],
-            sold: vec![0; network.pairs],
-        };
-        for (trade, cap) in network.trades.iter().zip(&values.caps) {
-            if trade.is_firm() && *cap >= trade.terms.load_min {
-                allocator.book_firm(trade, (*cap).into());
-            }
-        }
-        allocator.accounts.propagate_all();
-        allocator
-    }
-
-    pub(crate) fn run(mut self) -> Vec<Delivered> {
-        for owner in turn_order(self.network, self.values.epoch) {
-            self.turn(owner);
+impl Allocator<'_> {
+    fn run(mut self, turns: &[u32]) -> Vec<Delivered> {
+        for owner in turns {
+            self.turn(*owner);
         }
         let served = self.delivered.into_iter().map(Option::unwrap_or_default);
         served
@@ -70,20 +67,6 @@ impl<'a> Allocator<'a> {
                 reason: served.reason,
             })
             .collect()
-    }
-
-    /// Books a firm contract and its counter before the first turn. Its CO2 is assigned in the owner's turn.
-    fn book_firm(&mut self, trade: &Trade, energy: i128) {
-        let partner = self.accounts.prepare(trade.terms.partner);
-        partner.flows.got.energy += trade.sign() * energy;
-        partner.unknown += trade.sign() * energy;
-        let owner = self.accounts.prepare(trade.terms.owner);
-        owner.own -= trade.sign() * energy;
-        match trade.terms.direction {
-            Direction::To => owner.counters_to.energy += energy,
-            Direction::From => owner.counters_from.energy += energy,
-        }
-        self.sold[trade.pair as usize] += energy;
     }
 
     fn turn(&mut self, owner: u32) {
@@ -108,14 +91,12 @@ impl<'a> Allocator<'a> {
         let cap = i128::from(self.values.caps[number]);
         let energy = if trade.is_firm() {
             cap
+        } else if let Some(given) = &self.given {
+            given[number].into()
         } else {
             let position = self.evaluate_detached(trade);
             let sells = position.supply.min(cap);
-            let takes_all = part.is_none()
-                && trade.terms.delivery == Delivery::AsAvailable
-                && trade.terms.direction == Direction::To
-                && !self.returns_to_owner(trade);
-            if takes_all {
+            if self.accounts.ignores_demand(trade) {
                 sells
             } else {
                 sells.min(position.demand).min(part.unwrap_or(cap))
@@ -142,11 +123,6 @@ impl<'a> Allocator<'a> {
             reason,
             ..Served::default()
         });
-    }
-
-    /// Whether the partner's surplus reaches the owner, or the partner has already sold to the owner.
-    fn returns_to_owner(&self, trade: &Trade) -> bool {
-        trade.reaches_owner || trade.reverse.is_some_and(|pair| self.sold[pair as usize] > 0)
     }
 
     /// Applies a delivery to the accounts of partner and owner.
@@ -176,7 +152,7 @@ impl<'a> Allocator<'a> {
             }
         });
         if !firm {
-            self.sold[trade.pair as usize] += amount.energy;
+            self.accounts.record_sale(trade, amount.energy);
         }
     }
 
@@ -199,48 +175,28 @@ impl<'a> Allocator<'a> {
     /// Whether supply and demand are just the two sides' own surplus and deficit. This is the fast path for the common contract
     /// between a roof and a flat.
     fn is_independent(&self, trade: &Trade) -> bool {
-        let traded = |asset: u32| self.accounts.traded(asset);
         trade.between_leaves
             && self.resale.has_no_customers(trade.buyer)
-            && self
-                .network
-                .receivers(trade.seller)
-                .all(|asset| traded(asset)[0] == 0)
-            && self
-                .network
-                .suppliers(trade.buyer)
-                .all(|asset| traded(asset)[1] == 0)
+            && !self.accounts.has_traded_above(trade)
     }
 
     /// Returns the seller's supply and the buyer's demand, including resale to the buyer's customers other than `except`.
     fn evaluate(&mut self, trade: &Trade, except: Option<u32>) -> Position {
         self.accounts.propagate();
         let network = self.network;
-        let (seller, buyer) = (trade.seller, trade.buyer);
         let precedence = Precedence::new(network, &self.accounts, trade);
-        let surplus = |asset: u32| precedence.surplus(network, &self.accounts, asset);
-        let sold_above = network
-            .receivers(seller)
-            .take_while(|asset| *asset != buyer)
-            .map(|asset| self.accounts.of(asset).sold.min(-surplus(asset)))
-            .fold(0, i128::max);
-        let bought_above = network
-            .suppliers(buyer)
-            .take_while(|asset| *asset != seller)
-            .map(|asset| self.accounts.of(asset).bought.min(surplus(asset)))
-            .fold(0, i128::max);
-        let (sells, deficit) = (surplus(seller) - sold_above, -surplus(buyer) - bought_above);
+        let own = precedence.position(network, &self.accounts, trade);
         let others = self.resale.of(
             network,
             &mut self.accounts,
             &precedence,
-            buyer,
+            trade.buyer,
             except,
             trade.terms.price,
         );
         Position {
-            supply: sells.max(0),
-            demand: (deficit + others).max(0),
+            supply: own.supply.max(0),
+            demand: (own.demand + others).max(0),
         }
     }
 
@@ -260,6 +216,9 @@ impl<'a> Allocator<'a> {
             })
             .map(|(number, _)| number)
             .collect();
+        if self.given.is_some() {
+            return pool.into_iter().for_each(|number| self.serve(number, None));
+        }
         let sells = first.direction == Direction::To;
         let mut avail = 0;
         for number in &pool {
@@ -267,15 +226,8 @@ impl<'a> Allocator<'a> {
             avail = avail.max(if sells { position.supply } else { position.demand });
         }
         let (total, weights) = if by_key(first.delivery) {
-            let share = |number: &usize| match trades[*number].terms.delivery {
-                Delivery::SharedByKey(share) => i128::from(share),
-                _ => 0,
-            };
-            let shares: Vec<i128> = pool.iter().map(share).collect();
-            let sum: i128 = shares.iter().sum();
-            // Shares that miss 1 only by rounding, such as three times 0.333333, count as 1.
-            let all = FULL_SHARE - sum < i128::try_from(pool.len()).unwrap_or(FULL_SHARE);
-            (if all { avail } else { avail * sum / FULL_SHARE }, shares)
+            let shares: Vec<i128> = pool.iter().filter_map(|number| trades[*number].share()).collect();
+            (fixed_total(avail, &shares), shares)
         } else {
             let mut needs = Vec::with_capacity(pool.len());
             for number in &pool {

@@ -4,6 +4,21 @@ use std::cmp::Reverse;
 use std::iter::Sum;
 use std::ops::{Add, Div, Mul, Rem, Sub};
 
+/// Shares are given in millionths.
+const FULL_SHARE: i128 = 1_000_000;
+
+/// Returns how much of `available` a pool with these fixed shares divides.
+pub(crate) fn fixed_total(available: i128, shares: &[i128]) -> i128 {
+    let sum: i128 = shares.iter().sum();
+    // Shares that miss 1 only by rounding, such as three times 0.333333, count as 1.
+    let all = FULL_SHARE - sum < i128::try_from(shares.len()).unwrap_or(FULL_SHARE);
+    if all {
+        available
+    } else {
+        available * sum / FULL_SHARE
+    }
+}
+
 /// The integer widths that apportionment runs in.
 pub(crate) trait Integer:
     Copy

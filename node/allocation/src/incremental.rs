@@ -6,10 +6,10 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::allocator::Allocator;
+use crate::allocator;
 use crate::components::Components;
 use crate::network::InputError;
-use crate::types::{Delivered, Flow, Terms, Values};
+use crate::types::{Delivered, Flow, Rules, Terms, Values};
 
 /// A component's values.
 #[derive(Clone, Debug)]
@@ -26,6 +26,7 @@ struct State {
 #[derive(Clone, Debug, Default)]
 pub struct IncrementalAllocation {
     components: Arc<Components>,
+    rules: Rules,
     states: Vec<State>,
     /// The number of stale components, and a list that includes them all.
     stale: usize,
@@ -81,6 +82,7 @@ impl IncrementalAllocation {
         });
         let count = components.all.len();
         Ok(IncrementalAllocation {
+            rules: Rules::Two,
             states: states.collect(),
             components,
             stale: count,
@@ -89,6 +91,16 @@ impl IncrementalAllocation {
             released: false,
             delivered: vec![Delivered::default(); contracts],
         })
+    }
+
+    /// Allocates under these rules instead of rules 2. All components become stale.
+    #[must_use]
+    pub fn under(mut self, rules: Rules) -> IncrementalAllocation {
+        self.rules = rules;
+        self.states.iter_mut().for_each(|state| state.stale = true);
+        self.stale = self.states.len();
+        self.changed = (0..self.stale).collect();
+        self
     }
 
     /// Adds to an asset's metered generation and consumption.
@@ -155,7 +167,7 @@ impl IncrementalAllocation {
         }
         self.stale -= 1;
         // `of` has checked the lengths, so this can't fail.
-        let allocated = Allocator::new(&component.network, &state.values).run();
+        let allocated = allocator::run(self.rules, &component.network, &state.values);
         for (index, delivered) in component.members.contracts.iter().zip(allocated) {
             self.delivered[*index as usize] = delivered;
         }

@@ -1,11 +1,11 @@
-//! The allocation of rules 2 (docs/rules.md, "Allocation"): what each contract delivers in an epoch.
+//! The allocation (docs/rules.md, "Allocation"): what each contract delivers in an epoch.
 //!
-//! [`allocate`] takes a [`Network`], built from the [`Terms`] (upstreams and contracts), and the metered [`Values`], and returns
+//! [`allocate_under`] takes a [`Network`], built from the [`Terms`] (upstreams and contracts), and the metered [`Values`], and returns
 //! one [`Delivered`] per contract. It is a pure function of numbers: no ids, bookings, seals, clock or I/O.
 //!
 //! Contract owners take turns (`turn_order`). In its turn an owner serves its contracts in merit order (`allocator`), and every
-//! asset's flows are updated incrementally (`accounts`). The cost is therefore roughly proportional to the number of contracts
-//! and of assets above their parties, even if many contracts share one party.
+//! asset's flows are updated incrementally (`accounts`). Under rules 2 the turns determine energy and CO2. Under rules 3 the energy
+//! is determined beforehand, priority by priority (`quantities`), and the turns only add the CO2.
 
 mod accounts;
 mod allocator;
@@ -17,6 +17,7 @@ mod incremental;
 mod multimap;
 mod network;
 mod precedence;
+mod quantities;
 mod resale;
 mod turn_order;
 mod types;
@@ -28,16 +29,28 @@ pub use components::Components;
 pub use incremental::IncrementalAllocation;
 pub use network::{InputError, Network};
 pub use turn_order::splitmix64;
-pub use types::{Contract, Delivered, Delivery, Direction, Flow, ROOT, Reason, Terms, Values};
+pub use types::{Contract, Delivered, Delivery, Direction, Flow, ROOT, Reason, Rules, Terms, Values};
+
+/// [`allocate_under`] rules 2.
+///
+/// # Errors
+/// As [`allocate_under`].
+pub fn allocate(network: &Network, values: &Values) -> Result<Vec<Delivered>, InputError> {
+    allocate_under(Rules::Two, network, values)
+}
 
 /// Returns what each contract of the network delivers, in the order of [`Terms::contracts`].
 ///
 /// # Errors
 /// [`InputError::Length`] unless `values` has one entry per asset in `made` and `used`, and one per contract in `caps`.
-pub fn allocate(network: &Network, values: &Values) -> Result<Vec<Delivered>, InputError> {
+pub fn allocate_under(
+    rules: Rules,
+    network: &Network,
+    values: &Values,
+) -> Result<Vec<Delivered>, InputError> {
     let (assets, contracts) = (network.order.len(), network.trades.len());
     if [values.made.len(), values.used.len()] != [assets; 2] || values.caps.len() != contracts {
         return Err(InputError::Length);
     }
-    Ok(allocator::Allocator::new(network, values).run())
+    Ok(allocator::run(rules, network, values))
 }

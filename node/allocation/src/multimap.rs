@@ -27,8 +27,18 @@ impl Multimap {
     }
 
     pub(crate) fn of(&self, key: u32) -> &[u32] {
+        &self.members[self.range(key)]
+    }
+
+    /// The positions of a key's members in [`Self::members`].
+    pub(crate) fn range(&self, key: u32) -> std::ops::Range<usize> {
         let key = key as usize;
-        &self.members[self.offsets[key] as usize..self.offsets[key + 1] as usize]
+        self.offsets[key] as usize..self.offsets[key + 1] as usize
+    }
+
+    /// All members, by key.
+    pub(crate) fn members(&self) -> &[u32] {
+        &self.members
     }
 
     /// Every key with each of its members.

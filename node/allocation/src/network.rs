@@ -82,6 +82,18 @@ impl Trade {
         self.terms.delivery == Delivery::Firm
     }
 
+    pub(crate) fn is_as_available_sale(&self) -> bool {
+        self.terms.delivery == Delivery::AsAvailable && self.terms.direction == Direction::To
+    }
+
+    /// Returns the fixed share in millionths, if there is one.
+    pub(crate) fn share(&self) -> Option<i128> {
+        match self.terms.delivery {
+            Delivery::SharedByKey(share) => Some(share.into()),
+            _ => None,
+        }
+    }
+
     /// Returns 1 if the partner receives the energy, −1 if it supplies it.
     pub(crate) fn sign(&self) -> i128 {
         match self.terms.direction {
@@ -179,9 +191,9 @@ impl Network {
             Direction::To => (owner, partner),
             Direction::From => (partner, owner),
         };
-        let upper = if above.of(self, owner).contains(&partner) {
+        let upper = if above.of(self.upstreams(), owner).contains(&partner) {
             Some(partner)
-        } else if above.of(self, partner).contains(&owner) {
+        } else if above.of(self.upstreams(), partner).contains(&owner) {
             Some(owner)
         } else {
             None
@@ -241,6 +253,10 @@ impl Network {
         self.siblings = siblings;
     }
 
+    pub(crate) fn upstreams(&self) -> [&[u32]; 2] {
+        [&self.upstream_from, &self.upstream_to]
+    }
+
     /// Returns the asset's `upstream_to` chain, nearest first.
     pub(crate) fn receivers(&self, asset: u32) -> impl Iterator<Item = u32> {
         chain(&self.upstream_to, asset)
@@ -277,15 +293,12 @@ impl Ancestors {
     }
 
     /// Returns every asset above this one, through either upstream, once each.
-    pub(crate) fn of(&mut self, network: &Network, asset: u32) -> &[u32] {
+    pub(crate) fn of(&mut self, upstreams: [&[u32]; 2], asset: u32) -> &[u32] {
         self.search += 1;
         self.found.clear();
         let (mut next, mut index) = (asset, 0);
         loop {
-            for up in [
-                network.upstream_from[next as usize],
-                network.upstream_to[next as usize],
-            ] {
+            for up in upstreams.map(|column| column[next as usize]) {
                 if up != ROOT && self.found_by[up as usize] != self.search {
                     self.found_by[up as usize] = self.search;
                     self.found.push(up);

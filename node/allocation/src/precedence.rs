@@ -1,10 +1,18 @@
-//! Contracted parties take precedence over uncontracted ones (step 5 of the allocation).
+//! Contracted parties take precedence over uncontracted ones, and nothing is sold twice (docs/rules.md, "Supply and demand").
 
 use crate::accounts::Accounts;
 use crate::network::{Network, Trade};
 use crate::types::ROOT;
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
+
+/// The two sides of a contract at the moment it is evaluated.
+pub(crate) struct Position {
+    /// The seller's supply.
+    pub(crate) supply: i128,
+    /// The buyer's demand.
+    pub(crate) demand: i128,
+}
 
 /// The change in each asset's surplus while the competing assets are detached. Energy only; the accounts are not modified.
 #[derive(Debug, Default)]
@@ -77,6 +85,26 @@ impl Precedence {
             self.delta.get(&network.rank[asset as usize])
         };
         accounts.of(asset).surplus() + delta.copied().unwrap_or(0)
+    }
+
+    /// Returns the seller's surplus and the buyer's deficit, less what assets above them have traded of it. Both may be negative.
+    pub(crate) fn position(&self, network: &Network, accounts: &Accounts<'_>, trade: &Trade) -> Position {
+        let (seller, buyer) = (trade.seller, trade.buyer);
+        let surplus = |asset: u32| self.surplus(network, accounts, asset);
+        let sold_above = network
+            .receivers(seller)
+            .take_while(|asset| *asset != buyer)
+            .map(|asset| accounts.of(asset).sold.min(-surplus(asset)))
+            .fold(0, i128::max);
+        let bought_above = network
+            .suppliers(buyer)
+            .take_while(|asset| *asset != seller)
+            .map(|asset| accounts.of(asset).bought.min(surplus(asset)))
+            .fold(0, i128::max);
+        Position {
+            supply: surplus(seller) - sold_above,
+            demand: -surplus(buyer) - bought_above,
+        }
     }
 
     /// Returns the assets whose surplus changes.

@@ -1,4 +1,4 @@
-//! Resale demand: a reseller buys up to its customers' unmet demand.
+//! Resale demand under rules 2: a reseller buys up to its customers' unmet demand.
 //!
 //! A few customers are scanned one by one. For a seller with many, their demand is kept in prefix sums by price.
 
@@ -39,6 +39,7 @@ struct FenwickTree {
     tree: Vec<i128>,
 }
 
+#[derive(Default)]
 pub(crate) struct ResaleDemand {
     /// Sorted by seller, then by buyer.
     customers: Vec<Customer>,
@@ -141,7 +142,7 @@ impl ResaleDemand {
 
     /// Removes a served contract from the demand.
     pub(crate) fn served(&mut self, trade: usize) {
-        if let Some((offer, buyer)) = self.offer_of[trade] {
+        if let Some(&Some((offer, buyer))) = self.offer_of.get(trade) {
             self.offers[offer as usize].cap = 0;
             if !self.trees.is_empty() {
                 self.touch(buyer);
@@ -213,7 +214,7 @@ impl ResaleDemand {
 
     /// Updates the trees for the customers that changed.
     fn refresh(&mut self, accounts: &mut Accounts<'_>) {
-        for asset in accounts.take_changed() {
+        while let Some(asset) = accounts.pop_changed() {
             for place in 0..self.bought_by.of(asset).len() {
                 self.touch(self.bought_by.of(asset)[place]);
             }

@@ -1,13 +1,21 @@
-//! The order in which owners serve their contracts (step 3 of the allocation): energy arrives before it is resold, and demand is
+//! The order in which owners serve their contracts (docs/rules.md, "Turns"): energy arrives before it is resold, and demand is
 //! known before it is served. It depends on the terms and the epoch, but not on the values.
 //!
 //! Tests (a) to (c) are kept as counters that only decrease, so no turn has to re-evaluate all remaining owners.
 
 use crate::multimap::Multimap;
 use crate::network::{Ancestors, Network, Trade};
-use crate::types::{Delivery, Direction, ROOT};
+use crate::types::ROOT;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+
+/// The contracts whose owners take turns, with their parties and all assets above these. The fields are those of a [`Network`].
+pub(crate) struct Graph<'a> {
+    pub(crate) upstreams: [&'a [u32]; 2],
+    pub(crate) is_leaf: &'a [bool],
+    pub(crate) trades: &'a [Trade],
+    pub(crate) owned: &'a Multimap,
+}
 
 /// An owner's place in the queue.
 #[derive(Clone, Copy, Debug, Default)]
@@ -86,13 +94,13 @@ struct SupplyTest {
 
 impl SupplyTest {
     fn new(
-        network: &Network,
+        graph: &Graph<'_>,
         test: usize,
         counts: impl Fn(&Trade) -> bool,
         sells_for: &Multimap,
         ranks: &mut [Rank],
     ) -> SupplyTest {
-        let buyers = per_owner(network, |trade| counts(trade).then_some(trade.buyer));
+        let buyers = per_owner(graph, |trade| counts(trade).then_some(trade.buyer));
         let mut deliverers = vec![Deliverers::default(); ranks.len()];
         for (owner, buyer) in buyers.pairs() {
             deliverers[buyer as usize].owners += 1;
@@ -144,12 +152,12 @@ impl HierarchyTest {
     const TEST: usize = 2;
 
     /// Returns `None` if no party has assets below it, so that the test never holds.
-    fn new(network: &Network, ranks: &mut [Rank]) -> Option<HierarchyTest> {
-        if network.trades.iter().all(|trade| trade.between_leaves) {
+    fn new(graph: &Graph<'_>, ranks: &mut [Rank]) -> Option<HierarchyTest> {
+        if graph.trades.iter().all(|trade| trade.between_leaves) {
             return None;
         }
         let count = ranks.len();
-        let parties_of = per_owner(network, |trade| [trade.seller, trade.buyer]);
+        let parties_of = per_owner(graph, |trade| [trade.seller, trade.buyer]);
         let (mut parties, mut below, mut own_below) = (vec![0; count], vec![0; count], vec![0; count]);
         let (mut watched, mut above) = (vec![Vec::new(); count], Ancestors::new(count));
         for owner in parties_of.keys() {
@@ -157,16 +165,16 @@ impl HierarchyTest {
             for party in own {
                 parties[*party as usize] += 1;
                 let is_new = parties[*party as usize] == 1;
-                for upper in above.of(network, *party) {
+                for upper in above.of(graph.upstreams, *party) {
                     own_below[*upper as usize] += 1;
                     below[*upper as usize] += u32::from(is_new);
                 }
             }
-            for party in own.iter().filter(|party| !network.is_leaf[**party as usize]) {
+            for party in own.iter().filter(|party| !graph.is_leaf[**party as usize]) {
                 watched[*party as usize].push((own_below[*party as usize], owner));
             }
             for party in own {
-                for upper in above.of(network, *party) {
+                for upper in above.of(graph.upstreams, *party) {
                     own_below[*upper as usize] = 0;
                 }
             }
@@ -187,13 +195,13 @@ impl HierarchyTest {
         })
     }
 
-    fn remove(&mut self, owner: u32, network: &Network, queue: &mut Queue) {
+    fn remove(&mut self, owner: u32, graph: &Graph<'_>, queue: &mut Queue) {
         for party in self.parties_of.of(owner) {
             self.parties[*party as usize] -= 1;
             if self.parties[*party as usize] > 0 {
                 continue;
             }
-            for upper in self.above.of(network, *party) {
+            for upper in self.above.of(graph.upstreams, *party) {
                 let below = &mut self.below[*upper as usize];
                 *below -= 1;
                 while let Some((_, watcher)) = self.watched[*upper as usize].pop_if(|(own, _)| *own >= *below)
@@ -205,22 +213,32 @@ impl HierarchyTest {
     }
 }
 
-/// Returns the owners in the order of their turns.
+/// Returns the owners of all contracts in the order of their turns.
 pub(crate) fn turn_order(network: &Network, epoch: u64) -> Vec<u32> {
-    let count = network.order.len();
-    let by_position = by_priority(network, epoch);
+    let graph = Graph {
+        upstreams: network.upstreams(),
+        is_leaf: &network.is_leaf,
+        trades: &network.trades,
+        owned: &network.owned,
+    };
+    order_owners(&graph, by_priority(network, epoch))
+}
+
+/// Orders the owners by tests (a) to (c), and then as in `by_position`.
+pub(crate) fn order_owners(graph: &Graph<'_>, by_position: Vec<u32>) -> Vec<u32> {
+    let count = graph.is_leaf.len();
     let mut ranks = vec![Rank::default(); count];
     for (owner, position) in by_position.iter().zip(0..) {
         ranks[*owner as usize].position = position;
     }
     // Per asset, the owners of contracts in which it is the seller.
-    let sellers = per_owner(network, |trade| [trade.seller]);
+    let sellers = per_owner(graph, |trade| [trade.seller]);
     let sells_for = Multimap::new(count, sellers.pairs().map(|(owner, seller)| (seller, owner)));
     let mut supply = [
-        SupplyTest::new(network, 0, is_unconditional, &sells_for, &mut ranks),
-        SupplyTest::new(network, 1, |_| true, &sells_for, &mut ranks),
+        SupplyTest::new(graph, 0, is_unconditional, &sells_for, &mut ranks),
+        SupplyTest::new(graph, 1, |_| true, &sells_for, &mut ranks),
     ];
-    let mut hierarchy = HierarchyTest::new(network, &mut ranks);
+    let mut hierarchy = HierarchyTest::new(graph, &mut ranks);
     let keys = by_position
         .iter()
         .map(|owner| Reverse(ranks[*owner as usize].key()));
@@ -238,7 +256,7 @@ pub(crate) fn turn_order(network: &Network, epoch: u64) -> Vec<u32> {
             test.remove(owner, &sells_for, &mut queue);
         }
         if let Some(test) = &mut hierarchy {
-            test.remove(owner, network, &mut queue);
+            test.remove(owner, graph, &mut queue);
         }
     }
     order
@@ -251,7 +269,7 @@ fn by_priority(network: &Network, epoch: u64) -> Vec<u32> {
         let terms = own.map(|index| &network.trades[*index as usize].terms);
         let best = terms.map(|terms| (terms.priority, terms.age)).min();
         let (priority, age) = best.unwrap_or_default();
-        (priority, splitmix64((epoch << 32).wrapping_add(age)), owner)
+        (priority, tie_break(epoch, age), owner)
     };
     let mut owners: Vec<(i64, u64, u32)> = network.owned.keys().map(key).collect();
     owners.sort_unstable();
@@ -259,11 +277,11 @@ fn by_priority(network: &Network, epoch: u64) -> Vec<u32> {
 }
 
 /// Maps each owner to the distinct assets that `assets` returns for its contracts.
-fn per_owner<I: IntoIterator<Item = u32>>(network: &Network, assets: impl Fn(&Trade) -> I) -> Multimap {
-    let mut last_owner = vec![ROOT; network.order.len()];
-    let mut pairs = Vec::with_capacity(network.trades.len());
-    for (owner, index) in network.owned.pairs() {
-        for asset in assets(&network.trades[index as usize]) {
+fn per_owner<I: IntoIterator<Item = u32>>(graph: &Graph<'_>, assets: impl Fn(&Trade) -> I) -> Multimap {
+    let mut last_owner = vec![ROOT; graph.is_leaf.len()];
+    let mut pairs = Vec::with_capacity(graph.trades.len());
+    for (owner, index) in graph.owned.pairs() {
+        for asset in assets(&graph.trades[index as usize]) {
             if std::mem::replace(&mut last_owner[asset as usize], owner) != owner {
                 pairs.push((owner, asset));
             }
@@ -273,9 +291,12 @@ fn per_owner<I: IntoIterator<Item = u32>>(network: &Network, assets: impl Fn(&Tr
 }
 
 fn is_unconditional(trade: &Trade) -> bool {
-    let terms = &trade.terms;
-    terms.delivery == Delivery::Firm
-        || (terms.delivery == Delivery::AsAvailable && terms.direction == Direction::To)
+    trade.is_firm() || trade.is_as_available_sale()
+}
+
+/// The key that orders tied owners in an epoch, given the age of their oldest contract.
+pub(crate) fn tie_break(epoch: u64, age: u64) -> u64 {
+    splitmix64((epoch << 32).wrapping_add(age))
 }
 
 /// The SplitMix64 mixing function, which breaks ties between owners.

@@ -107,3 +107,14 @@ pub struct Delivered {
     /// Set if `energy` is 0.
     pub reason: Option<Reason>,
 }
+
+/// The version of the rules that determines the quantities.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Rules {
+    /// Each owner serves all its contracts in one turn, and buys ahead for its customers.
+    #[default]
+    Two,
+    /// Priorities hold across owners, and energy is bought for resale only as it is resold.
+    Three,
+}

@@ -1,5 +1,7 @@
 //! Tests of the allocation's public interface.
 
 mod common;
+mod examples;
+mod laws;
 mod random;
 mod vectors;

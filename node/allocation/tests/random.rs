@@ -1,17 +1,35 @@
 //! Compares the allocation with the oracle, which recomputes everything from scratch, on thousands of random communities.
 
 use crate::common::{generate, oracle};
-use gridseal_deal::{Network, allocate};
+use gridseal_deal::{Delivered, IncrementalAllocation, Network, Rules, Terms, Values, allocate_under};
+
+const RULES: [Rules; 2] = [Rules::Two, Rules::Three];
+
+fn allocate(rules: Rules, terms: &Terms, values: &Values) -> Vec<Delivered> {
+    allocate_under(rules, &Network::new(terms).expect("terms"), values).expect("values")
+}
+
+fn assert_matches(rules: Rules, (terms, values): &(Terms, Values)) {
+    assert_eq!(
+        allocate(rules, terms, values),
+        oracle::allocate(rules, terms, values),
+        "{rules:?}\n{terms:?}\n{values:?}"
+    );
+}
 
 fn compare(seeds: std::ops::Range<u64>, assets: u64, contracts: u64) {
     for seed in seeds {
-        let (terms, values) = generate::community(seed, assets, contracts);
-        let allocated = allocate(&Network::new(&terms).expect("terms"), &values).expect("values");
-        assert_eq!(
-            allocated,
-            oracle::allocate(&terms, &values),
-            "seed {seed} of {assets}, {contracts}\n{terms:?}\n{values:?}"
-        );
+        for rules in RULES {
+            assert_matches(rules, &generate::community(seed, assets, contracts));
+        }
+    }
+}
+
+#[test]
+fn markets_with_traders_match_the_oracle() {
+    for seed in 0..4000 {
+        assert_matches(Rules::Three, &generate::market(seed));
+        assert_matches(Rules::Three, &generate::nested_market(seed));
     }
 }
 
@@ -28,16 +46,20 @@ fn larger_communities_match_the_oracle() {
 }
 
 #[test]
-fn the_order_of_assets_changes_nothing() {
+fn reordering_assets_and_splitting_into_components_change_nothing() {
     for seed in 0..20_000 {
         let (terms, values) = generate::community(seed, 12, 16);
         let (other_terms, other_values) = generate::shuffled(seed, &terms, &values);
-        let allocate =
-            |terms, values| allocate(&Network::new(terms).expect("terms"), values).expect("values");
-        assert_eq!(
-            allocate(&terms, &values),
-            allocate(&other_terms, &other_values),
-            "seed {seed}\n{terms:?}\n{values:?}"
-        );
+        for rules in RULES {
+            let mut split = IncrementalAllocation::new(&other_terms, &other_values)
+                .expect("terms")
+                .under(rules);
+            split.refresh();
+            assert_eq!(
+                allocate(rules, &terms, &values),
+                split.delivered(),
+                "{rules:?}, seed {seed}\n{terms:?}\n{values:?}"
+            );
+        }
     }
 }

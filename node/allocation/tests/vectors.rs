@@ -1,7 +1,7 @@
 //! Checks the allocation against the test vectors: what each contract and its counter book in a sealed epoch.
 
 use crate::common::{oracle, vectors};
-use gridseal_deal::{Network, allocate};
+use gridseal_deal::{Network, Rules, allocate, allocate_under};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -24,9 +24,16 @@ fn the_allocation_matches_every_vector() {
                 let delivered = allocate(&Network::new(&terms).expect("terms"), &values).expect("values");
                 assert_eq!(
                     delivered,
-                    oracle::allocate(&terms, &values),
+                    oracle::allocate(Rules::Two, &terms, &values),
                     "{name} step {number}: the oracle differs"
                 );
+                let newer = allocate_under(Rules::Three, &Network::new(&terms).expect("terms"), &values)
+                    .expect("values");
+                if newer != delivered {
+                    mismatches.push(format!(
+                        "{name} step {number}: rules 3 give {newer:?}, not {delivered:?}"
+                    ));
+                }
                 for seal in step["expect"]["seals"].as_array().expect("seals") {
                     for served in seal["contracts"].as_array().expect("contracts") {
                         let Some(place) = ids.iter().position(|id| served["contractId"] == *id) else {

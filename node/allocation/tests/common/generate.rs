@@ -146,3 +146,93 @@ pub(crate) fn community(seed: u64, assets: u64, contracts: u64) -> (Terms, Value
     }
     (terms, values)
 }
+
+/// Three to nine parties, none below another, that trade densely. Some have their meter below them, and up to two are traders.
+pub(crate) fn market(seed: u64) -> (Terms, Values) {
+    let mut rng = Rng(gridseal_deal::splitmix64(seed));
+    let (parties, traders) = (3 + rng.below(7), rng.below(3));
+    let (mut terms, mut values) = (
+        Terms::default(),
+        Values {
+            epoch: rng.below(1 << 40),
+            ..Values::default()
+        },
+    );
+    let scale = rng.pick(&[12, 1000, 1000]);
+    terms.upstream_to = vec![ROOT; parties as usize];
+    terms
+        .upstream_to
+        .extend((0..rng.below(3)).map(|_| rng.below(parties) as u32));
+    terms.upstream_from = terms.upstream_to.clone();
+    for asset in 0..terms.upstream_to.len() as u64 {
+        let energy = if asset < traders && !rng.one_in(4) {
+            0
+        } else {
+            rng.amount(scale)
+        };
+        let mut flows = [
+            Flow {
+                energy,
+                co2: rng.amount(scale),
+            },
+            Flow::default(),
+        ];
+        flows.rotate_left(rng.below(2) as usize);
+        values.made.push(flows[0]);
+        values.used.push(flows[1]);
+    }
+    let (priorities, prices, has_minimums) = (1 + rng.below(3), 1 + rng.below(3), rng.one_in(3));
+    // A few kinds per market, so that pools have several contracts.
+    let kinds: Vec<u64> = (0..=rng.below(5)).map(|_| rng.below(5)).collect();
+    for age in 0..=rng.below(3 * parties) {
+        let among = if traders > 0 && !rng.one_in(5) {
+            traders
+        } else {
+            parties
+        };
+        let one = rng.below(among);
+        let other = (one + 1 + rng.below(parties - 1)) % parties;
+        let (owner, partner) = if rng.one_in(4) { (other, one) } else { (one, other) };
+        let delivery = match rng.pick(&kinds) {
+            0 => Delivery::AsAvailable,
+            1 => Delivery::SharedByNeed,
+            2 => Delivery::SharedByKey(rng.pick(&[100_000, 333_333, 500_000, 1_000_000])),
+            3 if rng.one_in(3) => Delivery::Firm,
+            _ => Delivery::Matched,
+        };
+        terms.contracts.push(Contract {
+            owner: owner as u32,
+            partner: partner as u32,
+            direction: rng.pick(&[Direction::From, Direction::To]),
+            delivery,
+            priority: 1 + rng.amount(priorities),
+            age,
+            load_min: if has_minimums && rng.one_in(2) {
+                rng.amount(scale / 2)
+            } else {
+                0
+            },
+            price: rng.amount(prices) - 1,
+        });
+        let is_capped = delivery == Delivery::Firm || rng.one_in(4);
+        values.caps.push(if is_capped {
+            rng.amount(scale / 2)
+        } else {
+            1_000_000
+        });
+    }
+    (terms, values)
+}
+
+/// A [`market`] in which some parties are below others.
+pub(crate) fn nested_market(seed: u64) -> (Terms, Values) {
+    let ((mut terms, values), mut rng) = (market(seed), Rng(gridseal_deal::splitmix64(!seed)));
+    for asset in 1..terms.upstream_to.len() {
+        if rng.one_in(3) {
+            let upstream = rng.below(asset as u64) as u32;
+            terms.upstream_from[asset] = rng.pick(&[upstream, upstream, upstream, 0, ROOT]);
+            terms.upstream_to[asset] = rng.pick(&[upstream, upstream, upstream, 0, ROOT]);
+        }
+    }
+    (terms, values)
+}

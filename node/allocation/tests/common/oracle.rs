@@ -1,9 +1,9 @@
 //! Runs the same input through the oracle, which follows docs/rules.md literally.
 
 use checkers::oracle::allocation::{self as oracle, Community, Mix};
-use gridseal_deal::{Delivered, Delivery, Direction, Flow, ROOT, Reason, Terms, Values};
+use gridseal_deal::{Delivered, Delivery, Direction, Flow, ROOT, Reason, Rules, Terms, Values};
 
-pub(crate) fn allocate(terms: &Terms, values: &Values) -> Vec<Delivered> {
+pub(crate) fn community(terms: &Terms, values: &Values) -> Community {
     let place = |asset: u32| (asset != ROOT).then_some(asset as usize);
     let column = |upstreams: &[u32]| upstreams.iter().map(|asset| place(*asset)).collect();
     let mix = |flow: &Flow| Mix {
@@ -11,7 +11,7 @@ pub(crate) fn allocate(terms: &Terms, values: &Values) -> Vec<Delivered> {
         co2: flow.co2.into(),
     };
     let contracts = terms.contracts.iter().zip(&values.caps);
-    let community = Community {
+    Community {
         epoch: values.epoch,
         upstream_from: column(&terms.upstream_from),
         upstream_to: column(&terms.upstream_to),
@@ -36,7 +36,10 @@ pub(crate) fn allocate(terms: &Terms, values: &Values) -> Vec<Delivered> {
                 cap: (*cap).into(),
             })
             .collect(),
-    };
+    }
+}
+
+pub(crate) fn allocate(rules: Rules, terms: &Terms, values: &Values) -> Vec<Delivered> {
     let narrow = |figure: i128| i64::try_from(figure).expect("in range");
     let delivered = |of: oracle::Delivered| Delivered {
         energy: narrow(of.trade.energy),
@@ -48,5 +51,12 @@ pub(crate) fn allocate(terms: &Terms, values: &Values) -> Vec<Delivered> {
             _ => Reason::BelowLoadMin,
         }),
     };
-    oracle::deal(&community).into_iter().map(delivered).collect()
+    let allocate = match rules {
+        Rules::Two => oracle::deal,
+        _ => checkers::oracle::quantities::allocate,
+    };
+    allocate(&community(terms, values))
+        .into_iter()
+        .map(delivered)
+        .collect()
 }

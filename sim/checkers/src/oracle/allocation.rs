@@ -1,5 +1,6 @@
-//! The allocation ("the deal" of docs/rules.md, section 10), followed literally and recomputed from scratch at every step.
+//! The allocation of rules 2 (docs/earlier-rules.md), followed literally and recomputed from scratch at every step.
 //!
+//! Rules 3 take their quantities from [`super::quantities`], and everything else from here.
 //! Assets are indexes into columns, so that results can be compared directly with the product's allocation.
 
 use std::collections::BTreeSet;
@@ -204,18 +205,20 @@ impl State {
     }
 }
 
-struct Deal<'a> {
+pub(super) struct Deal<'a> {
     of: &'a Community,
     /// From the bottom to the top.
     order: Vec<usize>,
     state: Vec<State>,
+    /// Under rules 3, the quantities of non-firm contracts, before `load_min` is applied.
+    given: Option<Vec<i128>>,
 }
 
-fn seller(c: &Contract) -> usize {
+pub(super) fn seller(c: &Contract) -> usize {
     if c.sells { c.owner } else { c.partner }
 }
 
-fn buyer(c: &Contract) -> usize {
+pub(super) fn buyer(c: &Contract) -> usize {
     if c.sells { c.partner } else { c.owner }
 }
 
@@ -224,13 +227,20 @@ fn sign(c: &Contract) -> i128 {
     if c.sells { 1 } else { -1 }
 }
 
-fn firm(c: &Contract) -> bool {
+pub(super) fn firm(c: &Contract) -> bool {
     c.delivery == Delivery::Firm
 }
 
-/// What each contract delivers.
+/// What each contract delivers under rules 2.
 pub fn deal(of: &Community) -> Vec<Delivered> {
-    let mut deal = Deal::new(of);
+    take_turns(of, None)
+}
+
+pub(super) fn take_turns(of: &Community, given: Option<Vec<i128>>) -> Vec<Delivered> {
+    let mut deal = Deal {
+        given,
+        ..Deal::new(of)
+    };
     let mut to_come: Set = of.contracts.iter().map(|c| c.owner).collect();
     while let Some(owner) = deal.next(&to_come) {
         to_come.remove(&owner);
@@ -245,7 +255,7 @@ pub fn deal(of: &Community) -> Vec<Delivered> {
 }
 
 impl<'a> Deal<'a> {
-    fn new(of: &'a Community) -> Deal<'a> {
+    pub(super) fn new(of: &'a Community) -> Deal<'a> {
         // Whoever stands above another is at least one higher than he.
         let mut height = vec![0_usize; of.made.len()];
         let mut rises = true;
@@ -275,8 +285,28 @@ impl<'a> Deal<'a> {
         Deal {
             of,
             order,
+            given: None,
             state: of.contracts.iter().map(state).collect(),
         }
+    }
+
+    /// Sets a contract's energy, with its counter. From then on it doesn't add to its seller's demand.
+    pub(super) fn set_energy(&mut self, number: usize, energy: i128) {
+        self.state[number] = State {
+            energy,
+            served: true,
+            counter: true,
+            ..State::default()
+        };
+    }
+
+    pub(super) fn energy(&self, number: usize) -> i128 {
+        self.state[number].energy
+    }
+
+    /// An asset's surplus while nothing is detached.
+    pub(super) fn surplus(&self, asset: usize) -> i128 {
+        self.left(&self.figures(&Set::new()), asset)
     }
 
     fn contracts(&self) -> impl Iterator<Item = (usize, &'a Contract)> + use<'a> {
@@ -292,7 +322,7 @@ impl<'a> Deal<'a> {
     }
 
     /// Everything above, on any way up.
-    fn above(&self, asset: usize) -> Set {
+    pub(super) fn above(&self, asset: usize) -> Set {
         let mut found = Set::new();
         let mut stack = vec![asset];
         while let Some(asset) = stack.pop() {
@@ -306,7 +336,7 @@ impl<'a> Deal<'a> {
     }
 
     /// One way up, without the asset itself.
-    fn chain(&self, asset: usize, up: impl Fn(usize) -> Option<usize>) -> Vec<usize> {
+    pub(super) fn chain(&self, asset: usize, up: impl Fn(usize) -> Option<usize>) -> Vec<usize> {
         std::iter::successors(up(asset), |asset| up(*asset)).collect()
     }
 
@@ -372,7 +402,7 @@ impl<'a> Deal<'a> {
             .min_by_key(|owner| self.questions(*owner, to_come))
     }
 
-    fn questions(&self, owner: usize, to_come: &Set) -> (bool, bool, bool, i64, u64) {
+    pub(super) fn questions(&self, owner: usize, to_come: &Set) -> (bool, bool, bool, i64, u64) {
         let own: Vec<&Contract> = self
             .contracts()
             .map(|(_, c)| c)
@@ -451,6 +481,11 @@ impl<'a> Deal<'a> {
             _ => matched,
         };
         let energy = part.map_or(energy, |part| energy.min(part));
+        let energy = self
+            .given
+            .as_ref()
+            .filter(|_| !firm(&c))
+            .map_or(energy, |given| given[number]);
         let reason = if cap == 0 {
             Some("fulfilled")
         } else if energy == 0 {
@@ -470,7 +505,7 @@ impl<'a> Deal<'a> {
     }
 
     /// "The partner's surplus reaches the owner, or the partner has sold to the owner in this deal."
-    fn comes_back(&self, c: &Contract) -> bool {
+    pub(super) fn comes_back(&self, c: &Contract) -> bool {
         let reaches = self.chain(c.partner, |asset| self.to(asset)).contains(&c.owner);
         reaches
             || self.contracts().any(|(number, other)| {
@@ -479,7 +514,7 @@ impl<'a> Deal<'a> {
     }
 
     /// What the seller can sell and what the buyer can use.
-    fn read(&self, number: usize, for_pool: bool) -> (i128, i128) {
+    pub(super) fn read(&self, number: usize, for_pool: bool) -> (i128, i128) {
         let c = &self.of.contracts[number];
         let (seller, buyer) = (seller(c), buyer(c));
         let mut out = Set::from([c.owner]);
@@ -635,7 +670,7 @@ impl<'a> Deal<'a> {
     }
 }
 
-fn apportion(total: i128, weights: &[i128], epoch: u64) -> Vec<i128> {
+pub(super) fn apportion(total: i128, weights: &[i128], epoch: u64) -> Vec<i128> {
     let sum: i128 = weights.iter().sum();
     if sum == 0 {
         return vec![0; weights.len()];
@@ -658,7 +693,7 @@ fn apportion(total: i128, weights: &[i128], epoch: u64) -> Vec<i128> {
     parts
 }
 
-fn splitmix64(number: u64) -> u64 {
+pub(super) fn splitmix64(number: u64) -> u64 {
     let x = number.wrapping_add(0x9E37_79B9_7F4A_7C15);
     let x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     let x = (x ^ (x >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);

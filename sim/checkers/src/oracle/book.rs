@@ -664,7 +664,12 @@ impl Book {
         let mut voters = self.configs.iter().flatten();
         let unaware = |node: &u64| self.known_rules.get(node).is_none_or(|known| *known < rules);
         if wanted > self.oracle.in_force && voters.any(unaware) {
-            return Answer::Refused("rules_unknown_to".to_owned());
+            let code = if wanted == Rules::Two {
+                "rules_unknown_to"
+            } else {
+                "out_of_range"
+            };
+            return Answer::Refused(code.to_owned());
         }
         self.oracle.in_force = wanted;
         self.in_force()

@@ -122,10 +122,7 @@ pub struct Allowance {
 
 /// What clients can ask.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(
-    missing_docs,
-    reason = "the words of the specification's sections 8 to 10, as they stand there"
-)]
+#[expect(missing_docs, reason = "the words of the specification")]
 pub enum Action {
     UpsertAsset {
         asset: String,

@@ -12,6 +12,7 @@ pub fn check(book: &Book) -> Vec<(&'static str, String)> {
     let found = |checker, what: Vec<String>| what.into_iter().map(move |what| (checker, what));
     found("conservation", conservation(&book.oracle))
         .chain(found("contract caps", caps(&book.oracle)))
+        .chain(found("laws", book.oracle.broken_laws.clone()))
         .chain(found("upstream", upstream(book)))
         .chain(found("authority", book.unconsented.clone()))
         .collect()

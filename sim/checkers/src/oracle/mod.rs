@@ -1,7 +1,8 @@
 //! The oracle: a second, deliberately naive implementation of docs/rules.md that works from the bytes of the log.
 //!
-//! It shares no code with the ledger. [`entry`] decodes, [`model`] holds assets, statements and seals. Sections 3 to 5 are in `rules_v1`;
-//! section 10 in `rules_v2`, [`allocation`] and [`reading`]; section 8 in [`book`] and [`parties`]; section 7 in [`digest`] and [`proof`].
+//! It shares no code with the ledger. [`entry`] decodes, [`model`] holds assets, statements and seals. Rules 1 are in `rules_v1`;
+//! sections 3 to 6 in `rules_v2`, [`allocation`], [`quantities`] and [`reading`];
+//! section 8 in [`book`] and [`parties`]; section 7 in [`digest`] and [`proof`].
 //! [`comparison`] runs it beside a ledger over one committed log and reports the differences.
 
 pub mod allocation;
@@ -13,9 +14,11 @@ pub mod digest;
 pub mod entry;
 pub mod grant;
 pub mod invariants;
+pub mod laws;
 pub mod model;
 pub mod parties;
 pub mod proof;
+pub mod quantities;
 pub mod reading;
 mod rules_v1;
 mod rules_v2;

@@ -16,10 +16,10 @@ const LATE_MS: u64 = 45 * 24 * 3_600_000;
 /// A version of the rules.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rules {
-    /// Sections 2 to 5.
+    /// Contracts are served as each asset is sealed.
     #[default]
     One,
-    /// Section 10.
+    /// Each owner serves all its contracts in one turn.
     Two,
     /// The current rules.
     Three,
@@ -297,6 +297,10 @@ pub struct Oracle {
     pub audit: BTreeMap<String, (usize, BTreeSet<String>)>,
     /// Who has approved what.
     pub approvals: BTreeSet<(String, u64, String)>,
+    /// The rules that were in force at each epoch's first seal.
+    epoch_rules: BTreeMap<u64, Rules>,
+    /// Violations of the [laws](super::laws), found as epochs were sealed.
+    pub(super) broken_laws: Vec<String>,
     /// The places of an epoch's statements in the list.
     by_epoch: BTreeMap<u64, Vec<usize>>,
     /// The places of an epoch's seals in their list, by asset.
@@ -307,15 +311,7 @@ pub struct Oracle {
 impl Oracle {
     /// The rules that an epoch follows: those of its first seal.
     pub fn rules_of(&self, epoch: u64) -> Rules {
-        let first = self
-            .sealed
-            .get(&epoch)
-            .and_then(|by_asset| by_asset.values().flatten().min());
-        match first.map(|place| self.seals[*place].standing) {
-            None => self.in_force,
-            Some(None) => Rules::One,
-            Some(Some(_)) => Rules::Two,
-        }
+        self.epoch_rules.get(&epoch).copied().unwrap_or(self.in_force)
     }
 
     /// An asset's rule in an epoch.
@@ -661,7 +657,7 @@ impl Oracle {
             _ if self.directions.contains_key(meter) => {
                 self.flow(meter, epoch, rule.to.is_some() == (consumption >= 0))
             }
-            // Section 2: a deficit comes from the same upstream to which a surplus would go.
+            // A deficit comes from the same upstream to which a surplus would go.
             Rules::One => {
                 let (from, to) = match (rule.to, rule.from) {
                     (Some(to), _) => (meter.to_owned(), to),
@@ -690,7 +686,7 @@ impl Oracle {
     /// Makes version 0.
     ///
     /// # Errors
-    /// As listed in section 3.
+    /// The refusals of a first seal, in order.
     pub fn seal(&mut self, asset: &str, epoch: u64) -> Result<Seal, Refused> {
         self.sealable(asset)?;
         if !self.versions(asset, epoch).is_empty() {
@@ -702,7 +698,7 @@ impl Oracle {
     /// Makes the next version.
     ///
     /// # Errors
-    /// As listed in section 5.
+    /// The refusals of a correction, in order.
     pub fn correct(&mut self, asset: &str, epoch: u64) -> Result<Seal, Refused> {
         self.sealable(asset)?;
         if self.versions(asset, epoch).is_empty() {
@@ -807,6 +803,7 @@ impl Oracle {
         }
         self.approvals
             .retain(|(a, e, _)| (a.as_str(), *e) != (asset, epoch));
+        self.epoch_rules.entry(epoch).or_insert(self.in_force);
         let of_epoch = self.sealed.entry(epoch).or_default();
         of_epoch
             .entry(asset.to_owned())

@@ -1,4 +1,4 @@
-//! Sealing under rules 1 (docs/rules.md, sections 3 and 4): contracts are served as each asset is sealed.
+//! Sealing under rules 1 (docs/earlier-rules.md): contracts are served as each asset is sealed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,7 +53,7 @@ impl Oracle {
         Ok(())
     }
 
-    /// Steps 1 to 5 of section 3.
+    /// Steps 1 to 5 of sealing an asset.
     pub(super) fn close_v1(&mut self, asset: &str, epoch: u64) -> Result<Seal, Refused> {
         let (upstream_from, upstream_to) = self.upstreams(asset, epoch);
         let (residual, offered) = Self::figures(asset, &self.unsealed(asset, epoch));
@@ -124,7 +124,7 @@ impl Oracle {
         })
     }
 
-    /// Section 4.
+    /// Seals a whole epoch.
     pub(super) fn seal_epoch_v1(&mut self, epoch: u64, under: Option<&str>) -> Sealed {
         let mut seals = Vec::new();
         loop {

@@ -1,4 +1,4 @@
-//! Sealing under rules 2 (docs/rules.md, section 10): computes each line's target and books the difference.
+//! Sealing under rules 2 and 3 (docs/rules.md, section 6): computes each line's target and books the difference.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,6 +6,7 @@ use super::allocation::{self, Community, Delivered, Delivery, Figures, Mix};
 use super::model::{
     Allocation, Contract, LIMIT, Oracle, ROOT, Refused, Rules, Seal, Sealed, Served, Statement,
 };
+use super::{laws, quantities};
 
 /// What one side delivers to the other, of what one asset booked in an epoch.
 #[derive(Clone, Debug, PartialEq)]
@@ -195,10 +196,45 @@ impl Oracle {
         if self.rules_of(epoch) == Rules::One {
             return None;
         }
-        let valid: Vec<&Contract> = self.contracts.values().filter(|c| c.is_valid(epoch)).collect();
+        let valid = self.valid_contracts(epoch);
         if valid.is_empty() {
             return Some(Deliveries::new());
         }
+        let community = self.community(epoch, &valid);
+        let delivered = match self.rules_of(epoch) {
+            Rules::One | Rules::Two => allocation::deal(&community),
+            Rules::Three => quantities::allocate(&community),
+        };
+        Some(valid.iter().map(|c| c.terms.id.clone()).zip(delivered).collect())
+    }
+
+    fn valid_contracts(&self, epoch: u64) -> Vec<&Contract> {
+        self.contracts.values().filter(|c| c.is_valid(epoch)).collect()
+    }
+
+    /// Checks the laws on what the contracts have booked in a completely sealed epoch.
+    fn check_laws(&mut self, epoch: u64) {
+        let valid = self.valid_contracts(epoch);
+        let ids: Vec<&String> = valid.iter().map(|c| &c.terms.id).collect();
+        let booked: Vec<i128> = ids.iter().map(|id| self.booked(id, Some(epoch))).collect();
+        let allocate = |of: &Community| {
+            quantities::allocate(of)
+                .iter()
+                .map(|delivered| delivered.trade.energy)
+                .collect()
+        };
+        let broken = laws::check(&self.community(epoch, &valid), &booked, allocate).into_iter();
+        let describe = |(law, what)| {
+            format!(
+                "epoch {epoch} breaks law {law}: {what}, of assets {:?} and contracts {ids:?}",
+                self.assets
+            )
+        };
+        let broken: Vec<String> = broken.map(describe).collect();
+        self.broken_laws.extend(broken);
+    }
+
+    fn community(&self, epoch: u64, valid: &[&Contract]) -> Community {
         let assets: Vec<&String> = self.assets.iter().collect();
         let place = |asset: &String| assets.binary_search(&asset).ok();
         let mut community = Community {
@@ -226,7 +262,7 @@ impl Oracle {
             };
             column[meter].add(sign, amount(s));
         }
-        for c in &valid {
+        for c in valid {
             let (Some(owner), Some(partner)) = (place(&c.terms.asset), place(&c.terms.partner)) else {
                 continue;
             };
@@ -248,8 +284,7 @@ impl Oracle {
                 cap: c.cap(0, elsewhere),
             });
         }
-        let names = valid.iter().map(|c| c.terms.id.clone());
-        Some(names.zip(allocation::deal(&community)).collect())
+        community
     }
 
     // Closing.
@@ -402,6 +437,13 @@ impl Oracle {
                 }
             }
             if made.is_empty() {
+                if under.is_none()
+                    && held.is_empty()
+                    && !seals.is_empty()
+                    && self.rules_of(epoch) >= Rules::Three
+                {
+                    self.check_laws(epoch);
+                }
                 return (seals, held.into_iter().collect());
             }
             seals.extend(made);
