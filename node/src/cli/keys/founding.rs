@@ -31,6 +31,9 @@ pub(super) struct MakeCard {
     /// Where the other nodes reach it.
     #[arg(long, value_name = "HOST:PORT")]
     peer: String,
+    /// The rules to found the cluster with. If the cards differ, the oldest rules apply.
+    #[arg(long, value_name = "N", default_value_t = NEWEST, value_parser = clap::value_parser!(u32).range(2..=i64::from(NEWEST)))]
+    rules: u32,
     /// The directory for your secret keys.
     #[arg(long, value_name = "DIR", default_value = "data")]
     data: PathBuf,
@@ -64,7 +67,14 @@ impl MakeCard {
             ));
         }
         let issue = |keys| {
-            Card::issue(&self.name, (&self.api, &self.peer), SystemClock.now(), keys).map_err(Failure::Usage)
+            Card::issue_with_rules(
+                &self.name,
+                (&self.api, &self.peer),
+                SystemClock.now(),
+                keys,
+                self.rules,
+            )
+            .map_err(Failure::Usage)
         };
         // Nothing is written for a card that the others would refuse.
         let [node, admin] = [1, 2].map(|seed| ed25519_dalek::SigningKey::from_bytes(&[seed; 32]));
@@ -92,14 +102,22 @@ impl MakeCard {
 
 impl MakeGenesis {
     pub(super) fn run(self) -> Result<(), Failure> {
-        let cards = self
+        let (cards, named): (Vec<Card>, Vec<u32>) = self
             .cards
             .iter()
             .map(|path| read_card(path))
             .collect::<Result<_, _>>()?;
+        let rules = named.iter().copied().min().unwrap_or(NEWEST);
+        if named.iter().any(|other| *other != rules) {
+            let oldest = cards.iter().zip(&named).filter(|(_, named)| **named == rules);
+            errln!(
+                "The cards name different rules, so the cluster starts with the oldest, rules {rules}. For newer ones, get new cards from: {}.",
+                Vec::from_iter(oldest.map(|(card, _)| card.name.as_str())).join(", ")
+            );
+        }
         let founders = Founders::new(cards).map_err(Failure::Usage)?;
         let (data, epoch_ms) = (&self.place.data, self.epoch_minutes * 60_000);
-        let genesis = founders.genesis(epoch_ms, NEWEST).keeping_log(!self.no_log);
+        let genesis = founders.genesis(epoch_ms, rules).keeping_log(!self.no_log);
         let file = self
             .place
             .cluster
@@ -146,11 +164,11 @@ impl MakeGenesis {
     }
 }
 
-fn read_card(path: &Path) -> Result<Card, Failure> {
+fn read_card(path: &Path) -> Result<(Card, u32), Failure> {
     let mut text = String::new();
     let read = fs::File::open(path).and_then(|file| file.take(MOST_BYTES).read_to_string(&mut text));
     read.map_err(at(path))?;
-    Card::parse(&text).map_err(at(path))
+    Card::parse_with_rules(&text).map_err(at(path))
 }
 
 /// The node keys in a data directory: a new one, or one that an earlier attempt has numbered.

@@ -5,12 +5,15 @@ use std::collections::BTreeMap;
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::{base64url, base64url_decode};
+use ledger::state::rules_version::NEWEST;
 use ledger::{Digest, Genesis, NodeId, PublicKey, Signature, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::key_file::{key_x, parse_key_x, public};
 
 const FORMAT: &str = "gridseal-card-v1";
+/// The rules of a card that names none.
+const UNNAMED_RULES: u32 = 2;
 
 /// A party's name, addresses and public keys. It holds no secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,20 +42,36 @@ struct CardJson {
     created: Timestamp,
     node_key: String,
     admin_key: String,
-    /// By the node's key and the admin's, over [`Card::digest`]. They show damage and that the party holds both keys.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    rules: Option<u32>,
+    /// By the node's key and the admin's, over [`Card::signed_digest`]. They show damage and that the party holds both keys.
     signatures: [String; 2],
 }
 
 impl Card {
-    /// The card of whoever holds these keys, and its text.
+    /// [`Card::issue_with_rules`] for rules 2.
     ///
     /// # Errors
     /// The name isn't usable.
     pub fn issue(
         name: &str,
+        addresses: (&str, &str),
+        created: Timestamp,
+        keys: [&SigningKey; 2],
+    ) -> Result<String, String> {
+        Card::issue_with_rules(name, addresses, created, keys, UNNAMED_RULES)
+    }
+
+    /// The text of the card of whoever holds these keys and wants to found a cluster with these rules.
+    ///
+    /// # Errors
+    /// The name isn't usable.
+    pub fn issue_with_rules(
+        name: &str,
         (api, peer): (&str, &str),
         created: Timestamp,
         [node, admin]: [&SigningKey; 2],
+        rules: u32,
     ) -> Result<String, String> {
         check_name(name)?;
         let card = Card {
@@ -63,11 +82,14 @@ impl Card {
             node_key: public(node),
             admin_key: public(admin),
         };
+        let rules = Some(rules).filter(|rules| *rules != UNNAMED_RULES);
         let json = CardJson {
+            rules,
             format: FORMAT.to_owned(),
             node_key: key_x(&card.node_key),
             admin_key: key_x(&card.admin_key),
-            signatures: [node, admin].map(|key| base64url(&key.sign(&card.digest().0).to_bytes())),
+            signatures: [node, admin]
+                .map(|key| base64url(&key.sign(&card.signed_digest(rules).0).to_bytes())),
             name: card.name,
             api: card.api,
             peer: card.peer,
@@ -81,6 +103,14 @@ impl Card {
     /// # Errors
     /// What is wrong with it.
     pub fn parse(text: &str) -> Result<Card, String> {
+        Card::parse_with_rules(text).map(|(card, _)| card)
+    }
+
+    /// The same, with the card's rules.
+    ///
+    /// # Errors
+    /// What is wrong with it.
+    pub fn parse_with_rules(text: &str) -> Result<(Card, u32), String> {
         let text = text.trim_start_matches('\u{feff}');
         // A parser's message could quote the secret.
         if text.trim_start().starts_with(super::key_file::KEY_MAGIC) {
@@ -92,6 +122,12 @@ impl Card {
             return Err(format!("format is {:?}, expected {FORMAT:?}", json.format));
         }
         check_name(&json.name)?;
+        let rules = json.rules.unwrap_or(UNNAMED_RULES);
+        if !(UNNAMED_RULES..=NEWEST).contains(&rules) {
+            return Err(format!(
+                "the card names rules {rules}, and this build founds clusters with rules {UNNAMED_RULES} to {NEWEST}"
+            ));
+        }
         let card = Card {
             name: json.name,
             api: json.api,
@@ -102,11 +138,21 @@ impl Card {
         };
         let signed = |(key, signature): (&PublicKey, &String)| {
             let bytes = base64url_decode(signature).and_then(|bytes| bytes.try_into().ok());
-            bytes.is_some_and(|bytes| key.verify(&card.digest().0, &Signature(bytes)))
+            bytes.is_some_and(|bytes| key.verify(&card.signed_digest(json.rules).0, &Signature(bytes)))
         };
         match [card.node_key, card.admin_key].iter().zip(&json.signatures).all(signed) {
-            true => Ok(card),
+            true => Ok((card, rules)),
             false => Err("the card was changed after it was signed; its party makes a new one with `gridseal keys card`".to_owned()),
+        }
+    }
+
+    fn signed_digest(&self, rules: Option<u32>) -> Digest {
+        match rules {
+            None => self.digest(),
+            Some(rules) => digest(
+                "card-rules",
+                &[&self.digest().0[..], &rules.to_be_bytes()].concat(),
+            ),
         }
     }
 
@@ -241,6 +287,25 @@ mod tests {
         );
         assert!(first.is_joint() && first.keeps_log() && first.fault().is_none());
         assert!(!first.keeping_log(false).keeps_log());
+    }
+
+    #[test]
+    fn a_cards_rules_are_signed() {
+        let [node, admin] = [1, 2].map(|seed| SigningKey::from_bytes(&[seed; 32]));
+        let issue = |rules| {
+            Card::issue_with_rules("a", ("h:1", "h:2"), Timestamp::ZERO, [&node, &admin], rules)
+                .expect("a card")
+        };
+        let rules = |text: &str| Card::parse_with_rules(text).map(|(_, rules)| rules);
+        assert_eq!([rules(&issue(2)), rules(&issue(3))], [Ok(2), Ok(3)]);
+        assert!(!issue(2).contains("\"rules\""), "release 0.2.0 reads it");
+        for other in ["", "\"rules\": 2,"] {
+            assert!(
+                rules(&issue(3).replace("\"rules\": 3,", other))
+                    .is_err_and(|why| why.contains("was changed"))
+            );
+        }
+        assert!(rules(&issue(99)).is_err_and(|why| why.contains("names rules 99")));
     }
 
     #[test]
