@@ -25,7 +25,7 @@ pub struct Contract {
     pub energy: i64,
     /// The fixed share in millionths; `None` under a dynamic key and for agreements.
     pub share: Option<u32>,
-    /// The lower is served first.
+    /// The lower is served first, among the contracts of one seller as under rules 2.
     pub priority: usize,
     /// Millionths of the currency per kWh; `None` under a price rule.
     pub price: Option<i64>,
@@ -136,6 +136,22 @@ impl LedgerSetup {
                 })
         });
         agreements.chain(shared).collect()
+    }
+
+    /// Ranks sharing behind the agreements. Rules 2 serve it last whatever its priority, because the group is above the sellers.
+    pub(crate) fn rank_sharing_last(&mut self) {
+        let (agreements, shared): (Vec<_>, Vec<_>) = self
+            .contracts
+            .iter_mut()
+            .partition(|contract| contract.seller.is_some());
+        let first = agreements
+            .iter()
+            .map(|contract| contract.priority + 1)
+            .max()
+            .unwrap_or(0);
+        for contract in shared {
+            contract.priority += first;
+        }
     }
 
     /// Merges `other` into this setup if their deliveries are the same, and returns whether it did.

@@ -80,6 +80,8 @@ impl Replay {
             produces,
             (&timeline, &epochs),
             energy.clone(),
+            // The contracts for rules 3 deliver the same under rules 2.
+            3,
         );
         group.name();
         let quarters = study.values.epochs().zip(&outcome.quarters);

@@ -107,13 +107,19 @@ impl Ledger {
     }
 }
 
-/// Does what `gridseal study --certify` does, and returns the seals that go with the results.
-fn certify(study: &Study, epochs: Range<u64>, out: &Path) -> Result<BTreeMap<u64, Seals>, String> {
+/// Does what `gridseal study --certify` does, and returns the seals that go with the results. The rules are those in force, and
+/// those of the epochs, which may have been sealed before an adoption.
+fn certify(
+    [planned, sealed]: [u32; 2],
+    study: &Study,
+    epochs: Range<u64>,
+    out: &Path,
+) -> Result<BTreeMap<u64, Seals>, String> {
     study.write(out).expect("written");
-    let mut plan = Certification::new(study, epochs.clone()).expect("planned");
+    let mut plan = Certification::with_rules(study, epochs.clone(), planned).expect("planned");
     let mut kept = BTreeMap::<u64, Seals>::new();
     let new_ledger = || Ledger {
-        cluster: Cluster::with_rules(2),
+        cluster: Cluster::with_rules(sealed),
         seals: BTreeMap::new(),
     };
     for index in 0..plan.groups().len() {
@@ -330,8 +336,14 @@ fn any_terms_are_sealed_exactly_and_the_bills_follow_from_the_seals() {
         } else {
             MIDNIGHT - 3
         };
-        let bills = certify(&study, start..start + 6, &out).and_then(|seals| verify(&out, &seals));
-        assert_eq!(bills, Ok(4 * study.variants.len()), "seed {seed}:\n{text}");
+        for rules in [[3, 3], [2 + u32::from(seed % 2 == 0), 2]] {
+            let bills = certify(rules, &study, start..start + 6, &out).and_then(|seals| verify(&out, &seals));
+            assert_eq!(
+                bills,
+                Ok(4 * study.variants.len()),
+                "seed {seed}, rules {rules:?}:\n{text}"
+            );
+        }
     }
 }
 
@@ -348,7 +360,7 @@ fn small_study() -> (Study, tempfile::TempDir) {
 fn changed_seals_and_files_are_noticed() {
     let (study, folder) = small_study();
     let out = folder.path().join("results");
-    let seals = certify(&study, study.values.epochs(), &out).expect("certified");
+    let seals = certify([3, 3], &study, study.values.epochs(), &out).expect("certified");
     assert_eq!(verify(&out, &seals), Ok(8));
     let with_seals = |change: &dyn Fn(&mut Seals)| {
         let mut seals = seals.clone();
@@ -398,7 +410,7 @@ fn a_wrong_bill_is_noticed_even_if_its_manifest_was_sealed() {
     let (mut study, folder) = small_study();
     let out = folder.path().join("results");
     study.variants[1].1.accounts[2].bill += 1;
-    let seals = certify(&study, study.values.epochs(), &out).expect("certified");
+    let seals = certify([3, 3], &study, study.values.epochs(), &out).expect("certified");
     let error = verify(&out, &seals).expect_err("noticed");
     assert!(error.contains("members.csv: line 8: `bill` is"), "{error}");
 }
@@ -407,7 +419,7 @@ fn a_wrong_bill_is_noticed_even_if_its_manifest_was_sealed() {
 fn damaged_files_cause_no_panic() {
     let (study, folder) = small_study();
     let (out, mut rng) = (folder.path().join("results"), Rng(7));
-    let seals = certify(&study, study.values.epochs(), &out).expect("certified");
+    let seals = certify([3, 3], &study, study.values.epochs(), &out).expect("certified");
     let mut refused = 0;
     for _ in 0..200 {
         let path = out.join(rng.pick(&[

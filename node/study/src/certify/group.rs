@@ -41,8 +41,12 @@ impl<'a> Group<'a> {
         produces: impl Fn(usize) -> bool,
         (timeline, epochs): (&Timeline, &Range<u64>),
         energy: Vec<Energy>,
+        rules: u32,
     ) -> Self {
-        let setup = LedgerSetup::of(variant, community);
+        let mut setup = LedgerSetup::of(variant, community);
+        if rules >= 3 {
+            setup.rank_sharing_last();
+        }
         let physical = || (community.agreements()).filter(|(ppa, _)| ppa.delivery != Delivery::Cfd);
         let validity = physical().zip(&setup.contracts).map(|((_, terms), contract)| {
             let [seller, buyer] = [contract.seller.unwrap_or_default(), contract.buyer];

@@ -61,8 +61,14 @@ fn too_large(what: &str, most: usize) -> Error {
 }
 
 impl<'a> Certification<'a> {
-    /// Trades `epochs` again under every variant. Fails if they are outside the study, or too much to certify.
+    /// [`Self::with_rules`] for a cluster under rules 2.
     pub fn new(study: &'a Study, epochs: Range<u64>) -> Result<Self, Error> {
+        Self::with_rules(study, epochs, 2)
+    }
+
+    /// Trades `epochs` again under every variant, for a cluster with these rules in force.
+    /// Fails if they are outside the study, or too much to certify.
+    pub fn with_rules(study: &'a Study, epochs: Range<u64>, rules: u32) -> Result<Self, Error> {
         if epochs.is_empty() || epochs.start < study.values.first || epochs.end > study.values.end {
             return Err(CommunityError::new("the period to certify must lie within the meter values").into());
         }
@@ -88,7 +94,7 @@ impl<'a> Certification<'a> {
             plan.accounts[index] = seen.accounts;
             let produces = |member: usize| outcome.accounts[member].made > 0;
             let period = (&*plan.inputs.timeline, &plan.epochs);
-            let group = Group::new((index, &variant.community), produces, period, seen.energy);
+            let group = Group::new((index, &variant.community), produces, period, seen.energy, rules);
             if !plan.groups.iter_mut().any(|other| other.try_merge(&group)) {
                 seals += group.sealed_assets().len() * length;
                 if seals > MAX_SEALS {

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use jiff::civil::Date;
+use ledger::state::rules_version::NEWEST;
 use serde_json::json;
 use study::{Certification, Study};
 
@@ -55,8 +56,12 @@ impl Certify {
             return Ok(());
         };
         let epochs = self.epochs(study)?;
-        let mut plan = Certification::new(study, epochs.clone())?;
-        let client = connect(cluster, &self.credentials).await?;
+        // A period that can't be certified is refused before the cluster is asked.
+        let mut plan = Certification::with_rules(study, epochs.clone(), NEWEST)?;
+        let (client, in_force) = connect(cluster, &self.credentials).await?;
+        if in_force == RULES {
+            plan = Certification::new(study, epochs.clone())?;
+        }
         let mut has_turns = false;
         for index in 0..plan.groups().len() {
             let ages = group::open(&client, &plan.groups()[index]).await?;
@@ -154,8 +159,8 @@ fn said(study: &Study, epochs: &Range<u64>) -> String {
     format!("{} to {}", study.moment(epochs.start), study.moment(epochs.end))
 }
 
-/// The cluster that a file or an address names, if it can do this.
-async fn connect(named: &str, credentials: &client::Credentials) -> Result<Client, Failure> {
+/// The cluster that a file or an address names, if it can do this, and its rules.
+async fn connect(named: &str, credentials: &client::Credentials) -> Result<(Client, u64), Failure> {
     let file = Path::new(named);
     let nodes = if named.contains(':') && !file.exists() {
         client::addresses(&[named.to_owned()], None)
@@ -168,14 +173,15 @@ async fn connect(named: &str, credentials: &client::Credentials) -> Result<Clien
         .await?;
     let status = status.ok("cluster.status")?;
     let known = &status["rules"];
-    if known["in_force"].as_u64() < Some(RULES) {
+    let in_force = known["in_force"].as_u64().unwrap_or(1);
+    if in_force < RULES {
         return Err(Failure::Refused(format!(
             "this cluster uses rules {}, which don't support shared energy.{}",
             known["in_force"],
             rules::hint(known)
         )));
     }
-    Ok(client)
+    Ok((client, in_force))
 }
 
 /// The command that checks the results, by the genesis that is here or beside the cluster's file, if it is the cluster's.
