@@ -84,7 +84,7 @@ fn a_cluster_goes_on_under_newer_rules_with_what_it_has() {
         let status = cluster.status(id).expect("it answers");
         assert_eq!(
             status["rules"],
-            json!({"in_force": 2, "newest": 2, "unknown_to": []})
+            json!({"in_force": 2, "newest": 3, "unknown_to": []})
         );
     }
     let back = cluster.call(1, "cluster.adoptRules", &json!({"rules": 1}));
@@ -147,23 +147,23 @@ fn a_cluster_goes_on_under_newer_rules_with_what_it_has() {
 fn an_admin_adopts_rules_from_the_command_line() {
     let cluster = Plan::nodes(3).rules(1).in_production().start();
     let data = cluster.data();
-    let (code, _, error) = cluster.cli(&["rules", "adopt", "3", "--data", &data]);
+    let (code, _, error) = cluster.cli(&["rules", "adopt", "4", "--data", &data]);
     assert_eq!(code, 1, "{error}");
     assert!(
-        error.contains("supports rules 1 to 2, and rules 1 are in force"),
+        error.contains("supports rules 1 to 3, and rules 1 are in force"),
         "{error}"
     );
     // Each node says first what it knows.
     let said = crate::common::eventually("all nodes know the newest rules", Duration::from_secs(60), || {
         let (_, said, _) = cluster.cli(&["rules", "show"]);
-        said.contains("gridseal rules adopt 2").then_some(said)
+        said.contains("gridseal rules adopt 3").then_some(said)
     });
     assert!(said.starts_with("Rules 1 are in force."), "{said}");
     let (_, status, _) = cluster.cli(&["status"]);
-    assert!(status.contains("gridseal rules adopt 2"), "{status}");
-    let (code, said, error) = cluster.cli(&["rules", "adopt", "2", "--data", &data]);
-    assert_eq!((code, said.as_str()), (0, "Rules 2 are in force.\n"), "{error}");
-    let unsigned: Value = cluster.call(1, "cluster.adoptRules", &json!({"rules": 2})).body;
+    assert!(status.contains("gridseal rules adopt 3"), "{status}");
+    let (code, said, error) = cluster.cli(&["rules", "adopt", "3", "--data", &data]);
+    assert_eq!((code, said.as_str()), (0, "Rules 3 are in force.\n"), "{error}");
+    let unsigned: Value = cluster.call(1, "cluster.adoptRules", &json!({"rules": 3})).body;
     assert!(unsigned["error"].is_object(), "{unsigned}");
 }
 
@@ -192,9 +192,9 @@ fn a_new_cluster_works_by_the_newest_rules_from_its_first_write() {
         "balancing.setSettlement",
         &json!({"meterId": "roof", "epoch": 2, "drawn": -7, "label": "day"}),
     );
-    let (code, said, error) = cluster.cli(&["rules", "adopt", "2", "--data", &cluster.data()]);
-    assert_eq!((code, said.as_str()), (0, "Rules 2 are in force.\n"), "{error}");
-    cluster.ok(3, "cluster.adoptRules", &json!({"rules": 2}));
+    let (code, said, error) = cluster.cli(&["rules", "adopt", "3", "--data", &cluster.data()]);
+    assert_eq!((code, said.as_str()), (0, "Rules 3 are in force.\n"), "{error}");
+    cluster.ok(3, "cluster.adoptRules", &json!({"rules": 3}));
     seal(&cluster, 2);
     cluster.certified(&[1, 2, 3], 2);
     has_no_alarm(&cluster);
@@ -206,7 +206,7 @@ fn a_genesis_keeps_the_rules_that_it_was_made_with() {
     let data = cluster.data();
     for (option, expected) in [
         ("--rules=2", "starts the cluster with rules 1"),
-        ("--rules=3", "1..=2"),
+        ("--rules=4", "1..=3"),
     ] {
         let (code, _, error) = cluster.cli(&["keys", "init", "--data", &data, option]);
         assert!(code == 2 && error.contains(expected), "{code} {error}");
@@ -227,4 +227,39 @@ fn a_genesis_keeps_the_rules_that_it_was_made_with() {
     );
     cluster.restart(1);
     assert_eq!(cluster.status(1).expect("it answers")["rules"]["in_force"], 1);
+}
+
+#[test]
+fn rules_3_end_overbuying_and_leave_sealed_epochs_as_they_are() {
+    let mut cluster = Plan::nodes(1).rules(2).start();
+    for (seller, buyer) in [("ann", "ben"), ("ann", "cat"), ("ben", "cat")] {
+        let contract = json!({
+            "contractId": format!("{seller}-{buyer}"), "assetId": seller, "partnerId": buyer, "direction": "to",
+            "delivery": "shared", "energy": 5000,
+        });
+        cluster.ok(1, "contract.add", &contract);
+    }
+    let sold_to_ben = |cluster: &Cluster, epoch: u64, drawn: i64| {
+        for (meter, drawn) in [("ann", -3000), ("ben", drawn), ("cat", 1000)] {
+            cluster.ok(
+                1,
+                "balancing.setSettlement",
+                &json!({"meterId": meter, "epoch": epoch, "drawn": drawn, "label": "day"}),
+            );
+        }
+        let sealed = cluster.ok(1, "balancing.sealEpoch", &json!({ "epoch": epoch }));
+        sealed["seals"][0]["contracts"][0]["total"].clone()
+    };
+    assert_eq!(sold_to_ben(&cluster, 1, 100), 1100);
+    let (_, status, _) = cluster.cli(&["status"]);
+    assert!(status.contains("Newer rules are recommended"), "{status}");
+    cluster.adopt_rules(3);
+    assert_eq!(sold_to_ben(&cluster, 2, 100), 100);
+    cluster.drop_log(&[1]);
+    cluster.kill9(1);
+    cluster.restart(1);
+    assert_eq!(sold_to_ben(&cluster, 1, 200), 1200);
+    assert_eq!(sold_to_ben(&cluster, 2, 200), 200);
+    cluster.certified(&[1], 4);
+    has_no_alarm(&cluster);
 }

@@ -46,7 +46,13 @@ fn rules_are_adopted_once_all_voters_know_them_and_never_taken_back() {
     assert_eq!(code(&adopt(&mut cluster, 2)), "done");
     assert_eq!(cluster.ledger.rules(), 2);
     assert_eq!(code(&adopt(&mut cluster, 1)), "rules_go_forward");
-    assert_eq!(code(&adopt(&mut cluster, 3)), "out_of_range");
+    // As release 0.2.0 answers, which these voters run.
+    let figure = "rules".to_owned();
+    assert_eq!(
+        adopt(&mut cluster, 3).refusal(),
+        Some(&Refusal::OutOfRange { figure })
+    );
+    assert_eq!(code(&cluster.adopt(4)), "out_of_range");
     assert_eq!(say(&mut cluster, "total load 1 5"), "done");
     assert_eq!(
         say(&mut cluster, "contract k pool->flat 100 shared share=1000001"),

@@ -491,3 +491,42 @@ fn an_archived_epoch_is_read_by_the_rules_that_it_was_sealed_by() {
     assert!(cluster.ledger.cache_archived(archived, &files, 5).is_empty());
     assert_eq!(upstreams(&cluster), before);
 }
+
+#[test]
+fn epochs_sealed_under_rules_2_keep_them_in_memory_in_the_archive_and_in_a_snapshot() {
+    let mut cluster = Cluster::with_rules(2);
+    for line in [
+        "contract a ann->ben 5000 shared",
+        "contract b ann->cat 5000 shared",
+        "contract c ben->cat 5000 shared",
+    ] {
+        act(&mut cluster, line);
+    }
+    let sold_to_ben = |cluster: &mut Cluster, epoch: u64, drawn: i64| {
+        act(
+            cluster,
+            &format!("total ann {epoch} -3000, ben {epoch} {drawn}, cat {epoch} 1000"),
+        );
+        act(cluster, &format!("epoch {epoch}"));
+        let seals = cluster
+            .ledger
+            .seals(&"ann".parse().expect("an id"), Epoch::new(epoch).expect("small"));
+        seals.last().expect("a seal").seal.contracts[0]
+            .total
+            .expect("a total")
+            .get()
+    };
+    for epoch in [1, 2, 4] {
+        assert_eq!(sold_to_ben(&mut cluster, epoch, 100), 1100);
+    }
+    act(&mut cluster, "total ben 3 7");
+    certify(&mut cluster);
+    let (archived, _) = evict(&mut cluster, 1, "one");
+    assert!(cluster.adopt(3).refusal().is_none());
+    assert!(cluster.ledger.load(&archived));
+    for drawn in [200, 300] {
+        let excess = [0, 1, 2, 3, 4, 5].map(|epoch| sold_to_ben(&mut cluster, epoch, drawn) - drawn);
+        assert_eq!(excess, [0, 1000, 1000, 0, 1000, 0]);
+        cluster.ledger = Ledger::restore(&cluster.ledger.snapshot()).expect("its own snapshot");
+    }
+}

@@ -405,6 +405,7 @@ impl Memory {
             | Event::RuleSetFrom { .. }
             | Event::ContractSetFrom { .. }
             | Event::CourseRestored { .. }
+| Event::EpochRulesRestored { .. }
             | Event::Read { .. }
             | Event::DirectionSet { .. }
             | Event::Exchanged { .. }

@@ -153,15 +153,23 @@ pub(super) fn hint(rules: &Value) -> String {
     if newest.as_u64() <= rules["in_force"].as_u64() {
         return String::new();
     }
+    let reason = match rules["in_force"] == 2 {
+        true => {
+            " Newer rules are recommended: under rules 2, a buyer can be billed beyond its demand, and a worse priority can be served first."
+        }
+        false => "",
+    };
     match rules["unknown_to"].as_array() {
         Some(nodes) if !nodes.is_empty() => {
             let nodes: Vec<String> = nodes.iter().map(Value::to_string).collect();
             format!(
-                " Rules {newest} can be adopted once these nodes run a build that supports them: {}.",
+                "{reason} Rules {newest} can be adopted once these nodes run a build that supports them: {}.",
                 nodes.join(", ")
             )
         }
-        _ => format!(" All nodes support rules {newest}; to adopt them: gridseal rules adopt {newest}"),
+        _ => {
+            format!("{reason} All nodes support rules {newest}; to adopt them: gridseal rules adopt {newest}")
+        }
     }
 }
 
@@ -195,10 +203,11 @@ mod tests {
     #[test]
     fn an_operator_is_told_what_stands_against_newer_rules() {
         let of = |in_force: u32, unknown_to: &[u64]| {
-            hint(&json!({ "in_force": in_force, "newest": 2, "unknown_to": unknown_to }))
+            hint(&json!({ "in_force": in_force, "newest": 3, "unknown_to": unknown_to }))
         };
-        assert_eq!(of(2, &[]), "");
-        assert!(of(1, &[]).ends_with("gridseal rules adopt 2"));
+        assert_eq!(of(3, &[]), "");
+        assert!(of(2, &[]).contains("recommended"));
+        assert!(of(1, &[]).ends_with("gridseal rules adopt 3"));
         assert!(of(1, &[2, 3]).ends_with("supports them: 2, 3."));
     }
 }

@@ -1,5 +1,5 @@
 //! General logs: client actions mixed with retries, forgeries, clock steps in both directions, valid and invalid attestations,
-//! membership changes and the adoption of rules 2.
+//! membership changes and the adoption of newer rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -49,9 +49,14 @@ impl Log {
         let mut log = Log::new(genesis, rng, generator);
         // Some stay with rules 1, some begin with rules 2, and some adopt them with much sealed and booked.
         let adopts = log.rng.pick(&[None, Some(0), Some(entries / 3)]);
+        // Half of each kind go on to rules 3.
+        let upgrades = log.rng.pick(&[None, None, adopts.or(Some(0)), Some(entries / 2)]);
         for place in 0..entries {
             if adopts == Some(place) {
                 log.adopt();
+            }
+            if upgrades == Some(place) {
+                log.adopt_rules(3);
             }
             log.step();
         }
@@ -77,7 +82,11 @@ impl Log {
     }
 
     pub(crate) fn adopt(&mut self) {
-        self.cluster.adopt(2);
+        self.adopt_rules(2);
+    }
+
+    pub(crate) fn adopt_rules(&mut self, rules: u32) {
+        self.cluster.adopt(rules);
         self.generator.rules = self.cluster.ledger.rules();
     }
 

@@ -41,7 +41,11 @@ impl Log {
             terms.extend(log.contracts(terms.len()));
         }
         log.submit(terms);
-        for _ in 0..entries {
+        let upgrades = log.rng.pick(&[None, Some(0), Some(0), Some(entries / 8)]);
+        for place in 0..entries {
+            if upgrades == Some(place) {
+                log.adopt_rules(3);
+            }
             let actions = match log.rng.below(10) {
                 0..4 => vec![log.values(), log.seal_epoch()],
                 4..7 => vec![log.reading(epoch_ms), log.reading(epoch_ms)],

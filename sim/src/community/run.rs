@@ -98,7 +98,7 @@ fn configure(scenario: &Scenario, origin_ms: u64, seen: cluster::Shared) -> io::
         most_statements: never,
         ..Archiving::default()
     };
-    setup.genesis = setup.genesis.clone().with_rules(2);
+    setup.genesis = setup.genesis.clone().with_rules(3);
     setup.genesis.epoch_ms = scenario.clock.quarter_ms;
     setup.genesis.created = Timestamp::new(origin_ms).unwrap_or_default();
     Ok(setup)

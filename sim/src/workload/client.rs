@@ -404,7 +404,7 @@ pub(super) fn rejection(answer: &Response) -> Option<Outcome> {
         (answer.status, code),
         (429, "busy" | "archive_busy")
             | (503, "no_leader" | "stopping" | "member_version_unknown")
-            | (409, "rules_too_old")
+            | (409, "rules_too_old" | "rules_unknown_to")
     )
     .then(|| Outcome::Refused(answer.status, code.to_owned()))
 }
@@ -415,8 +415,8 @@ pub(super) fn outcome_of(answer: &Response) -> Outcome {
         200 => Outcome::Done,
         // Too much under way: this attempt did nothing, but an earlier one may have.
         429 => Outcome::Unknown,
-        // A node that is behind says so too, though others have gone on to newer rules.
-        409 if answer.body["error"]["code"] == "rules_too_old" => Outcome::Unknown,
+        // A node may refuse because of the rules without asking the log, and another attempt may still succeed.
+        409 if rejection(answer).is_some() => Outcome::Unknown,
         400..500 => {
             let code = answer.body["error"]["code"].as_str().unwrap_or("none");
             Outcome::Refused(answer.status, code.to_owned())

@@ -35,7 +35,7 @@ const KINDS: [(&str, u64); 15] = [
     ("blunder", 2),
     // What rules 2 brought: totals, dated terms, shared pools. The cluster begins with these rules, unless they are adopted meanwhile.
     ("newer", 0),
-    // Adoptions of rules 2.
+    // Adoptions of rules 2 or 3.
     ("adopt", 0),
 ];
 
@@ -105,7 +105,7 @@ impl IndexMut<&str> for Mix {
 impl Mix {
     /// What clients do in the runs of a seed: the usual, and in one run of ten large batches, in another of ten the
     /// community week as well, in half of them what is settled is chased, in two of these all the time, in two of ten some come late,
-    /// and in the last of ten most come in crowds, without keys. Half of the seeds stay with rules 1, the others begin with rules 2, or adopt
+    /// and in the last of ten most come in crowds, without keys. Half of the seeds stay with rules 1, the others begin with newer ones, or adopt
     /// them in the middle.
     pub fn of_seed(seed: u64) -> Self {
         let more: &[(&str, u64)] = match Rng::fork(seed, "mix").below(10) {
@@ -135,7 +135,7 @@ impl Mix {
         self["large"] + self["week"] > 0
     }
 
-    /// Whether rules 2 are adopted before anything else.
+    /// Whether rules 2 or 3 are adopted before anything else.
     pub fn begins_with_newer_rules(&self) -> bool {
         self["newer"] > 0 && self["adopt"] == 0
     }

@@ -49,9 +49,15 @@ impl Ledger {
 
     /// Changes the rules for all epochs without a seal, once all voters' builds know them.
     pub(crate) fn adopt_rules(&mut self, work: &mut ApplyContext, rules: u32) -> Result<Outcome, Refusal> {
-        let wanted = Rules::of(rules).ok_or_else(|| Refusal::OutOfRange {
-            figure: "rules".to_owned(),
-        })?;
+        // Refusals are hashed, and to a build without rules 3 they are out of range. While such a build votes, all must answer alike.
+        let is_known = |wanted: &Rules| {
+            *wanted <= self.in_force.rules.max(Rules::Two) || self.unaware_of(rules).is_empty()
+        };
+        let wanted = Rules::of(rules)
+            .filter(is_known)
+            .ok_or_else(|| Refusal::OutOfRange {
+                figure: "rules".to_owned(),
+            })?;
         if wanted < self.in_force.rules {
             return Err(Refusal::RulesGoForward { rules: self.rules() });
         }
@@ -61,6 +67,17 @@ impl Ledger {
                 return Err(Refusal::RulesUnknownTo { rules, nodes });
             }
             let had_safeguards = self.has_safeguards();
+            if wanted == Rules::Three {
+                let in_memory = self
+                    .epochs
+                    .iter()
+                    .filter(|(_, book)| book.sealed > 0)
+                    .map(|(epoch, _)| *epoch);
+                let sealed = in_memory
+                    .chain(self.archived_epochs().map(|(epoch, _)| epoch))
+                    .collect();
+                self.in_force.exempt_from_rules_3(sealed);
+            }
             self.in_force.rules = wanted;
             if !had_safeguards && self.has_safeguards() {
                 self.carry_over_proposals();

@@ -107,6 +107,8 @@ pub enum Event {
         end: Option<Epoch>,
         priority: ByEpoch<i64>,
     },
+    /// Only from [`crate::Ledger::export`]: the rules of a sealed epoch, from rules 3 on. It follows the epoch's journal images.
+    EpochRulesRestored { epoch: Epoch, rules: u32 },
     /// Only from [`crate::Ledger::export`]: what a contract had booked when the export was made.
     ContractRestored {
         /// Which contract (its `balanced` came with [`Event::ContractSet`]).

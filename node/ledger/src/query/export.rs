@@ -14,7 +14,7 @@ use crate::model::reading::MeterDirection;
 use crate::model::roster::RosterId;
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
-use crate::state::rules_version::Rules;
+use crate::state::rules_version::{InForce, Rules};
 use crate::state::symbols::SymbolTable;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,8 +26,7 @@ pub struct Export {
     contracts: Chunks<contract::Record>,
     rosters: Vec<(RosterId, Arc<[AssetId]>)>,
     books: Vec<(Epoch, Arc<Book>)>,
-    /// The number of those in force, if they aren't the first ones.
-    rules: Option<u32>,
+    in_force: InForce,
     /// The upstreams that differ between epochs.
     dated: BTreeMap<Handle, ByEpoch<Links>>,
     directions: BTreeMap<Handle, MeterDirection>,
@@ -45,7 +44,6 @@ impl Ledger {
                 .map(|(id, roster)| (*id, Arc::clone(&roster.meters)))
                 .collect(),
             books: books.map(|(epoch, book)| (*epoch, Arc::clone(book))).collect(),
-            rules: Some(self.rules()).filter(|rules| *rules > 1),
             dated: self.assets.dated().clone(),
             directions: self.safeguards.directions.clone(),
             ..self.export_words(None)
@@ -68,7 +66,7 @@ impl Ledger {
             contracts: self.contracts.records().clone(),
             rosters: Vec::new(),
             books: Vec::new(),
-            rules: None,
+            in_force: self.in_force.clone(),
             dated: BTreeMap::new(),
             directions: BTreeMap::new(),
             only,
@@ -86,7 +84,7 @@ impl Export {
                 contracts: self.contracts.clone(),
                 rosters: Vec::new(),
                 books: vec![(epoch, book)],
-                rules: None,
+                in_force: self.in_force.clone(),
                 dated: BTreeMap::new(),
                 directions: BTreeMap::new(),
                 only: Some(epoch),
@@ -109,7 +107,8 @@ impl Export {
             roster: *roster,
             meters: Arc::clone(meters),
         });
-        let adopted = self.rules.map(|rules| Event::RulesAdopted { rules });
+        let adopted = Some(self.in_force.rules.number()).filter(|rules| *rules > 1 && self.only.is_none());
+        let adopted = adopted.map(|rules| Event::RulesAdopted { rules });
         let ruled = named().filter(|record| record.asset.rule != Default::default());
         let rules = ruled.map(|record| Event::RuleSet {
             asset: record.asset.id.clone(),
@@ -232,7 +231,12 @@ impl Export {
                 open,
             })
         });
-        images.chain(approvals).chain(open)
+        let rules = self.in_force.of_epoch(epoch, book.rules);
+        let rules = (book.sealed > 0 && rules >= Rules::Three).then(|| Event::EpochRulesRestored {
+            epoch,
+            rules: rules.number(),
+        });
+        images.chain(rules).chain(approvals).chain(open)
     }
 }
 

@@ -12,7 +12,8 @@ use crate::model::seal::Seal;
 use crate::model::statement::MeterSide;
 use crate::model::{contract, settlement};
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The newest rules that this build knows.
 pub const NEWEST: u32 = 3;
@@ -44,7 +45,7 @@ impl Rules {
             .find(|rules| rules.number() == number)
     }
 
-    /// Those under which a seal was made.
+    /// The rules that introduced a seal's format. [`InForce::of_epoch`] tells rules 2 from rules 3.
     pub(crate) fn of_seal(seal: &Seal) -> Rules {
         match seal.standing {
             None => Rules::One,
@@ -108,9 +109,33 @@ impl Order {
 pub(crate) struct InForce {
     pub(crate) rules: Rules,
     pub(crate) known: BTreeMap<NodeId, u32>,
+    /// The epochs that had a seal when rules 3 were adopted, as the first and last epoch of each run.
+    before_rules_3: Arc<BTreeMap<Epoch, Epoch>>,
 }
 
 impl InForce {
+    /// The rules of an epoch whose seals, if it has any, have this format.
+    pub(crate) fn of_epoch(&self, epoch: Epoch, format: Option<Rules>) -> Rules {
+        let is_older = || {
+            self.before_rules_3
+                .range(..=epoch)
+                .next_back()
+                .is_some_and(|(_, last)| epoch <= *last)
+        };
+        match format {
+            Some(Rules::One) => Rules::One,
+            Some(_) if is_older() => Rules::Two,
+            _ => self.rules,
+        }
+    }
+
+    /// Records the epochs that keep their earlier rules when rules 3 are adopted.
+    pub(crate) fn exempt_from_rules_3(&mut self, sealed: BTreeSet<Epoch>) {
+        let sealed = Vec::from_iter(sealed);
+        let runs = sealed.chunk_by(|a, b| a.get() + 1 == b.get());
+        self.before_rules_3 = Arc::new(runs.map(|run| (run[0], run[run.len() - 1])).collect());
+    }
+
     /// Whether nothing but rules 1 was ever spoken of.
     pub(crate) fn is_old(&self) -> bool {
         *self == InForce::default()
@@ -121,6 +146,9 @@ impl Canonical for InForce {
     fn encode(&self, out: &mut Encoder) {
         self.rules.number().encode(out);
         self.known.encode(out);
+        if self.rules >= Rules::Three {
+            self.before_rules_3.as_ref().encode(out);
+        }
     }
 
     fn decode(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
@@ -128,6 +156,10 @@ impl Canonical for InForce {
         Ok(InForce {
             rules,
             known: Canonical::decode(from)?,
+            before_rules_3: match rules >= Rules::Three {
+                true => Arc::new(Canonical::decode(from)?),
+                false => Arc::default(),
+            },
         })
     }
 }

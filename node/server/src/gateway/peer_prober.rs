@@ -258,6 +258,17 @@ impl PeerProber {
 
     /// Checks that every member can decode a log entry with this action.
     pub(crate) fn check_readable(&self, action: &Action) -> Result<(), RequestError> {
+        // The ledger asks only the voters. A learner of an older build would refuse the adoption, and diverge.
+        if matches!(action, Action::AdoptRules { rules: 3 }) {
+            let state = self.state.lock();
+            let old = state
+                .not_seen_to_read(NEWEST, self.node)
+                .filter(|node| state.answers.contains_key(node));
+            let nodes: Vec<NodeId> = old.collect();
+            if !nodes.is_empty() {
+                return Err(RequestError::MemberTooOld { nodes });
+            }
+        }
         if action.version() < BATCH_VERSION {
             return Ok(());
         }
@@ -291,7 +302,7 @@ impl PeerProber {
     ) -> Result<(), RequestError> {
         // Keeps all other writes off the lock of `probed`.
         if action.version() < BATCH_VERSION {
-            return Ok(());
+            return self.check_readable(action);
         }
         let probes_done = deadline.min(Instant::now() + PATIENCE);
         loop {

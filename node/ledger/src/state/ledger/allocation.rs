@@ -80,6 +80,11 @@ impl Ledger {
         numbers.values.epoch = epoch.get();
         let (terms, values, places) = numbers.finish(&self.assets, epoch);
         let parts = IncrementalAllocation::cached(&mut self.allocations.components, terms, &values);
+        let rules = match self.rules_of(epoch) {
+            Rules::One | Rules::Two => allocation::Rules::Two,
+            Rules::Three => allocation::Rules::Three,
+        };
+        let parts = parts.map(|parts| parts.under(rules));
         let mut allocation = EpochAllocation {
             contracts: owners,
             parts: parts.map_err(|fault| Refusal::DealFailed {

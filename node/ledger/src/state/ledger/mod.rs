@@ -380,6 +380,7 @@ impl ApplyContext {
             // Made by exports only, never while applying.
             Event::CourseRestored { .. }
             | Event::ContractRestored { .. }
+            | Event::EpochRulesRestored { .. }
             | Event::JournalRestored(_)
             | Event::OpenRestored { .. } => {}
         }

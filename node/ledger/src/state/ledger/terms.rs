@@ -42,7 +42,7 @@ impl Ledger {
     /// The rules that an epoch follows. For an archived epoch they are known only while it is cached.
     pub(crate) fn rules_of(&self, epoch: Epoch) -> Rules {
         let sealed = self.book(epoch).and_then(|book| book.rules);
-        sealed.unwrap_or(self.in_force.rules)
+        self.in_force.of_epoch(epoch, sealed)
     }
 
     /// Whether the rules in force know of such actions at all. Others must not reach the log: a node of an older build would halt.

@@ -130,10 +130,11 @@ impl AllocationCache {
     pub(super) fn get(
         &mut self,
         epoch: Epoch,
+        rules: Rules,
         terms: &Terms,
         accounts: Option<&Accounts>,
     ) -> Result<Arc<Allocation>, String> {
-        let deal = self.select(epoch, terms, accounts)?;
+        let deal = self.select(epoch, rules, terms, accounts)?;
         if !deal.parts.is_current() {
             Arc::make_mut(deal).parts.refresh();
         }
@@ -144,12 +145,13 @@ impl AllocationCache {
     pub(super) fn select(
         &mut self,
         epoch: Epoch,
+        rules: Rules,
         terms: &Terms,
         accounts: Option<&Accounts>,
     ) -> Result<&mut Arc<Allocation>, String> {
         let deal = match self.latest.take().filter(|(known, _)| *known == epoch) {
             Some((_, deal)) => deal,
-            None => Arc::new(self.compute(epoch, terms, accounts)?),
+            None => Arc::new(self.compute(epoch, rules, terms, accounts)?),
         };
         Ok(&mut self.latest.insert((epoch, deal)).1)
     }
@@ -157,6 +159,7 @@ impl AllocationCache {
     fn compute(
         &mut self,
         epoch: Epoch,
+        rules: Rules,
         all_terms: &Terms,
         accounts: Option<&Accounts>,
     ) -> Result<Allocation, String> {
@@ -210,8 +213,13 @@ impl AllocationCache {
         }
         values.made = vec![Flow::default(); columns.assets.len()];
         values.used = values.made.clone();
+        let rules = match rules {
+            Rules::One | Rules::Two => allocation::Rules::Two,
+            Rules::Three => allocation::Rules::Three,
+        };
         let mut parts = IncrementalAllocation::cached(&mut self.components, terms, &values)
-            .map_err(|fault| format!("the allocation of epoch {epoch} failed: {fault}"))?;
+            .map_err(|fault| format!("the allocation of epoch {epoch} failed: {fault}"))?
+            .under(rules);
         for (asset, account) in accounts.into_iter().flat_map(Accounts::iter) {
             if let Some(place) = columns.places.get(asset) {
                 let [made, used] = account.values(asset);

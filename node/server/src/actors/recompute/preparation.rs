@@ -36,6 +36,9 @@ impl ShadowLedger {
         let (own, following) = (counts.next().unwrap_or(0), counts.next().unwrap_or(0));
         let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
         // Sealing meets the same error, and reports it.
-        self.allocations.select(epoch, &self.terms, accounts).is_ok() && following * NEXT_EPOCH_SHARE >= own
+        self.allocations
+            .select(epoch, self.in_force, &self.terms, accounts)
+            .is_ok()
+            && following * NEXT_EPOCH_SHARE >= own
     }
 }

@@ -108,6 +108,7 @@ impl ShadowLedger {
                 self.in_force = Rules::of(rules).ok_or_else(|| format!("unknown rules version {rules}"))?;
                 self.allocations.forget();
             }
+            Event::EpochRulesRestored { epoch, rules } => self.book_of(epoch).rules = Rules::of(rules),
             Event::AuditRuleSet { asset, rule } => self.terms.audit(self.names.number(&asset), rule),
             Event::Approved {
                 asset,

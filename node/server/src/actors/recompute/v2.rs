@@ -179,7 +179,8 @@ impl ShadowLedger {
             ));
         }
         made.iter().for_each(|made| self.book_made(made));
-        self.queue_seal(cursor, asset, (seal, sealed), claim, Rules::Two);
+        let rules = self.touch(seal.epoch)?;
+        self.queue_seal(cursor, asset, (seal, sealed), claim, rules);
         Ok(())
     }
 
@@ -243,9 +244,10 @@ impl ShadowLedger {
 
     /// What contracts deliver in an epoch. The epoch has a book with accounts afterwards.
     pub(super) fn allocation_of(&mut self, epoch: Epoch) -> Result<Arc<Allocation>, String> {
+        let rules = self.touch(epoch)?;
         self.open_accounts(epoch);
         let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
-        self.allocations.get(epoch, &self.terms, accounts)
+        self.allocations.get(epoch, rules, &self.terms, accounts)
     }
 
     /// What an asset's valid contracts have in a seal, in merit order, and behind them those that ended and were taken back.

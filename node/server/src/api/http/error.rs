@@ -25,7 +25,7 @@ use crate::runtime::admin_command::AdminError;
 
 const RETRY_AFTER_SECONDS: u64 = 1;
 
-/// The command that adopts the newest rules.
+/// The command that adopts rules 2.
 const ADOPT: &str = "gridseal rules adopt 2";
 
 /// Why a request failed. `field` names a parameter, `got` is what the client sent, and `now` is the ledger's time of a refusal.
@@ -106,7 +106,7 @@ pub(crate) enum ApiError {
         row: Box<ApiError>,
         refused: Box<ApiError>,
     },
-    #[error("the cluster uses older rules, which don't support this; an admin adopts the newest: {ADOPT}")]
+    #[error("the cluster uses older rules, which don't support this; an admin adopts newer ones: {ADOPT}")]
     NotAdopted,
     #[error("the Idempotency-Key was used for another request within 15 minutes; choose another")]
     KeyReused { now: Option<Timestamp> },
@@ -300,7 +300,7 @@ impl ApiError {
             },
             ApiError::NotFound { field, .. } => json!({ "field": field }),
             ApiError::NotAdopted => {
-                json!({ "needed": ledger::state::rules_version::NEWEST, "command": ADOPT })
+                json!({ "needed": 2, "command": ADOPT })
             }
             ApiError::Refused { refusal, .. } => refusal_data(refusal),
             ApiError::RefusedRow { row, refused } => {

@@ -226,7 +226,22 @@ impl ApiRequest {
 pub(crate) async fn admit(backend: &dyn Backend, limits: Limits, action: &Action) -> Result<(), ApiError> {
     epochs::check(limits.epoch_ms, action)?;
     check_rules(backend, action).await?;
+    check_adoption(backend, action).await?;
     ids::check(backend, action).await
+}
+
+/// Names the voters that stand against rules 3, for which the ledger itself can only answer `out_of_range`.
+async fn check_adoption(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
+    let Action::AdoptRules { rules: rules @ 3 } = *action else {
+        return Ok(());
+    };
+    backend.barrier().await?;
+    let ledger = backend.query();
+    let nodes = ledger.unaware_of(rules);
+    match nodes.is_empty() || ledger.rules() >= rules {
+        true => Ok(()),
+        false => Err(ledger::Refusal::RulesUnknownTo { rules, nodes }.into()),
+    }
 }
 
 /// Refuses what belongs to rules that aren't in force.

@@ -43,7 +43,7 @@ fn link(below: u8, above: u8) -> Action {
 
 #[test]
 fn an_open_asset_that_is_left_out_is_an_alarm() {
-    for rules in [1, 2] {
+    for rules in [1, 2, 3] {
         // Another meter, an upstream that only the seal of its meter makes due, and the whole block.
         for (meters, done, missing) in [
             (vec![1, 2], seal_under(1), "a2/0"),
@@ -114,7 +114,7 @@ fn a_missing_block_or_a_missing_seal_of_one_asset_is_an_alarm() {
 
 #[test]
 fn assets_that_are_held_for_each_reason_are_no_alarm() {
-    for rules in [1, 2] {
+    for rules in [1, 2, 3] {
         let (mut both, mut signed) = founded(rules);
         let mut largest = settlement(3, 0, 1);
         largest.co2eq = GramsCo2::new(ledger::base::units::MAX_SETTLEMENT).expect("in range");

@@ -25,3 +25,21 @@ fn the_shadow_ledger_follows_logs_of_several_parties() {
     }
     assert!(blocks > 50, "only {blocks} blocks");
 }
+
+#[test]
+fn the_shadow_ledger_follows_markets_that_adopt_newer_rules() {
+    for seed in 0..24 {
+        let log = Log::market(seed, 40);
+        let mut both = Both {
+            ledger: Ledger::new(),
+            memory: ShadowLedger::new(log.cluster.ledger.cluster()),
+            index: 0,
+        };
+        for entry in log.decoded() {
+            assert_eq!(both.apply_entry(&entry), Ok(()), "seed {seed}: {entry:?}");
+            if both.index % 24 == seed {
+                assert_eq!(both.restore(), Ok(()), "seed {seed}");
+            }
+        }
+    }
+}

@@ -12,7 +12,7 @@ fn packed(both: &Both, of: u8) -> Option<bool> {
 
 #[test]
 fn a_sealed_epoch_is_packed_and_unpacked_for_a_correction() {
-    for rules in [1, 2] {
+    for rules in [1, 2, 3] {
         let (mut both, mut signed) = founded(rules);
         both.apply(signed(settle(0..20, 0))).expect("no alarm");
         assert!(
@@ -47,7 +47,7 @@ fn a_sealed_epoch_is_packed_and_unpacked_for_a_correction() {
 
 #[test]
 fn a_snapshots_sealed_epoch_is_rebuilt_when_an_entry_touches_it() {
-    for rules in [1, 2] {
+    for rules in [1, 2, 3] {
         let (mut both, mut signed) = founded(rules);
         for action in [settle(0..20, 0), seal_epoch(0), settle(0..20, 1)] {
             both.apply(signed(action)).expect("no alarm");
