@@ -222,6 +222,13 @@ impl<'a> Accounts<'a> {
         &mut self.accounts[asset as usize]
     }
 
+    /// Drops the metered CO2, which makes propagation cheaper. Use it before [`Self::propagate_all`].
+    pub(crate) fn ignore_co2(&mut self) {
+        for account in &mut self.accounts {
+            (account.flows.made.co2, account.flows.used.co2) = (0, 0);
+        }
+    }
+
     /// Passes every asset's flows upstream, bottom-up.
     pub(crate) fn propagate_all(&mut self) {
         let network = self.network;

@@ -22,7 +22,7 @@ impl EnergyCo2 {
 
     /// Returns the proportional CO2 of `energy`, rounded half away from zero, or 0 if this amount's energy is ≤ 0.
     pub fn of(self, energy: i128) -> i128 {
-        if self.energy <= 0 || energy == 0 {
+        if self.energy <= 0 || energy == 0 || self.co2 == 0 {
             return 0;
         }
         let product = self.co2.saturating_mul(energy);

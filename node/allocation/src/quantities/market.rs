@@ -102,6 +102,7 @@ impl<'a, 'b> Market<'a, 'b> {
             }
         }
         if has_groups {
+            accounts.ignore_co2();
             accounts.propagate_all();
         }
         Market {
