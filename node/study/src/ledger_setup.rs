@@ -154,6 +154,19 @@ impl LedgerSetup {
         }
     }
 
+    /// Caps unlimited contracts at the value that rules 3 let an operator agree on for one epoch.
+    pub(crate) fn bound_values(&mut self) {
+        const MAX_VALUE: i64 = 1 << 52;
+        for contract in self
+            .contracts
+            .iter_mut()
+            .filter(|contract| contract.energy == NO_CAP)
+        {
+            let price = contract.price.unwrap_or(0).saturating_abs().max(1);
+            contract.energy = NO_CAP.min(MAX_VALUE * 1000 / price);
+        }
+    }
+
     /// Merges `other` into this setup if their deliveries are the same, and returns whether it did.
     pub(crate) fn try_merge(&mut self, other: &Self) -> bool {
         let mut pairs = self.contracts.iter().zip(&other.contracts);

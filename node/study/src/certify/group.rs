@@ -21,6 +21,8 @@ pub struct Group<'a> {
     /// By epoch.
     pub(super) energy: Vec<Energy>,
     first: u64,
+    /// The rules in force in the cluster.
+    rules: u32,
     /// By agreement that delivers energy: the certified epochs in which it applies, unless it has no dates.
     validity: Vec<Option<Range<u64>>>,
 }
@@ -82,6 +84,7 @@ impl<'a> Group<'a> {
         Self {
             layout: Layout::new(community, &record),
             first: epochs.start,
+            rules,
             community,
             record,
             setup,
@@ -115,6 +118,10 @@ impl<'a> Group<'a> {
     /// Derives the id. With simple terms it depends on them alone, so new meter values correct the earlier seals. Otherwise it depends
     /// on the quantities too, because a firm delivery can't be changed, and equal contracts don't imply equal meter values.
     pub(crate) fn name(&mut self) {
+        // Prices are final only after merging.
+        if self.rules >= 3 {
+            self.setup.bound_values();
+        }
         let community = self.community;
         let layout = Layout::new(community, &self.record);
         let mut hasher = Hasher::default();
