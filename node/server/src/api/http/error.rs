@@ -106,7 +106,9 @@ pub(crate) enum ApiError {
         row: Box<ApiError>,
         refused: Box<ApiError>,
     },
-    #[error("the cluster uses older rules, which don't support this; an admin adopts newer ones: {ADOPT}")]
+    #[error(
+        "the cluster uses older rules, which don't support this; an admin adopts the newest with `gridseal rules adopt 3` (the minimum is `{ADOPT}`)"
+    )]
     NotAdopted,
     #[error("the Idempotency-Key was used for another request within 15 minutes; choose another")]
     KeyReused { now: Option<Timestamp> },
