@@ -142,6 +142,38 @@ pub struct Timing {
     pub read: Duration,
 }
 
+impl Timing {
+    /// Derives the deadlines from the heartbeat interval, which must exceed the longest round trip. None is shorter than its default.
+    pub fn new(heartbeat: Duration, election_min: Duration, election_max: Duration) -> Timing {
+        let base = Timing {
+            heartbeat,
+            election_min,
+            election_max,
+            ..Timing::default()
+        };
+        let round_trip = base.round_trip();
+        Timing {
+            // A name lookup, TCP, TLS, the hello, and a retransmission.
+            connect: base.connect.max(6 * round_trip),
+            append: base.append.max(8 * round_trip),
+            snapshot_chunk: base.snapshot_chunk.max(40 * round_trip),
+            propose: base.propose.max(25 * round_trip),
+            read: base.read.max(4 * round_trip),
+            ..base
+        }
+    }
+
+    /// The extra time allowed for sending `bytes`. Even with packet loss, TCP moves about 32 KiB per heartbeat interval.
+    pub fn transfer(&self, bytes: usize) -> Duration {
+        self.round_trip() * u32::try_from(bytes / (32 << 10)).unwrap_or(u32::MAX)
+    }
+
+    /// The longest round trip to allow for.
+    fn round_trip(&self) -> Duration {
+        self.heartbeat.min(Duration::from_secs(2))
+    }
+}
+
 impl Default for Timing {
     fn default() -> Self {
         Timing {

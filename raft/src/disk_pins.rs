@@ -16,6 +16,7 @@ use tokio::sync::Mutex;
 
 use crate::disk::Disk;
 use crate::fatal::FatalReporter;
+use crate::manifest;
 
 const DIR: &str = "peers";
 
@@ -107,6 +108,16 @@ impl DiskPins {
         self.disk.sync_dir(DIR).await
     }
 
+    /// Adds a peer's pin to the manifest, from which it is restored if it gets lost.
+    pub(crate) async fn protect(&self, peer: u64) {
+        let known = self.known.lock().await;
+        if let Some(peer_disk) = known.get(&peer)
+            && let Err(error) = manifest::require_file(&*self.disk, &path(peer, *peer_disk), 0).await
+        {
+            self.faults.disk(&error);
+        }
+    }
+
     /// Forgets a peer that is no member any more.
     ///
     /// # Errors
@@ -114,6 +125,7 @@ impl DiskPins {
     pub(crate) async fn forget(&self, peer: u64) -> io::Result<()> {
         let mut known = self.known.lock().await;
         if let Some(peer_disk) = known.remove(&peer) {
+            manifest::release_file(&*self.disk, &path(peer, peer_disk), 0).await?;
             self.disk.remove(&path(peer, peer_disk)).await?;
             self.disk.sync_dir(DIR).await?;
         }

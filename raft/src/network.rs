@@ -8,6 +8,8 @@ use rustix::net::sockopt;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
+use crate::resolver;
+
 /// A connection: ordered bytes both ways, until it breaks.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
 
@@ -56,14 +58,14 @@ fn prepare(stream: &TcpStream) -> io::Result<()> {
     Ok(())
 }
 
-/// TCP, with `TCP_NODELAY` and keepalives.
+/// TCP, with `TCP_NODELAY`, keepalives and cached name lookups.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct TcpNetwork;
 
 impl Network for TcpNetwork {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
-            let stream = TcpStream::connect(addr).await?;
+            let stream = TcpStream::connect(&resolver::SYSTEM.resolve(addr).await?[..]).await?;
             prepare(&stream)?;
             Ok(Box::new(stream) as BoxStream)
         })

@@ -56,7 +56,7 @@ impl LogStore {
         policy: &LogPolicy,
         on_poison: OnPoison,
     ) -> io::Result<LogStore> {
-        let mut recovered = wal::recover(&disk, &cluster, node).await?;
+        let mut recovered = wal::recover(&disk, &cluster, node, wal::Purpose::Run).await?;
         let identity = recovered.identity.unwrap_or(Identity {
             cluster,
             node,
@@ -96,6 +96,19 @@ impl LogStore {
     /// Whether it has never had an entry.
     pub(crate) fn is_empty(&self) -> bool {
         self.index.lock().last_log_id().is_none()
+    }
+
+    /// Refuses a log that doesn't connect to the newest snapshot, which covers entries up to `covered`.
+    pub(crate) fn check_snapshot(&self, covered: Option<LogId>) -> io::Result<()> {
+        match self.index.lock().purged().map(|purged| purged.index()) {
+            Some(purged) if Some(purged) > covered.map(|last| last.index()) => Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                format!(
+                    "the snapshot that covers entry {purged} is missing from snapshot/: put it back, or replace this node"
+                ),
+            )),
+            _ => Ok(()),
+        }
     }
 
     /// The durable vote, and the last entry known to be committed.

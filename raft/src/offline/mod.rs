@@ -75,7 +75,7 @@ impl Image {
         let owner = Owner::of(Arc::clone(&disk)).await?;
         let owner = owner.ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, "no log and no snapshot"))?;
         let disk: Arc<dyn Disk> = Arc::new(ReadOnly(disk));
-        let log = wal::recover(&disk, &owner.group, owner.node).await?;
+        let log = wal::recover(&disk, &owner.group, owner.node, wal::Purpose::Inspect).await?;
         let attachments = Attachments::new(Arc::clone(&disk));
         let (_, newest) =
             SnapshotStore::open(Arc::clone(&disk), attachments, owner.group, owner.node).await?;

@@ -4,10 +4,31 @@ use std::collections::BTreeMap;
 use std::io;
 
 use futures::future::BoxFuture;
+use openraft::Raft;
 use tokio::sync::watch;
 
 use super::Replica;
+use crate::applier::Applier;
+use crate::disk::Disk;
+use crate::log_store::LogStore;
+use crate::manifest;
 use crate::transport::{self, Rejection, Stage};
+use crate::types::TypeConfig;
+
+/// Awaits the end of the quarantine, and then clears the mark of an `incomplete` disk.
+pub(super) async fn rejoin(
+    quarantine: impl Future<Output = io::Result<()>>,
+    raft: &Raft<TypeConfig, Applier>,
+    log: &LogStore,
+    incomplete: Option<&dyn Disk>,
+) -> io::Result<()> {
+    quarantine.await?;
+    raft.runtime_config().elect(true);
+    let Some(disk) = incomplete else { return Ok(()) };
+    // Entries are applied before they are synced.
+    log.flush().await?;
+    manifest::mark_complete(disk).await
+}
 
 impl Replica {
     /// The id that this node's disk got when it was first used.
@@ -38,8 +59,16 @@ impl Replica {
         self.0.context.stage() != Stage::Trusted
     }
 
-    /// Ends the quarantine at once. Only safe if the disk has everything that the node ever wrote.
+    /// Ends the quarantine at once. Only safe if the disk has everything that the node ever wrote, so it has no effect
+    /// after a [loss](Replica::data_loss).
     pub fn end_quarantine(&self) {
-        self.0.context.advance(Stage::Trusted);
+        if self.0.context.loss.is_none() {
+            self.0.context.advance(Stage::Trusted);
+        }
+    }
+
+    /// Describes the file that was missing or too short at the start, until the node has caught up and votes again.
+    pub fn data_loss(&self) -> Option<&str> {
+        self.0.context.loss.as_deref().filter(|_| self.is_quarantined())
     }
 }

@@ -40,7 +40,7 @@ use self::check_quorum::CheckQuorum;
 use self::lease_gate::LeaseGate;
 use crate::applier::Applier;
 use crate::attachments::Attachments;
-use crate::config::Config;
+use crate::config::{Config, Timing};
 use crate::disk::Disk;
 use crate::disk_pins::DiskPins;
 use crate::error::{
@@ -48,6 +48,7 @@ use crate::error::{
 };
 use crate::fatal::FatalReporter;
 use crate::log_store::LogStore;
+use crate::manifest;
 use crate::network::Network;
 use crate::port_guard::PortGuard;
 use crate::runtime::SeededSpawner;
@@ -61,6 +62,9 @@ use crate::transport::{
     RegisteredAddresses, Rejections, Server, Stage,
 };
 use crate::types::{AppData, PeerAddr, TypeConfig};
+
+/// The longest that a shutdown waits for a successor. The other nodes may be shutting down too.
+const SHUTDOWN_HANDOVER: Duration = Duration::from_secs(3);
 
 /// One member of a group. Cheap to clone; all clones are the same replica.
 ///
@@ -138,7 +142,7 @@ impl Replica {
         service: Arc<dyn Service>,
     ) -> BoxFuture<'static, Result<Replica, StartError>> {
         Box::pin(async move {
-            let openraft_config = Arc::new(config.to_openraft().map_err(StartError::Config)?);
+            let mut openraft_config = config.to_openraft().map_err(StartError::Config)?;
             let lock = disk.lock().await.map_err(|error| match error.kind() {
                 io::ErrorKind::WouldBlock => StartError::Locked(error),
                 _ => FatalError::disk(&error).into(),
@@ -153,16 +157,24 @@ impl Replica {
             let log = LogStore::open(Arc::clone(&disk), cluster, node, new_disk, &config.log, on_poison)
                 .await
                 .map_err(|e| FatalError::disk(&e))?;
+            let loss = manifest::check(&*disk).await.map_err(|e| FatalError::disk(&e))?;
+            let incomplete = loss.is_some();
+            let quarantined = incomplete || quarantine.is_some();
+            let loss = loss.filter(|_| quarantine.is_none());
+            // A sole voter would elect itself without any request that the quarantine could block.
+            openraft_config.enable_elect = loss.is_none();
             let pins = DiskPins::open(Arc::clone(&disk), faults.clone())
                 .await
                 .map_err(|e| FatalError::disk(&e))?;
             let attachments = machine
                 .attachments()
                 .unwrap_or_else(|| Attachments::new(Arc::clone(&disk)));
-            let (store, newest) = SnapshotStore::open(disk, attachments.clone(), cluster, node)
+            let (store, newest) = SnapshotStore::open(Arc::clone(&disk), attachments.clone(), cluster, node)
                 .await
                 .map_err(|e| FatalError::disk(&e))?;
-            let started_empty = newest.is_none() && log.is_empty();
+            log.check_snapshot(newest.as_ref().and_then(|(meta, _)| meta.last_log_id))
+                .map_err(|e| FatalError::disk(&e))?;
+            let started_empty = newest.is_none() && log.is_empty() && !incomplete;
             let batch_bytes = config.log.max_batch_bytes;
             let applier = Applier::open(
                 machine,
@@ -196,10 +208,14 @@ impl Replica {
                 reachability: Reachability::default(),
                 registered: RegisteredAddresses::default(),
                 rejections: Rejections::default(),
-                stage: quarantine
-                    .as_ref()
-                    .map_or(Stage::Trusted, |_| Stage::Isolated)
-                    .into(),
+                stage: if quarantined {
+                    Stage::Isolated
+                } else {
+                    Stage::Trusted
+                }
+                .into(),
+                loss,
+                confirmed_leader: None.into(),
                 withheld: watch::Sender::new(false),
                 sending: watch::Sender::new(Vec::new()),
                 floor: AtomicU64::new(0),
@@ -213,7 +229,7 @@ impl Replica {
             }));
             let starting = Raft::new(
                 node,
-                openraft_config,
+                Arc::new(openraft_config),
                 ClientFactory(Arc::clone(&context)),
                 log.clone(),
                 applier.clone(),
@@ -274,13 +290,17 @@ impl Replica {
                     status_rx.clone(),
                 ));
             }
-            if let Some(quarantine) = quarantine {
-                seeds.spawn(transport::quarantine(
-                    Arc::clone(&context),
-                    raft.clone(),
-                    status_rx.clone(),
-                    quarantine,
-                ));
+            if quarantined {
+                let waiting =
+                    transport::quarantine(Arc::clone(&context), raft.clone(), status_rx.clone(), quarantine);
+                let (raft, log, faults) = (raft.clone(), log.clone(), faults.clone());
+                seeds.spawn(async move {
+                    if let Err(error) =
+                        admission::rejoin(waiting, &raft, &log, incomplete.then_some(&*disk)).await
+                    {
+                        faults.disk(&error);
+                    }
+                });
             }
             supervisor::forget_removed(&seeds, Arc::clone(&context), status_rx.clone(), faults.clone());
             let supervised = faults.clone();
@@ -337,7 +357,8 @@ impl Replica {
                     limit,
                 });
             }
-            let deadline = Instant::now() + self.0.config.timing.propose;
+            let bytes = payloads.iter().map(Bytes::len).sum();
+            let deadline = Instant::now() + self.timing().propose + self.timing().transfer(bytes);
             loop {
                 let Some(turn) = self.0.lease_gate.pass(deadline).await else {
                     return Err(ProposeError::NotLeader { leader: None });
@@ -594,6 +615,11 @@ impl Replica {
         })
     }
 
+    /// The timing that it runs with.
+    pub fn timing(&self) -> &Timing {
+        &self.0.config.timing
+    }
+
     /// The status now.
     pub fn status(&self) -> Status {
         let shown = self.0.status.borrow();
@@ -659,7 +685,7 @@ impl Replica {
         Box::pin(async move {
             if self.0.faults.watch().borrow().is_none() && !self.0.seeds.is_stopped() {
                 // Nobody may be there to take over; then the others elect someone later.
-                let _ = self.transfer_leader(None).await;
+                let _ = timeout(SHUTDOWN_HANDOVER, self.transfer_leader(None)).await;
             }
             // A full queue holds the same wish; a closed one means that it is over already.
             let _ = self.0.stop.try_send(());

@@ -500,3 +500,27 @@ async fn each_question_gets_its_own_answer_whichever_comes_first() {
     // Whoever takes long says that he is there.
     assert_eq!(ask(0, "30000").await, Ok(Bytes::from("30000")));
 }
+
+#[tokio::test(start_paused = true)]
+async fn deadlines_derived_from_the_heartbeat_suit_a_round_trip_of_300_ms() {
+    let ms = Duration::from_millis;
+    let links = Links::slow(ms(150));
+    let mut replicas = Vec::new();
+    for id in 1..=3 {
+        let mut config = config(id);
+        config.timing = crate::Timing::new(ms(800), ms(2_000), ms(2_500));
+        let network = Arc::new(links.of(&format!("node{id}")));
+        let replica = start_with(config, &MemoryDisk::default(), network, &Journal::default()).await;
+        replicas.push(replica.expect("an empty disk"));
+    }
+    let leader = &replicas[0];
+    leader.initialize(members(1..=3)).await.expect("a member");
+    leads(leader).await;
+    let term = leader.status().term;
+    // The first call expires while it connects, which must not cost the connection.
+    assert!(leader.call(2, Bytes::new(), ms(590)).await.is_err());
+    leader.call(2, Bytes::new(), ms(590)).await.expect("connected");
+    sleep(Duration::from_secs(60)).await;
+    leader.read_barrier().await.expect("it still leads");
+    assert_eq!(leader.status().term, term);
+}

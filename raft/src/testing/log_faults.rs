@@ -51,7 +51,13 @@ async fn open_with(disk: &MemoryDisk, poisoned: Arc<AtomicUsize>) -> io::Result<
     let on_poison = Box::new(move |_: &io::Error| {
         poisoned.fetch_add(1, Ordering::SeqCst);
     });
-    LogStore::open(Arc::new(disk.clone()), CLUSTER, 1, 99, &policy(), on_poison).await
+    let log = LogStore::open(Arc::new(disk.clone()), CLUSTER, 1, 99, &policy(), on_poison).await?;
+    assert_eq!(
+        crate::manifest::check(disk).await?,
+        None,
+        "no fault here loses a file's end"
+    );
+    Ok(log)
 }
 
 async fn open(disk: &MemoryDisk) -> io::Result<LogStore> {
@@ -554,7 +560,7 @@ async fn a_purge_of_many_segments_leaves_no_gap_wherever_it_fails() {
     let (disk, mut run) = full().await;
     let (begin, segments) = (disk.operations(), disk.paths().len());
     purge_twice(&mut run).await.expect("a healthy disk");
-    assert!(segments > 5 && disk.paths().len() < 4, "{segments} segments");
+    assert!(segments > 6 && disk.paths().len() < 5, "{segments} segments");
     for at in begin + 1..=disk.operations() {
         for failure in [Failure::Crash, Failure::Error] {
             let (disk, mut run) = full().await;

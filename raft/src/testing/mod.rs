@@ -6,6 +6,7 @@ mod delays;
 mod disk;
 mod log_faults;
 mod log_lines;
+mod lost_files;
 mod network;
 mod peer_port;
 mod replica_faults;

@@ -196,22 +196,25 @@ where
         };
         frames.queue(wire::encode_append(request))?;
         let bytes = request.entries.iter().map(codec::entry_bytes).sum();
-        if self.open.is_empty() {
-            self.restart_deadline();
-        }
         let end = request
             .entries
             .last()
             .map(|entry| entry.log_id)
             .or(request.prev_log_id);
         self.open.push_back(InFlight { bytes, end });
+        if self.open.len() == 1 {
+            self.restart_deadline();
+        }
         Ok(())
     }
 
     fn restart_deadline(&mut self) {
+        let timing = &self.lane.context.config.timing;
+        // The whole request may still be in the buffers of the kernel or a proxy.
+        let transfer = timing.transfer(self.open.front().map_or(0, |oldest| oldest.bytes));
         self.deadline
             .as_mut()
-            .reset(Instant::now() + self.lane.context.config.timing.append);
+            .reset(Instant::now() + timing.append + transfer);
     }
 
     /// Whether a request behind the one that was answered ends at the same entry: it says what is committed, and its answer, which

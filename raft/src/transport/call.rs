@@ -34,8 +34,10 @@ const REVIEW: Duration = Duration::from_millis(250);
 
 /// The interval between keep-alives while a request is being received or handled.
 const KEEP_ALIVE: Duration = Duration::from_millis(500);
-/// After how long without a word a connection with open questions is given up.
+/// After how long without a word a connection with open questions is given up, at the least.
 const SILENCE: Duration = Duration::from_secs(2);
+/// Larger requests use a second connection, so that they don't hold up probes and reads on a slow link.
+const BULK_BYTES: usize = 64 << 10;
 
 /// Sends requests to peers. Clones share their connections.
 #[derive(Clone)]
@@ -44,8 +46,8 @@ pub(crate) struct CallClient {
     connections: Arc<Mutex<Connections>>,
 }
 
-/// The connections, by peer and address.
-type Connections = BTreeMap<(u64, String), mpsc::Sender<Request>>;
+/// The connections, by peer, address, and whether they are for bulk requests.
+type Connections = BTreeMap<(u64, String, bool), mpsc::Sender<Request>>;
 
 struct Request {
     body: Bytes,
@@ -78,7 +80,7 @@ impl CallClient {
             deadline: Instant::now() + within,
             answer,
         };
-        let connection = self.connection(peer, addr);
+        let connection = self.connection(peer, addr, request.body.len() > BULK_BYTES);
         let asking = async {
             if connection.send(request).await.is_err() {
                 return Err(io::Error::from(io::ErrorKind::ConnectionReset));
@@ -99,9 +101,9 @@ impl CallClient {
     }
 
     /// The connection to a peer, or a new one in place of one that ended.
-    fn connection(&self, peer: u64, addr: &str) -> mpsc::Sender<Request> {
+    fn connection(&self, peer: u64, addr: &str, bulk: bool) -> mpsc::Sender<Request> {
         let mut connections = self.connections.lock();
-        let key = (peer, addr.to_owned());
+        let key = (peer, addr.to_owned(), bulk);
         if let Some(connection) = connections.get(&key)
             && !connection.is_closed()
         {
@@ -121,8 +123,9 @@ impl CallClient {
 /// Runs one connection, until it breaks: then everyone who waits is told, and the next caller dials.
 async fn run_connection(context: &Context, peer: u64, addr: &str, mut requests: mpsc::Receiver<Request>) {
     let mut open = BTreeMap::new();
+    let silence = SILENCE.max(context.config.timing.append);
     let ended = match dial(context, peer, addr, Lane::Call).await {
-        Ok(frames) => ask_all(frames, &mut requests, &mut open).await,
+        Ok(frames) => ask_all(frames, &mut requests, &mut open, silence).await,
         Err(error) => Err(error),
     };
     let Err(error) = ended else { return };
@@ -142,6 +145,7 @@ async fn ask_all(
     mut frames: Frames,
     requests: &mut mpsc::Receiver<Request>,
     open: &mut InFlight,
+    silence: Duration,
 ) -> io::Result<()> {
     let mut number = 0u64;
     let (mut heard, mut partial) = (Instant::now(), 0);
@@ -184,8 +188,10 @@ async fn ask_all(
             while !open.is_empty() && review.as_mut().poll(cx).is_ready() {
                 let now = Instant::now();
                 // The peer is gone, or the way to it is. Questions may be overdue before that shows by itself.
+                // One that spent its time waiting for the connection still gets a round trip.
                 let is_silent = |(request, asked): &(Request, Instant)| {
-                    (request.deadline <= now && *asked >= heard) || heard.max(*asked) + SILENCE <= now
+                    let overdue = request.deadline.max(*asked + silence / 4) <= now;
+                    (overdue && *asked >= heard) || heard.max(*asked) + silence <= now
                 };
                 if open.values().any(is_silent) {
                     return Poll::Ready(Err(io::Error::new(
@@ -193,7 +199,7 @@ async fn ask_all(
                         "the peer stopped responding",
                     )));
                 }
-                open.retain(|_, (request, _)| request.deadline > now);
+                open.retain(|_, (request, asked)| request.deadline > now || *asked >= heard);
                 review.as_mut().reset(now + REVIEW);
             }
             // Who waited for a place was not asked yet, so nobody would wake this.
@@ -303,7 +309,7 @@ mod tests {
         // Tasks of their own: nobody is polled for another's sake.
         tokio::spawn(peer);
         let frames = Frames::new(Box::new(near), 64);
-        tokio::spawn(async move { ask_all(frames, &mut requests, &mut InFlight::new()).await });
+        tokio::spawn(async move { ask_all(frames, &mut requests, &mut InFlight::new(), SILENCE).await });
         let answered = futures::future::join_all(answers).await;
         assert!(answered.iter().all(Result::is_ok));
         assert!(since.elapsed() < REVIEW / 2, "{:?}", since.elapsed());
@@ -332,7 +338,7 @@ mod tests {
             let mut open = InFlight::new();
             let ended = async {
                 tokio::select! {
-                    ended = ask_all(frames, &mut requests, &mut open) => ended,
+                    ended = ask_all(frames, &mut requests, &mut open, SILENCE) => ended,
                     () = many => Ok(()),
                 }
             };
@@ -371,7 +377,7 @@ mod tests {
         tokio::spawn(async move { serve(2 * LARGE, serving, 1, &service).await });
         let (asking, mut requests) = mpsc::channel(1);
         let frames = Frames::new(Box::new(near), 2 * LARGE);
-        tokio::spawn(async move { ask_all(frames, &mut requests, &mut InFlight::new()).await });
+        tokio::spawn(async move { ask_all(frames, &mut requests, &mut InFlight::new(), SILENCE).await });
         let (answer, answered) = oneshot::channel();
         let request = Request {
             body: Bytes::from(vec![7; LARGE]),

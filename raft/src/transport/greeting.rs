@@ -38,6 +38,7 @@ pub(crate) async fn run(context: Arc<Context>, mut status: watch::Receiver<Statu
             if !met.contains(peer)
                 && (context.pins.knows(*peer).await || greet(&context, *peer, &addr.0).await.is_ok())
             {
+                context.pins.protect(*peer).await;
                 met.insert(*peer);
             }
         }

@@ -127,6 +127,10 @@ pub(crate) struct Context {
     pub(crate) registered: RegisteredAddresses,
     pub(crate) rejections: Rejections,
     pub(crate) stage: parking_lot::Mutex<Stage>,
+    /// The loss for which the node started in quarantine, unless its disk is a copy.
+    pub(crate) loss: Option<String>,
+    /// The node that last confirmed its leadership during the quarantine.
+    pub(crate) confirmed_leader: parking_lot::Mutex<Option<u64>>,
     /// Whether no peer gets a snapshot of this node any more.
     pub(crate) withheld: tokio::sync::watch::Sender<bool>,
     /// What the snapshots cover that peers are being sent: the log behind that must stay, or they would need the next one.
@@ -140,6 +144,11 @@ pub(crate) struct Context {
 impl Context {
     pub(crate) fn stage(&self) -> Stage {
         *self.stage.lock()
+    }
+
+    /// Whether entries and snapshots from `peer` are accepted. A node that has forgotten its vote can't tell a deposed leader by its term.
+    fn may_follow(&self, peer: u64) -> bool {
+        self.stage() > Stage::CatchingUp || *self.confirmed_leader.lock() == Some(peer)
     }
 
     /// Moves on to a stage, unless the node is past it.

@@ -1,4 +1,4 @@
-//! Quarantine for a node that was started from a copy of its disk.
+//! Quarantine for a node that was started from a copy of its disk, or that has lost a file.
 //!
 //! A copy may have forgotten votes and acknowledged entries. If it voted, a node that lacks committed entries could become leader and
 //! overwrite them. So it takes no part in Raft, and polls the other members until one of two things happens:
@@ -6,7 +6,10 @@
 //! - A leader confirms its leadership without this node. The node then catches up with that leader before it votes again.
 //! - At least half of the voters are copies, so the others can never elect a leader: the cluster is being restored. Unless all voters are copies, they first
 //!   only vote, so that a node with its original disk wins if there is one.
+//!
+//! Only the first applies after a lost file, because nobody chose to go back to an earlier state.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +17,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use openraft::Raft;
+use openraft::async_runtime::WatchReceiver as _;
 use openraft::raft::ReadPolicy;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -45,9 +49,9 @@ pub enum Quarantine {
 /// The response to a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum ProbeResponse {
-    /// This node is in quarantine too.
+    /// This node is a copy in quarantine.
     Copy,
-    /// This node leads, as a majority has just confirmed, and has committed up to this index.
+    /// This node leads, as a majority has just confirmed, and the asker needs the log up to this index.
     Leader(u64),
     /// Neither.
     Other,
@@ -56,14 +60,24 @@ pub(super) enum ProbeResponse {
 /// Answers a probe of the node `from`.
 pub(super) async fn answer(context: &Context, raft: &Raft<TypeConfig, Applier>, from: u64) -> ProbeResponse {
     if context.stage() != Stage::Trusted {
-        return ProbeResponse::Copy;
+        return match context.loss {
+            Some(_) => ProbeResponse::Other,
+            None => ProbeResponse::Copy,
+        };
     }
     // The copy's log may be shorter than this leader remembers. Fails if this node doesn't lead.
     if !matches!(raft.trigger().allow_next_revert(&from, true).await, Ok(Ok(()))) {
         return ProbeResponse::Other;
     }
+    // What it acknowledged before may still count towards a commit.
+    let acknowledged = raft
+        .metrics()
+        .borrow_watched()
+        .replication
+        .as_ref()
+        .and_then(|all| *all.get(&from)?);
     match leadership(context, raft).await {
-        Some(index) => ProbeResponse::Leader(index),
+        Some(index) => ProbeResponse::Leader(index.max(acknowledged.map_or(0, |last| last.index()))),
         None => ProbeResponse::Other,
     }
 }
@@ -83,18 +97,21 @@ async fn probe(context: &Context, peer: u64, addr: &str) -> io::Result<ProbeResp
     postcard::from_bytes(&wire::open(answer).map_err(io::Error::other)?).map_err(io::Error::other)
 }
 
-/// Runs until the quarantine has ended.
+/// Runs until the quarantine has ended. `quarantine` is `None` after a lost file.
 pub(crate) async fn run(
     context: Arc<Context>,
     raft: Raft<TypeConfig, Applier>,
     status: watch::Receiver<Status>,
-    quarantine: Quarantine,
-) {
+    quarantine: Option<Quarantine>,
+) -> io::Result<()> {
     let me = context.identity.node;
     let (mut record, mut restoring_since) = match quarantine {
-        Quarantine::Undecided(record) => (Some(record), None),
-        Quarantine::Restoring => (None, Some(Instant::now())),
+        Some(Quarantine::Undecided(record)) => (Some(record), None),
+        Some(Quarantine::Restoring) => (None, Some(Instant::now())),
+        None => (None, None),
     };
+    let timing = &context.config.timing;
+    let head_start = HEAD_START.max(4 * timing.election_max);
     let mut target = None;
     while context.stage() != Stage::Trusted {
         let Status {
@@ -105,22 +122,27 @@ pub(crate) async fn run(
         } = status.borrow().clone();
         if target.is_some_and(|target| applied >= Some(target)) {
             tracing::info!(applied, "caught up with the cluster; this node votes again");
-            return context.advance(Stage::Trusted);
+            context.advance(Stage::Trusted);
+            break;
         }
-        let others = addrs.iter().filter(|(peer, _)| **peer != me);
-        let ask = async |(peer, addr): (&u64, &crate::PeerAddr)| {
-            (*peer, probe(&context, *peer, &addr.0).await.ok())
-        };
+        // The entries that added the current leader may be among the lost ones.
+        let mut peers: BTreeMap<u64, String> = context.config.addresses.clone();
+        peers.extend(addrs.into_iter().map(|(peer, addr)| (peer, addr.0)));
+        let others = peers.iter().filter(|(peer, _)| **peer != me);
+        let ask = async |(peer, addr): (&u64, &String)| (*peer, probe(&context, *peer, addr).await.ok());
         let answers = join_all(others.map(ask)).await;
-        let leader = answers.iter().find_map(|(_, answer)| match answer {
-            Some(ProbeResponse::Leader(index)) => Some(*index),
+        let leader = answers.iter().find_map(|(peer, answer)| match answer {
+            Some(ProbeResponse::Leader(index)) => Some((*peer, *index)),
             _ => None,
         });
         let leader = match leader {
-            None if context.stage() == Stage::Campaigning => leadership(&context, &raft).await,
+            None if context.stage() == Stage::Campaigning => {
+                leadership(&context, &raft).await.map(|index| (me, index))
+            }
             leader => leader,
         };
-        if let Some(index) = leader {
+        if let Some((leader, index)) = leader {
+            *context.confirmed_leader.lock() = Some(leader);
             target.get_or_insert(index);
             context.advance(Stage::CatchingUp);
         }
@@ -134,19 +156,18 @@ pub(crate) async fn run(
             && copies().all(|(copies, all)| 2 * copies >= all)
             && let Some(record) = record.take()
         {
-            if let Err(error) = record.await {
-                return context.faults.disk(&error);
-            }
+            record.await?;
             restoring_since = Some(Instant::now());
         }
         if let Some(since) = restoring_since {
-            let campaign = since.elapsed() >= HEAD_START || copies().all(|(copies, all)| copies == all);
+            let campaign = since.elapsed() >= head_start || copies().all(|(copies, all)| copies == all);
             context.advance(if campaign {
                 Stage::Campaigning
             } else {
                 Stage::Voting
             });
         }
-        sleep(PAUSE).await;
+        sleep(PAUSE.max(timing.heartbeat)).await;
     }
+    Ok(())
 }

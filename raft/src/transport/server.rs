@@ -66,7 +66,7 @@ impl Server {
             return;
         };
         let ended = match lane {
-            Lane::Append | Lane::Snapshot if self.context.stage() < Stage::CatchingUp => Ok(()),
+            Lane::Append | Lane::Snapshot if !self.context.may_follow(from) => Ok(()),
             Lane::Append => {
                 let ended = self.appends(frames).await;
                 leader_failure::lost(&self.context, &self.raft, from).await;

@@ -8,7 +8,8 @@
 //!   nothing is retried. (Exception: if preallocating a segment ahead of time finds the disk full, it is tried again when the
 //!   segment is needed.)
 //! - On opening, the log contains exactly what was reported durable, plus possibly a prefix of the batch in progress; otherwise
-//!   it is refused, with file and offset.
+//!   it is refused, with file and offset. If only its end was deleted or cut off, it opens and the disk is marked as incomplete
+//!   (see `extent`).
 //!
 //! # Format, version 1 (integers big-endian)
 //!
@@ -52,6 +53,7 @@
 //!
 //! Reusing old segments (stale frames would have to be told from fresh ones), compression, and retries.
 
+mod extent;
 mod frame;
 mod record;
 mod recovery;
@@ -59,7 +61,7 @@ mod segment;
 mod writer;
 
 pub(crate) use frame::read_entry;
-pub(crate) use recovery::{Recovered, recover};
+pub(crate) use recovery::{Purpose, Recovered, recover};
 pub(crate) use segment::{FrameLocation, Identity, hex};
 pub(crate) use writer::{Op, Writer, WriterHandle};
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::extent::{Extent, ExtentCheck};
 use super::record::{Checkpoint, Record};
 use super::segment::{self, FrameLocation, Identity, Segment};
 use super::{DIR, frame};
@@ -30,13 +31,28 @@ pub(crate) struct Recovered {
     pub(crate) segments: VecDeque<LiveSegment>,
     pub(crate) next_segment: u64,
     pub(crate) next_seq: u64,
+    pub(super) extent: Option<ExtentCheck>,
+}
+
+/// Why the log is opened.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// To run a replica, which must know whether anything is missing.
+    Run,
+    /// To read whatever is there.
+    Inspect,
 }
 
 /// Reads all segments, cuts off a torn tail, and removes what a crash left half prepared.
 ///
 /// # Errors
 /// `InvalidData`, naming file and offset, if anything is damaged, missing, or belongs to someone else.
-pub(crate) async fn recover(disk: &Arc<dyn Disk>, cluster: &[u8; 32], node: u64) -> io::Result<Recovered> {
+pub(crate) async fn recover(
+    disk: &Arc<dyn Disk>,
+    cluster: &[u8; 32],
+    node: u64,
+    purpose: Purpose,
+) -> io::Result<Recovered> {
     disk.create_dir(DIR).await?;
     let mut ids = Vec::new();
     for name in disk.list(DIR).await? {
@@ -54,11 +70,13 @@ pub(crate) async fn recover(disk: &Arc<dyn Disk>, cluster: &[u8; 32], node: u64)
         next_seq: 1,
         ..Recovered::default()
     };
+    if purpose == Purpose::Run {
+        log.extent = Some(ExtentCheck::run(&**disk, &mut ids).await?);
+    }
     for (nth, id) in ids.iter().enumerate() {
         let last = nth + 1 == ids.len();
         read_segment(disk, &mut log, *id, last, cluster, node).await?;
     }
-    log.check_entries()?;
     Ok(log)
 }
 
@@ -146,6 +164,16 @@ async fn read_segment(
         tracing::warn!(%path, offset, "the last batch was not synced when the node stopped; truncating it");
     }
     if last {
+        // A log that is refused stays as it was.
+        log.check_entries()?;
+        if let Some(check) = &mut log.extent {
+            let found = Extent {
+                oldest: log.segments[0].segment.id,
+                newest: id,
+                bytes: offset as u64,
+            };
+            check.accept(&**disk, found).await?;
+        }
         // What was read may stand in the page cache only: after a failed sync the kernel takes dirty pages for
         // clean and never writes them again. Written once more, the bytes are dirty, and this sync is true.
         // Each sector gets what it has, so a crash in between loses nothing that was durable.

@@ -15,6 +15,9 @@ const MAGIC: &[u8; 8] = b"GRIDWAL\x01";
 /// Bytes of a segment's head.
 pub(crate) const HEAD_BYTES: usize = 8 + 32 + 8 + 16 + 8 + 8 + 4;
 
+/// An upper bound for the head and the checkpoint, with which every segment starts.
+pub(crate) const UNUSED_BYTES: u64 = HEAD_BYTES as u64 + 128;
+
 /// Whose log it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Identity {

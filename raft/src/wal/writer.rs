@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::task::JoinHandle;
 
+use super::extent::Extent;
 use super::frame::{self, FRAME_OVERHEAD};
 use super::record::{Checkpoint, Record};
 use super::recovery::LiveSegment;
@@ -74,6 +75,8 @@ pub(crate) struct Writer {
     last_written: Option<u64>,
     /// Oldest first; the last one is written to.
     segments: VecDeque<LiveSegment>,
+    /// What the manifest says of them.
+    extent: Option<Extent>,
     offset: u64,
     next_segment: u64,
     next_seq: u64,
@@ -173,6 +176,7 @@ impl Writer {
             unsaved_commit: false,
             last_written: None,
             segments: std::mem::take(&mut recovered.segments),
+            extent: recovered.extent.take().and_then(|check| check.recorded),
             offset: 0,
             next_segment: recovered.next_segment,
             next_seq: recovered.next_seq,
@@ -273,7 +277,7 @@ impl Writer {
 
     async fn write_records(&mut self, ops: &[Op]) -> io::Result<Vec<(LogId, FrameLocation)>> {
         let bytes = ops.iter().map(op_bytes).sum::<usize>() + 128;
-        let used = self.offset > (segment::HEAD_BYTES + 128) as u64;
+        let used = self.offset > segment::UNUSED_BYTES;
         if used && self.offset + bytes as u64 > self.segment_bytes {
             self.rotate().await?;
         }
@@ -331,7 +335,21 @@ impl Writer {
             let kept = self.current();
             kept.last_index = kept.last_index.max(Some(log_id.index()));
         }
+        // Only a batch larger than a whole segment makes the file grow.
+        if self.offset > self.segment_bytes {
+            self.record_extent(0).await?;
+        }
         Ok(written)
+    }
+
+    /// Records the segments in the manifest, except for the `obsolete` oldest ones.
+    async fn record_extent(&mut self, obsolete: usize) -> io::Result<()> {
+        let extent = Extent {
+            oldest: self.segments[obsolete].segment.id,
+            newest: self.next_segment - 1,
+            bytes: self.offset.max(self.segment_bytes),
+        };
+        extent.write(&*self.disk, &mut self.extent).await
     }
 
     fn current(&mut self) -> &mut LiveSegment {
@@ -379,6 +397,7 @@ impl Writer {
         self.next_segment = id + 1;
         self.next_seq += 1;
         self.unsaved_commit = false;
+        self.record_extent(0).await?;
         self.spare = Some(tokio::spawn(prepare(
             Arc::clone(&self.disk),
             id + 1,
@@ -391,12 +410,12 @@ impl Writer {
     /// before the next, for a crash must not bring one back without its successor.
     async fn unlink(&mut self) -> io::Result<()> {
         let purged = self.state.purged.map(|purged| purged.index());
-        while self.segments.len() > 1
-            && self
-                .segments
-                .front()
-                .is_some_and(|kept| kept.last_index <= purged)
-        {
+        let older = self.segments.range(..self.segments.len() - 1);
+        let obsolete = older.take_while(|kept| kept.last_index <= purged).count();
+        if obsolete > 0 {
+            self.record_extent(obsolete).await?;
+        }
+        for _ in 0..obsolete {
             let Some(kept) = self.segments.front() else { break };
             let path = kept.segment.path();
             // It is only space: left behind it is found again at the next start, and tried at the next purge.

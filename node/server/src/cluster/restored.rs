@@ -1,4 +1,4 @@
-//! Handles a node that was started from a copy of its disk.
+//! Handles a node that was started from a copy of its disk, or without one of its files.
 //!
 //! The process that starts the node detects the copy and calls [`mark`]. The node then starts in Raft's quarantine
 //! ([`Replica::start_in`]), and shows a notice until an operator deletes the mark or recovers the cluster.
@@ -124,6 +124,23 @@ pub(crate) async fn run(disk: Arc<dyn Disk>, replica: Replica, notices: Notices,
         }
         tokio::time::sleep(EVERY).await;
     }
+}
+
+/// Shows a notice until a node that has lost a file has caught up.
+pub(crate) async fn report_loss(replica: Replica, notices: Notices) {
+    const TOPIC: &str = "data loss";
+    let node = replica.status().id;
+    while let Some(loss) = replica.data_loss()
+        && replica.status().role != raft::Role::Stopped
+    {
+        let notice = format!(
+            "node {node} has lost data ({loss}), and doesn't vote until it has caught up with a leader that has a majority without \
+             it. Start the other nodes. If they can't form a majority, stop all nodes and run `gridseal recover`"
+        );
+        notices.set(TOPIC, Some(notice));
+        tokio::time::sleep(EVERY).await;
+    }
+    notices.set(TOPIC, None);
 }
 
 async fn advance(disk: &dyn Disk, replica: &Replica) -> io::Result<Option<State>> {

@@ -18,6 +18,7 @@ use raft::{BoxFuture, CallError, ProposeError, Replica, Role};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
+use super::duplicates::Duplicates;
 use super::entry_builder::{self, BodyKind};
 use super::offer::{Answers, NotProposed, Offer};
 use super::peer_prober::PeerProber;
@@ -37,8 +38,6 @@ const TICK: Duration = Duration::from_secs(20);
 const LOOK: Duration = Duration::from_secs(1);
 /// A leader that could not propose the genesis or a jump yet tries again after this.
 const AGAIN: Duration = Duration::from_millis(50);
-/// How long the leader may take to commit what another node forwards.
-const FORWARD: Duration = Duration::from_secs(5);
 
 /// What the batcher works with.
 pub(crate) struct Batcher {
@@ -81,12 +80,14 @@ impl Batcher {
         // Signatures may wait at the leader, and must not hold up what clients wait for.
         let mut signing: FuturesUnordered<Flight> = FuturesUnordered::new();
         let mut signatures = Signatures::default();
+        let mut duplicates = Duplicates::default();
         let mut leading: Option<Stamper> = None;
         // When [`Batcher::begin`] was last tried.
         let mut began = Instant::now();
         let mut look = tokio::time::interval(LOOK);
         look.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
+            duplicates.forget_answered();
             let mut ticked = false;
             tokio::select! {
                 biased;
@@ -97,7 +98,7 @@ impl Batcher {
                 }
                 offer = self.offers.recv(), if flights.len() < IN_FLIGHT => {
                     let Some(offer) = offer else { return };
-                    self.gather(offer, &mut queue, &mut signatures);
+                    self.gather(offer, &mut queue, &mut signatures, &mut duplicates);
                 }
                 () = tokio::time::sleep_until(signatures.wait_until()), if leading.is_some() && !signatures.is_empty() => {}
                 _ = look.tick() => ticked = true,
@@ -159,14 +160,20 @@ impl Batcher {
     }
 
     /// Takes what else is waiting, as much as fits into one batch.
-    fn gather(&mut self, first: Offer, queue: &mut VecDeque<Offer>, signatures: &mut Signatures) {
+    fn gather(
+        &mut self,
+        first: Offer,
+        queue: &mut VecDeque<Offer>,
+        signatures: &mut Signatures,
+        duplicates: &mut Duplicates,
+    ) {
         let mut bytes = 0;
         let mut next = Some(first);
         while let Some(offer) = next {
             bytes += offer.bytes();
             match offer.envelopes.is_empty() {
                 true => signatures.add(offer),
-                false => queue.push_back(offer),
+                false => queue.extend(duplicates.admit(offer)),
             }
             next = match bytes < BATCH_BYTES {
                 true => self.offers.try_recv().ok(),
@@ -281,11 +288,22 @@ impl Batcher {
     }
 }
 
-/// Calls the leader, and gives up when it leads no more: a dead leader must not hold a request until the deadline.
+/// Forwards a proposal, which travels to the leader and from there to the followers.
 pub(super) async fn call_leader(replica: &Replica, leader: u64, request: Bytes) -> Result<Bytes, CallError> {
+    let within = replica.timing().propose + 2 * replica.timing().transfer(request.len());
+    call_while_leader(replica, leader, request, within).await
+}
+
+/// Calls the leader, and gives up when it leads no more: a dead leader must not hold a request until the deadline.
+pub(super) async fn call_while_leader(
+    replica: &Replica,
+    leader: u64,
+    request: Bytes,
+    within: Duration,
+) -> Result<Bytes, CallError> {
     let mut status = replica.watch_status();
     tokio::select! {
-        called = replica.call(leader, request, FORWARD) => called,
+        called = replica.call(leader, request, within) => called,
         _ = status.wait_for(|status| status.leader != Some(leader)) => Err(CallError::Deadline(leader)),
     }
 }

@@ -10,10 +10,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// How often the node asks by itself.
-pub(super) const EVERY: Duration = Duration::from_secs(1);
-/// Without an answer for so long there is no majority. An election takes about a second.
-const PATIENCE: Duration = Duration::from_secs(3);
+use super::cadence;
 
 /// The result of the latest read rounds. Clones share it.
 #[derive(Clone, Debug)]
@@ -21,6 +18,8 @@ pub(crate) struct MajorityMonitor(Arc<Mutex<Shown>>);
 
 #[derive(Debug)]
 struct Shown {
+    /// Without an answer for so long there is no majority. It outlasts an election.
+    patience: Duration,
     /// When a majority last was there for certain.
     answered: Instant,
     /// The last entry that was known to be committed then, or later.
@@ -31,8 +30,9 @@ struct Shown {
 
 impl MajorityMonitor {
     /// A node starts: it is given as long as any.
-    pub(crate) fn new() -> MajorityMonitor {
+    pub(crate) fn new(timing: &raft::Timing) -> MajorityMonitor {
         let shown = Shown {
+            patience: cadence::majority_check(timing) + timing.append,
             answered: Instant::now(),
             committed: None,
             silent_for: None,
@@ -53,7 +53,7 @@ impl MajorityMonitor {
             (shown.answered, shown.committed) = (Instant::now(), committed);
         }
         let silent = shown.answered.elapsed();
-        shown.silent_for = (silent > PATIENCE).then_some(silent);
+        shown.silent_for = (silent > shown.patience).then_some(silent);
     }
 
     /// See [`super::NodeStatus::silent_for`]. Asks no clock: whoever looks may have another one.
@@ -68,7 +68,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_majority_that_is_silent_for_seconds_is_gone_until_it_answers() {
-        let majority = MajorityMonitor::new();
+        const PATIENCE: Duration = Duration::from_secs(3);
+        let majority = MajorityMonitor::new(&raft::Timing::default());
         let mut shown = Vec::new();
         for _ in 0..3 {
             tokio::time::advance(PATIENCE / 2).await;

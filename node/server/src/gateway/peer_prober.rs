@@ -1,4 +1,4 @@
-//! Probes every other member once a second for its clock, its entry version, and whether this node was removed.
+//! Probes every other member regularly for its clock, its entry version, and whether this node was removed.
 //!
 //! The leader stamps entries by these clocks ([`super::timestamp`]). Followers probe too, to report lag and skew and to know the
 //! time as soon as they lead.
@@ -17,6 +17,7 @@ use raft::{CallError, Disk, Rejection, Replica, Status};
 use tokio::sync::Notify;
 use tokio::time::{Instant, MissedTickBehavior};
 
+use super::cadence;
 use super::peer_protocol::{self, Report, Request, Response};
 use super::timestamp::{Clocks, TimePolicy, majority_time, millis};
 use crate::backend::{Health, Registry, RequestError};
@@ -24,7 +25,7 @@ use crate::base::config::Sealing;
 use crate::base::seams::Clock;
 use crate::runtime::status::{CachedCount, StatusCell};
 
-/// How often a member is probed.
+/// How often a member is probed that didn't answer; for the others see [`cadence::probe`].
 const EVERY: Duration = Duration::from_secs(1);
 /// How long it may take to answer.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -175,10 +176,14 @@ impl PeerProber {
                 asked.remove(&node);
                 self.note(node, answer);
             } else {
+                let rest = match is_news(&status.borrow()) {
+                    true => Duration::ZERO,
+                    false => cadence::probe(replica.timing()).saturating_sub(EVERY),
+                };
                 seen = status.borrow().clone();
                 self.set_members(&seen);
                 for &node in seen.addrs.keys() {
-                    if node != self.node && asked.insert(node) {
+                    if node != self.node && !self.answered_within(node, rest) && asked.insert(node) {
                         probes.push(async move { (node, probe(replica, node).await) });
                     }
                 }
@@ -197,6 +202,14 @@ impl PeerProber {
                 disk.sync_dir(UPGRADED_DIR).await?;
             }
         }
+    }
+
+    fn answered_within(&self, node: NodeId, time: Duration) -> bool {
+        let state = self.state.lock();
+        state
+            .answers
+            .get(&node)
+            .is_some_and(|answer| answer.received.elapsed() < time)
     }
 
     fn set_members(&self, status: &Status) {

@@ -12,6 +12,7 @@ use ledger::{Envelope, Refusal};
 use raft::{BoxFuture, ReadError, Replica, Service};
 use tokio::sync::{Mutex, Semaphore, mpsc, oneshot};
 
+use super::inbound_monitor::Callers;
 use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
@@ -25,6 +26,7 @@ pub(crate) struct PeerService {
     /// Known only after the replica, which serves this, has started.
     replica: Arc<OnceLock<Replica>>,
     pub(crate) prober: Arc<PeerProber>,
+    pub(super) callers: Callers,
     /// Held from the check of a membership change until it is applied: two may each be harmless, and together stop the cluster.
     changing: Mutex<()>,
     /// Confirms bills, once the node has started.
@@ -58,6 +60,7 @@ impl PeerService {
             view,
             replica,
             prober,
+            callers: Callers::default(),
             changing: Mutex::new(()),
             gateway: OnceLock::new(),
             confirming: Semaphore::new(2),
@@ -188,6 +191,7 @@ fn respond(outcome: Result<(), NotProposed>) -> Response {
 
 impl Service for PeerService {
     fn serve(&self, from: u64, request: Bytes) -> BoxFuture<'_, Bytes> {
+        self.callers.note(from);
         Box::pin(async move {
             let response = match peer_protocol::decode(&request) {
                 Some(request) if request == Request::PROBE => Response::Report(self.prober.report(from)),

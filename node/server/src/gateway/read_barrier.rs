@@ -11,10 +11,11 @@ use raft::{ReadError, Replica};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-use super::majority_monitor::{self, MajorityMonitor};
+use super::batcher::call_while_leader;
+use super::majority_monitor::MajorityMonitor;
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
-use super::{Gateway, RequestError};
+use super::{Gateway, RequestError, cadence};
 use crate::runtime::supervisor::Supervisor;
 
 /// Before a round that failed is followed by another, unless something changes.
@@ -97,10 +98,14 @@ async fn local(replica: &Replica, left: Duration) -> Result<u64, Retry> {
 
 async fn remote(replica: &Replica, leader: NodeId, left: Duration) -> Result<u64, Retry> {
     // One attempt must not use up all patience: the leader may be the one that just died.
-    let attempt = left.min(Duration::from_millis(500));
-    match replica
-        .call(leader, peer_protocol::encode(&Request::ReadPoint), attempt)
-        .await
+    let attempt = left.min(Duration::from_millis(500).max(3 * replica.timing().heartbeat));
+    match call_while_leader(
+        replica,
+        leader,
+        peer_protocol::encode(&Request::ReadPoint),
+        attempt,
+    )
+    .await
     {
         Ok(bytes) => match peer_protocol::decode(&bytes) {
             Some(Response::ReadPoint(index)) => Ok(index),
@@ -158,7 +163,7 @@ impl Gateway {
                 Ok(index) => {
                     let first = |known: &mut Option<u64>| known.is_none() && known.replace(index).is_none();
                     self.inner.ready_at.send_if_modified(first);
-                    majority_monitor::EVERY
+                    cadence::majority_check(self.replica().timing())
                 }
                 Err(RequestError::Stopping) => return,
                 // The round itself waited; the next one may find a leader.

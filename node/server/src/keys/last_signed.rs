@@ -88,6 +88,9 @@ impl SignedRange {
 
 /// The record on disk.
 pub(crate) struct LastSigned {
+    disk: Arc<dyn Disk>,
+    /// The length of the file that this process has recorded in the manifest.
+    required: u64,
     file: Arc<dyn DiskFile>,
     sequence: u64,
     last: Option<Signed>,
@@ -99,7 +102,7 @@ impl LastSigned {
     /// # Errors
     /// The disk's, or `InvalidData` if the file is there and has been written, but no slot can be read: what was
     /// signed is not known then, so nothing may be.
-    pub(crate) async fn open(disk: &dyn Disk) -> io::Result<Self> {
+    pub(crate) async fn open(disk: Arc<dyn Disk>) -> io::Result<Self> {
         disk.create_dir(DIR).await?;
         let file = disk.open(FILE, true).await?;
         disk.sync_dir(DIR).await?;
@@ -119,6 +122,8 @@ impl LastSigned {
                 // What was read may stand in the page cache only, after a sync that failed. Written and synced
                 // once more, into the other slot, it is durable, or this node doesn't start.
                 let mut record = LastSigned {
+                    disk,
+                    required: 0,
                     file,
                     sequence,
                     last: None,
@@ -132,6 +137,8 @@ impl LastSigned {
                 format!("{FILE}: both slots are corrupt, so the last signed block is unknown"),
             )),
             None => Ok(LastSigned {
+                disk,
+                required: 0,
                 file,
                 sequence: 0,
                 last: None,
@@ -155,6 +162,11 @@ impl LastSigned {
             .write_and_sync(slot, encode(self.sequence, signed))
             .await?;
         self.last = Some(signed);
+        let end = slot + LENGTH as u64;
+        if end > self.required {
+            raft::require_file(&*self.disk, FILE, end).await?;
+            self.required = end;
+        }
         Ok(())
     }
 }
@@ -230,15 +242,18 @@ mod tests {
     #[tokio::test]
     async fn the_newest_intact_slot_counts() {
         let dir = tempfile::tempdir().expect("a directory");
-        let disk = raft::FileDisk::new(dir.path());
-        let mut record = LastSigned::open(&disk).await.expect("a fresh record");
+        let disk: Arc<dyn Disk> = Arc::new(raft::FileDisk::new(dir.path()));
+        let mut record = LastSigned::open(Arc::clone(&disk)).await.expect("a fresh record");
         assert_eq!(record.last(), None);
         for index in 1..=3 {
             record.put(signed(index)).await.expect("a write");
         }
         drop(record);
         assert_eq!(
-            LastSigned::open(&disk).await.expect("it reopens").last(),
+            LastSigned::open(Arc::clone(&disk))
+                .await
+                .expect("it reopens")
+                .last(),
             Some(signed(3))
         );
 
@@ -249,14 +264,17 @@ mod tests {
         bytes[20] ^= 1;
         std::fs::write(&path, &bytes).expect("a write");
         assert_eq!(
-            LastSigned::open(&disk).await.expect("it reopens").last(),
+            LastSigned::open(Arc::clone(&disk))
+                .await
+                .expect("it reopens")
+                .last(),
             Some(signed(3))
         );
 
         // Both damaged: what was signed isn't known, and that is said.
         bytes[4096 + 20] ^= 1;
         std::fs::write(&path, &bytes).expect("a write");
-        let error = LastSigned::open(&disk)
+        let error = LastSigned::open(Arc::clone(&disk))
             .await
             .map(|_| ())
             .expect_err("no slot is intact");

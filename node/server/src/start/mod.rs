@@ -300,6 +300,12 @@ pub fn start_encrypted(
             );
             supervisor.spawn_once("copy monitor", watching);
         }
+        if replica.data_loss().is_some() {
+            supervisor.spawn_once(
+                "data loss monitor",
+                restored::report_loss(replica.clone(), notices.clone()),
+            );
+        }
         let started = finish(
             Starting {
                 supervisor: supervisor.clone(),
@@ -406,7 +412,9 @@ async fn finish(
         https,
     } = begun;
     let cluster_id = genesis.cluster();
-    let record = LastSigned::open(&*seams.disk).await.map_err(StartError::Record)?;
+    let record = LastSigned::open(Arc::clone(&seams.disk))
+        .await
+        .map_err(StartError::Record)?;
     // Checked by the caller.
     let bind_api = cluster
         .node(id)
@@ -442,7 +450,7 @@ async fn finish(
         );
     }
     let (signed, signed_seen) = watch::channel(None);
-    let majority = gateway::MajorityMonitor::new();
+    let majority = gateway::MajorityMonitor::new(replica.timing());
     let prober = Arc::clone(&peers.prober);
     let gateway = Gateway::new(Inner {
         replica: replica.clone(),
@@ -501,6 +509,7 @@ async fn finish(
         alarmed: alarms.watch(),
     };
     supervisor.spawn("batcher", batcher.run());
+    supervisor.spawn("inbound monitor", gateway.clone().resign_when_undiallable());
     supervisor.spawn("membership", membership::run(gateway.clone()));
     supervisor.spawn_once("endorser", crate::cluster::endorser::run(gateway.clone()));
     supervisor.spawn_once("rules announcer", rules_announcer::run(gateway.clone()));
@@ -632,9 +641,11 @@ fn raft_config(
     seed: u64,
 ) -> raft::Config {
     let mut config = raft::Config::new(id, cluster_id, listen, seed);
-    config.timing.heartbeat = Duration::from_millis(cluster.timing.heartbeat_ms);
-    config.timing.election_min = Duration::from_millis(cluster.timing.election_min_ms);
-    config.timing.election_max = Duration::from_millis(cluster.timing.election_max_ms);
+    config.timing = raft::Timing::new(
+        Duration::from_millis(cluster.timing.heartbeat_ms),
+        Duration::from_millis(cluster.timing.election_min_ms),
+        Duration::from_millis(cluster.timing.election_max_ms),
+    );
     config.snapshots.every_entries = cluster.log.snapshot_after_entries;
     config.snapshots.every_bytes = cluster.log.snapshot_after_bytes;
     config.snapshots.keep_entries = cluster.log.keep_entries;

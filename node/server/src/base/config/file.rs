@@ -8,6 +8,7 @@ use ledger::crypto::jws::base64url_decode;
 use serde::Deserialize;
 use toml::Spanned;
 
+use super::timing::{Network, TimingTable};
 use super::tls::{HttpsFiles, PeerTlsMode, Tls, split_scheme};
 use super::{Actors, Archiving, Cluster, ConfigError, Limits, Log, Member, Sealing, Timing};
 
@@ -31,7 +32,7 @@ impl Cluster {
         }
         at.tls(&file)?;
         let nodes = at.nodes(file.node)?;
-        at.timing(&file.timing)?;
+        let timing = at.complete_timing(&file.timing, file.network)?;
         at.log(&file.log)?;
         at.limits(&file.limits)?;
         at.actors(&file.actors)?;
@@ -41,7 +42,7 @@ impl Cluster {
             epoch_ms,
             development: file.development,
             nodes,
-            timing: file.timing.into_inner(),
+            timing,
             log: file.log.into_inner(),
             limits: file.limits.into_inner(),
             seal: file.seal,
@@ -85,7 +86,9 @@ struct File {
     #[serde(default)]
     node: Vec<Spanned<Node>>,
     #[serde(default = "unplaced")]
-    timing: Spanned<Timing>,
+    timing: Spanned<TimingTable>,
+    #[serde(default)]
+    network: Network,
     #[serde(default = "unplaced")]
     log: Spanned<Log>,
     #[serde(default = "unplaced")]
@@ -185,6 +188,15 @@ impl Located<'_> {
         }
         let message = format!("expected {}, found {}", rule.expected, rule.found);
         Err(self.error(self.key_in(&table.span(), key), format!("{name}.{key}"), message))
+    }
+
+    /// Fills in the network's defaults, or the local ones if the stated values are too short for those.
+    fn complete_timing(&self, table: &Spanned<TimingTable>, network: Network) -> Result<Timing, ConfigError> {
+        let complete = |network| {
+            let timing = table.get_ref().with_defaults(network);
+            self.timing(&Spanned::new(table.span(), timing)).map(|()| timing)
+        };
+        complete(network).or_else(|error| complete(Network::Lan).map_err(|_| error))
     }
 
     fn timing(&self, table: &Spanned<Timing>) -> Result<(), ConfigError> {

@@ -8,6 +8,7 @@
 //! `development`, which the genesis fixes.
 
 mod file;
+mod timing;
 mod tls;
 
 pub use self::file::check_address;

@@ -191,7 +191,9 @@ impl Founders {
         let quoted = |text: &String| toml::Value::from(text.as_str());
         let mut text = format!(
             "# A jointly founded cluster. Each party may add options of its own, such as bind_api and bind_peer for its node.\n\
-             epoch_ms = {epoch_ms}\ndevelopment = false\n"
+             epoch_ms = {epoch_ms}\ndevelopment = false\n\
+             # Timeouts for nodes at different sites. \"lan\" fails over sooner, if all nodes share a local network.\n\
+             network = \"wan\"\n"
         );
         for (id, card) in self.iter() {
             let (api, peer) = (quoted(&card.api), quoted(&card.peer));

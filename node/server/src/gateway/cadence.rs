@@ -1,0 +1,15 @@
+//! How often an idle node contacts its peers. A longer heartbeat interval means a slower link, on which traffic may cost money.
+
+use std::time::Duration;
+
+use raft::Timing;
+
+/// Between two checks that a majority answers.
+pub(super) fn majority_check(timing: &Timing) -> Duration {
+    (5 * timing.heartbeat).clamp(Duration::from_secs(1), Duration::from_secs(4))
+}
+
+/// Between two probes of a member that answers. Its last report must not expire meanwhile.
+pub(super) fn probe(timing: &Timing) -> Duration {
+    majority_check(timing).min(Duration::from_secs(3))
+}

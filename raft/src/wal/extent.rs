@@ -1,0 +1,120 @@
+//! The log's record in the [`manifest`]. Segments reveal gaps between them, but not that the first or last is gone.
+//!
+//! Segments are preallocated, so the record changes when one is added or removed, and not with each append.
+
+use std::io;
+
+use super::{DIR, segment};
+use crate::disk::Disk;
+use crate::manifest;
+
+/// The segments that must exist.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Extent {
+    pub(super) newest: u64,
+    pub(super) oldest: u64,
+    /// The minimum length of the newest.
+    pub(super) bytes: u64,
+}
+
+impl Extent {
+    fn path(self) -> String {
+        format!(
+            "{}/log+{}+{}+{}",
+            manifest::DIR,
+            self.oldest,
+            self.newest,
+            self.bytes
+        )
+    }
+
+    fn parse(name: &str) -> Option<Extent> {
+        let mut numbers = name.strip_prefix("log+")?.splitn(3, '+');
+        let mut next = || numbers.next()?.parse().ok();
+        Some(Extent {
+            oldest: next()?,
+            newest: next()?,
+            bytes: next()?,
+        })
+    }
+
+    /// `None` on a new disk, in a backup, and in the data of releases without a manifest.
+    async fn read(disk: &dyn Disk) -> io::Result<Option<Extent>> {
+        disk.create_dir(manifest::DIR).await?;
+        let names = disk.list(manifest::DIR).await?;
+        let mut all: Vec<Extent> = names.iter().filter_map(|name| Extent::parse(name)).collect();
+        all.sort_unstable();
+        let latest = all.pop();
+        // An interrupted rename or a copy over an older directory leaves several.
+        for older in all {
+            disk.remove(&older.path()).await?;
+        }
+        Ok(latest)
+    }
+
+    /// Durably replaces the record `current`.
+    pub(super) async fn write(self, disk: &dyn Disk, current: &mut Option<Extent>) -> io::Result<()> {
+        match current.replace(self) {
+            Some(old) if old == self => {}
+            Some(old) => disk.rename(&old.path(), &self.path()).await?,
+            None => drop(disk.open(&self.path(), true).await?),
+        }
+        disk.sync_dir(manifest::DIR).await
+    }
+}
+
+/// The result of comparing the segments on disk with their record.
+pub(crate) struct ExtentCheck {
+    pub(super) recorded: Option<Extent>,
+    loss: Option<String>,
+    /// A newest segment of which too little is left to read it.
+    stub: Option<u64>,
+}
+
+impl ExtentCheck {
+    /// Checks the sorted segment `ids`, and takes a stub out of them.
+    ///
+    /// # Errors
+    /// `InvalidData` if the start of the log is gone; only a lost end can be replicated again.
+    pub(super) async fn run(disk: &dyn Disk, ids: &mut Vec<u64>) -> io::Result<ExtentCheck> {
+        let recorded = Extent::read(disk).await?;
+        let mut check = ExtentCheck {
+            recorded,
+            loss: None,
+            stub: None,
+        };
+        // The record is outdated after a crash during a rotation, or a run of an older release.
+        let Some(extent) = recorded.filter(|extent| ids.last() <= Some(&extent.newest)) else {
+            return Ok(check);
+        };
+        if !ids.contains(&extent.oldest) {
+            let path = segment::path(extent.oldest);
+            let message = format!("{path} is missing: put it back, or replace this node");
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+        }
+        let path = segment::path(extent.newest);
+        let size = manifest::size(disk, &path).await?;
+        check.loss = manifest::shortfall(&path, size, extent.bytes);
+        if check.loss.is_some() && ids.len() > 1 && size.is_some_and(|size| size < segment::UNUSED_BYTES) {
+            check.stub = ids.pop();
+        }
+        Ok(check)
+    }
+
+    /// Records any loss, and then that the log is about to be truncated to `found`.
+    pub(super) async fn accept(&mut self, disk: &dyn Disk, mut found: Extent) -> io::Result<()> {
+        if let Some(loss) = &self.loss {
+            manifest::mark_incomplete(disk, loss).await?;
+        }
+        if let Some(stub) = self.stub {
+            disk.remove(&segment::path(stub)).await?;
+            disk.sync_dir(DIR).await?;
+        }
+        let Some(recorded) = self.recorded.filter(|recorded| recorded.newest >= found.newest) else {
+            return Ok(());
+        };
+        // Bytes beyond the recorded length may not be synced yet.
+        found.bytes = found.bytes.min(recorded.bytes);
+        found.write(disk, &mut self.recorded).await
+    }
+}
