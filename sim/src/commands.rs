@@ -240,7 +240,7 @@ pub fn explore(args: &ExploreArgs) -> io::Result<bool> {
     Ok(found.ok)
 }
 
-/// `sim shrink`: fails if it does what it is for, as the promise is still broken.
+/// `sim shrink`: fails if it does what it is for, as the result still fails.
 pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
     if args.file.as_deref().is_some_and(community::is_scenario) {
         let what =
@@ -248,7 +248,7 @@ pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
         return Err(io::Error::other(what));
     }
     let Some((small, out)) = args.run()? else {
-        outln!("all checks passed: nothing to shrink (a scenario's expectations are ignored)");
+        outln!("all checks passed: nothing to shrink");
         return Ok(true);
     };
     let report = OutputArgs::default().run(small.seed, || small.run())?;
@@ -259,7 +259,7 @@ pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
         program::name(),
         program::quoted(&out.display().to_string())
     );
-    Ok(report.ok)
+    Ok(report.ok && small.unmet(&report).is_empty())
 }
 
 /// `sim replay`.

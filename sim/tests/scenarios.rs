@@ -109,11 +109,38 @@ fn what_is_not_as_expected_is_said_by_whatever_runs_it() {
     let page = std::fs::read_to_string(&html).expect("the report");
     assert!(page.contains("all checks passed, but an expectation is not met"));
 
-    // A promise is what shrinking is about, and a file that there is no use for is not left behind.
+    // Without a failure there is nothing to shrink, and no file is left behind.
+    std::fs::write(&file, case.replace("alarm on node 1", "every promise holds")).expect("a file");
     let small = path("small.toml");
     let out = sim(&["shrink", &file, "--out", &small]);
     assert_eq!(out.status.code(), Some(0), "{}", text(&out.stderr));
     assert!(!Path::new(&small).exists());
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn shrinking_keeps_a_failed_expectation_and_its_cause() {
+    let dir = dir();
+    let [file, small] = ["mine.toml", "small.toml"].map(|name| dir.path().join(name).display().to_string());
+    let failing = "node 1 acknowledges writes between 1s and 2s";
+    let case = format!(
+        "title = 'mine'\nnodes = 1\nclients = 1\nduration = '2s'\nexpect = ['every node shows the same', '{failing}']\n\
+         [[fault]]\nat = '100ms'\ndo = 'clock-jump'\nnode = 1\nby = '1s'\n\
+         [[fault]]\nat = '900ms'\ndo = 'kill'\nnode = 1\n"
+    );
+    std::fs::write(&file, case).expect("a file");
+    let out = sim(&["shrink", &file, "--out", &small, "--tries", "8"]);
+    assert_eq!(out.status.code(), Some(1), "{}", text(&out.stderr));
+    let case = sim::case::load(Path::new(&small)).expect("it reads back");
+    assert_eq!(
+        Vec::from_iter(case.expect.iter().map(ToString::to_string)),
+        [failing]
+    );
+    assert_eq!(
+        Vec::from_iter(case.steps.iter().map(|(_, fault)| fault.name())),
+        ["kill"]
+    );
+    assert_eq!(sim(&["scenario", &small]).status.code(), Some(1));
 }
 
 #[test]

@@ -149,6 +149,13 @@ impl Case {
         }
     }
 
+    /// Whether it describes lines between sites, so that its cluster runs with `network = "wan"`.
+    pub(crate) fn is_wide_area(&self) -> bool {
+        self.steps
+            .iter()
+            .any(|(_, fault)| matches!(fault, Fault::Line(..)))
+    }
+
     /// Nodes that are no founders.
     pub(crate) fn joiners(&self) -> BTreeSet<u64> {
         crate::faults::joiners(&self.steps)

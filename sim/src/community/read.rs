@@ -348,6 +348,12 @@ fn faults(step: &Step, clock: &Clock, nodes: u64) -> Result<Vec<TimedFault>, Str
         return Err(unsupported());
     }
     let timed = step.read(nodes, &BTreeSet::new())?;
+    if timed.iter().any(|timed| matches!(timed.fault, Fault::Line(..))) {
+        return Err(format!(
+            "`{}` is not available with a community, whose time is compressed; use `slow-link` or `lossy-link`",
+            step.name
+        ));
+    }
     match timed.iter().all(|timed| is_supported(&timed.fault)) {
         true => Ok(timed),
         false => Err(unsupported()),

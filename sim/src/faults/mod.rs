@@ -2,13 +2,16 @@
 
 mod admin_orders;
 pub mod duration;
+mod line;
 mod rare;
+mod sites;
 pub mod syntax;
 pub mod timeline;
 
 use std::collections::BTreeSet;
 use std::fmt;
 
+pub use self::line::LineProperty;
 use crate::support::rng::{PerMillion, Rng};
 
 /// What becomes of a disk's changes that were not synced.
@@ -133,6 +136,39 @@ pub enum Fault {
     Transfer(u64),
     /// An admin has a node take a snapshot and drop the log that it covers.
     Snapshot(u64),
+    /// Nothing arrives on connections that others open to this node. Those that it opens work.
+    Undiallable(u64),
+    /// The same for the current leader, for so many milliseconds.
+    UndiallableLeader(u64),
+    /// Sets a property of a node's line to the other nodes.
+    Line(u64, LineProperty, u64),
+    /// A process is killed, and its newest file of this kind is deleted.
+    LoseFile(u64, FileKind),
+    /// A process is killed, and its newest file of this kind is cut within its content.
+    ShortenFile(u64, FileKind),
+}
+
+/// A kind of durable file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum FileKind {
+    /// A log segment.
+    Log,
+    /// A snapshot.
+    Snapshot,
+    /// The record of the last signed header.
+    Signed,
+}
+
+impl FileKind {
+    /// Its directory, which is also its name in scenarios.
+    pub(crate) fn dir(self) -> &'static str {
+        match self {
+            FileKind::Log => "log",
+            FileKind::Snapshot => "snapshot",
+            FileKind::Signed => "signed",
+        }
+    }
 }
 
 impl Fault {
@@ -144,6 +180,8 @@ impl Fault {
             | Fault::Misdirect(node)
             | Fault::EmptyDisk(node)
             | Fault::WrongDisk(node, _)
+            | Fault::LoseFile(node, _)
+            | Fault::ShortenFile(node, _)
             | Fault::DamageArchive(node) => Some(*node),
             _ => None,
         }
@@ -248,6 +286,21 @@ impl fmt::Display for Fault {
             Fault::CornerLeader(ms) => write!(
                 f,
                 "for {ms} ms the leader reaches only one node, which the others need for a majority"
+            ),
+            Fault::Undiallable(node) => write!(f, "n{node} can't be dialled"),
+            Fault::UndiallableLeader(ms) => write!(f, "the leader can't be dialled for {ms} ms"),
+            Fault::Line(node, property, value) => {
+                write!(f, "the {property} of n{node} is {}", property.format(*value))
+            }
+            Fault::LoseFile(node, file) => write!(
+                f,
+                "n{node} is killed and its newest file in {}/ deleted",
+                file.dir()
+            ),
+            Fault::ShortenFile(node, file) => write!(
+                f,
+                "n{node} is killed and its newest file in {}/ shortened",
+                file.dir()
             ),
             Fault::Heal => f.write_str("all partitions heal"),
             Fault::Ends(cut) => write!(f, "ends: {cut}"),
@@ -499,9 +552,10 @@ impl Plan {
     }
 
     /// As [`Plan::draw`], with what admins do meanwhile: members come and go, leaders hand over, keys are replaced,
-    /// processes restarted.
+    /// processes restarted. Nodes also lose files or can't be dialled.
     pub fn draw_with_operations(seed: u64, nodes: u64, end_ms: u64) -> Self {
         let mut plan = Plan::draw(seed, nodes, end_ms);
+        sites::add_to(&mut plan, seed, nodes, end_ms);
         admin_orders::add_to(&mut plan, seed, nodes, end_ms);
         plan.finish(nodes);
         plan

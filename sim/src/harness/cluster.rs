@@ -205,6 +205,9 @@ impl ClusterSetup {
             false => (EPOCH_LENGTH_MS, true),
         };
         let mut text = format!("epoch_ms = {epoch_ms}\ndevelopment = {development}\n");
+        if case.is_wide_area() {
+            text += "network = \"wan\"\n";
+        }
         for id in (1..=founders).chain(joiners.iter().copied()) {
             let (ip, peer, founder) = (ip(id), peer(id), id <= founders);
             let _ = writeln!(
@@ -220,7 +223,7 @@ impl ClusterSetup {
         // And entries wait for that.
         let most_seals = rng.pick(&[0, 30, 750_000]);
         // A node that soon gives up must say what it can't know.
-        let request_ms = rng.pick(&[1_000, 10_000]);
+        let request_ms = *rng.pick(&[if case.is_wide_area() { 10_000 } else { 1_000 }, 10_000]);
         // By the ledger's time every epoch of a run is long over.
         let auto = rng.chance(PerMillion::percent(15)) && !case.parties;
         let grace_epochs = rng.below(3);

@@ -46,6 +46,9 @@ const HELD_MS: u64 = 45_000;
 /// Virtual time for which a run with a planted bug goes on after the first complaint.
 const AWAITED_MS: u64 = 15_000;
 
+/// The extra time for an election under wide-area timing.
+const WIDE_AREA_GRACE_MS: u64 = 10_000;
+
 impl Case {
     /// Runs it.
     pub fn run(&self) -> io::Result<Report> {
@@ -67,6 +70,9 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
     let excused = &damaged | &wrong;
     let roster = Roster::new(nodes, plan.orders().len());
     let mut observer = Observer::new(damaged, wrong.clone(), Arc::clone(&seen), Arc::clone(&roster));
+    if case.is_wide_area() {
+        observer.grace_ms = WIDE_AREA_GRACE_MS;
+    }
     for node in liars {
         observer.watch.distrust_signer(node);
     }
@@ -123,7 +129,7 @@ pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
         disks.for_each(|disk| disk.change(|faults| faults.lies = true));
     }
     let (mut broken_at, mut left_alone) = (None, false);
-    let mut healed_ms = HEALED_MS;
+    let mut healed_ms = HEALED_MS + 6 * observer.grace_ms;
     healed_ms += u64::from(idle) * IDLE_MS;
     healed_ms += u64::from(final_faults.is_one_away()) * AWAY_MS;
     healed_ms += u64::from(whole) * ORPHANS_MS;

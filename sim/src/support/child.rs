@@ -59,6 +59,21 @@ pub struct Outcome {
 ///
 /// A child that dies or does not end in time is an outcome as well: it broke the promise that runs end.
 pub fn run(program: &Path, args: &[OsString], limit: Duration) -> io::Result<Outcome> {
+    run_case(program, args, limit).map(|judged| judged.outcome)
+}
+
+/// What `replay` reports.
+#[derive(Deserialize)]
+pub(crate) struct Judged {
+    #[serde(flatten)]
+    pub(crate) outcome: Outcome,
+    /// The expectations that failed, each as `sentence: reason`.
+    #[serde(default)]
+    pub(crate) unmet: Vec<String>,
+}
+
+/// [`run`], with the failed expectations.
+pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io::Result<Judged> {
     let mut child = Command::new(program)
         .args(args)
         .arg("--json")
@@ -122,9 +137,13 @@ pub fn run(program: &Path, args: &[OsString], limit: Duration) -> io::Result<Out
         },
         what,
     };
-    Ok(Outcome {
+    let outcome = Outcome {
         violations: vec![violation],
         ..Outcome::default()
+    };
+    Ok(Judged {
+        outcome,
+        unmet: Vec::new(),
     })
 }
 

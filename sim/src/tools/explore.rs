@@ -141,7 +141,7 @@ impl Exploration {
         #[expect(clippy::cast_precision_loss, reason = "display only")]
         let seeds = self.seeds as f64;
         self.seeds_per_s = seeds / wall_s.max(0.001);
-        let faults = syntax::names()
+        let faults = syntax::generated_names()
             .filter(|name| !self.disasters && !self.parties && !self.faults.contains_key(*name));
         let states = states.iter().filter(|state| !self.states.contains_key(**state));
         let states = states.map(|state| (*state).to_owned());
@@ -257,7 +257,7 @@ fn progress(found: &Exploration, of: usize, wall_s: f64) {
         found.seeds as f64 / wall_s.max(0.001),
         found.failed.len(),
         found.faults.len(),
-        syntax::names().count()
+        syntax::generated_names().count()
     );
     let _ = err.flush();
 }

@@ -1,10 +1,11 @@
 //! `sim shrink`: minimizes a failing case by removing every step, node, client and operation that the failure doesn't need.
 //!
-//! It uses delta debugging: chunks are removed, largest first, as long as the same checker still reports a violation. Each candidate
-//! runs in a child process, exactly as a replay would. The search has a time budget.
+//! It uses delta debugging: chunks are removed, largest first, as long as the same checker still reports a violation, or the same
+//! expectation still fails. Each candidate runs in a child process, exactly as a replay would. The search has a time budget.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
+use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -13,7 +14,7 @@ use clap::Args;
 
 use crate::case::{Case, Expect};
 use crate::faults::Fault;
-use crate::support::child::{self, Outcome};
+use crate::support::child::{self, Judged};
 use crate::support::output;
 use crate::workload::Mix;
 
@@ -71,8 +72,7 @@ impl ShrinkArgs {
     /// Shrinks it, writes it, and says where. `None` if it does not fail at all.
     pub fn run(&self) -> io::Result<Option<(Case, PathBuf)>> {
         let mut case = self.case()?;
-        // It is about a promise; what was expected of the whole may make no sense for a part.
-        case.expect.clear();
+
         let out = self
             .out
             .clone()
@@ -87,13 +87,18 @@ impl ShrinkArgs {
         let budget = Duration::from_secs(self.budget_s);
         eprintln!("running the original case");
         let first = attempt(&case, &draft, budget)?;
-        let Some(violation) = first.violations.first() else {
+        let Some(mut goal) = Goal::of(&case, &first) else {
             // There may be no draft, if even the first could not be written.
             let _ = std::fs::remove_file(&draft);
             return Ok(None);
         };
-        let checker = violation.checker.clone();
-        eprintln!("{checker} violated at {} ms; shrinking", violation.at_ms);
+        eprintln!("shrinking to what is needed to {goal}");
+        let at_ms = goal.reached(&case, &first).unwrap_or(case.duration_ms);
+        let first = first.outcome;
+        case.expect = vec![goal.expectation()];
+        if let Goal::Unmet { needs_faults, .. } = &mut goal {
+            *needs_faults = holds_without_faults(&case, &draft, budget)?;
+        }
         // A candidate that takes much longer than the whole did has hung, which is another failure.
         let limit = Duration::from_secs_f64(first.wall_s * 3.0 + 20.0);
         let mut error = None;
@@ -103,12 +108,8 @@ impl ShrinkArgs {
                 return None;
             }
             tried += 1;
-            match attempt(candidate, &draft, limit) {
-                Ok(outcome) => outcome
-                    .violations
-                    .into_iter()
-                    .find(|violation| violation.checker == checker)
-                    .map(|v| v.at_ms),
+            match goal.reproduce(candidate, &draft, limit) {
+                Ok(at_ms) => at_ms,
                 Err(e) => {
                     error = Some(e);
                     None
@@ -116,28 +117,122 @@ impl ShrinkArgs {
             }
         };
         let operations = first.counts.get("operations").copied().unwrap_or(0);
-        let mut small = smaller(case, violation.at_ms, operations, &mut fails);
+        let mut small = smaller(case, at_ms, operations, &mut fails);
         let _ = std::fs::remove_file(&draft);
         if let Some(e) = error {
             return Err(e);
         }
         eprintln!("{tried} candidates in {:.0} s", began.elapsed().as_secs_f64());
-        small.expect = vec![Expect::Breaks(checker.clone())];
+
         if small.about.is_empty() {
-            small.about = format!(
-                "Shrunk from {}: only what is needed to violate {checker}.",
-                small.title
-            );
+            small.about = format!("Shrunk from {}: only what is needed to {goal}.", small.title);
         }
         std::fs::write(&out, small.to_toml())?;
         Ok(Some((small, out)))
     }
 }
 
-fn attempt(case: &Case, draft: &Path, limit: Duration) -> io::Result<Outcome> {
+/// The failure that every candidate must keep.
+enum Goal {
+    /// This checker reports a violation.
+    Violation(String),
+    /// All guarantees hold, but an expectation fails.
+    Unmet {
+        expect: Expect,
+        /// The reason, without its numbers.
+        reason: String,
+        /// Whether the faults cause it. If so, they must in a candidate too: an expected write is also missing if no client writes.
+        needs_faults: bool,
+    },
+}
+
+impl Goal {
+    /// A violation takes precedence: it ends the run early, which fails expectations as a side effect.
+    fn of(case: &Case, run: &Judged) -> Option<Goal> {
+        if let Some(violation) = run.outcome.violations.first() {
+            return Some(Goal::Violation(violation.checker.clone()));
+        }
+        let mut expectations = case.expect.iter().filter(|expect| expect.broken().is_none());
+        expectations.find_map(|expect| {
+            Some(Goal::Unmet {
+                reason: reason_of(expect, run)?,
+                expect: expect.clone(),
+                needs_faults: false,
+            })
+        })
+    }
+
+    fn expectation(&self) -> Expect {
+        match self {
+            Goal::Violation(checker) => Expect::Breaks(checker.clone()),
+            Goal::Unmet { expect, .. } => expect.clone(),
+        }
+    }
+
+    /// When the run showed this failure, if it did.
+    fn reached(&self, case: &Case, run: &Judged) -> Option<u64> {
+        let violations = &run.outcome.violations;
+        match self {
+            Goal::Violation(checker) => {
+                Some(violations.iter().find(|found| found.checker == *checker)?.at_ms)
+            }
+            Goal::Unmet { expect, reason, .. } => {
+                (violations.is_empty() && reason_of(expect, run)? == *reason).then_some(case.duration_ms)
+            }
+        }
+    }
+
+    fn reproduce(&self, case: &Case, draft: &Path, limit: Duration) -> io::Result<Option<u64>> {
+        let at_ms = self.reached(case, &attempt(case, draft, limit)?);
+        let controlled = at_ms.is_some()
+            && matches!(
+                self,
+                Goal::Unmet {
+                    needs_faults: true,
+                    ..
+                }
+            );
+        let trivial = controlled && !holds_without_faults(case, draft, limit)?;
+        Ok(at_ms.filter(|_| !trivial))
+    }
+}
+
+impl fmt::Display for Goal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Goal::Violation(checker) => write!(f, "violate {checker}"),
+            Goal::Unmet { expect, .. } => write!(f, "fail `{expect}`"),
+        }
+    }
+}
+
+/// The words without digits in the reason why an expectation failed, up to any list of details.
+fn reason_of(expect: &Expect, run: &Judged) -> Option<String> {
+    let prefix = format!("{expect}: ");
+    let reason = run.unmet.iter().find_map(|unmet| unmet.strip_prefix(&prefix))?;
+    let words = reason.split('{').next()?.split(' ');
+    Some(
+        words
+            .filter(|word| !word.contains(|c: char| c.is_ascii_digit()))
+            .collect(),
+    )
+}
+
+fn holds_without_faults(case: &Case, draft: &Path, limit: Duration) -> io::Result<bool> {
+    let mut calm = Case {
+        drawn: false,
+        rough: false,
+        ..case.clone()
+    };
+    calm.steps.retain(|(_, fault)| fault.is_order());
+    let run = attempt(&calm, draft, limit)?;
+    Ok(run.unmet.is_empty() && run.outcome.violations.is_empty())
+}
+
+fn attempt(case: &Case, draft: &Path, limit: Duration) -> io::Result<Judged> {
     std::fs::write(draft, case.to_toml())?;
     let me = std::env::current_exe()?;
-    child::run(&me, &[OsString::from("replay"), draft.into()], limit)
+    child::run_case(&me, &[OsString::from("replay"), draft.into()], limit)
 }
 
 /// Takes away what it can. `fails` says when the candidate breaks the same promise, if it does; a `None` for want of

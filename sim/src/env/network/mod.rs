@@ -8,9 +8,10 @@
 //! Invariant: the bytes of a connection arrive once and in order, or the connection ends. Packet loss, duplication and reordering
 //! appear only as delay. Delivery takes a whole number of milliseconds, at least one.
 //!
-//! Not modelled: bandwidth, DNS (an address is `ip:port`, one IP per machine), and shutting down the read half.
+//! Not modelled: congestion control, DNS (an address is `ip:port`, one IP per machine), and shutting down the read half.
 
 mod handle;
+mod lines;
 mod link;
 mod stream;
 mod version_skew;
@@ -25,8 +26,10 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 
 pub use self::handle::NetHandle;
+use self::lines::Lines;
 use self::link::Link;
 pub use self::link::{Quality, draw_quality};
+use crate::faults::LineProperty;
 use crate::support::rng::Rng;
 use crate::support::trace;
 
@@ -50,6 +53,9 @@ struct NetState {
     rng: Rng,
     machines: BTreeMap<IpAddr, HostState>,
     links: BTreeMap<(IpAddr, IpAddr), Link>,
+    lines: Lines,
+    /// Machines that receive nothing on connections that others opened.
+    undiallable: BTreeSet<IpAddr>,
     conns: BTreeMap<ConnId, Conn>,
     next_conn: ConnId,
     /// By when they are due, then by when they were sent.
@@ -168,6 +174,8 @@ impl SimNet {
             rng,
             machines: BTreeMap::new(),
             links: BTreeMap::new(),
+            lines: Lines::default(),
+            undiallable: BTreeSet::new(),
             conns: BTreeMap::new(),
             next_conn: 0,
             queue: BTreeMap::new(),
@@ -268,9 +276,30 @@ impl SimNet {
         });
     }
 
+    /// Sets the machines that can't be dialled. What waited for the others is sent again when TCP would.
+    pub(crate) fn set_undiallable(&self, machines: BTreeSet<IpAddr>) {
+        let before = std::mem::replace(&mut self.0.lock().undiallable, machines);
+        if !before.is_empty() {
+            let cuts = self.cuts();
+            self.heal(|from, to| before.contains(&to) && !cuts.contains(&(from, to)));
+        }
+    }
+
+    pub(crate) fn is_diallable(&self, machine: IpAddr) -> bool {
+        !self.0.lock().undiallable.contains(&machine)
+    }
+
+    /// Sets a property of the line between `machine` and the other `nodes`.
+    pub(crate) fn set_line(&self, machine: IpAddr, nodes: Vec<IpAddr>, property: LineProperty, value: u64) {
+        let lines = &mut self.0.lock().lines;
+        lines.nodes.extend(nodes);
+        lines.values.insert((machine, property), value);
+    }
+
     /// Resets every link to the default quality.
     pub fn restore_quality(&self) {
         self.with(|core| {
+            core.lines = Lines::default();
             for link in core.links.values_mut() {
                 link.quality = Quality::default();
             }
@@ -353,7 +382,7 @@ impl NetState {
         };
         let way = (conn.ends[1 - to].addr.ip(), conn.ends[to].addr.ip());
         let link = self.links.entry(way).or_default();
-        if link.cut {
+        if link.cut || (to == ACCEPTER && self.undiallable.contains(&way.1)) {
             self.held.entry(way).or_default().push((leaves, packet));
             return;
         }
@@ -362,7 +391,11 @@ impl NetState {
         let due = if breaks {
             self.now + 1
         } else {
-            leaves + link.draw_ms(&mut self.rng)
+            let bytes = match &packet.what {
+                PacketKind::Data(bytes) => bytes.len() as u64,
+                _ => 0,
+            };
+            leaves + link.draw_ms(&mut self.rng) + self.lines.delay_ms(&mut self.rng, way, id, bytes, leaves)
         };
         let split = link.quality.split;
         match packet.what {

@@ -12,7 +12,9 @@ use crate::env::disk::{Damage, DiskFaults, Loss, SimDisk};
 use crate::env::host::{Host, ip};
 use crate::env::network::Quality;
 use crate::faults::timeline::{self, EventKind};
-use crate::faults::{BLINK_MS, Fault, HANG_CUT_MS, LinkKind, STALLED_MS, STRAND_HEALS_MS, STRAND_MS};
+use crate::faults::{
+    BLINK_MS, Fault, FileKind, HANG_CUT_MS, LinkKind, STALLED_MS, STRAND_HEALS_MS, STRAND_MS,
+};
 use crate::support::rng::PerMillion;
 use crate::support::trace::{self, Origin};
 
@@ -119,9 +121,29 @@ impl World {
             }
             Fault::Heal => {
                 self.cuts.clear();
+                self.update_undiallable();
                 self.net.heal(|_, _| true);
             }
             Fault::Ends(cut) => self.end_cut(cut),
+            Fault::Undiallable(_) => {
+                self.cut(fault, []);
+                self.update_undiallable();
+            }
+            Fault::UndiallableLeader(ms) => {
+                if let Some(cut) = (self.leader)().map(Fault::Undiallable) {
+                    let now = self.time.now_ms();
+                    self.later.extend([
+                        (now, cut.clone()),
+                        ((now + ms).min(self.quiet_from_ms), cut.ends()),
+                    ]);
+                }
+            }
+            Fault::Line(node, property, value) => {
+                self.net
+                    .set_line(ip(*node), self.ips(|_| true), *property, *value)
+            }
+            Fault::LoseFile(node, file) => self.lose_file(*node, *file, |_| Damage::Lose),
+            Fault::ShortenFile(node, file) => self.lose_file(*node, *file, |at| Damage::Cut { at }),
             Fault::Reset(a, b) => self.net.reset(ip(*a), ip(*b)),
             Fault::Lose(a, b) => self.net.lose(ip(*a), ip(*b)),
             Fault::Link(from, to, way) => self.net.set_quality(ip(*from), ip(*to), quality(*way)),
@@ -190,6 +212,25 @@ impl World {
             // Processes begin where they are struck; the other orders of admins are for a client to carry out.
             _ => {}
         }
+    }
+
+    /// Kills a process and damages its newest file of a kind. `how` is given a random position within the content.
+    fn lose_file(&mut self, node: u64, kind: FileKind, how: fn(u64) -> Damage) {
+        self.ending.remove(&node);
+        let Some(host) = self.node(node) else { return };
+        host.crash(false, Some(Loss::Nothing));
+        let (disk, dir) = (host.disk().clone(), kind.dir());
+        let finished = |name: &String| !name.ends_with(".spare") && !name.ends_with(".draft");
+        let Some(name) = DiskView::list(&disk, dir).into_iter().rfind(finished) else {
+            return self.record(format!("n{node} has no file in {dir}/ yet"));
+        };
+        let path = format!("{dir}/{name}");
+        let content = DiskView::read(&disk, &path, 0, usize::MAX);
+        let last = content.iter().rposition(|byte| *byte != 0).unwrap_or(0);
+        let damage = how(self.restart.within(0..=last as u64));
+        disk.harm(&path, damage);
+        self.lost_files.insert(node);
+        self.record(format!("damaged {path}: {damage}"));
     }
 
     /// See [`Fault::StallFollowers`].

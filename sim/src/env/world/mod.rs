@@ -63,6 +63,8 @@ pub struct World {
     /// Nodes that are beyond repair, or may come to be.
     unsound: BTreeSet<u64>,
     corruptions: Vec<Corruption>,
+    /// Nodes of which a file was deleted or shortened.
+    lost_files: BTreeSet<u64>,
 }
 
 /// An archive file that was intact and was corrupted by an injected fault.
@@ -141,6 +143,7 @@ impl World {
             archives: Rng::fork(seed, "damaged archives"),
             unsound: plan.damaged(),
             corruptions: Vec::new(),
+            lost_files: BTreeSet::new(),
             plan: plan.steps.into_iter().peekable(),
             quiet_from_ms: plan.quiet_from_ms,
             leader,
@@ -232,6 +235,10 @@ impl World {
     /// The archive files corrupted so far, in order.
     pub fn corruptions(&self) -> &[Corruption] {
         &self.corruptions
+    }
+
+    pub(crate) fn has_lost_file(&self, node: u64) -> bool {
+        self.lost_files.contains(&node)
     }
 
     /// How many processes ended when they were asked to.
@@ -404,12 +411,21 @@ impl World {
         self.cuts.push((fault.clone(), ways));
     }
 
+    fn update_undiallable(&self) {
+        let machines = self.cuts.iter().filter_map(|(fault, _)| match fault {
+            Fault::Undiallable(node) => Some(ip(*node)),
+            _ => None,
+        });
+        self.net.set_undiallable(machines.collect());
+    }
+
     /// Heals what this fault has cut, and no other.
     fn end_cut(&mut self, fault: &Fault) {
         let Some(at) = self.cuts.iter().position(|(cut, _)| cut == fault) else {
             return;
         };
         let (_, ways) = self.cuts.remove(at);
+        self.update_undiallable();
         let others = &self.cuts;
         let still = |way: &Direction| others.iter().any(|(_, ways)| ways.contains(way));
         self.net

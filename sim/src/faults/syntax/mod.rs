@@ -4,10 +4,10 @@ mod step;
 
 use std::fmt::Write as _;
 
-use self::Arguments::{Alone, Back, Jumps, Late, Loses, Node, Nodes, Pair, Side, Time, Way};
+use self::Arguments::{Alone, Back, File, Jumps, Late, Line, Loses, Node, Nodes, Pair, Side, Time, Way};
 pub use self::step::{MOST, Step, TimedFault, steps};
 use super::duration::duration;
-use super::{Fault, LinkKind};
+use super::{Fault, FileKind, LineProperty, LinkKind};
 
 /// The fields that a fault takes, and how to build the fault from them.
 enum Arguments {
@@ -28,10 +28,14 @@ enum Arguments {
     Late,
     /// A clock jumps by so much.
     Jumps,
+    /// A property of the named nodes' lines, or of all.
+    Line(LineProperty),
+    /// A kind of file.
+    File(fn(u64, FileKind) -> Fault),
 }
 
 /// All names, but for the ends of single cuts.
-static NAMES: [(&str, Arguments); 52] = [
+static NAMES: [(&str, Arguments); 59] = [
     ("partition", Side),
     ("one-way", Way(Fault::OneWay)),
     ("isolate-leader", Alone(Fault::IsolateLeader)),
@@ -84,6 +88,13 @@ static NAMES: [(&str, Arguments); 52] = [
     ("transfer", Node(Fault::Transfer)),
     ("snapshot", Nodes(Fault::Snapshot)),
     ("clock-jump", Jumps),
+    ("undiallable", Nodes(Fault::Undiallable)),
+    ("undiallable-leader", Time(Fault::UndiallableLeader)),
+    ("round-trip", Line(LineProperty::RoundTrip)),
+    ("packet-loss", Line(LineProperty::PacketLoss)),
+    ("bandwidth", Line(LineProperty::Bandwidth)),
+    ("lose-file", File(Fault::LoseFile)),
+    ("shorten-file", File(Fault::ShortenFile)),
 ];
 
 /// Before the name of a cut: the end of that one alone.
@@ -92,6 +103,14 @@ const END: &str = "end-";
 /// All names a scenario file can use, but for the ends of single cuts.
 pub fn names() -> impl Iterator<Item = &'static str> {
     NAMES.iter().map(|(name, _)| *name)
+}
+
+/// The names of the faults that seeds generate.
+pub(crate) fn generated_names() -> impl Iterator<Item = &'static str> {
+    NAMES
+        .iter()
+        .filter(|(_, takes)| !matches!(takes, Line(_)))
+        .map(|(name, _)| *name)
 }
 
 impl Arguments {
@@ -104,9 +123,9 @@ impl Arguments {
             Pair(_) => "node, other",
             Way(_) => "from, to",
             Side => "nodes",
-            Loses(_) => "node or nodes, loses",
+            Loses(_) | File(_) => "node or nodes, loses",
             Back => "node or nodes, for",
-            Late | Jumps => "node or nodes, by",
+            Late | Jumps | Line(_) => "node or nodes, by",
         }
     }
 
@@ -118,6 +137,10 @@ impl Arguments {
             (Pair(of) | Way(of), [a, b]) => of(*a, *b) == *fault,
             (Loses(silently), _) => {
                 matches!(fault, Fault::Crash { silent, loss: Some(_), .. } if silent == silently)
+            }
+            (Line(property), _) => matches!(fault, Fault::Line(_, set, _) if set == property),
+            (File(of), [node]) => {
+                matches!(fault, Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) if of(*node, *file) == *fault)
             }
             (Side, _) => matches!(fault, Fault::Partition(_)),
             (Back, _) => matches!(fault, Fault::Pause(..)),
@@ -148,6 +171,10 @@ impl Fault {
             | Fault::Lose(a, b)
             | Fault::WrongDisk(a, b) => vec![*a, *b],
             Fault::Bridge(node)
+            | Fault::Undiallable(node)
+            | Fault::Line(node, ..)
+            | Fault::LoseFile(node, _)
+            | Fault::ShortenFile(node, _)
             | Fault::Start(node)
             | Fault::Crash { node, .. }
             | Fault::Pause(node, _)
@@ -185,6 +212,7 @@ impl Fault {
             | Fault::RestartFollower(ms)
             | Fault::StrandLeader(ms)
             | Fault::CornerLeader(ms)
+            | Fault::UndiallableLeader(ms)
             | Fault::Pause(_, ms) => Some(*ms),
             _ => None,
         }
@@ -218,6 +246,10 @@ impl Fault {
             add("for", &quoted(duration(ms)));
         }
         match self {
+            Fault::Line(_, property, value) => add("by", &quoted(property.format(*value))),
+            Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) => {
+                add("loses", &quoted(file.dir().into()))
+            }
             Fault::LateDisk(_, ms) => add("by", &quoted(duration(*ms))),
             Fault::Clock(_, ms) => {
                 let sign = if *ms < 0 { "-" } else { "" };
@@ -240,11 +272,15 @@ impl Fault {
             | Fault::Cut(..)
             | Fault::Ring
             | Fault::Shatter
+            | Fault::Undiallable(_)
             | Fault::Bridge(_) => Some(self.clone().ends()),
             Fault::Link(from, to, _) => Some(Fault::Link(*from, *to, LinkKind::Good)),
-            Fault::Crash { node, .. } | Fault::EmptyDisk(node) | Fault::WrongDisk(node, _) => {
-                Some(Fault::Start(*node))
-            }
+            Fault::Line(node, property, _) => Some(Fault::Line(*node, *property, 0)),
+            Fault::LoseFile(node, _)
+            | Fault::ShortenFile(node, _)
+            | Fault::Crash { node, .. }
+            | Fault::EmptyDisk(node)
+            | Fault::WrongDisk(node, _) => Some(Fault::Start(*node)),
             Fault::SlowNode(node, true) => Some(Fault::SlowNode(*node, false)),
             Fault::SlowDisk(node, true) | Fault::LateDisk(node, _) => Some(Fault::SlowDisk(*node, false)),
             Fault::FullDisk(node, true) => Some(Fault::FullDisk(*node, false)),

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use serde::Deserialize;
 
-use super::Arguments::{Alone, Back, Jumps, Late, Loses, Node, Nodes, Pair, Side, Time, Way};
+use super::Arguments::{Alone, Back, File, Jumps, Late, Line, Loses, Node, Nodes, Pair, Side, Time, Way};
 use super::{END, NAMES, names};
 use crate::faults::duration::{DurationText, duration, read_duration};
-use crate::faults::{Fault, Loss};
+use crate::faults::{Fault, FileKind, Loss};
 
 /// A step of a scenario file, as written.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -31,9 +31,9 @@ pub struct Step {
     /// How long until it is undone.
     #[serde(rename = "for")]
     pub lasts: Option<DurationText>,
-    /// By how much, for a clock: `1h` or `-300ms`; how long a sync takes at most, for a disk.
+    /// By how much, for a clock: `1h` or `-300ms`; how long a sync takes at most, for a disk; the value, for a line.
     pub by: Option<String>,
-    /// What becomes of unsynced writes: `everything`, `some` or `nothing` is lost.
+    /// What becomes of unsynced writes: `everything`, `some` or `nothing` is lost. Or the kind of file that is.
     pub loses: Option<String>,
 }
 
@@ -270,6 +270,32 @@ impl Fields<'_> {
                 let (silent, loss) = (*silent, Some(self.loses()?));
                 self.each(|node| Fault::Crash { node, silent, loss })
             }
+            Line(property) => {
+                let expected = property.expected();
+                let by = step
+                    .by
+                    .as_ref()
+                    .ok_or_else(|| format!("`{}` needs `by`, {expected}", step.name))?;
+                let value = property
+                    .parse(by)
+                    .ok_or_else(|| format!("`by` is `{by}`; expected {expected}"))?;
+                let fault = |node| Fault::Line(node, *property, value);
+                match (&step.node, &step.nodes) {
+                    (None, None) => Ok((1..=self.nodes)
+                        .chain(self.joiners.iter().copied())
+                        .map(fault)
+                        .collect()),
+                    _ => self.each(fault),
+                }
+            }
+            File(fault) => {
+                let name = step.loses.as_deref().unwrap_or("log");
+                let mut kinds = [FileKind::Log, FileKind::Snapshot, FileKind::Signed].into_iter();
+                let file = kinds
+                    .find(|file| file.dir() == name)
+                    .ok_or_else(|| format!("`loses` is `{name}`; expected `log`, `snapshot` or `signed`"))?;
+                self.each(|node| fault(node, file))
+            }
             Back => {
                 let ms = self.lasts()?;
                 self.each(|node| Fault::Pause(node, ms))
@@ -315,8 +341,27 @@ mod tests {
                 assert_eq!(step(&text), Ok(vec![(at, fault)]), "{text}");
             }
         }
-        // What a seed can draw and what a file can say is the same.
-        assert_eq!(kinds, names().collect());
+        assert_eq!(kinds, crate::faults::syntax::generated_names().collect());
+    }
+
+    #[test]
+    fn a_line_is_set_for_all_nodes_unless_some_are_named() {
+        for (name, by) in [
+            ("round-trip", "300ms"),
+            ("packet-loss", "1%"),
+            ("bandwidth", "2Mbit/s"),
+        ] {
+            let text = format!("at = '1s'\ndo = '{name}'\nby = '{by}'\n");
+            assert_eq!(step(&text).unwrap().len(), 20);
+            let one = step(&format!("{text}node = 2\nfor = '1s'")).unwrap();
+            assert!(matches!(
+                one[..],
+                [(1_000, Fault::Line(2, _, 1..)), (2_000, Fault::Line(2, _, 0))]
+            ));
+            for (at, fault) in one {
+                assert_eq!(step(&fault.to_step(at)), Ok(vec![(at, fault)]));
+            }
+        }
     }
 
     #[test]

@@ -43,6 +43,26 @@ impl Connectivity {
     }
 }
 
+/// Withholds a value until it has been the same for a while.
+#[derive(Default)]
+pub(super) struct Debounce<T> {
+    value: T,
+    since_ms: u64,
+}
+
+impl<T: Clone + Default + PartialEq> Debounce<T> {
+    pub(super) fn after(&mut self, grace_ms: u64, now_ms: u64, value: T) -> T {
+        if value != self.value {
+            (self.value, self.since_ms) = (value.clone(), now_ms);
+        }
+        if now_ms >= self.since_ms + grace_ms {
+            value
+        } else {
+            T::default()
+        }
+    }
+}
+
 /// Whether two nodes can talk to each other.
 pub(super) fn connected(world: &World) -> impl Fn(u64, u64) -> bool {
     let cuts = world.net().cuts();

@@ -30,7 +30,7 @@ use crate::harness::product::Product;
 use crate::support::trace;
 use crate::workload::roster;
 
-use self::connectivity::{Connectivity, connected, largest_majority};
+use self::connectivity::{Connectivity, Debounce, connected, largest_majority};
 
 /// How long Raft may take to get where the ledger wants it once faults and orders are over, in milliseconds.
 const SETTLED_WITHIN_MS: u64 = 15_000;
@@ -47,6 +47,11 @@ pub struct Observer {
     pub watch: Monitor,
     /// What a correct clock shows at virtual time 0.
     pub origin_ms: u64,
+    /// Added to the deadlines for progress and recovery.
+    pub(crate) grace_ms: u64,
+    stable: Debounce<Option<Vec<u64>>>,
+    serving: Debounce<Option<Vec<u64>>>,
+    quiet: Debounce<bool>,
     seen: Shared,
     next_ms: u64,
     next_upkeep_ms: u64,
@@ -88,6 +93,10 @@ impl Observer {
         Observer {
             watch: Monitor::new(excused.clone(), wrong.clone()),
             origin_ms: EPOCH_MS,
+            grace_ms: 0,
+            stable: Debounce::default(),
+            serving: Debounce::default(),
+            quiet: Debounce::default(),
             seen,
             next_ms: 0,
             next_upkeep_ms: UPKEEP_MS,
@@ -166,7 +175,8 @@ impl Observer {
                     self.fail_stop
                         .look(now, host.id(), host.disk().sync_failed(), host.is_awake(now));
                 self.watch.complain(now, "fail-stop", found);
-                if self.excused.contains(&host.id()) {
+                // A node that lost a file may go on with a shorter log. The checkers of Raft see if it votes too early.
+                if self.excused.contains(&host.id()) && !world.has_lost_file(host.id()) {
                     self.watch
                         .complain(now, "fail-stop", self.damaged.look(host.id(), host.disk(), met));
                 }
@@ -174,7 +184,11 @@ impl Observer {
         }
         if now >= self.next_upkeep_ms {
             self.next_upkeep_ms = now + UPKEEP_MS;
-            for host in world.nodes() {
+            for host in world
+                .nodes()
+                .iter()
+                .filter(|host| !world.has_lost_file(host.id()))
+            {
                 let found = self.upkeep.look(host.id(), host.disk());
                 self.watch.complain(now, "upkeep", found);
             }
@@ -385,11 +399,12 @@ impl Observer {
         // Others refuse who lost its disk or is of a newer build, and can't write with who takes seconds for a sync.
         let is_late = |host: &Host| *host.disk().faults().slow_sync_ms.end() > BEARABLE_MS;
         awake.retain(|host| !host.is_newer() && !is_late(host) && !self.excused.contains(&host.id()));
-        let stable = majority(&awake);
+        awake.retain(|host| world.net().is_diallable(host.ip()));
+        let stable = self.stable.after(self.grace_ms, now, majority(&awake));
         // Who has just been started hears nobody yet.
         let well = self.well();
         awake.retain(|host| well.contains(&host.id()) && seen.gateway(host.id()).is_some());
-        let serving = majority(&awake);
+        let serving = self.serving.after(self.grace_ms, now, majority(&awake));
         self.watch.stability.look(now, stable.as_deref());
         self.watch.serving.look(now, serving.as_deref());
         self.count_strays(seen, status, running().map(Host::id));
@@ -418,6 +433,7 @@ impl Observer {
                 && roster.open == 0
                 && nodes.all(|node| is_lost(node) || seen.gateway(node).is_some())
         };
+        let quiet = self.quiet.after(self.grace_ms, now, quiet);
         let settled = newest.is_some_and(|(gateway, status)| is_settled(gateway, status));
         let complete = (quiet && settled).then(|| {
             let members = [&status.voters[..], &status.learners[..]].concat();

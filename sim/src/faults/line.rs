@@ -1,0 +1,108 @@
+//! The properties of a node's line to the other nodes, as scenarios state them.
+
+use std::fmt;
+
+use super::duration::{duration, read_duration};
+
+/// What [`super::Fault::Line`] sets. The value 0 restores the default.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum LineProperty {
+    /// In milliseconds.
+    RoundTrip,
+    /// Lost packets per million, in each direction.
+    PacketLoss,
+    /// Bits per second of the uplink, which all its connections share.
+    Bandwidth,
+}
+
+impl LineProperty {
+    pub(super) fn expected(self) -> &'static str {
+        match self {
+            LineProperty::RoundTrip => "a time up to `10s`, such as `300ms`",
+            LineProperty::PacketLoss => "a share up to `50%`, such as `0.5%`",
+            LineProperty::Bandwidth => "a rate from `1kbit/s`, such as `2Mbit/s`, or `unlimited`",
+        }
+    }
+
+    pub(super) fn parse(self, text: &str) -> Option<u64> {
+        match self {
+            LineProperty::RoundTrip => read_duration(text).ok().filter(|ms| *ms <= 10_000),
+            LineProperty::PacketLoss => scaled(text, "%", 4).filter(|share| *share <= 500_000),
+            LineProperty::Bandwidth if text == "unlimited" => Some(0),
+            LineProperty::Bandwidth => [("kbit/s", 3), ("Mbit/s", 6), ("Gbit/s", 9)]
+                .into_iter()
+                .find_map(|(unit, digits)| scaled(text, unit, digits))
+                .filter(|rate| *rate >= 1_000),
+        }
+    }
+
+    pub(super) fn format(self, value: u64) -> String {
+        match self {
+            LineProperty::RoundTrip => duration(value),
+            LineProperty::PacketLoss => format!("{}%", value as f64 / 1e4),
+            LineProperty::Bandwidth if value == 0 => "unlimited".into(),
+            LineProperty::Bandwidth => format!("{}kbit/s", value as f64 / 1e3),
+        }
+    }
+}
+
+impl fmt::Display for LineProperty {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            LineProperty::RoundTrip => "round trip",
+            LineProperty::PacketLoss => "packet loss",
+            LineProperty::Bandwidth => "bandwidth",
+        })
+    }
+}
+
+/// The decimal number before `unit`, times ten to the power of `digits`.
+fn scaled(text: &str, unit: &str, digits: usize) -> Option<u64> {
+    let number = text.strip_suffix(unit)?.trim_end();
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let fits = whole.starts_with(|first: char| first.is_ascii_digit()) && fraction.len() <= digits;
+    format!("{whole}{fraction:0<digits$}")
+        .parse()
+        .ok()
+        .filter(|_| fits)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::LineProperty::{Bandwidth, PacketLoss, RoundTrip};
+    use crate::support::rng::Rng;
+
+    #[test]
+    fn values_need_their_unit_and_read_back() {
+        assert_eq!(RoundTrip.parse("300ms"), Some(300));
+        assert_eq!(PacketLoss.parse("0.5 %"), Some(5_000));
+        assert_eq!(Bandwidth.parse("2Mbit/s"), Some(2_000_000));
+        let rng = &mut Rng::fork(1, "texts");
+        let parts = [
+            "0",
+            "1",
+            "25",
+            ".",
+            "-",
+            " ",
+            "é",
+            "%",
+            "ms",
+            "kbit/s",
+            "Gbit/s",
+            "unlimited",
+        ];
+        for property in [RoundTrip, PacketLoss, Bandwidth] {
+            for wrong in ["1", "%", "100%", "0kbit/s", "2MB/s", "11s", "0.00001%"] {
+                assert_eq!(property.parse(wrong), None, "{wrong}");
+            }
+            for _ in 0..5_000 {
+                let text: String = (0..rng.within(1..=4)).map(|_| *rng.pick(&parts)).collect();
+                if let Some(value) = property.parse(&text) {
+                    assert_eq!(property.parse(&property.format(value)), Some(value), "{text}");
+                }
+            }
+        }
+    }
+}

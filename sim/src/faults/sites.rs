@@ -1,0 +1,68 @@
+//! Generates faults of separately operated sites: a node that can't be dialled, and lost files.
+
+use std::collections::BTreeSet;
+
+use super::{Fault, FileKind, Plan};
+use crate::support::rng::{PerMillion, Rng};
+
+const START_MS: u64 = 3_000;
+/// The time that a lost file and the partitions around it take at most.
+const LOSS_MS: u64 = 6_000;
+
+pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
+    // A cornered leader is only noticed if nothing else disturbs it.
+    let corners = plan.steps.iter().filter_map(|(at, fault)| match fault {
+        Fault::CornerLeader(ms) => Some(at + ms),
+        _ => None,
+    });
+    let start_ms = corners.max().unwrap_or(START_MS);
+    if nodes < 3 || end_ms <= start_ms + LOSS_MS {
+        return;
+    }
+    let span = start_ms..=end_ms - LOSS_MS - 1;
+    let rng = &mut Rng::fork(seed, "faults of class undiallable nodes");
+    if rng.chance(PerMillion::percent(30)) {
+        let at = rng.within(span.clone());
+        let ms = rng.within(4_000..=18_000).min(end_ms - at);
+        if rng.chance(PerMillion::percent(60)) {
+            plan.steps.push((at, Fault::UndiallableLeader(ms)));
+        } else {
+            let fault = Fault::Undiallable(rng.within(1..=nodes));
+            plan.steps.extend([(at, fault.clone()), (at + ms, fault.ends())]);
+        }
+    }
+    let rng = &mut Rng::fork(seed, "faults of class lost files");
+    if rng.chance(PerMillion::percent(25)) && plan.at_risk().is_empty() {
+        let at = rng.within(span);
+        plan.steps.extend(lost_file(rng, nodes, at));
+    }
+}
+
+/// A minority falls behind. Then another node loses a file and is left alone with that minority.
+fn lost_file(rng: &mut Rng, nodes: u64, at: u64) -> [(u64, Fault); 8] {
+    let mut ids: Vec<u64> = (1..=nodes).collect();
+    rng.shuffle(&mut ids);
+    let (node, minority) = (ids[0], (ids.len() - 1) / 2);
+    let cut = |side: &[u64]| Fault::Partition(BTreeSet::from_iter(side[..minority].iter().copied()));
+    let (behind, ahead) = (cut(&ids[1..]), cut(&ids[1 + minority..]));
+    let file = match rng.below(8) {
+        0 => FileKind::Snapshot,
+        1 => FileKind::Signed,
+        _ => FileKind::Log,
+    };
+    let loss = rng
+        .pick(&[Fault::LoseFile(node, file), Fault::ShortenFile(node, file)])
+        .clone();
+    let lost = at + rng.within(1_500..=3_000);
+    [
+        // A start begins a new segment, so that an older one is left.
+        (at, Fault::crash(node, None)),
+        (at + 1, Fault::Start(node)),
+        (at, behind.clone()),
+        (lost, loss),
+        (lost, ahead.clone()),
+        (lost, behind.ends()),
+        (lost + rng.within(1..=300), Fault::Start(node)),
+        (lost + rng.within(1_500..=3_000), ahead.ends()),
+    ]
+}
