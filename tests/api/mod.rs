@@ -2,8 +2,7 @@
 
 pub mod browser;
 mod certificates;
-mod errors;
+mod limits;
 mod production;
 mod stream;
-mod tutorial;
 mod vectors;

@@ -27,7 +27,7 @@ fn vectors(which: impl Fn(&str) -> bool) -> Vec<Vector> {
                 }
             })
         })
-        // A new cluster has rules 1.
+        // Those of rules 1; the server's own tests play all of them.
         .filter(|vector: &Vector| vector.content["rules"].is_null())
         .collect();
     vectors.sort_by(|a, b| a.name.cmp(&b.name));

@@ -10,7 +10,6 @@ mod certificates;
 mod common;
 mod consent;
 mod generations;
-mod oracle;
 mod preparation;
 mod read_copy;
 mod readings;

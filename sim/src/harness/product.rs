@@ -292,7 +292,8 @@ fn answer_of(outcome: &Outcome) -> String {
     }
 }
 
-fn plain(s: &Statement) -> model::Statement {
+/// A statement in the oracle's type.
+pub(crate) fn plain(s: &Statement) -> model::Statement {
     model::Statement {
         from: s.from.to_string(),
         to: s.to.to_string(),

@@ -293,6 +293,7 @@ fn settlement(text: &str) -> Settlement {
 }
 
 /// The line of an action; [`parse`] reads it back.
+#[allow(dead_code, reason = "the checkers' tests share this file")]
 pub fn line(action: &Action) -> String {
     let mut out = String::new();
     let written = match action {

@@ -14,6 +14,7 @@ mod clients;
 #[path = "../../../../node/ledger/tests/common/mod.rs"]
 mod common;
 mod faulty_ledgers;
+mod histories;
 mod invariants;
 mod limits;
 mod liveness;

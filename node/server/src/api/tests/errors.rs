@@ -158,6 +158,7 @@ fn each_action_refuses_each_bad_parameter_and_names_it() {
                         .is_some_and(|expected| !expected.is_empty()),
                     "{error}"
                 );
+                assert!(got.message().contains(param.name), "{error}");
                 tried += 1;
             }
             if param.required {

@@ -2,12 +2,25 @@
 
 use serde_json::json;
 
+use super::Client;
 use super::errors::{is_error, prepared};
+
+/// All assets and contracts, and the journals of epochs 1 to 3.
+fn books(client: &Client) -> Vec<serde_json::Value> {
+    let assets = client.done("asset.find", json!({}));
+    let mut books = vec![assets.clone(), client.done("contract.list", json!({}))];
+    for asset in assets.as_array().expect("a list") {
+        let of = |epoch| json!({ "assetId": asset["assetId"], "epoch": epoch });
+        books.extend((1..=3).map(|epoch| client.done("balancing.journal", of(epoch))));
+    }
+    books
+}
 
 #[test]
 fn what_the_ledger_refuses_says_why() {
     let client = prepared();
     client.set_rule("x", json!({ "to": "y" }));
+    let before = books(&client);
     let long = "m".repeat(5000);
     for (action, body, status, code, field) in [
         (
@@ -215,5 +228,67 @@ fn what_the_ledger_refuses_says_why() {
         ),
     ] {
         is_error(&client.post(action, &body), status, code, field);
+    }
+    assert_eq!(books(&client), before, "a refusal changed something");
+}
+
+#[test]
+fn refusals_around_a_seal_book_nothing() {
+    let client = Client::new();
+    client.set_rule("a", json!({ "to": "b" }));
+    client.set_rule("b", json!({ "to": "c" }));
+    client.settle("a", 1, 1);
+    client.settle("b", 3, 1);
+    client.done("balancing.seal", json!({ "assetId": "a", "epoch": 1 }));
+    let before = books(&client);
+    let root = "eaf_generic_balancegroup";
+    let of = |asset, epoch| json!({ "assetId": asset, "epoch": epoch });
+    let contract = json!({ "assetId": root, "partnerId": "a", "direction": "to", "energy": 1 });
+    let value = json!({ "meterId": root, "epoch": 1, "consumption": 1, "label": "l" });
+    for (action, body, status, code) in [
+        ("contract.add", contract, 409, "root_is_no_party"),
+        ("balancing.addSettlement", value, 409, "root_is_no_meter"),
+        ("balancing.seal", of(root, 1), 409, "root_not_sealable"),
+        ("balancing.seal", of("a", 1), 409, "already_sealed"),
+        ("balancing.seal", of("c", 3), 409, "downstream_open"),
+        ("balancing.correct", of("a", 1), 409, "nothing_late"),
+        ("balancing.balance", of("nobody", 1), 404, "unknown_asset"),
+    ] {
+        let got = client.post(action, &body);
+        assert_eq!(got.status, status, "{}", got.body);
+        assert_eq!(got.body["error"]["code"], code);
+    }
+    assert_eq!(books(&client), before, "a refusal changed something");
+}
+
+#[test]
+fn the_bounds_of_a_settlement_are_accepted() {
+    let client = Client::new();
+    let most = 1i64 << 40;
+    assert_eq!(client.settle("m", 1, most)["statement"]["energy"], most);
+    let least =
+        json!({ "meterId": "x".repeat(128), "epoch": 0, "consumption": -most, "label": "l", "co2eq": -most });
+    assert_eq!(
+        client.done("balancing.addSettlement", least)["statement"]["energy"],
+        most
+    );
+}
+
+#[test]
+fn well_typed_values_outside_a_parameters_domain_are_named() {
+    let client = prepared();
+    for (action, field, value, code) in [
+        ("balancing.addSettlement", "label", "", "invalid_parameter"),
+        ("balancing.addSettlement", "autoseal", "-1", "out_of_range"),
+        ("balancing.latestBalances", "n", "0", "invalid_parameter"),
+        ("balancing.proof", "version", "-1", "out_of_range"),
+        ("contract.add", "delivery", "soon", "invalid_parameter"),
+        ("contract.add", "status", "maybe", "invalid_parameter"),
+        ("contract.add", "load_min", "-5", "out_of_range"),
+        ("contract.list", "status", "gone", "invalid_parameter"),
+    ] {
+        let mut body = super::errors::good(action);
+        body[field] = json!(value);
+        is_error(&client.post(action, &body), 422, code, Some(field));
     }
 }

@@ -144,6 +144,10 @@ fn the_preview_shows_the_latest_balance() {
         (&json!(200), &json!(0), &json!(-200))
     );
     assert_eq!(buyer.get("seal"), None);
+    for (asset, sealed) in [("seller1", true), ("buyer1", false)] {
+        let got = client.get(&format!("/api/balancing/isSealed?assetId={asset}&epoch=1337"));
+        assert_eq!(got.body, sealed, "{asset}");
+    }
     let balancer = client
         .get("/api/balancing/unsealedBalance?assetId=bigbalancer&epoch=1337")
         .body;
