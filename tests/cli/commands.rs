@@ -94,8 +94,8 @@ fn status_shows_every_node_and_says_who_is_silent() {
     cluster.certified(&[1, 2, 3], 1);
     let (code, table, error) = cluster.cli(&["status"]);
     assert_eq!(code, 0, "{table}{error}");
-    // The last lines show the time, and what can be done about newer rules.
-    assert_eq!(table.lines().count(), 6, "{table}");
+    // The last line shows the time.
+    assert_eq!(table.lines().count(), 5, "{table}");
     assert_eq!(
         table.matches("leader").count(),
         2,
