@@ -117,6 +117,7 @@ fn what_is_not_as_expected_is_said_by_whatever_runs_it() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn the_seed_option_replaces_the_seed_of_a_scenario() {
     let dir = dir();
     let [one, two] = [1, 2].map(|seed| {
@@ -156,6 +157,7 @@ fn replicas_alone_take_no_option_that_needs_the_ledger() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn exploring_says_what_was_seen() {
     let out = sim(&[
         "explore",

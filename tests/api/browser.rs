@@ -49,6 +49,7 @@ fn a_newcomer_finds_the_lesson_and_breaks_the_cluster() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn live_trading_shows_a_cut_and_the_recovery() {
     let Some(python) = python() else { return };
     let place = UpDirectory::new();
@@ -58,6 +59,7 @@ fn live_trading_shows_a_cut_and_the_recovery() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn the_report_of_a_study_opens_anywhere() {
     let Some(python) = python() else { return };
     let folder = tempfile::tempdir().expect("a folder");

@@ -118,6 +118,7 @@ fn it_resumes_beside_automatic_sealing_and_stops_at_its_limit() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn it_follows_the_majority_and_waits_without_one() {
     let place = UpDirectory::new();
     let _up = start(&place, &[]);

@@ -94,6 +94,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: run by `.ci/release sim`"]
     fn nothing_is_wrong_with_the_ledger() {
         for seed in 0..20 {
             assert_eq!(judge(seed), []);
