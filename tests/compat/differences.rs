@@ -33,8 +33,16 @@ pub(crate) fn between(step: &Step, today: &Answer) -> Vec<Difference> {
     found.into_iter().map(named).collect()
 }
 
+/// Fails unless `current` has all that was recorded. It may have more fields.
+#[track_caller]
+pub(crate) fn assert_unchanged(what: &str, recorded: &Value, current: &Value) {
+    let mut found = Vec::new();
+    compare("", recorded, current, &mut found);
+    assert!(found.is_empty(), "{what}: path, recorded, current: {found:?}");
+}
+
 /// Lists places with what was and what is there.
-pub(crate) fn compare(place: &str, was: &Value, is: &Value, found: &mut Vec<(String, String, String)>) {
+fn compare(place: &str, was: &Value, is: &Value, found: &mut Vec<(String, String, String)>) {
     match (was, is) {
         (Value::Object(was), Value::Object(is)) => {
             for (name, was) in was {

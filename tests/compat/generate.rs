@@ -195,6 +195,8 @@ pub(crate) fn fixture(archive: &Path) {
     values(&cluster, 107, "first");
     seal(&cluster, 107);
     cluster.certified(&[1, 2], 12);
+    // This makes the group of epochs 100 to 103 old enough.
+    settle(&cluster, 108, "farm", 12, 1);
     for id in [1, 2] {
         archived(&cluster, id, 4);
         member(&cluster, &["snapshot", "--id", &id.to_string()]);

@@ -4,23 +4,31 @@
 //!
 //! - `data.tar.gz`: the data directory of a cluster that used every feature, and in `said.jsonl` its nodes' responses for
 //!   every journal, seal and proof. Made by [`generate`].
+//! - `parties.tar.gz`: a jointly founded cluster with grants, a pending action, grouped archives, a kept log and a recovery; its backup;
+//!   and a cluster with the defaults of `keys init`. Made by `parties.sh`.
+//! - `documents.tar.gz`: their cards, genesis, proofs, bills and certified study results. Made by the same run.
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
 //! - `differences.txt`: intended differences from the recorded responses, with reasons.
-//! - `paths.rs`: the public Rust paths of its libraries, which must still compile. Made by `paths.py`.
+//! - `paths.rs`: the public Rust items of its libraries, which must still compile. Made by `paths.py`.
 //!
 //! Before changing the stored format, extend [`generate`] to cover what no fixture has yet, and add a fixture of the current format:
 //!
 //! ```sh
-//! KEEP=NAME cargo test compat:: -- --ignored
+//! KEEP=NAME cargo test compat::keep_ -- --ignored
+//! tests/compat/parties.sh target/debug/gridseal tests/compat/NAME
 //! ```
 //!
 //! If there is a `client.txt`, its requests are recorded again: add new ones without responses. GRIDSEAL_BINARY selects the
 //! binary of another build. `.ci/upgrade` tests what this can't: two builds in one cluster.
+//!
+//! The simulator's flags and scenario words are in `sim/tests/compat`, and the Python calls in `node/python/tests/test_compat.py`.
 
 mod adopted;
 mod differences;
+mod documents;
 mod generate;
 mod imported;
+mod parties;
 mod paths;
 mod recording;
 mod send;
@@ -28,28 +36,50 @@ mod shape;
 mod stored;
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::Value;
 
 use crate::common::{Cluster, Plan};
 use differences::Differences;
 use recording::Recording;
 
-/// The fixtures' directories.
-fn builds() -> Vec<PathBuf> {
+/// The file of this name in each fixture that has one.
+fn fixtures(file: &str) -> Vec<PathBuf> {
     let here = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat");
-    let mut builds: Vec<PathBuf> = std::fs::read_dir(here)
+    let mut files: Vec<PathBuf> = std::fs::read_dir(here)
         .expect("tests/compat")
-        .map(|entry| entry.expect("an entry").path())
-        .filter(|path| path.is_dir())
+        .map(|entry| entry.expect("an entry").path().join(file))
+        .filter(|path| path.exists())
         .collect();
-    builds.sort();
-    assert!(!builds.is_empty(), "there is no fixture");
-    builds
+    files.sort();
+    assert!(!files.is_empty(), "no fixture has {file}");
+    files
+}
+
+fn extract(archive: &Path, into: &Path) {
+    let status = Command::new("tar")
+        .arg("-xpzf")
+        .arg(archive)
+        .arg("-C")
+        .arg(into)
+        .status();
+    assert!(status.expect("tar runs").success(), "{}", archive.display());
+}
+
+/// The action, parameters and response in each line of a file such as `said.jsonl`.
+fn recorded(file: &Path) -> Vec<(String, Value, Value)> {
+    let text = std::fs::read_to_string(file).expect("the recorded responses");
+    assert!(!text.is_empty(), "{} is empty", file.display());
+    text.lines()
+        .map(|line| serde_json::from_str(line).expect("JSON"))
+        .collect()
 }
 
 #[test]
 fn what_was_stored_opens_whole_and_goes_on() {
-    for build in builds() {
-        stored::opens(&build.join("data.tar.gz"));
+    for archive in fixtures("data.tar.gz") {
+        stored::opens(&archive);
     }
 }
 
@@ -65,10 +95,9 @@ fn node_for_clients() -> Cluster {
 
 #[test]
 fn recorded_clients_get_the_answers_they_know() {
-    let recorded = |build: &PathBuf| build.join("client.txt").exists();
-    for build in builds().into_iter().filter(recorded) {
-        let recording = Recording::read(&build.join("client.txt"));
-        let allowed = Differences::read(&build.join("differences.txt"));
+    for file in fixtures("client.txt") {
+        let recording = Recording::read(&file);
+        let allowed = Differences::read(&file.with_file_name("differences.txt"));
         let cluster = node_for_clients();
         let mut found = Vec::new();
         for step in &recording.steps {

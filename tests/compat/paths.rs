@@ -1,14 +1,20 @@
 //! Programs that use the libraries of an earlier build still compile. The lists are made by `paths.py`.
 //!
-//! Checked are the paths of modules, items and enum variants, and the fields, methods and constants of types. Signatures, traits' methods,
-//! and generic types' members and generic methods are not.
+//! Checked are paths, literals of structs and variants, the types of fields and constants, signatures, implemented traits, and the methods
+//! that a trait requires. Not checked are the members of generic types, the signatures of generic functions, most third-party types
+//! (`_` in the lists), and the crates of the simulator and the local cluster. The list of fd003fb has only names.
 
 #![allow(
-    dead_code,
+    unused,
     deprecated,
-    unused_imports,
-    reason = "the test is that these names compile"
+    clippy::all,
+    reason = "the test is that this generated code compiles"
 )]
+
+/// Stands for a value of any type.
+fn any<T>() -> T {
+    unreachable!("the checks are compiled, not run")
+}
 
 /// These names are in the module or enum.
 macro_rules! items {
@@ -40,6 +46,74 @@ macro_rules! methods {
         };
     };
 }
+
+/// A literal with these fields builds the struct.
+macro_rules! builds {
+    ($($path:ident)::+ : $($name:tt: $type:ty),+) => {
+        const _: fn() = || { $($path)::+ { $($name: any::<$type>()),+ }; };
+    };
+}
+
+/// These fields of the struct can be read.
+macro_rules! reads {
+    ($owner:ty : $($name:tt: $type:ty),+) => {
+        const _: fn() = || { $(let _: &$type = &any::<$owner>().$name;)+ };
+    };
+}
+
+/// Literals with these fields build the enum's variants.
+macro_rules! variants {
+    ($($path:ident)::+ : $($variant:ident { $($name:tt: $type:ty),* })+) => {
+        const _: fn() = || {
+            use $($path)::+ as Checked;
+            $(Checked::$variant { $($name: any::<$type>()),* };)+
+        };
+    };
+}
+
+/// The type implements these traits.
+macro_rules! implements {
+    ($type:ty : $($bound:path),+) => {
+        const _: fn() = || {
+            fn check<T: $($bound +)+>() {}
+            check::<$type>();
+        };
+    };
+}
+
+/// The module or type has constants of these types.
+macro_rules! constants {
+    ($($path:ident)::+ : $($name:ident: $type:ty),+) => {
+        const _: fn() = || {
+            use $($path)::+ as Checked;
+            $(let _: $type = Checked::$name;)+
+        };
+    };
+}
+
+/// The functions of the module or type take these arguments and return these types.
+macro_rules! calls {
+    ($($path:ident)::+ : $($name:ident($($argument:ty),*) -> $result:ty),+) => {
+        const _: () = {
+            use $($path)::+ as Checked;
+            fn check() { $(let _: $result = Checked::$name($(any::<$argument>()),*);)+ }
+        };
+    };
+}
+
+/// The same for asynchronous functions.
+macro_rules! awaits {
+    ($($path:ident)::+ : $($name:ident($($argument:ty),*) -> $result:ty),+) => {
+        const _: () = {
+            use $($path)::+ as Checked;
+            async fn check() { $(let _: $result = Checked::$name($(any::<$argument>()),*).await;)+ }
+        };
+    };
+}
+
+#[rustfmt::skip]
+#[path = "68c8688/paths.rs"]
+mod v0_2_0;
 
 #[rustfmt::skip]
 #[path = "fd003fb/paths.rs"]

@@ -2,6 +2,7 @@
 
 use std::io::{BufRead as _, BufReader, Read, Write as _};
 use std::net::TcpStream;
+use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -27,7 +28,10 @@ pub(crate) fn send(cluster: &Cluster, step: &Step) -> Answer {
 
 fn write(cluster: &Cluster, step: &Step) -> Answer {
     let text = format!("{}\n", step.body.as_deref().unwrap_or_default());
-    std::fs::write(cluster.path(&step.target), text).expect("the file is written");
+    let path = cluster.path(&step.target);
+    std::fs::write(&path, text).expect("the file is written");
+    // Key files must be private.
+    std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600)).expect("its mode");
     Answer {
         head: "written".to_owned(),
         body: Value::Null,

@@ -62,16 +62,25 @@ pub(crate) fn kinds(value: Value) -> Value {
     }
 }
 
-/// Fields whose numbers differ from run to run.
+/// Fields whose numbers differ between runs or, as the newest rules do, between builds.
 const NUMBERS: &[&str] = &[
     "applied",
+    "asOfBlock",
+    "as_of",
     "block",
     "committed",
     "created",
+    "earlierBlock",
+    "expires",
     "iat",
     "index",
+    "lag_ms",
+    "last_index",
     "leaf_index",
+    "newest",
     "now",
+    "salt",
+    "skew_ms",
     "snapshot",
     "term",
 ];
@@ -85,6 +94,7 @@ const WORDS: &[&str] = &[
     "known",
     "message",
     "note",
+    "summary",
     "verdict",
 ];
 
@@ -105,7 +115,7 @@ fn text_of(field: &str, text: &str) -> Option<&'static str> {
         (_, 43) if is_token => Some("<key>"),
         (_, 86) if is_token => Some("<signature>"),
         (_, 90..) if is_token => Some("<token>"),
-        _ if is_statement() => Some("<statement>"),
+        ("id", _) if is_statement() => Some("<statement>"),
         _ if text.starts_with("127.0.0.1:") => Some("<address>"),
         _ if text.starts_with("-----BEGIN ") || text.starts_with("gridseal:") => Some("<key>"),
         _ => None,

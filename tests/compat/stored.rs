@@ -1,12 +1,11 @@
 //! Opens an earlier build's data directory, compares the responses with that build's, and continues writing to it.
 
 use std::path::Path;
-use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::differences::compare;
-use super::{adopted, imported};
+use super::differences::assert_unchanged;
+use super::{adopted, extract, imported, recorded};
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan, gridseal};
 
@@ -65,13 +64,7 @@ pub(crate) fn responses(cluster: &Cluster, id: u64) -> Vec<Value> {
 fn unpack(archive: &Path) -> Cluster {
     let cluster = Plan::nodes(2).rules(1).options(OPTIONS).prepare();
     std::fs::remove_dir_all(cluster.data()).expect("the new cluster's data");
-    let unpacked = Command::new("tar")
-        .arg("-xpzf")
-        .arg(archive)
-        .arg("-C")
-        .arg(cluster.path("."))
-        .status();
-    assert!(unpacked.expect("tar runs").success(), "{}", archive.display());
+    extract(archive, &cluster.path("."));
     cluster
 }
 
@@ -83,21 +76,12 @@ pub(crate) fn opens(archive: &Path) {
     for id in [1, 2] {
         cluster.wait_ready(id);
     }
-    let recorded = std::fs::read_to_string(cluster.path("said.jsonl")).expect("the recorded responses");
-    let recorded: Vec<Value> = recorded
-        .lines()
-        .map(|line| serde_json::from_str(line).expect("JSON"))
-        .collect();
+    let recorded = recorded(&cluster.path("said.jsonl"));
     for id in [1, 2] {
         cluster.ok(id, "balancing.late", &json!({}));
-        for line in &recorded {
-            let (action, body) = (line[0].as_str().expect("an action"), &line[1]);
-            let mut differ = Vec::new();
-            compare("", &line[2], &ask(&cluster, id, action, body), &mut differ);
-            assert!(
-                differ.is_empty(),
-                "node {id}, {action} {body}: path, recorded, current: {differ:?}"
-            );
+        for (action, body, response) in &recorded {
+            let current = ask(&cluster, id, action, body);
+            assert_unchanged(&format!("node {id}, {action} {body}"), response, &current);
         }
     }
     proves(&cluster, 96, "--genesis", "genesis.json");

@@ -1,0 +1,74 @@
+//! What an earlier build handed to its users still verifies offline: cards, proofs, bills and certified study results.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::{extract, fixtures};
+use crate::common::parties::Party;
+
+/// Runs a check in a copy of each fixture's documents.
+fn with_documents(check: impl Fn(&Party)) {
+    for archive in fixtures("documents.tar.gz") {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        extract(&archive, dir.path());
+        check(&Party::new(dir.path().to_owned(), 0));
+    }
+}
+
+fn read(user: &Party, file: &str) -> String {
+    fs::read_to_string(user.dir.join(file)).expect(file)
+}
+
+#[track_caller]
+fn verify(user: &Party, arguments: &str, expected_code: i32) -> Value {
+    let line = format!("verify --json {arguments}");
+    let (code, out, error) = user.run(&line.split(' ').collect::<Vec<_>>());
+    assert_eq!(code, expected_code, "{line}: {out}{error}");
+    serde_json::from_str(&out).expect("JSON")
+}
+
+#[test]
+fn cards_give_the_same_genesis_and_fingerprint() {
+    with_documents(|user| {
+        let out = user.ok(&["keys", "genesis", "grid.card", "coop.card", "factory.card"]);
+        let fingerprint = format!("Fingerprint: {}", read(user, "fingerprint.txt"));
+        assert!(out.contains(&fingerprint), "{fingerprint} is not in: {out}");
+        assert_eq!(read(user, "data/genesis.json"), read(user, "genesis.json"));
+    });
+}
+
+#[test]
+fn bills_verify_with_their_documents() {
+    with_documents(|user| {
+        for files in [
+            "first.proof.json first.txt first.csv first.html",
+            "corrected.proof.json corrected.txt corrected.csv corrected.html --since first.proof.json",
+            "corrected.proof.json corrected.json",
+            "response.json",
+        ] {
+            let verdict = verify(user, &format!("{files} --genesis genesis.json"), 0);
+            assert_eq!(verdict["confirmed"], true, "{files}: {verdict}");
+        }
+        verify(user, "first.proof.json corrected.html --genesis genesis.json", 1);
+    });
+}
+
+#[test]
+fn a_proof_from_after_a_recovery_exposes_the_abandoned_one() {
+    with_documents(|user| {
+        verify(user, "abandoned.json --genesis genesis.json", 0);
+        verify(user, "recovered.json --genesis genesis.json", 0);
+        let verdict = verify(user, "abandoned.json recovered.json --genesis genesis.json", 1);
+        assert!(verdict.to_string().contains("ABANDONED"), "{verdict}");
+    });
+}
+
+#[test]
+fn certified_results_verify() {
+    with_documents(|user| {
+        let arguments = "study/results --inputs study --genesis study/genesis.json";
+        assert_eq!(verify(user, arguments, 0)["certified"], true);
+        verify(user, "study/results --genesis genesis.json", 1);
+    });
+}

@@ -1,0 +1,188 @@
+//! Opens the clusters and the backup that `parties.sh` had an earlier build write.
+
+use std::fs;
+use std::path::Path;
+
+use local_cluster::free_address;
+use serde_json::{Value, json};
+
+use super::differences::assert_unchanged;
+use super::{extract, fixtures, recorded};
+use crate::common::cluster::SOON;
+use crate::common::eventually;
+use crate::common::http::Request;
+use crate::common::parties::{NAMES, Parties, Party};
+
+/// The first epoch with values, 2024-06-01T10:00Z. It is archived in a group.
+const FIRST: u64 = 1_908_040;
+
+/// Replaces the addresses in the parties' cluster files with free ones.
+fn relocate(parties: &[Party]) {
+    let mut text = fs::read_to_string(parties[0].dir.join("cluster.toml")).expect("the cluster file");
+    for Party { id, api, .. } in parties {
+        text = text.replace(&format!("127.0.86.{id}:23000"), api).replace(
+            &format!("127.0.86.{id}:24000"),
+            &free_address().expect("a free port"),
+        );
+    }
+    for party in parties {
+        fs::write(party.dir.join("cluster.toml"), &text).expect("the cluster file");
+    }
+}
+
+fn unpack(archive: &Path) -> Parties {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    extract(archive, dir.path());
+    extract(&archive.with_file_name("documents.tar.gz"), dir.path());
+    let all = [0, 1, 2].map(|place| Party::new(dir.path().join(NAMES[place]), place as u64 + 1));
+    relocate(&all);
+    Parties { all, dir }
+}
+
+/// Starts the nodes, and waits until the ledger's time has jumped from the fixture's to the present.
+fn start(parties: &mut [Party]) {
+    parties.iter_mut().for_each(Party::spawn);
+    parties.iter_mut().for_each(Party::wait_ready);
+    for party in parties {
+        eventually("the ledger's time has caught up", SOON, || {
+            let healthy = party.run(&["status"]).0 == 0;
+            (healthy && party.now() > ledger::Timestamp::ZERO.plus((FIRST + 96 * 40) * 900_000)).then_some(())
+        });
+    }
+}
+
+#[track_caller]
+fn run(party: &Party, line: &str) -> String {
+    party.ok(&line.split(' ').collect::<Vec<_>>())
+}
+
+#[track_caller]
+fn run_json(party: &Party, line: &str) -> Value {
+    serde_json::from_str(&run(party, line)).expect("JSON")
+}
+
+/// Compares a node's responses to `reader` with those in the file.
+fn check_responses(node: &Party, reader: &Party, file: &str) {
+    let key = reader.key("work.key");
+    for (action, body, response) in recorded(&node.dir.join(file)) {
+        let request = Request::post(&node.api, &action, &body).local();
+        let current = node.with_token(&key, request).send().expect("a response").ok();
+        assert_unchanged(&format!("node {}, {action} {body}", node.id), &response, &current);
+    }
+}
+
+/// Corrects an archived epoch with the stored roles and contract, bills the difference to the earlier build's bill, and audits the log.
+fn continue_trading([_, factory, grid]: &[Party; 3], recoveries: u64) {
+    let value = format!("meterId=coop/roof epoch={FIRST} drawn=-500 label=day");
+    run(
+        grid,
+        &format!("call balancing.setSettlement {value} --key work.key"),
+    );
+    let (key, correction) = (
+        factory.key("work.key"),
+        json!({"assetId": "factory/plant", "epoch": FIRST, "version": 1}),
+    );
+    eventually("the correction is certified", SOON, || {
+        factory
+            .read(&key, "balancing.proof", &correction)
+            .is_ok()
+            .then_some(())
+    });
+
+    let since = "--since ../corrected.proof.json";
+    let period = "--from 2024-06-01 --to 2024-06-01 --zone Europe/Vienna";
+    let bill = run(
+        factory,
+        &format!("bill factory/plant {period} {since} --key work.key --out new --format csv"),
+    );
+    // 1 kWh less at 0.40.
+    assert!(
+        bill.lines()
+            .any(|row| row.contains(",due,") && row.contains("-0.400000")),
+        "{bill}"
+    );
+    run(
+        factory,
+        &format!("verify new.proof.json new.html {since} --genesis ../genesis.json"),
+    );
+    assert_eq!(
+        run_json(grid, "audit --json --key work.key")["recoveries"],
+        recoveries
+    );
+}
+
+#[test]
+fn a_jointly_founded_cluster_opens_and_continues() {
+    for archive in fixtures("parties.tar.gz") {
+        let mut parties = unpack(&archive);
+
+        // Without a majority the ledger's time stands still, so the pending action in this node's snapshot has not expired.
+        let [coop, factory, _] = &mut parties.all;
+        coop.spawn();
+        eventually("node 1 has loaded its snapshot", SOON, || {
+            let genesis = Request::post(&coop.api, "cluster.genesis", &json!({}));
+            genesis.send().filter(|response| response.is_ok())
+        });
+        check_responses(coop, factory, "../pending.jsonl");
+        coop.kill9();
+
+        start(&mut parties.all);
+        for node in &parties.all {
+            check_responses(node, &parties.all[2], "../said.jsonl");
+        }
+        let pending = run_json(&parties.all[1], "pending --json --key work.key");
+        assert_eq!(pending["actions"], json!([]), "it has expired by now: {pending}");
+        continue_trading(&parties.all, 1);
+    }
+}
+
+#[test]
+fn a_backup_passes_the_audit_and_is_restored() {
+    for archive in fixtures("parties.tar.gz") {
+        let mut parties = unpack(&archive);
+        let [coop, factory, grid] = &parties.all;
+        let report = fs::read(parties.dir.path().join("audit.json")).expect("the audit's report");
+        let report = serde_json::from_slice(&report).expect("JSON");
+        assert_unchanged(
+            "the audit",
+            &report,
+            &run_json(grid, "audit --from ../backup --json"),
+        );
+
+        for party in &parties.all {
+            fs::remove_dir_all(party.dir.join(format!("data/node-{}/disk", party.id))).expect("its disk");
+        }
+        run(coop, "recover --from ../backup --yes");
+        run(grid, "recover --sign ../coop/data/recovery.json --yes");
+        run(coop, "recover --from ../backup --signed data/recovery.json --yes");
+        for other in [factory, grid] {
+            let file = "data/generation.json";
+            fs::copy(coop.dir.join(file), other.dir.join(file)).expect(file);
+        }
+        start(&mut parties.all);
+        continue_trading(&parties.all, 2);
+    }
+}
+
+#[test]
+fn a_cluster_with_rules_in_its_genesis_opens_and_continues() {
+    for archive in fixtures("parties.tar.gz") {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        extract(&archive, dir.path());
+        let mut nodes = [Party::new(dir.path().join("single"), 1)];
+        relocate(&nodes);
+        start(&mut nodes);
+        let [node] = &nodes;
+        check_responses(node, node, "said.jsonl");
+        assert_eq!(run_json(node, "rules show --json")["in_force"], 2);
+        run(
+            node,
+            &format!("call balancing.setSettlement meterId=roof epoch={FIRST} drawn=-7 label=day"),
+        );
+        let corrected = run_json(
+            node,
+            &format!("call balancing.correct assetId=roof epoch={FIRST}"),
+        );
+        assert_eq!(corrected["version"], 1, "{corrected}");
+    }
+}

@@ -1,0 +1,202 @@
+#!/usr/bin/env bash
+# parties.sh BINARY FIXTURE: has a build write FIXTURE/parties.tar.gz and FIXTURE/documents.tar.gz. Needs jq and faketime.
+#
+# The clocks are set to June 2024, so that the data is old on whatever day it is opened. All keys are made for this fixture alone.
+set -euo pipefail
+shopt -s inherit_errexit
+[ $# = 2 ] || { echo "usage: $0 BINARY FIXTURE" >&2 && exit 2; }
+binary=$(realpath "$1") fixture=$(realpath "$2") work=$(mktemp -d)
+cd "$work"
+trap 'stop KILL; rm -rf "$work"' EXIT
+trap 'echo "line $LINENO failed" >&2' ERR
+preload=$(faketime now printenv LD_PRELOAD)
+offset=$(($(date -d 2024-06-02T12:00Z +%s) - $(date +%s)))
+first=$(($(date -d 2024-06-01T10:00Z +%s) / 900))
+parties=(coop factory grid) nodes=()
+
+launch() { cd "$1" && LD_PRELOAD=$preload FAKETIME=$offset DONT_FAKE_MONOTONIC=1 exec "$binary" "${@:2}"; }
+at() { (launch "$@"); }
+call() { at "$1" call --json --key work.key "${@:2}"; }
+admin() { at "$1" call --json --key data/admin.key "${@:2}"; }
+majority() { admin coop "$@" && admin factory "$@"; }
+await() {
+    local deadline=$((SECONDS + 90))
+    until "$@" >/dev/null 2>&1; do
+        [ $SECONDS -lt $deadline ] || { echo "timed out: $*" >&2 && "$@" >&2; return; }
+        sleep 0.3
+    done
+}
+start() {
+    local folder
+    for folder; do
+        launch "$folder" node --id $((${#nodes[@]} + 1)) 2>>"$folder.log" &
+        nodes+=($!)
+    done
+    await at "$1" status
+}
+stop() {
+    [ ${#nodes[@]} = 0 ] || kill -"$1" "${nodes[@]}"
+    wait 2>/dev/null
+    nodes=()
+}
+options() { printf '[log]\nsegment_bytes = 65536\n[archive]\nafter_epochs = 4\n'; }
+bill() { at factory bill factory/plant --key work.key --zone Europe/Vienna --from 2024-06-01 --to 2024-06-01 "$@"; }
+complete() { local text && text=$(bill) && ! grep -E 'not sealed|not certified|await' <<<"$text"; }
+
+# book FROM TO WH: values for these epochs after the first. Waits for their certificates.
+book() {
+    jq -n "[range($1; $2 + 1) | {epoch: ($first + .), label: \"day\"} +
+        ({meterId: \"coop/roof\", drawn: (-$3 - 100 * .)}, {meterId: \"factory/plant\", drawn: 4000, co2eq: 1600})]" |
+        call grid balancing.setSettlements @-
+    await complete
+}
+
+# Every action that concerns keys and consent. The argument makes the names differ.
+terms() {
+    local old new digest
+    old=$(at coop keys new "$1-old.key") new=$(at coop keys new "$1.key")
+    majority access.grant key="$old" role=reader scope=coop/roof
+    call coop access.grant key="$old" role=member scope=coop/
+    call coop access.revoke key="$old" role=member scope=coop/
+    majority access.replaceKey old="$old" new="$new"
+    majority access.setSealPolicy auto:=true grace_epochs=$((${#1} - 2)) correction_epochs=10000000
+    digest=$(admin grid access.setAdmins admins:="[\"$new\"]" | jq -r .pending)
+    admin grid access.withdraw digest="$digest"
+    jq -n "[{assetId: \"coop/$1-a\"}, {assetId: \"coop/$1-b\"}]" | call coop asset.upsertMany @-
+    jq -n "[{contractId: \"$1-own\", assetId: \"coop/$1-a\", partnerId: \"coop/$1-b\", direction: \"to\", energy: 5}]" |
+        call coop contract.addMany @-
+    call coop contract.propose contractId="$1-offer" assetId="coop/$1-a" partnerId=factory/plant direction=to energy=7 notice=4
+}
+
+# record FOLDER ACTION PARAMETERS: prints a line of said.jsonl.
+record() { call "$1" "$2" @- <<<"$3" | jq -c "[\"$2\", $3, .]"; }
+record_books() {
+    local epoch asset
+    record "$1" contract.list "{\"epoch\": $((first + 200))}"
+    for epoch in $(seq "$first" $((first + $2))); do
+        for asset in "${@:3}"; do
+            record "$1" balancing.journal "{\"assetId\": \"$asset\", \"epoch\": $epoch}"
+            record "$1" balancing.proof "{\"assetId\": \"$asset\", \"epoch\": $epoch}"
+        done
+    done
+}
+exec >/dev/null
+
+mkdir "${parties[@]}" single documents documents/study
+for id in 1 2 3; do
+    party=${parties[id - 1]}
+    at "$party" keys card --name "$party" --api "127.0.86.$id:23000" --peer "127.0.86.$id:24000" >"documents/$party.card"
+    at "$party" keys new work.key >"$party.pub"
+done
+for party in "${parties[@]}"; do
+    at "$party" keys genesis ../documents/{coop,factory,grid}.card | sed -n 's/^Fingerprint: *//p' >documents/fingerprint.txt
+    options >>"$party/cluster.toml"
+done
+cp coop/data/genesis.json documents
+start "${parties[@]}"
+majority access.grant key="$(<coop.pub)" role=operator scope=coop/
+majority access.grant key="$(<factory.pub)" role=operator scope=factory/
+majority access.grant key="$(<grid.pub)" role=metering scope='*'
+majority access.grant key="$(<grid.pub)" role=auditor scope='*'
+call coop asset.upsert assetId=coop/roof
+call factory asset.upsert assetId=factory/plant
+call coop contract.propose contractId=sun assetId=coop/roof partnerId=factory/plant direction=to delivery=matched \
+    energy=2000 price=400000 valid_from=2024-06-01 notice=96
+at factory approve sun --key work.key
+terms first
+# Fills a chunk of the kept log.
+for _ in 1 2 3; do
+    jq -n '[range(100) | {assetId: "coop/shed", note: ("x" * 3700)}]' | call coop asset.upsertMany @-
+done
+book 0 11 1500
+for party in "${parties[@]}"; do await compgen -G "$party/data/node-*/disk/archive/*$first-*$((first + 3))-seals-*"; done
+bill --out ../documents/first
+
+# A recovery that abandons a seal. The hour's outage makes the ledger's time jump.
+at coop backup ../earlier
+book 12 12 1
+call grid balancing.proof assetId=coop/roof epoch=$((first + 12)) >documents/abandoned.json
+stop TERM
+offset=$((offset + 3600))
+at coop recover --from ../earlier --yes
+request=$work/coop/data/recovery.json
+at factory recover --sign "$request" --yes
+at coop recover --from ../earlier --signed "$request" --yes
+rm -r "$request" coop/data/node-1/disk/before-* {factory,grid}/data/node-*/disk
+for party in factory grid; do cp coop/data/generation.json "$party/data"; done
+start "${parties[@]}"
+book 1 1 1000
+book 12 13 1500
+call grid balancing.proof assetId=coop/roof epoch=$((first + 12)) >documents/recovered.json
+
+# A fourth admin, whom the nodes endorse, comes and goes.
+admins=$(jq -c '[.admins[] | .x? // .]' documents/genesis.json)
+majority access.setAdmins admins:="$(jq -c ". + [\"$(at coop keys new fourth.key)\"]" <<<"$admins")"
+book 14 14 1500
+for party in "${parties[@]}"; do admin "$party" access.setAdmins admins:="$admins"; done
+
+# Nodes 2 and 3 have this action pending in their snapshots, and its second signature in their logs.
+admin coop access.grant key="$(<factory.pub)" role=reader scope=coop/roof
+for id in 2 3; do at "${parties[id - 1]}" member snapshot --id $id; done
+admin grid access.grant key="$(<factory.pub)" role=reader scope=coop/roof
+terms second
+at factory approve second-offer --key work.key
+book 2 2 900
+book 15 15 1500
+call coop contract.cancel contractId=sun valid_from=2024-06-01
+bill --since ../documents/first.proof.json --out ../documents/corrected
+bill --since ../documents/first.proof.json --format json >documents/corrected.json
+call factory balancing.bill assetId=factory/plant month=2024-06 >documents/response.json
+{
+    record grid access.list '{}'
+    record_books grid 15 coop/roof factory/plant
+} >said.jsonl
+record factory access.pending '{}' | jq -c 'del(.[2].actions[].summary)' >pending.jsonl
+at factory backup ../backup
+at grid audit --from ../backup --json | jq 'del(.log_bytes)' >audit.json
+at coop member snapshot --id 1
+stop KILL
+
+# A cluster as `keys init` makes it by default, which certifies a study.
+{
+    printf 'epoch_ms = 900000\ndevelopment = true\n[[node]]\nid = 1\napi = "127.0.86.1:23000"\npeer = "127.0.86.1:24000"\n'
+    options
+} >single/cluster.toml
+at single keys init
+cp single/data/gateway.key single/work.key
+cp single/data/genesis.json documents/study
+start single
+cat >documents/study/community.toml <<'END'
+name = "Three houses"
+time_zone = "Europe/Vienna"
+grid_co2 = "400 g/kWh"
+files = [{ path = "meters.csv" }]
+series = [{ name = "spot", path = "prices.csv", column = "price", unit = "EUR/MWh" }]
+tariff = [{ name = "dynamic", buy = { series = "spot", plus = "15 ct" }, sell = "6 ct", grid = "9 ct" }]
+member = [{ name = "House_1" }, { name = "House_2" }, { name = "House_3" }]
+ppa = [{ seller = "House_1", buyer = "House_2", price = "10 ct", at_most = "0.1 kWh" }]
+sharing = { key = "dynamic", price = "12 ct" }
+
+[[variant]]
+name = "auction"
+market = { kind = "uniform" }
+
+[[variant]]
+name = "battery"
+battery = [{ name = "home", members = ["House_1"], capacity = "1 kWh", power = "1 kW", efficiency = "95 %", control = "own-use" }]
+END
+rows() { jq -nr "\"start,$1\", (range(4) | [(($first + .) * 900 | todate), $2] | join(\",\"))"; }
+rows House_1_load_Wh,House_1_pv_Wh,House_2_load_Wh,House_3_load_Wh '120, 900 - 290 * ., 300 + 7 * ., 211' >documents/study/meters.csv
+rows price '80 + 11 * .' >documents/study/prices.csv
+at documents/study study community.toml --certify ../../single/cluster.toml --all
+call single balancing.setSettlement meterId=roof epoch="$first" drawn=-5 label=day
+call single balancing.sealEpoch epoch="$first"
+record_books single 0 roof >single/said.jsonl
+stop KILL
+
+if grep -rlF "$work" "${parties[@]}" single backup documents >&2; then
+    echo "these files name the temporary directory" >&2 && exit 1
+fi
+pack() { tar --sparse --owner=0 --group=0 --sort=name --mtime=2024-06-03 -c "${@:2}" | gzip -9n >"$fixture/$1"; }
+pack parties.tar.gz "${parties[@]}" single backup said.jsonl pending.jsonl audit.json
+pack documents.tar.gz -C documents .
