@@ -1,6 +1,7 @@
 //! Integration tests of the simulator, as a library and as a program.
 
 mod community;
+mod compat;
 mod determinism;
 mod promises;
 mod scenarios;

@@ -1,0 +1,69 @@
+//! The flags and scenario words of a release work in every later build. Each folder has those of one release, and never changes.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use sim::{case, community};
+
+fn fixture(file: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("tests/compat/68c8688")
+        .join(file)
+}
+
+fn lines(file: &str) -> Vec<String> {
+    let text = std::fs::read_to_string(fixture(file)).expect(file);
+    text.lines()
+        .filter(|line| !line.starts_with('#'))
+        .map(str::to_owned)
+        .collect()
+}
+
+#[track_caller]
+fn run(dir: &Path, line: &str) {
+    let output = Command::new(env!("CARGO_BIN_EXE_sim"))
+        .args(line.split(' '))
+        .current_dir(dir)
+        .output();
+    let output = output.expect("the simulator runs");
+    assert!(
+        output.status.success(),
+        "{line}: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+}
+
+/// A final `--help` succeeds only if the flags and values before it are valid.
+#[test]
+fn released_flags_are_accepted() {
+    for line in lines("commands.txt") {
+        run(Path::new("."), &format!("{line} --help"));
+    }
+}
+
+#[test]
+fn released_scenario_words_are_understood() {
+    let case = case::load(&fixture("words.toml")).expect("the scenario");
+    let file: toml::Table = lines("words.toml").join("\n").parse().expect("TOML");
+    let faults = file["fault"].as_array().expect("faults");
+    assert_eq!(case.steps.len(), faults.len());
+    for ((at_ms, fault), written) in case.steps.iter().zip(faults) {
+        let understood: toml::Table = fault.to_step(*at_ms).parse().expect("TOML");
+        assert_eq!(Some(&understood), written.as_table());
+    }
+    assert_eq!(
+        case.expect.len(),
+        file["expect"].as_array().expect("expectations").len()
+    );
+}
+
+#[test]
+fn released_examples_and_community_scenarios_are_understood() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    for name in lines("examples.txt") {
+        run(dir.path(), &format!("--example {name}"));
+    }
+    let file = dir.path().join("community-words.toml");
+    std::fs::copy(fixture("community-words.toml"), &file).expect("a copy");
+    community::load(&file, community::Overrides::default()).expect("the scenario");
+}
