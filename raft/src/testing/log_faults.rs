@@ -534,6 +534,41 @@ async fn rot_in_an_entry_that_left_memory_is_found_when_it_is_read() {
     assert!(error.to_string().contains(&path), "{error}");
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_purge_up_to_any_index_keeps_the_next_entry() {
+    const ENTRIES: usize = 40;
+    for upto in 0..ENTRIES {
+        let (disk, mut run) = fresh().await;
+        for _ in 0..ENTRIES {
+            run.append(1).await.expect("a healthy disk");
+        }
+        assert!(disk.paths().len() > 3, "too few segments: {:?}", disk.paths());
+        run.purge(upto).await.expect("a healthy disk");
+        run.append(1).await.expect("a healthy disk");
+        run.log.close().await.expect("a healthy disk");
+        let mut log = open(&disk)
+            .await
+            .unwrap_or_else(|e| panic!("purged up to {upto}: {e}"));
+        assert_eq!(
+            content(&mut log).await.expect("readable"),
+            run.now(),
+            "purged up to {upto}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn recovery_erases_a_torn_frame() {
+    let (disk, mut run) = fresh().await;
+    run.append(1).await.expect("a healthy disk");
+    let (path, start, len) = last_frame(&disk);
+    let torn = disk.copy();
+    torn.with(&path, |bytes| bytes[start + len / 2..].fill(0));
+    let _log = open(&torn).await.expect("a torn tail is no damage");
+    let durable = torn.after_crash(Keep::Nothing);
+    assert!(durable.with(&path, |bytes| bytes[start..].iter().all(|byte| *byte == 0)));
+}
+
 /// Many segments go at one purge. Whatever fails among their removals, those that are left follow one another.
 #[tokio::test(start_paused = true)]
 async fn a_purge_of_many_segments_leaves_no_gap_wherever_it_fails() {

@@ -444,6 +444,26 @@ async fn what_finds_no_majority_in_time_may_still_be_done() {
     assert!(journal.0.lock().values().any(|payload| payload == "alone"));
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_partitioned_follower_does_not_raise_its_term() {
+    let links = Links::default();
+    let replicas = founded(&links, 3, &Journal::default()).await;
+    let (leader, index) = write(&replicas.iter().collect::<Vec<_>>(), "before").await;
+    let follower = replicas
+        .iter()
+        .find(|replica| replica.status().id != leader)
+        .expect("three nodes");
+    follower.wait_applied(index, PATIENCE).await.expect("alive");
+    let before = follower.status();
+    for other in 1..=3 {
+        links.close(&format!("node{other}"), &format!("node{}", before.id));
+    }
+    tokio::time::sleep(PATIENCE).await;
+    for replica in &replicas {
+        assert_eq!(replica.status().term, before.term);
+    }
+}
+
 /// A leader that was cut off hears, when the ways open again, answers that were given before the others elected another one. They
 /// don't say that it led when it was asked to vouch for a read.
 #[tokio::test(start_paused = true)]

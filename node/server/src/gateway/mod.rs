@@ -22,7 +22,7 @@ mod majority_monitor;
 mod membership_check;
 mod offer;
 mod peer_prober;
-mod peer_protocol;
+pub(crate) mod peer_protocol;
 mod peer_service;
 mod read_barrier;
 mod seal_pacing;

@@ -226,6 +226,53 @@ async fn a_restart_and_a_fresh_member_have_all_that_snapshots_refer_to() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_entry_is_not_reported_applied_while_its_file_is_loading() {
+    let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
+    let machine = Mover::new(&disk);
+    let replica = leader(&disk, &network, &machine).await;
+    write(&replica, 0..10).await;
+    let last = replica.propose(vec![payload(10)]).await.expect("it leads")[0];
+    replica.wait_applied(last, PATIENCE).await.expect("alive");
+    disk.hold(Some("archive"));
+    machine.needs.store(true, Ordering::Relaxed);
+    let proposer = replica.clone();
+    tokio::spawn(async move { write(&proposer, 11..12).await });
+    assert_eq!(
+        replica.wait_applied(last + 1, PATIENCE).await,
+        Err(crate::WaitError::Deadline)
+    );
+    assert!(!machine.needs.load(Ordering::Relaxed), "loading has begun");
+    disk.hold(None);
+    replica.wait_applied(last + 1, PATIENCE).await.expect("alive");
+    assert_eq!(machine.state.lock().open.last(), Some(&payload(11)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn any_disk_error_while_a_file_is_written_stops_the_replica() {
+    for operation in 1.. {
+        let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
+        let machine = Mover::new(&disk);
+        let replica = leader(&disk, &network, &machine).await;
+        // Once the log is idle, the error can only hit the file.
+        tokio::time::sleep(PATIENCE).await;
+        let at = disk.operations() + operation;
+        disk.fail_at(at, Failure::Error);
+        let file = Attachment::of("one.payloads".into(), &payload(1));
+        let written = machine.attachments.write(&file, payload(1)).await;
+        if disk.operations() < at {
+            assert!(written.is_ok() && operation > 4, "operation {operation}");
+            break;
+        }
+        let kind = replica.fault().borrow().as_ref().map(|fault| fault.kind);
+        assert_eq!(
+            (written.is_err(), kind),
+            (true, Some(FatalErrorKind::Disk)),
+            "operation {operation}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn files_go_once_neither_the_state_nor_the_newest_snapshot_names_them() {
     let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
     let machine = Mover::new(&disk);

@@ -2,6 +2,7 @@
 
 mod batches;
 mod members;
+mod mock_leader;
 mod reads;
 mod three_nodes;
 mod time;

@@ -170,6 +170,20 @@ impl Three {
         self.network.hidden.lock().remove(&format!("127.0.0.1:100{id}"));
     }
 
+    /// Starts a bare replica in the place of a node.
+    pub(super) async fn start_replica(
+        &self,
+        id: u64,
+        machine: Box<dyn raft::StateMachine>,
+        service: Arc<dyn raft::Service>,
+    ) -> raft::Replica {
+        let mut config = raft::Config::new(id, self.genesis.cluster().0, format!("127.0.0.1:100{id}"), id);
+        config.secret = raft::Secret([7; 32]);
+        let disk = Arc::new(FileDisk::new(self.dir.path().join(format!("node-{id}"))));
+        let started = raft::Replica::start(config, disk, Arc::new(self.network.clone()), machine, service);
+        started.await.expect("the replica starts")
+    }
+
     pub(super) async fn start(&self, id: u8, falsify: Option<ByzantineConfig>) -> Node {
         let config = NodeConfig {
             id: u64::from(id),

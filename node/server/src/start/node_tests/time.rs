@@ -103,6 +103,24 @@ async fn after_three_days_off_time_is_right_at_once_and_retries_book_once() {
 }
 
 #[tokio::test]
+async fn an_idle_leader_advances_the_time() {
+    on_local_set(async {
+        // Node 3 was never seen, so no jump can take the place of a tick.
+        let three = Three::new("");
+        let nodes = [three.start(1, None).await, three.start(2, None).await];
+        let mut now = act(&nodes[0], upsert("pv", None, None)).await.now;
+        // The nodes' own entries after a start may advance it once.
+        for _ in 0..2 {
+            three.shift_clocks(&ALL, 21_000);
+            reached("a tick", || nodes[0].gateway().glance().now >= now.plus(20_000)).await;
+            now = nodes[0].gateway().glance().now;
+        }
+        stop(nodes).await;
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn the_clock_that_made_the_genesis_does_not_matter() {
     on_local_set(async {
         for ahead_ms in [-3 * DAY, DAY] {
