@@ -104,7 +104,7 @@ pub struct DisasterArgs {
 pub struct ReplayArgs {
     /// The case file.
     pub file: PathBuf,
-    /// Enables the named planted bug. Needs the build that `sim mutants` makes.
+    /// Enables the named planted bug and continues after the first violation. Needs the build that `sim mutants` makes.
     #[arg(long)]
     pub plant: Option<String>,
     /// Writes an HTML report with a timeline to this file.
@@ -194,7 +194,7 @@ pub fn disaster(args: &DisasterArgs) -> io::Result<bool> {
     Ok(print(&args.output.run(args.seed, run)?, args.output.json))
 }
 
-/// `sim mutants`: its verdicts are told as they come, which may take an hour.
+/// `sim mutants`: prints each verdict as soon as it is known.
 pub fn mutants(args: &mutants::Options) -> io::Result<bool> {
     let outcome = mutants::run(args, |verdict| match args.json {
         true => eprintln!("{verdict}"),
@@ -274,8 +274,8 @@ pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
         return community::execute(&args.file, &args.community, &output);
     }
     let case = load(&args.file, &args.community)?;
-    plant(args.plant.as_ref())?;
-    let report = run_case(&case, &[], &args.output, args.html.as_deref())?;
+    let awaited = plant(args.plant.as_ref())?;
+    let report = run_case(&case, awaited, &args.output, args.html.as_deref())?;
     let unmet = case.unmet(&report);
     let ok = report.ok && unmet.is_empty();
     if args.output.json {

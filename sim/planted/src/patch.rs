@@ -1,9 +1,9 @@
 //! The patch format of `bugs/NAME.diff`.
 //!
 //! ```text
-//! --- node/ledger/src/apply/asset.rs
-//! -        if handle == target {
-//! +        if handle == target && !planted::is("cycle-through-others") {
+//! --- node/server/src/runtime/admin_command.rs
+//! -    if !fits {
+//! +    if !fits && !planted::is("order-by-anyone") {
 //! ```
 //!
 //! `--- FILE` starts a hunk. Lines with `-` are removed, lines with `+` added, and lines with a space are context. There are no line
@@ -66,7 +66,7 @@ fn apply_to(
 
 const HELP: &str = "A planted bug's patch no longer matches the source. Copy the current lines into the .diff: prefix those that the bug \
 replaces with `-`, and context with a space. Prefix the buggy lines with `+`, guarded by `planted::is(\"NAME\")`. If the bug is no longer \
-possible, delete the file and its line in sim/src/mutants/list.rs.";
+possible, delete the file and its entries in sim/src/mutants.";
 
 /// A file's lines, and what bugs do to them.
 struct Source {

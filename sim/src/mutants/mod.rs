@@ -4,6 +4,7 @@
 //! copy of the sources. [`search`] runs it, one process per seed: without a bug, when no checker may fire, and with each bug until caught.
 
 mod build;
+mod cases;
 mod list;
 mod search;
 
@@ -13,7 +14,6 @@ use std::{fmt, io};
 
 use clap::Args;
 
-use crate::support::child;
 pub use list::{FAMILIES, MUTANTS, Mutant};
 pub use search::{Control, Verdict};
 
@@ -26,8 +26,8 @@ pub struct Options {
     /// Run only the first bug of each family.
     #[arg(long)]
     pub families: bool,
-    /// Maximum number of seeds per bug, and per targeted case.
-    #[arg(long, default_value_t = 200)]
+    /// Maximum number of seeds per bug.
+    #[arg(long, default_value_t = 20)]
     pub max_seeds: u64,
     /// Number of parallel runs.
     #[arg(long, default_value_t = 2)]
@@ -63,19 +63,25 @@ pub fn run(options: &Options, tell: impl Fn(&Verdict) + Sync) -> io::Result<Outc
             "`mutants` needs a checkout of GridSeal's sources and Rust; run `cargo run --release -p sim -- mutants` in one",
         ));
     }
-    let mut chosen = list::choose(&options.only, options.families)?;
+    let chosen = list::choose(&options.only, options.families)?;
     let binary = match &options.binary {
         Some(binary) => binary.clone(),
         None => build::build()?,
     };
-    let aimed = child::each(&chosen, options.jobs, |mutant| {
-        Ok(search::aimed(&binary, mutant, options.max_seeds)?.inspect(&tell))
-    })?;
-    let aimed: Vec<Verdict> = aimed.into_iter().flatten().collect();
-    chosen.retain(|mutant| aimed.iter().all(|verdict| verdict.name != mutant.name));
+    let bugs_of = |case| -> Vec<_> {
+        chosen
+            .iter()
+            .copied()
+            .filter(|mutant| cases::of(mutant.name) == case)
+            .collect()
+    };
     let run = |run, plant: Option<&str>| search::run(&binary, run, plant);
-    let mut outcome = search::all(run, &chosen, options.max_seeds, options.jobs, &tell)?;
-    outcome.verdicts.extend(aimed);
+    let mut outcome = search::all(run, &bugs_of(None), 0..options.max_seeds, options.jobs, &tell)?;
+    for &(case, _) in cases::CASES {
+        let found = search::in_case(&binary, case, &bugs_of(Some(case)), options, &tell)?;
+        outcome.verdicts.extend(found.verdicts);
+        outcome.control.merge(case, found.control);
+    }
     let place = |verdict: &Verdict| MUTANTS.iter().position(|mutant| mutant.name == verdict.name);
     outcome.verdicts.sort_by_key(place);
     Ok(outcome)
@@ -114,9 +120,9 @@ pub fn reached() -> BTreeMap<&'static str, u64> {
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let checker = self.checker.as_deref().unwrap_or("nobody");
-        let run = match self.aimed {
-            true => format!("its case with seed {}", self.seed),
-            false => format!("seed {}", self.seed),
+        let run = match cases::of(self.name) {
+            Some(case) => format!("seed {} of case {case}", self.seed),
+            None => format!("seed {}", self.seed),
         };
         match self.caught {
             true => write!(
@@ -126,12 +132,7 @@ impl fmt::Display for Verdict {
             )?,
             false => {
                 let expected = self.expected.join("\" or \"");
-                write!(
-                    f,
-                    "{:<30} MISSED in {} seeds: expected \"{expected}\"",
-                    self.name,
-                    self.seed + 1
-                )?;
+                write!(f, "{:<30} MISSED up to {run}: expected \"{expected}\"", self.name)?;
             }
         }
         if !self.others.is_empty() {
@@ -156,14 +157,14 @@ impl fmt::Display for Outcome {
         let mut seeds: Vec<u64> = self
             .verdicts
             .iter()
-            .filter(|v| v.caught && !v.aimed)
-            .map(|v| v.seed + 1)
+            .filter(|v| v.caught)
+            .map(|v| v.reached)
             .collect();
         seeds.sort_unstable();
         if let Some(median) = seeds.get(seeds.len() / 2) {
             writeln!(
                 f,
-                "seeds it took: median {median}, most {}",
+                "runs per bug: median {median}, most {}",
                 seeds.last().unwrap_or(median)
             )?;
         }

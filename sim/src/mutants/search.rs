@@ -1,7 +1,7 @@
 //! Runs seeds, one child process each, until a bug is detected.
 //!
 //! Each seed first runs once without a bug, and no checker may fire. Runs are deterministic, so a bug whose code that run never reached
-//! is skipped for the seed. A bug that few seeds expose has a targeted case, which is tried first.
+//! is skipped for the seed. A bug runs in its [case](super::cases), or else with drawn faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::cases;
 use super::list::Mutant;
 use crate::support::child::{self, Outcome};
 
@@ -27,7 +28,7 @@ pub struct Verdict {
     pub caught: bool,
     /// The seed of that run; of the last one if it was not caught.
     pub seed: u64,
-    /// Whether that run was the bug's own case, and no seed as it is drawn.
+    /// Whether it ran in a case instead of with drawn faults.
     pub aimed: bool,
     /// Virtual seconds until it was noticed, or until the last run ended.
     pub virtual_s: f64,
@@ -64,66 +65,61 @@ type Run = (u64, bool);
 pub(super) fn all(
     run: impl Fn(Run, Option<&str>) -> io::Result<Outcome> + Sync,
     mutants: &[&'static Mutant],
-    max_seeds: u64,
+    seeds: Range<u64>,
     jobs: usize,
     tell: &(impl Fn(&Verdict) + Sync),
 ) -> io::Result<super::Outcome> {
     let mut verdicts: Vec<Verdict> = mutants.iter().map(|mutant| Verdict::open(mutant)).collect();
     let mut control = Control::default();
-    let seeds: Vec<u64> = (0..max_seeds).collect();
-    for seeds in seeds.chunks(jobs.max(1)) {
-        let open = || verdicts.iter().filter(|verdict| !verdict.caught);
-        let joiner: BTreeSet<bool> = open().map(|verdict| verdict.joiner).collect();
-        let runs: Vec<Run> = seeds
-            .iter()
-            .flat_map(|seed| joiner.iter().map(|joiner| (*seed, *joiner)))
-            .collect();
-        let plain = child::each(runs, jobs, |plain| Ok((plain, run(plain, None)?)))?;
-        for (run, outcome) in &plain {
-            control.add(run.0, outcome);
+    for seed in seeds.clone() {
+        let open: Vec<_> = verdicts.iter_mut().filter(|verdict| !verdict.caught).collect();
+        if open.is_empty() {
+            break;
         }
-        let plain: BTreeMap<Run, Outcome> = plain.into_iter().collect();
-        for &seed in seeds {
-            let open = verdicts.iter_mut().filter(|verdict| !verdict.caught);
-            child::each(open, jobs, |verdict| {
-                verdict.seed = seed;
-                let this = (seed, verdict.joiner);
-                // One that was given up tells nothing of what it reached.
-                let reached = plain
-                    .get(&this)
-                    .is_none_or(|plain| plain.bugs.is_empty() || plain.bugs.contains_key(verdict.name));
-                if reached {
-                    verdict.judge(&run(this, Some(verdict.name))?);
-                }
-                if verdict.caught || seed + 1 == max_seeds {
-                    tell(verdict);
-                }
-                Ok(())
-            })?;
-        }
+        let joiners: BTreeSet<bool> = open.iter().map(|verdict| verdict.joiner).collect();
+        let plain = child::each(joiners, jobs, |joiner| Ok((joiner, run((seed, joiner), None)?)))?;
+        let plain = BTreeMap::from_iter(plain);
+        plain.values().for_each(|outcome| control.add(seed, outcome));
+        child::each(open, jobs, |verdict| {
+            verdict.seed = seed;
+            // A run that timed out doesn't report what it reached.
+            let reached = &plain[&verdict.joiner].bugs;
+            if reached.is_empty() || reached.contains_key(verdict.name) {
+                verdict.judge(&run((seed, verdict.joiner), Some(verdict.name))?);
+            }
+            if verdict.caught || seed + 1 == seeds.end {
+                tell(verdict);
+            }
+            Ok(())
+        })?;
     }
     Ok(super::Outcome { verdicts, control })
 }
 
-/// Tries the bug's targeted case, `sim/planted/cases/NAME.toml`. `None` if there is none, or no seed of it exposes the bug.
+/// Searches in a case, from its own seed on.
 ///
 /// # Errors
-/// As [`run`]; or the case is invalid, or fails without the bug.
-pub(super) fn aimed(binary: &Path, mutant: &Mutant, max_seeds: u64) -> io::Result<Option<Verdict>> {
-    let file = format!(
-        "{}/planted/cases/{}.toml",
-        env!("CARGO_MANIFEST_DIR"),
-        mutant.name
-    );
-    if !Path::new(&file).exists() {
-        return Ok(None);
-    }
+/// As [`run`]; or the case is invalid.
+pub(super) fn in_case(
+    binary: &Path,
+    case: &str,
+    mutants: &[&'static Mutant],
+    options: &super::Options,
+    tell: &(impl Fn(&Verdict) + Sync),
+) -> io::Result<super::Outcome> {
+    let file = cases::file(case);
     let first = seed_of(&file)?;
-    let replay = |seed: u64, plant: Option<&str>| {
+    let replay = |(seed, _): Run, plant: Option<&str>| {
         let args = ["replay", &file, "--seed", &seed.to_string()].map(Into::into);
         start(binary, args.into(), plant)
     };
-    search_case(replay, mutant, first..first.saturating_add(max_seeds))
+    all(
+        replay,
+        mutants,
+        first..first.saturating_add(options.max_seeds),
+        options.jobs,
+        tell,
+    )
 }
 
 /// Reads only the seed of a case file; the child process validates the rest.
@@ -137,32 +133,6 @@ fn seed_of(file: &str) -> io::Result<u64> {
         Ok(Seeded { seed }) => Ok(seed),
         Err(error) => Err(io::Error::other(format!("{file}: {error}"))),
     }
-}
-
-/// Runs a case with one seed after another, because any change to the code changes what a seed does.
-fn search_case(
-    replay: impl Fn(u64, Option<&str>) -> io::Result<Outcome>,
-    mutant: &Mutant,
-    seeds: Range<u64>,
-) -> io::Result<Option<Verdict>> {
-    let mut verdict = Verdict::open(mutant);
-    verdict.aimed = true;
-    for seed in seeds.clone() {
-        verdict.seed = seed;
-        verdict.judge(&replay(seed, Some(mutant.name))?);
-        if (verdict.caught || seed == seeds.start)
-            && let Some(violation) = replay(seed, None)?.violations.first()
-        {
-            return Err(io::Error::other(format!(
-                "the case of {} fails with seed {seed} even without the bug: {}",
-                mutant.name, violation.what
-            )));
-        }
-        if verdict.caught {
-            return Ok(Some(verdict));
-        }
-    }
-    Ok(None)
 }
 
 /// Runs one in a process of its own.
@@ -197,7 +167,7 @@ impl Verdict {
             name: mutant.name,
             caught: false,
             seed: 0,
-            aimed: false,
+            aimed: cases::of(mutant.name).is_some(),
             virtual_s: 0.0,
             checker: None,
             expected_checker: mutant.expected.first().copied().unwrap_or_default(),
@@ -234,6 +204,15 @@ impl Verdict {
 }
 
 impl Control {
+    /// Adds the control runs of a case.
+    pub(super) fn merge(&mut self, case: &str, other: Control) {
+        self.seeds.extend(other.seeds);
+        for (seed, checkers) in other.fired {
+            let named = checkers.iter().map(|checker| format!("{checker} in case {case}"));
+            self.fired.entry(seed).or_default().extend(named);
+        }
+    }
+
     fn add(&mut self, seed: u64, outcome: &Outcome) {
         self.seeds.insert(seed);
         for violated in &outcome.violations {
@@ -258,7 +237,7 @@ mod tests {
     /// A bug that is reached from seed 2 on, and noticed in seed 3; nobody reaches another.
     fn said(run: Run, plant: Option<&str>) -> Outcome {
         let mut outcome = Outcome::default();
-        outcome.bugs.insert("lease-read".into(), 1);
+        outcome.bugs.insert("stale-leader-read".into(), 1);
         if run.0 >= 2 {
             outcome.bugs.insert("sealed-twice".into(), 5);
         }
@@ -282,7 +261,7 @@ mod tests {
         };
         let mutants = [mutant("sealed-twice"), mutant("watt-hour-lost")];
         let told = Mutex::new(Vec::new());
-        let outcome = all(run, &mutants, 5, 1, &|verdict: &Verdict| {
+        let outcome = all(run, &mutants, 0..5, 1, &|verdict: &Verdict| {
             told.lock().push(verdict.name)
         })
         .expect("they run");
@@ -314,29 +293,27 @@ mod tests {
     }
 
     #[test]
-    fn a_case_is_tried_with_further_seeds_and_must_pass_without_the_bug() {
-        let bug = mutant("sealed-twice");
-        let replay = |seed, plant: Option<&str>| Ok(said((seed, false), plant));
-        let verdict = search_case(replay, bug, 1..9).expect("it runs").expect("caught");
-        assert_eq!((verdict.caught, verdict.aimed, verdict.seed), (true, true, 3));
-        assert!(search_case(replay, bug, 1..3).expect("it runs").is_none());
-        let always_fails = |seed, _: Option<&str>| replay(seed, Some(bug.name));
-        let error = search_case(always_fails, bug, 1..9).expect_err("it proves nothing");
-        assert!(error.to_string().contains("seed 3 even without"), "{error}");
-        let only_control_fails = |seed, plant: Option<&str>| replay(seed, plant.xor(Some(bug.name)));
-        assert!(search_case(only_control_fails, bug, 3..9).is_err());
+    fn a_search_starts_at_its_first_seed_and_ends_when_all_bugs_are_caught() {
+        let run = |run: Run, plant: Option<&str>| Ok(said(run, plant));
+        let outcome =
+            all(run, &[mutant("sealed-twice")], 2..u64::MAX, 2, &|_: &Verdict| ()).expect("they run");
+        assert!(outcome.ok());
+        assert_eq!(outcome.control.seeds, [2, 3].into());
     }
 
     #[test]
     fn what_fires_without_a_bug_is_told_and_the_first_error_ends_it() {
-        let mutants = [mutant("sealed-twice"), mutant("lease-read")];
+        let mutants = [mutant("sealed-twice"), mutant("stale-leader-read")];
         let fires = |run: Run, _: Option<&str>| Ok(said(run, Some("sealed-twice")));
-        let outcome = all(fires, &mutants, 4, 2, &|_: &Verdict| ()).expect("they run");
+        let outcome = all(fires, &mutants, 0..4, 2, &|_: &Verdict| ()).expect("they run");
         let checkers = ["oracle".to_owned(), "recovery".to_owned()].into();
         assert_eq!(outcome.control.fired, [(3, checkers)].into());
         assert!(!outcome.ok());
+        let mut merged = Control::default();
+        merged.merge("calm", outcome.control);
+        assert!(merged.fired[&3].contains("oracle in case calm"), "{merged:?}");
         let fails = |_: Run, _: Option<&str>| Err(io::Error::other("no such program"));
-        let error = all(fails, &mutants, 4, 1, &|_: &Verdict| ()).expect_err("it can't run");
+        let error = all(fails, &mutants, 0..4, 1, &|_: &Verdict| ()).expect_err("it can't run");
         assert_eq!(error.to_string(), "no such program");
     }
 }

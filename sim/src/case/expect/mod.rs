@@ -9,7 +9,49 @@ use super::Case;
 use crate::case::report::Report;
 use crate::faults::duration::{duration, read_duration};
 use crate::faults::timeline::EventKind;
-use crate::mutants;
+
+/// The checkers that `breaks CHECKER` suggests.
+pub(crate) const CHECKERS: &[&str] = &[
+    "agreement",
+    "alarm",
+    "answers",
+    "archive",
+    "attestation",
+    "authority",
+    "books",
+    "certificate soundness",
+    "certificates",
+    "conservation",
+    "contract caps",
+    "durability",
+    "election safety",
+    "encryption",
+    "exactly once",
+    "fail-stop",
+    "honest answers",
+    "immutability",
+    "isolation",
+    "leader completeness",
+    "linearizable reads",
+    "liveness",
+    "log matching",
+    "majority progress",
+    "metrics",
+    "monotonic",
+    "one header",
+    "one history",
+    "oracle",
+    "panic",
+    "recovery",
+    "replay",
+    "rights",
+    "state machine safety",
+    "the run",
+    "time",
+    "tokens",
+    "upkeep",
+    "upstream",
+];
 
 /// All sentences, with their gaps.
 pub const SENTENCES: [&str; 15] = [
@@ -206,10 +248,9 @@ impl Expect {
         match self {
             Expect::Promises => Ok(()),
             Expect::Breaks(checker) => {
-                let names: Vec<&str> = mutants::checkers().into_iter().collect();
                 let why = format!(
                     "that checker reported no violation; checker names include: {}",
-                    names.join(", ")
+                    CHECKERS.join(", ")
                 );
                 met(holds(checker).is_err(), &why)
             }

@@ -1,0 +1,63 @@
+//! Cases: short scenarios in `sim/planted/cases` that have just the faults and operations that their bugs need.
+
+/// Each case with its bugs. All other bugs run with drawn faults.
+#[rustfmt::skip]
+pub(super) const CASES: &[(&str, &[&str])] = &[
+    ("one-node", &[
+        "snapshot-without-nonces", "signer-counted-twice", "sealed-twice", "digest-without-cluster", "retry-applied-twice",
+        "nonce-forgotten-early", "envelope-for-ever", "watt-hour-lost", "own-metered-in-residual", "upstream-before-downstream",
+        "counter-outside-watermark", "restored-never-archived", "thawed-files-swept", "fields-replaced", "moved-asset-stays",
+        "refusals-forgotten", "value-truncated", "remainders-ignored", "minority-of-admins", "metering-unchecked",
+        "revoked-key-accepted", "snapshot-without-revoked",
+    ]),
+    ("calm", &[
+        "archived-once", "columns-swapped", "places-kept", "order-by-anyone", "order-carried-out-twice", "oldest-seal-shown",
+        "token-of-another-figure", "blocks-counted-again", "page-cut-before-offset", "version-zero-is-newest",
+        "due-asset-omitted",
+    ]),
+    ("late-values", &["journal-newest-first"]),
+    ("merged-writes", &["merged-answers-shifted", "merged-request-dropped"]),
+    ("lagging-follower", &["follower-read-without-barrier"]),
+    ("isolated-leader", &["stale-leader-read", "truncation-not-persisted"]),
+    ("blackout", &["truncation-below-commit"]),
+    ("cornered-leader", &["cornered-leader-talks-on"]),
+    ("failed-sync", &["sync-error-ignored"]),
+    ("removal", &["removed-still-listens"]),
+    ("clock-jump", &["leaders-clock-trusted"]),
+    ("wrong-seals", &["seals-believed", "alarmed-node-shows-seals"]),
+    ("false-signer", &["alarmed-by-one"]),
+    ("parties", &["read-without-scope", "peers-in-plain-text"]),
+];
+
+/// The case of a bug.
+pub(super) fn of(bug: &str) -> Option<&'static str> {
+    CASES
+        .iter()
+        .find(|(_, bugs)| bugs.contains(&bug))
+        .map(|(case, _)| *case)
+}
+
+/// The path of a case's scenario file.
+pub(super) fn file(case: &str) -> String {
+    format!("{}/planted/cases/{case}.toml", env!("CARGO_MANIFEST_DIR"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mutants::MUTANTS;
+
+    #[test]
+    fn each_case_is_a_valid_scenario_with_bugs_of_its_own() {
+        for &(case, bugs) in CASES {
+            crate::case::load(std::path::Path::new(&file(case))).expect(case);
+            for &bug in bugs {
+                assert!(
+                    MUTANTS.iter().any(|mutant| mutant.name == bug),
+                    "unknown bug {bug}"
+                );
+                assert_eq!(of(bug), Some(case), "{bug} has two cases");
+            }
+        }
+    }
+}
