@@ -31,6 +31,7 @@ pub mod sealing;
 pub mod state;
 
 pub use apply::authorization::Disclosure;
+pub use apply::dry_run::{DryRun, Outstanding, Revision};
 pub use base::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};
 pub use crypto::digest::{ClusterId, Digest};
 pub use crypto::key::{PublicKey, Signature};

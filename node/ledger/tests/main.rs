@@ -15,6 +15,7 @@ mod preparation;
 mod read_copy;
 mod readings;
 mod replay;
+mod resealing;
 mod scripts;
 mod totals;
 mod vectors;

@@ -78,6 +78,8 @@ impl Ledger {
                 self.assets.get_mut(member).asset.rule = self.rule_in(self.assets.id(member), first);
             }
             self.allocations.forget();
+            self.seal_progress
+                .terms_changed(work.index, valid_from.get()..EPOCHS);
             let [asset, upstream] = [member, group].map(|handle| self.assets.id(handle).clone());
             work.event(Event::LinkEnded {
                 asset,

@@ -61,6 +61,7 @@ impl Ledger {
     ) {
         let from = rule.from.as_ref().map(|id| self.named(work, id));
         let to = rule.to.as_ref().map(|id| self.named(work, id));
+        self.track_rule(work.index, handle, Links::new(from, to), valid_from);
         match valid_from {
             None => self.assets.link(handle, from, to),
             Some(valid_from) => self.assets.link_from(handle, from, to, valid_from),
@@ -77,6 +78,21 @@ impl Ledger {
                 valid_from,
             },
         });
+    }
+
+    /// Notes the epochs whose seals a new rule may change. A new asset's rule applies from epoch 0, but changes none.
+    fn track_rule(&mut self, index: u64, asset: Handle, links: Links, valid_from: Option<Epoch>) {
+        if self.assets.get(asset).asset.created == index && self.assets.links(asset).booked().is_none() {
+            return;
+        }
+        for (old, (start, end)) in self
+            .assets
+            .links_within(asset, (valid_from.unwrap_or_default().get(), EPOCHS))
+        {
+            if old != links {
+                self.seal_progress.terms_changed(index, start..end);
+            }
+        }
     }
 }
 

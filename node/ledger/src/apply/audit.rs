@@ -29,6 +29,7 @@ impl Ledger {
             });
         }
         self.assets.get_mut(handle).asset.audit = rule.clone();
+        self.seal_progress.terms_index = work.index;
         work.event(Event::AuditRuleSet {
             asset: asset.clone(),
             rule,

@@ -78,6 +78,10 @@ impl Ledger {
             history: None,
         });
         self.assets.get_mut(owner).contracts.push(number);
+        if status == Status::Active {
+            self.seal_progress
+                .terms_changed(work.index, contract.terms.validity());
+        }
         Ok(self.contract_set(work, contract, valid_from))
     }
 
@@ -120,6 +124,12 @@ impl Ledger {
             contract: id.clone(),
             status,
         })?;
+        let mut changed = record.valid_since(valid_from);
+        // A later cancellation revives the epochs since the earlier one.
+        if let Some(end) = record.history.as_ref().and_then(|history| history.end) {
+            changed.start = changed.start.min(end.get());
+        }
+        self.seal_progress.terms_changed(work.index, changed);
         let contract = match valid_from {
             None => {
                 record.contract.status = next;
@@ -161,6 +171,8 @@ impl Ledger {
         let mut contracts = Vec::with_capacity(numbers.len());
         for (number, priority) in numbers.into_iter().zip(1..) {
             let record = self.contracts.get_mut(number);
+            self.seal_progress
+                .terms_changed(work.index, record.valid_since(valid_from));
             let contract = match valid_from {
                 None => {
                     record.contract.priority = priority;

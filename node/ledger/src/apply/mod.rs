@@ -13,6 +13,7 @@ mod batch;
 mod block;
 mod contract;
 mod deferral;
+pub(crate) mod dry_run;
 mod endorsement;
 mod envelope;
 mod meter;

@@ -15,6 +15,7 @@ use crate::state::archive::{Archive, Groups};
 use crate::state::journal::{Book, SealRecord};
 use crate::state::ledger::Ledger;
 use crate::state::nonce::NonceTable;
+use crate::state::rules_version::Rules;
 use crate::state::snapshot::{
     BEFORE_ACCESS, BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RULES, BEFORE_SAFEGUARDS,
     Bounds, Captured, OLDEST, SnapshotError, VERSION, decode_stored, inconsistent, restore_seals,
@@ -62,6 +63,9 @@ impl Ledger {
             let histories =
                 histories.filter_map(|(number, record)| Some((number, record.history.as_deref()?.clone())));
             histories.collect::<BTreeMap<_, _>>().encode(&mut behind);
+        }
+        if self.in_force.rules >= Rules::Three {
+            self.seal_progress.complete.encode(&mut behind);
         }
         if version > BEFORE_READINGS {
             self.readings.encode(&mut behind);
@@ -158,6 +162,10 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
             ledger.contracts.get_mut(number).history = Some(Box::new(history));
         }
     }
+    if ledger.in_force.rules >= Rules::Three {
+        ledger.seal_progress.complete = Canonical::decode(from)?;
+    }
+    ledger.seal_progress.restored_at(ledger.applied.unwrap_or(0));
     if version > BEFORE_READINGS {
         *ledger.readings = Canonical::decode(from)?;
         if ledger.readings.keys().any(|meter| *meter >= bounds.assets) {

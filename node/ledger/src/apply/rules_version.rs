@@ -66,6 +66,7 @@ impl Ledger {
                 self.carry_over_proposals();
             }
             self.allocations.forget();
+            self.seal_progress.rules_adopted();
             work.event(Event::RulesAdopted { rules });
         }
         Ok(self.rules_outcome(work))
@@ -97,6 +98,7 @@ impl Ledger {
             Rules::One => self.seal_v1(work, handle, epoch),
             Rules::Two | Rules::Three => self.seal_v2(work, handle, epoch),
         }
+        .inspect(|_| self.seal_progress.sealed_part(epoch, |held| held == asset, &[]))
     }
 
     /// Makes the next version of `(asset, epoch)`.
@@ -111,6 +113,7 @@ impl Ledger {
             Rules::One => self.correct_v1(work, handle, epoch),
             Rules::Two | Rules::Three => self.correct_v2(work, handle, epoch),
         }
+        .inspect(|_| self.seal_progress.sealed_part(epoch, |held| held == asset, &[]))
     }
 
     /// Seals all that `epoch` has open, or of that what is `under` an asset.
@@ -132,6 +135,17 @@ impl Ledger {
             Rules::One => self.seal_epoch_v1(work, epoch, scope.as_ref()),
             Rules::Two | Rules::Three => self.seal_epoch_v2(work, epoch, scope.as_ref())?,
         };
+        match &scope {
+            None => self.seal_progress.sealed_whole(epoch, &held),
+            Some(scope) => {
+                let is_in_scope = |id: &AssetId| {
+                    self.assets
+                        .handle(id.as_str())
+                        .is_some_and(|asset| scope.contains(&asset))
+                };
+                self.seal_progress.sealed_part(epoch, is_in_scope, &held);
+            }
+        }
         Ok(Outcome::EpochSealed {
             index: work.index,
             seals: seals.into(),

@@ -3,6 +3,7 @@
 pub mod canonical;
 pub mod chunks;
 pub mod epoch_map;
+pub(crate) mod epoch_set;
 pub(crate) mod id;
 pub mod multimap;
 pub mod radix_map;

@@ -12,6 +12,7 @@ use crate::model::asset::{AssetId, Handle};
 use crate::model::booked::Booked;
 use crate::model::by_epoch::ByEpoch;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 name!(
     /// The name of a contract: 1–128 characters, no control characters.
@@ -168,6 +169,11 @@ impl Terms {
             && self.valid_until.is_none_or(|last| epoch <= last)
     }
 
+    /// The epochs of `valid_from..=valid_until`.
+    pub(crate) fn validity(&self) -> Range<u64> {
+        self.valid_from.unwrap_or_default().get()..self.valid_until.map_or(EPOCHS, |last| last.get() + 1)
+    }
+
     /// What a confirmation names: the digest of these terms and their notice period in epochs.
     pub fn digest(&self, notice: u64) -> Digest {
         digest_of("terms", |out| {
@@ -317,31 +323,34 @@ impl Record {
 
     /// Whether it is served in this epoch or any later one.
     pub(crate) fn served_since(&self, epoch: Epoch) -> bool {
-        self.end_of_service(epoch, EPOCHS).is_some()
+        self.served_within(epoch.get()..EPOCHS).next().is_some()
     }
 
-    fn end_of_service(&self, epoch: Epoch, before: u64) -> Option<u64> {
-        let terms = &self.contract.terms;
-        let first = epoch.max(terms.valid_from.unwrap_or_default()).get();
-        let end = terms
-            .valid_until
-            .map_or(before, |last| before.min(last.get() + 1));
-        match &self.history {
-            None => (first < end && self.contract.status == Status::Active).then_some(end),
-            Some(history) => {
-                let end = history.end.map_or(end, |cancelled| end.min(cancelled.get()));
-                let statuses = history.status.within((first, end));
-                statuses
-                    .filter(|(status, _)| **status == Status::Active)
-                    .map(|(_, (_, end))| end)
-                    .max()
-            }
-        }
+    /// The parts of a range of epochs in which it is served.
+    pub(crate) fn served_within(&self, epochs: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+        let valid = self.contract.terms.validity();
+        let (first, end) = (epochs.start.max(valid.start), epochs.end.min(valid.end));
+        let constant =
+            (self.history.is_none() && first < end).then_some((&self.contract.status, (first, end)));
+        let dated = self.history.iter().flat_map(move |history| {
+            let end = history.end.map_or(end, |cancelled| end.min(cancelled.get()));
+            history.status.within((first, end))
+        });
+        let active = dated
+            .chain(constant)
+            .filter(|(status, _)| **status == Status::Active);
+        active.map(|(_, (first, end))| first..end)
+    }
+
+    /// The epochs of its validity that a change from this epoch on, or for all epochs, applies to.
+    pub(crate) fn valid_since(&self, epoch: Option<Epoch>) -> Range<u64> {
+        let valid = self.contract.terms.validity();
+        valid.start.max(epoch.unwrap_or_default().get())..valid.end
     }
 
     /// The epoch after the last one of `from..before` in which it is served.
     pub(crate) fn served_until(&self, from: Epoch, before: Epoch) -> Option<Epoch> {
-        Epoch::new(self.end_of_service(from, before.get())?).ok()
+        Epoch::new(self.served_within(from.get()..before.get()).last()?.end).ok()
     }
 
     /// Its end, if a cancellation from this epoch would move that to later, and so put it in force again.

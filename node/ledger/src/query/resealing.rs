@@ -1,7 +1,19 @@
-//! What a client needs to know to seal many epochs: whether their order matters, and which need no sealing.
+//! Which epochs may need a seal, without reading the archive. A [dry run](crate::DryRun) decides whether one does.
 
-use crate::base::units::Epoch;
+use crate::base::epoch_set::{EpochSet, only};
+use crate::base::units::{EPOCHS, Epoch};
+use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
+use crate::model::contract::{Delivery, Record};
+use crate::model::merit_order::cap;
 use crate::state::ledger::Ledger;
+use crate::state::rules_version::Rules;
+use std::ops::{Bound, Range};
+
+/// The most epochs before the cluster's founding for which a firm contract alone causes seals: a year of quarter-hours.
+const MOST_BEFORE_FOUNDING: u64 = 36_000;
+
+/// The type of the assets that certify a study.
+const STUDY: &str = "study";
 
 impl Ledger {
     /// Whether any contract has a lifetime cap. Only then does sealing one epoch affect the seals of another.
@@ -12,9 +24,176 @@ impl Ledger {
 
     /// Returns a test for epochs in which sealing would certainly change nothing. It needs no archived data.
     ///
-    /// The test may miss such epochs: it knows only what was sealed since this ledger was restored from a snapshot.
+    /// The test may miss such epochs, as after a restart under rules 2.
     pub fn up_to_date(&self) -> impl Fn(Epoch) -> bool {
-        let has_caps = self.has_lifetime_caps();
-        move |epoch| !has_caps && self.allocations.complete.contains(&epoch)
+        let is_known = self.in_force.rules != Rules::One && !self.has_lifetime_caps();
+        move |epoch| is_known && self.seal_progress.complete.contains(epoch) && !self.has_unsealed(epoch)
     }
+
+    /// Whether any asset but the root has statements in the epoch that no seal covers.
+    pub fn has_unsealed(&self, epoch: Epoch) -> bool {
+        let book = self.epochs.get(&epoch);
+        book.is_some_and(|book| book.open.len() > usize::from(book.open.contains(ROOT_HANDLE)))
+    }
+
+    /// Whether this asset has such statements.
+    pub fn is_unsealed(&self, asset: &AssetId, epoch: Epoch) -> bool {
+        let asset = self.assets.handle(asset.as_str());
+        asset.is_some_and(|asset| self.has_open(asset, epoch))
+    }
+
+    /// The assets that could not be sealed with their epoch since this ledger was restored, with the refusals' codes. Ascending, up to
+    /// 16 per epoch, and without the upstreams that wait for them.
+    pub fn held_assets(&self) -> impl Iterator<Item = (Epoch, &AssetId, &'static str)> {
+        let epochs = self.seal_progress.held.iter();
+        epochs.flat_map(|(epoch, held)| held.iter().map(|(asset, code)| (*epoch, asset, *code)))
+    }
+
+    /// Whether the epoch has such an asset.
+    pub fn is_held(&self, epoch: Epoch) -> bool {
+        self.seal_progress.held.contains_key(&epoch)
+    }
+
+    /// The epochs of a range that have unsealed statements or held assets, or whose seals may not match their terms. Ascending.
+    pub fn unchecked_epochs(&self, epochs: Range<u64>) -> Vec<Epoch> {
+        let open = self.epochs.range(bounds(&epochs)).map(|(epoch, _)| *epoch);
+        let mut found: Vec<Epoch> = open.filter(|epoch| self.has_unsealed(*epoch)).collect();
+        found.extend(
+            self.seal_progress
+                .held
+                .range(bounds(&epochs))
+                .map(|(epoch, _)| *epoch),
+        );
+        if self.in_force.rules != Rules::One {
+            let unchecked = self.without_checked(epochs.into());
+            found.extend(unchecked.ranges().flat_map(|range| self.booked_epochs(range)));
+        }
+        found.sort_unstable();
+        found.dedup();
+        found
+    }
+
+    /// Whether the epoch's terms and seals are still those of the snapshot that this ledger was restored from.
+    pub fn is_as_restored(&self, epoch: Epoch) -> bool {
+        self.seal_progress.restored.contains(epoch) && !self.has_unsealed(epoch)
+    }
+
+    /// Whether an entry after this one may have changed any terms or audit rules.
+    pub fn terms_changed_after(&self, index: u64) -> bool {
+        self.seal_progress.terms_index > index
+    }
+
+    /// The epochs of a range without any statement in which a firm contract awaits its seal, ascending. With `side`, only that asset's
+    /// contracts count.
+    ///
+    /// A contract without a start is valid since 1970. It counts only after an epoch, since the founding, in which its owner has
+    /// statements; without `side` also in the range's last epoch, which gives the owner its first ones.
+    pub fn firm_epochs(
+        &self,
+        epochs: Range<u64>,
+        side: Option<&AssetId>,
+    ) -> impl Iterator<Item = Epoch> + use<> {
+        let counts = |record: &&Record| {
+            let terms = &record.contract.terms;
+            terms.delivery == Delivery::Firm
+                && side.is_none_or(|side| *side == terms.asset || *side == terms.partner)
+                && cap(terms, 0, record.contract.balanced) >= terms.load_min.wide().max(1)
+                && !self.is_study_contract(record)
+        };
+        let mut firm = self.contracts.records().iter().filter(counts).peekable();
+        let mut due = EpochSet::default();
+        if self.in_force.rules == Rules::One || firm.peek().is_none() {
+            return due.into_epochs();
+        }
+        let founded = self.founding_epoch();
+        let gaps = self.gaps(founded..epochs.end);
+        let last = epochs.end.saturating_sub(1).max(founded)..epochs.end;
+        for record in firm {
+            let mut add = |range: Range<u64>| {
+                let range = range.start.max(epochs.start)..range.end;
+                record.served_within(range).for_each(|served| due.insert(served));
+            };
+            if self.has_start(record) {
+                add(epochs.clone());
+                continue;
+            }
+            let continued = gaps
+                .iter()
+                .filter(|(before, _)| self.has_journal(record.owner, *before));
+            continued.for_each(|(before, end)| add(before.get() + 1..*end));
+            if side.is_none() {
+                add(last.clone());
+            }
+        }
+        let mut due = self.without_checked(due);
+        let booked: Vec<Epoch> = due.ranges().flat_map(|range| self.booked_epochs(range)).collect();
+        for epoch in booked.iter().chain(self.seal_progress.held.keys()) {
+            due.remove(only(*epoch));
+        }
+        due.into_epochs()
+    }
+
+    /// Whether the asset only certifies a study. Its operator sets its type, so all its contracts must be a study's too.
+    pub fn is_study_asset(&self, asset: &AssetId) -> bool {
+        self.assets.handle(asset.as_str()).is_some_and(|asset| {
+            let binds = |record: &Record| record.sides().contains(&asset) && !self.is_study_contract(record);
+            self.has_study_type(asset) && !self.contracts.records().iter().any(binds)
+        })
+    }
+
+    fn has_study_type(&self, asset: Handle) -> bool {
+        self.assets.get(asset).asset.kind.as_deref() == Some(STUDY)
+    }
+
+    fn is_study_contract(&self, record: &Record) -> bool {
+        record.sides().iter().all(|side| self.has_study_type(*side))
+            && self.access.agreement(&record.contract.terms.id).is_none()
+    }
+
+    fn founding_epoch(&self) -> u64 {
+        let genesis = self.genesis.as_ref();
+        genesis.map_or(0, |genesis| genesis.created.get() / genesis.epoch_ms.max(1))
+    }
+
+    /// Whether a contract has a start from which every epoch can be sealed.
+    fn has_start(&self, record: &Record) -> bool {
+        let Range { start, end } = record.contract.terms.validity();
+        start > 0 && end.min(self.founding_epoch()) <= start + MOST_BEFORE_FOUNDING
+    }
+
+    fn has_journal(&self, asset: Handle, epoch: Epoch) -> bool {
+        match self.archive.epochs.get(&epoch) {
+            Some(archived) => archived.bitmap.contains(asset),
+            None => self.journal_of(asset, epoch).is_some(),
+        }
+    }
+
+    fn without_checked(&self, mut epochs: EpochSet) -> EpochSet {
+        epochs.subtract(&self.seal_progress.complete);
+        epochs.subtract(&self.seal_progress.checked);
+        epochs
+    }
+
+    /// The archived epochs of a range, then those in memory.
+    fn booked_epochs(&self, range: Range<u64>) -> impl Iterator<Item = Epoch> {
+        let archived = self.archive.epochs.range(bounds(&range)).map(|(epoch, _)| *epoch);
+        archived.chain(self.epochs.range(bounds(&range)).map(|(epoch, _)| *epoch))
+    }
+
+    /// Each epoch of a range that empty ones follow, and the end of those.
+    fn gaps(&self, range: Range<u64>) -> Vec<(Epoch, u64)> {
+        let mut booked: Vec<Epoch> = self.booked_epochs(range.clone()).collect();
+        booked.sort();
+        let ends = booked.iter().skip(1).map(|epoch| epoch.get()).chain([range.end]);
+        let pairs = booked.iter().copied().zip(ends);
+        pairs.filter(|(epoch, end)| epoch.get() + 1 < *end).collect()
+    }
+}
+
+fn bounds(range: &Range<u64>) -> (Bound<Epoch>, Bound<Epoch>) {
+    let start = Epoch::new(range.start.min(range.end).min(EPOCHS - 1)).unwrap_or_default();
+    (
+        Bound::Included(start),
+        Epoch::new(range.end).map_or(Bound::Unbounded, Bound::Excluded),
+    )
 }

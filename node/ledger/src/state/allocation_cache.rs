@@ -72,8 +72,6 @@ pub(crate) struct AllocationCache {
     pub(crate) components: Arc<Components>,
     /// Each contract's delivery at its owner's last seal, for epochs that needed no further adjustment then.
     pub(crate) settled: BTreeMap<Epoch, Vec<(u32, Delivered)>>,
-    /// Epochs that were sealed completely, with no booking or change of terms since. They stay here when they are archived.
-    pub(crate) complete: BTreeSet<Epoch>,
 }
 
 impl AllocationCache {
@@ -101,9 +99,6 @@ impl AllocationCache {
 
     /// A statement was booked in an epoch: only what was metered matters.
     pub(crate) fn booked(&mut self, epoch: Epoch, stored: &Stored) {
-        if self.complete.last() >= Some(&epoch) {
-            self.complete.remove(&epoch);
-        }
         if !matches!(stored.tag, Tag::Metered { .. }) {
             return;
         }
@@ -129,7 +124,6 @@ impl AllocationCache {
 
     /// No asset needs an adjustment in this epoch.
     pub(crate) fn settle(&mut self, epoch: Epoch, allocation: &EpochAllocation) {
-        self.complete.insert(epoch);
         self.settled.insert(epoch, allocation.delivered().collect());
     }
 

@@ -9,6 +9,7 @@ pub mod ledger;
 pub mod nonce;
 pub mod rules_version;
 pub(crate) mod safeguards;
+pub(crate) mod seal_progress;
 pub mod snapshot;
 pub(crate) mod stored;
 mod stored_outcome;

@@ -10,6 +10,8 @@
 //! except Merkle frontiers, which would require hashing every sealed statement. Archived epochs ([`crate::state::archive`]) are
 //! referred to by their files. Compression and encryption are left to the storage layer.
 //!
+//! With rules 3 in force, the ranges of completely sealed epochs follow the data of rules 2. Older builds refuse those rules first.
+//!
 //! | version | difference |
 //! | --- | --- |
 //! | 2 | read only; one label table for all epochs, before the rosters |

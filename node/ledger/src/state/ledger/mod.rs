@@ -59,6 +59,7 @@ use crate::state::journal::Book;
 use crate::state::nonce::NonceTable;
 use crate::state::rules_version::InForce;
 use crate::state::safeguards::Safeguards;
+use crate::state::seal_progress::SealProgress;
 use sha2::{Digest as _, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -88,6 +89,7 @@ pub struct Ledger {
     pub(crate) readings: Shared<BTreeMap<Handle, Reading>>,
     /// What contracts deliver, worked out last: it follows from the rest.
     pub(crate) allocations: AllocationCache,
+    pub(crate) seal_progress: SealProgress,
     /// Of the epoch that is being closed.
     pub(crate) leaves: LeafHashCache,
     /// Work done ahead for the next epoch to be sealed.
@@ -170,6 +172,7 @@ impl Ledger {
             in_force: InForce::default(),
             readings: Shared::default(),
             allocations: AllocationCache::default(),
+            seal_progress: SealProgress::default(),
             leaves: LeafHashCache::default(),
             prepared: Prepared::default(),
         }

@@ -33,10 +33,8 @@ impl Ledger {
             generations: self.generations.clone(),
             in_force: self.in_force.clone(),
             readings: self.readings.clone(),
-            allocations: AllocationCache {
-                complete: self.allocations.complete.clone(),
-                ..AllocationCache::default()
-            },
+            allocations: AllocationCache::default(),
+            seal_progress: self.seal_progress.clone(),
             nonces: Default::default(),
             leaves: Default::default(),
             prepared: Default::default(),

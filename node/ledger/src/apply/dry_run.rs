@@ -1,0 +1,204 @@
+//! Finds out what sealing an epoch would change, by sealing a copy of it. The ledger needn't stay locked meanwhile.
+
+use crate::base::epoch_set::only;
+use crate::base::units::{Epoch, Wh};
+use crate::log::outcome::Outcome;
+use crate::log::refusal::Refusal;
+use crate::model::asset::AssetId;
+use crate::model::contract::{Delivery, Status};
+use crate::model::merit_order::Reason;
+use crate::state::archive::ArchivedEpoch;
+use crate::state::journal::Book;
+use crate::state::ledger::{ApplyContext, Ledger};
+use crate::state::rules_version::Rules;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// One epoch with its terms. It shares their data with the ledger.
+#[derive(Debug)]
+pub struct DryRun {
+    copy: Ledger,
+    epoch: Epoch,
+    was_held: bool,
+}
+
+/// What sealing an epoch would do.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Outstanding {
+    /// The assets that would get a seal.
+    pub due: BTreeSet<AssetId>,
+    /// Those that need one and can't get it.
+    pub held: BTreeSet<AssetId>,
+    /// Pairs of an asset and a held one with which it has a contract.
+    pub held_partners: BTreeSet<(AssetId, AssetId)>,
+}
+
+impl Outstanding {
+    /// Whether no asset needs a seal.
+    pub fn is_empty(&self) -> bool {
+        self.due.is_empty() && self.held.is_empty()
+    }
+}
+
+/// Differs whenever a dry run of an epoch may give another result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Revision {
+    terms_index: u64,
+    archived_bytes: Option<u64>,
+    /// Statements, seals and approvals in memory.
+    counts: Option<[usize; 3]>,
+}
+
+impl Ledger {
+    /// The present revision of an epoch.
+    pub fn revision(&self, epoch: Epoch) -> Revision {
+        let counts = |book: &Arc<Book>| {
+            let approvals = book.approvals.values().map(BTreeSet::len).sum();
+            [book.statements.len(), book.sealed, approvals]
+        };
+        Revision {
+            terms_index: self.seal_progress.terms_index,
+            archived_bytes: self.archived_bytes(epoch),
+            counts: self.epochs.get(&epoch).map(counts),
+        }
+    }
+
+    /// Prepares a dry run. `None` if the epoch is archived, and neither cached nor given as `archived`.
+    pub fn dry_run(&self, epoch: Epoch, archived: Option<&ArchivedEpoch>) -> Option<DryRun> {
+        let mut copy = self.copy_of_epoch(epoch);
+        if self.archive.contains(epoch) {
+            let archived = archived.or_else(|| self.archive.cached(epoch).map(Arc::as_ref))?;
+            *copy.epochs.entry(epoch) = Arc::clone(&archived.book);
+            for (contract, energy) in &archived.booked {
+                *copy.contracts.get_mut(*contract).booked.entry(epoch) = *energy;
+            }
+        }
+        Some(DryRun {
+            copy,
+            epoch,
+            was_held: self.is_held(epoch),
+        })
+    }
+
+    /// Remembers that a dry run of this revision found nothing outstanding.
+    pub fn mark_checked(&mut self, epoch: Epoch, revision: Revision) {
+        if self.revision(epoch) == revision {
+            self.seal_progress.checked.insert(only(epoch));
+        }
+    }
+
+    fn copy_of_epoch(&self, epoch: Epoch) -> Ledger {
+        let mut copy = Ledger {
+            cluster: self.cluster,
+            applied: self.applied,
+            assets: self.assets.clone(),
+            contracts: self.contracts.clone(),
+            in_force: self.in_force.clone(),
+            ..Ledger::new()
+        };
+        copy.allocations.components = Arc::clone(&self.allocations.components);
+        if let Some(book) = self.epochs.get(&epoch) {
+            *copy.epochs.entry(epoch) = Arc::clone(book);
+        }
+        copy
+    }
+}
+
+impl DryRun {
+    /// Whether an entry after this one booked or sealed anything in the epoch.
+    pub fn changed_after(&self, index: u64) -> bool {
+        self.copy.book(self.epoch).is_some_and(|book| {
+            book.newest_block > index || book.statements.last().is_some_and(|last| last.id.index > index)
+        })
+    }
+
+    /// Whether an entry after this one booked anything to the asset in the epoch.
+    pub fn booked_after(&self, asset: &AssetId, index: u64) -> bool {
+        let newest = || {
+            let (book, journal) = self
+                .copy
+                .journal_of(self.copy.assets.handle(asset.as_str())?, self.epoch)?;
+            Some(book.statements.get(*journal.entries().last()?).id.index)
+        };
+        newest() > Some(index)
+    }
+
+    /// Seals the copy, which may take as long as a real seal.
+    ///
+    /// # Errors
+    /// The refusal that sealing the epoch would get.
+    pub fn run(self) -> Result<Outstanding, Refusal> {
+        let outstanding = seal(self.copy.copy_of_epoch(self.epoch), self.epoch)?;
+        if outstanding.is_empty() || self.was_held {
+            return Ok(outstanding);
+        }
+        for restores_caps in [false, true] {
+            if let Some(copy) = self.without_side_effects(restores_caps)
+                && seal(copy, self.epoch)?.is_empty()
+            {
+                return Ok(Outstanding::default());
+            }
+        }
+        Ok(outstanding)
+    }
+
+    /// A sealed epoch without two differences that are no reason to correct it; `None` if it has neither.
+    ///
+    /// - With `restores_caps`: other epochs have used or returned some of a lifetime cap.
+    /// - A firm contract without a start would deliver before its owner had any statement.
+    fn without_side_effects(&self, restores_caps: bool) -> Option<Ledger> {
+        let (ledger, epoch) = (&self.copy, self.epoch);
+        if ledger.book(epoch)?.sealed == 0
+            || ledger.has_unsealed(epoch)
+            || ledger.rules_of(epoch) == Rules::One
+        {
+            return None;
+        }
+        let (mut copy, mut differs) = (ledger.copy_of_epoch(epoch), false);
+        let records = (0..).zip(ledger.contracts.records().iter());
+        for (number, record) in records.filter(|(_, record)| record.served_in(epoch)) {
+            let terms = &record.contract.terms;
+            let seal = ledger
+                .journal_of(record.owner, epoch)
+                .and_then(|(_, journal)| journal.seals().last());
+            if seal.is_none() && terms.delivery == Delivery::Firm && terms.validity().start == 0 {
+                copy.contracts
+                    .get_mut(number)
+                    .set_status(Status::Cancelled, epoch);
+                differs = true;
+            } else if restores_caps && seal.is_some() && terms.energy_total.is_some() {
+                let mut served = seal.into_iter().flat_map(|record| &record.seal.contracts);
+                let was_used_up = served
+                    .any(|served| served.contract == terms.id && served.reason == Some(Reason::Fulfilled));
+                copy.contracts.get_mut(number).contract.terms.energy_total = was_used_up.then_some(Wh::ZERO);
+                differs = true;
+            }
+        }
+        differs.then_some(copy)
+    }
+}
+
+fn seal(mut copy: Ledger, epoch: Epoch) -> Result<Outstanding, Refusal> {
+    let mut work = ApplyContext::new(copy.applied.unwrap_or(0) + 1, copy.now);
+    let mut outstanding = Outstanding::default();
+    if let Outcome::EpochSealed { seals, held, .. } = copy.seal_epoch(&mut work, epoch, None)? {
+        outstanding.due = seals.iter().map(|seal| seal.asset.clone()).collect();
+        outstanding.held = held.into_iter().map(|held| held.asset).collect();
+    }
+    if outstanding.held.is_empty() {
+        return Ok(outstanding);
+    }
+    for record in copy.contracts.records().iter() {
+        // A cancelled contract's deliveries await their reversal.
+        if record.served_in(epoch) || record.booked.get(epoch).is_some_and(|energy| energy != 0) {
+            let terms = &record.contract.terms;
+            for (asset, partner) in [(&terms.asset, &terms.partner), (&terms.partner, &terms.asset)] {
+                if outstanding.held.contains(partner) {
+                    outstanding.held_partners.insert((asset.clone(), partner.clone()));
+                }
+            }
+        }
+    }
+    Ok(outstanding)
+}

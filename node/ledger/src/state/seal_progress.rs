@@ -1,0 +1,78 @@
+//! Tracks the epochs whose seals match their terms, and the assets that could not be sealed. No outcome depends on this.
+//!
+//! Bookings aren't tracked: they leave a journal open, and sealing that journal is.
+
+use crate::base::epoch_set::{EpochSet, only};
+use crate::base::units::{EPOCHS, Epoch};
+use crate::log::outcome::Held;
+use crate::log::refusal::Refusal;
+use crate::model::asset::AssetId;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// The most held assets that are remembered per epoch.
+const MOST_HELD: usize = 16;
+
+/// Only `complete` follows from the log alone. The other fields are local to this process.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SealProgress {
+    /// Sealed as a whole under their present terms, with nothing held.
+    pub(crate) complete: EpochSet,
+    /// A dry run found nothing to seal.
+    pub(crate) checked: EpochSet,
+    /// No change of terms has reached these since the ledger was restored from a snapshot.
+    pub(crate) restored: EpochSet,
+    /// No entry after this one has changed terms or audit rules.
+    pub(crate) terms_index: u64,
+    /// What the last attempt to seal each epoch left, with the refusals' codes.
+    pub(crate) held: BTreeMap<Epoch, BTreeMap<AssetId, &'static str>>,
+}
+
+impl SealProgress {
+    /// The ledger was restored from the snapshot at this entry.
+    pub(crate) fn restored_at(&mut self, index: u64) {
+        (self.restored, self.terms_index) = ((0..EPOCHS).into(), index);
+    }
+
+    /// Snapshots of earlier rules lack `complete`, so nodes agree on it only from the adoption on.
+    pub(crate) fn rules_adopted(&mut self) {
+        let complete = std::mem::take(&mut self.complete);
+        complete.ranges().for_each(|range| self.checked.insert(range));
+    }
+
+    /// The entry at `index` changed the terms of these epochs.
+    pub(crate) fn terms_changed(&mut self, index: u64, epochs: Range<u64>) {
+        self.terms_index = index;
+        self.invalidate(epochs);
+    }
+
+    fn invalidate(&mut self, epochs: Range<u64>) {
+        for set in [&mut self.complete, &mut self.checked, &mut self.restored] {
+            set.remove(epochs.clone());
+        }
+    }
+
+    /// Some assets of an epoch were sealed, except the `held` ones. Their values may have changed what others' contracts deliver.
+    pub(crate) fn sealed_part(&mut self, epoch: Epoch, is_in_part: impl Fn(&AssetId) -> bool, held: &[Held]) {
+        self.invalidate(only(epoch));
+        let mut known = self.held.remove(&epoch).unwrap_or_default();
+        known.retain(|asset, _| !is_in_part(asset));
+        // Upstreams only wait for these.
+        let causes = held
+            .iter()
+            .filter(|held| !matches!(held.refusal, Refusal::DownstreamOpen { .. }));
+        let causes = causes.take(MOST_HELD - known.len());
+        known.extend(causes.map(|held| (held.asset.clone(), held.refusal.code())));
+        if !known.is_empty() {
+            self.held.insert(epoch, known);
+        }
+    }
+
+    /// A whole epoch was sealed, except the `held` assets.
+    pub(crate) fn sealed_whole(&mut self, epoch: Epoch, held: &[Held]) {
+        self.sealed_part(epoch, |_| true, held);
+        if held.is_empty() {
+            self.complete.insert(only(epoch));
+        }
+    }
+}
