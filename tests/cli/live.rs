@@ -85,7 +85,7 @@ fn it_resumes_beside_automatic_sealing_and_stops_at_its_limit() {
     std::fs::write(place.path("cluster.toml"), file + "\n[seal]\nauto = true\n").expect("writable");
     let up = start(&place, &["--live", "--live-epochs", "4"]);
     until(&place, "an epoch is traded", |status| traded(status) >= 1);
-    // As in the README's example; the street's firm contracts deliver in this epoch too.
+    // As in the README's example; the street's contracts have ended by then.
     let own = json!({"meterId": "roof", "epoch": 1_900_000, "consumption": 5, "label": "sun"});
     call(&place, 1, "balancing.addSettlement", &own);
     call(
@@ -94,6 +94,8 @@ fn it_resumes_beside_automatic_sealing_and_stops_at_its_limit() {
         "balancing.sealEpoch",
         &json!({"epoch": 1_900_000, "brief": true}),
     );
+    let sealed = call(&place, 1, "balancing.epoch", &json!({"epoch": 1_900_000}));
+    assert_eq!(sealed["seals"], 1);
     drop(up);
 
     // With --once it is an error if the demonstration's totals don't fit the contracts' any more.

@@ -121,8 +121,8 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
     Ok(figures)
 }
 
-/// What the street's contracts delivered outside the week, which their totals include: in live trading, and the firm ones in
-/// every epoch that a user seals. `None` if there are too many such epochs to read.
+/// What the street's contracts delivered outside the week, which their totals include: in live trading, and an earlier
+/// release's firm ones in every epoch that a user seals. `None` if there are too many such epochs to read.
 async fn traded_elsewhere(client: &Client, week: &Week) -> Result<Option<i64>, Failure> {
     let all = history::epochs(client, 0, 0..u64::MAX).await?;
     let others: Vec<u64> = all
@@ -182,11 +182,14 @@ async fn crossing(client: &Client, turn: usize, epoch: u64) -> Result<Crossing, 
     let journal = client.call(turn, &ask).await?.ok(&ask.action)?;
     let statements = journal["statements"].as_array().cloned().unwrap_or_default();
     Ok(statements.iter().fold(Crossing::default(), |mut sum, statement| {
-        let energy = figure(statement, "energy");
+        let (from, to, energy) = match statement["back"] == true {
+            false => ("from", "to", figure(statement, "energy")),
+            true => ("to", "from", -figure(statement, "energy")),
+        };
         match (
             statement["kind"].as_str(),
-            statement["from"].as_str(),
-            statement["to"].as_str(),
+            statement[from].as_str(),
+            statement[to].as_str(),
         ) {
             (Some("residual"), Some(GRID), Some(GROUP)) => sum.from_grid += energy,
             (Some("residual"), Some(GROUP), Some(GRID)) => sum.to_grid += energy,

@@ -69,7 +69,7 @@ pub(super) async fn prepare(client: &Client, week: &Week, street: &Street) -> Re
             .try_collect::<()>()
             .await?;
     }
-    let last = ApiRequest::once("asset.upsert", &street.last(), format!("demo-{GROUP}"));
+    let last = ApiRequest::once("asset.upsert", &street.last(), format!("demo-{GROUP}-last"));
     Ok(client.call(0, &last).await?.ok(&last.action).map(drop)?)
 }
 
@@ -107,9 +107,11 @@ async fn window(
             open.push(*epoch);
         }
     }
-    if open.len() == rows.len() && !booked(client, turn, week, rows).await? {
+    // Automatic sealing may have sealed the firm contracts before the values arrive.
+    if !booked(client, turn, week, rows).await? {
         settle(client, turn, week, rows).await?;
         done.settled = readings;
+        open = rows.iter().map(|(epoch, _)| *epoch).collect();
     }
     let key = format!("demo-seal-{}", rows.first().map_or(0, |row| row.0));
     seal_epochs(client, turn, &open, &key).await?;

@@ -22,6 +22,9 @@ pub(super) const GROUP: &str = "LV3.101";
 /// What stands above it: the rest of the network.
 pub(super) const GRID: &str = "grid";
 
+/// The epochs after the week that live trading can fill.
+pub(super) const LIVE_EPOCHS: u16 = 1_344;
+
 /// Decides the pairing and the contracts. Another seed is another book.
 const SEED: u64 = 101;
 /// g of CO2 equivalent per kWh of photovoltaics.
@@ -83,9 +86,12 @@ impl Street {
         }
     }
 
-    /// Bodies for `asset.upsert`, in no particular order: every meter, household and group but [`Self::last`].
+    /// Bodies for `asset.upsert`, in no particular order: every meter, household and group.
     pub(super) fn assets(&self, week: &Week) -> Vec<Value> {
-        let mut assets = vec![json!({"assetId": GRID, "type": "grid"})];
+        let mut assets = vec![
+            json!({"assetId": GRID, "type": "grid"}),
+            json!({"assetId": GROUP, "balancerule": {"from": GRID, "to": GRID}}),
+        ];
         let both = |id: &String| json!({"assetId": id, "type": "household", "balancerule": {"from": GROUP, "to": GROUP}});
         assets.extend(self.households.iter().map(both));
         let (mut loads, mut plants) = (self.households.iter(), self.owners.iter());
@@ -103,9 +109,9 @@ impl Street {
         assets
     }
 
-    /// The group itself: booked last, so that its being there says that all the rest is.
+    /// The group's description: booked last, so that its being there says that all the rest is.
     pub(super) fn last(&self) -> Value {
-        json!({"assetId": GROUP, "type": "balance", "balancerule": {"from": GRID, "to": GRID},
+        json!({"assetId": GROUP, "type": "balance",
             "source": "SimBench LV3.101, 2016 week 23 (ODbL); contracts and pairing generated"})
     }
 }
@@ -146,10 +152,15 @@ fn contract(
     if delivery != "firm" && seeded.between(0, 3) == 0 {
         contract["load_min"] = json!(seeded.between(3, energy / 4));
     }
+    // The default would be later once automatic sealing has reached another of the seller's contracts.
+    contract["valid_from"] = json!(0);
     if seeded.between(0, 7) == 0 {
         // Some begin in the middle of the week.
         contract["valid_from"] = json!(span.0 + (span.1 - span.0) / 2);
     }
+    // A firm contract delivers without values, so it ends with the week. The others can serve live trading.
+    let after_week = if delivery == "firm" { 0 } else { LIVE_EPOCHS };
+    contract["valid_until"] = json!(span.1 + u64::from(after_week));
     contract
 }
 
@@ -168,7 +179,7 @@ mod tests {
             .iter()
             .filter_map(|asset| asset["assetId"].as_str())
             .collect();
-        assert_eq!(ids.len(), 145 + 145 + 25 + 1, "no asset twice, none missing");
+        assert_eq!(ids.len(), 145 + 145 + 25 + 2, "no asset twice, none missing");
         let owners: BTreeSet<usize> = street.owners.iter().copied().collect();
         assert_eq!(owners.len(), 25, "no household owns two plants");
 

@@ -19,7 +19,7 @@ pub(in crate::cli) use switch::LiveSwitch;
 use trader::Trader;
 
 /// It stops after this many epochs: two weeks of the street, in 45 minutes.
-pub(in crate::cli) const LIMIT: u16 = 1_344;
+pub(in crate::cli) const LIMIT: u16 = super::street::LIVE_EPOCHS;
 /// The time from one epoch to the next.
 const PACE: Duration = Duration::from_secs(2);
 /// The pause after an attempt that failed.
