@@ -9,10 +9,10 @@ use crate::common::{Cluster, Plan, eventually, gridseal};
 /// 2026-11-01 00:00 in Berlin.
 const NOVEMBER: u64 = 1_992_764;
 
-type Output = (i32, String, String);
+pub(super) type Output = (i32, String, String);
 
 #[track_caller]
-fn assert_says((code, out, error): Output, expected: i32, parts: &[&str]) {
+pub(super) fn assert_says((code, out, error): Output, expected: i32, parts: &[&str]) {
     let all = (out + &error).split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(
         code == expected && parts.iter().all(|part| all.contains(part)),
@@ -20,7 +20,7 @@ fn assert_says((code, out, error): Output, expected: i32, parts: &[&str]) {
     );
 }
 
-fn path(cluster: &Cluster, name: &str) -> String {
+pub(super) fn path(cluster: &Cluster, name: &str) -> String {
     cluster.path(name).display().to_string()
 }
 
@@ -42,7 +42,7 @@ fn bill(cluster: &Cluster, month: &str, out: &str, more: &[&str]) -> Output {
     cluster.cli(&[&arguments, more].concat())
 }
 
-fn verify(cluster: &Cluster, names: &[&str]) -> Output {
+pub(super) fn verify(cluster: &Cluster, names: &[&str]) -> Output {
     let files: Vec<String> = ["data/genesis.json"]
         .iter()
         .chain(names)
@@ -114,7 +114,7 @@ fn wait_linked(cluster: &Cluster, node: u64) {
     });
 }
 
-fn wait_archived(cluster: &Cluster, node: u64, name: &str) {
+pub(super) fn wait_archived(cluster: &Cluster, node: u64, name: &str) {
     eventually(&format!("node {node} has an archive file {name}"), SOON, || {
         let files = std::fs::read_dir(cluster.path(&format!("data/node-{node}/disk/archive"))).ok()?;
         files

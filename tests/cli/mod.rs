@@ -5,6 +5,7 @@ mod bill;
 mod commands;
 mod fault_injection;
 mod live;
+mod resealing;
 mod signing;
 mod study;
 pub mod up;

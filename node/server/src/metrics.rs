@@ -16,6 +16,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use crate::backend::Backend;
+use crate::runtime::held::HeldSummary;
 use crate::runtime::status::{CachedCount, LedgerStatus};
 
 /// Upper bounds of the latency buckets, in seconds: from a local read to the patience of a request.
@@ -117,6 +118,8 @@ struct Gauges {
     seals: Number,
     certified: Number,
     uncertified: Number,
+    held_assets: Number,
+    held_epochs: Number,
     now: Number,
     key_registered: Number,
     lag: Gauge<f64, AtomicU64>,
@@ -200,6 +203,8 @@ impl Metrics {
             ),
             ("blocks", "Seal blocks in the chain", &gauges.blocks),
             ("seals", "Seals in the chain", &gauges.seals),
+            ("held_assets", "Assets that can't be sealed", &gauges.held_assets),
+            ("held_epochs", "Epochs with held assets", &gauges.held_epochs),
             (
                 "certified_index",
                 "Log index up to which blocks are certified",
@@ -358,6 +363,11 @@ impl Metrics {
         gauges.time.set(Duration::from_millis(now.get()).as_secs_f64());
         let count = |ledger: &Ledger, before: Option<Chain>| before.unwrap_or_default().and(ledger);
         let chain = self.chain.count(backend.ledger(), count);
+        if let Some(ledger) = backend.ledger().try_read() {
+            let held = HeldSummary::of(&ledger);
+            gauges.held_assets.set(held.assets.len() as u64);
+            gauges.held_epochs.set(held.epochs.len() as u64);
+        }
         gauges.blocks.set(chain.blocks);
         gauges.seals.set(chain.seals);
         gauges.certified.set(chain.certified);

@@ -5,37 +5,42 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
+use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::support::client;
+use super::support::period::PeriodOptions;
 use super::{Failure, text, verify};
 use server::base::output;
-use server::bill::{Bill, Format, Period, Proof, Since};
+use server::bill::{Bill, Format, Proof, Since};
 use server::client::{ApiRequest, Client};
 
 /// How long the nodes are tried.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// The shortest pause between two requests of --wait.
+const POLL: Duration = Duration::from_secs(1);
+
+const REMEDY: &str = "If the nodes don't seal automatically, run `gridseal seal` for the period";
 
 /// Make an asset's bill for a month or any other period, with a proof that verifies offline.
 ///
 /// It shows the metered energy, and for each contract the counterparty, energy, price and amount. It names the epochs that it doesn't
-/// cover. `gridseal verify NAME.proof.json --genesis genesis.json` recomputes it from the proof.
+/// cover, and says so if it isn't final. `gridseal verify NAME.proof.json --genesis genesis.json` recomputes it from the proof.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The asset.
     asset: String,
-    /// A calendar month, such as 2026-11.
-    #[arg(long, value_name = "YYYY-MM", conflicts_with_all = ["from", "to"], required_unless_present = "from")]
-    month: Option<String>,
-    /// The first day (2026-11-01) or epoch, or the time at which the period begins (2026-11-01T06:00).
-    #[arg(long, value_name = "WHEN", requires = "to")]
-    from: Option<String>,
-    /// The last day or epoch, or the time at which the period ends.
-    #[arg(long, value_name = "WHEN", requires = "from")]
-    to: Option<String>,
-    /// The time zone of the period, such as Europe/Berlin.
-    #[arg(long, value_name = "ZONE", default_value = "UTC")]
-    zone: String,
+    #[command(flatten)]
+    period: PeriodOptions,
+    /// Wait until the bill is final: no value, changed term or held partner awaits a seal. Fails like --strict after --timeout.
+    #[arg(long)]
+    wait: bool,
+    /// How long --wait waits.
+    #[arg(long, value_name = "SECONDS", default_value_t = 600, requires = "wait")]
+    timeout: u32,
+    /// If the bill isn't final, print and write nothing, and exit with 1.
+    #[arg(long)]
+    strict: bool,
     /// The proof of an earlier bill, for the same period or one that doesn't overlap: also show what has changed in its period.
     #[arg(long, value_name = "PROOF")]
     since: Option<PathBuf>,
@@ -68,27 +73,67 @@ impl Command {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         client::check_listening(&nodes).await?;
         let client = self.credentials.client(nodes, PATIENCE)?;
-        let asked = json!({"assetId": self.asset, "month": self.month, "from": self.from, "to": self.to, "zone": self.zone});
-        let mut proof = fetch(&client, asked).await?;
-        self.check_is_asked_for(&proof)?;
-        if let Some(earlier) = earlier {
-            proof.since = Some(Box::new(since(&client, &proof, earlier).await?));
-        }
-        let bill = Bill::of(&proof).map_err(|why| Failure::Refused(format!("the bill is invalid: {why}")))?;
+        let (proof, bill) = self.await_bill(&client, earlier.as_ref()).await?;
         if let Some(name) = &self.out {
             save(name, &proof, &bill, self.force)?;
         }
-        if let Some(warning) = bill.warning() {
+        for warning in bill.warning().as_deref().into_iter().chain(bill.why_no_amount()) {
             text::note(&format!("warning: {warning}"));
         }
         output::print_text(bill.render(self.format))
             .map_err(|error| Failure::Broken(format!("standard output: {error}")))
     }
 
+    /// Fetches the bill until it is final, or as near to that as the options demand.
+    async fn await_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Proof, Bill), Failure> {
+        let deadline = Instant::now() + Duration::from_secs(self.timeout.into());
+        let (mut unchecked, mut has_waited) = (u64::MAX, false);
+        loop {
+            let started = Instant::now();
+            let (proof, bill) = self.fetch_bill(client, earlier).await?;
+            let Some(why) = bill.why_not_final() else {
+                return Ok((proof, bill));
+            };
+            let has_time = Instant::now() < deadline;
+            if let Some(fewer) = bill
+                .only_unchecked()
+                .filter(|count| has_time && *count < unchecked)
+            {
+                unchecked = fewer;
+            } else if self.wait && has_time {
+                if !std::mem::replace(&mut has_waited, true) {
+                    text::note(&format!(
+                        "Waiting up to {} s for a final bill: {why}. {REMEDY}.",
+                        self.timeout
+                    ));
+                }
+                // The nodes need their time for sealing.
+                sleep_until(deadline.min(Instant::now() + POLL.max(2 * started.elapsed()))).await;
+            } else if self.wait || self.strict {
+                return Err(Failure::Refused(format!(
+                    "the bill is not final: {why}. {REMEDY}"
+                )));
+            } else {
+                text::note(&format!(
+                    "warning: the bill is not final: {why}. Add --wait to wait for it. {REMEDY}."
+                ));
+                return Ok((proof, bill));
+            }
+        }
+    }
+
+    async fn fetch_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Proof, Bill), Failure> {
+        let mut proof = fetch(client, self.period.bill_params(&self.asset)).await?;
+        self.check_is_asked_for(&proof)?;
+        if let Some(earlier) = earlier {
+            proof.since = Some(Box::new(since(client, &proof, earlier.clone()).await?));
+        }
+        let bill = Bill::of(&proof).map_err(|why| Failure::Refused(format!("the bill is invalid: {why}")))?;
+        Ok((proof, bill))
+    }
+
     fn check_is_asked_for(&self, proof: &Proof) -> Result<(), Failure> {
-        let range = (self.from.as_deref(), self.to.as_deref());
-        let period = Period::parse(self.month.as_deref(), range, &self.zone, proof.genesis.epoch_ms);
-        match period.map_err(|error| Failure::Usage(format!("--{error}")))? == proof.period
+        match self.period.period(proof.genesis.epoch_ms)? == proof.period
             && proof.since.is_none()
             && [self.asset.clone(), self.asset.trim().nfc().collect()].contains(&proof.asset.to_string())
         {

@@ -20,6 +20,7 @@ mod node;
 mod progress;
 mod recover;
 mod rules;
+mod seal;
 mod signing;
 mod status;
 mod study;
@@ -73,6 +74,7 @@ enum Command {
     Pending(signing::Pending),
     Approve(signing::Approve),
     Status(status::Status),
+    Seal(seal::Command),
     Bill(bill::Command),
     Verify(verify::Verify),
     Audit(audit::Audit),
@@ -223,6 +225,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Pending(command) => command.run().await,
         Command::Approve(command) => command.run().await,
         Command::Status(command) => command.run().await,
+        Command::Seal(command) => command.run().await,
         Command::Bill(command) => command.run().await,
         Command::Verify(command) => command.run(),
         Command::Audit(command) => command.run().await,

@@ -93,6 +93,9 @@ pub(crate) fn start(setup: Setup) {
         falsify: setup.falsify,
     };
     setup.supervisor.spawn_local("signer", signer.run());
+    setup
+        .supervisor
+        .spawn("resealer", setup.gateway.clone().reseal(setup.sealing));
     let scheduler = scheduler::Scheduler::new(setup.gateway, setup.sealing);
     setup.supervisor.spawn_actor("scheduler", scheduler);
 }

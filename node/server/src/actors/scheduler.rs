@@ -4,6 +4,8 @@
 //! An epoch is due when the ledger's time has passed its end plus the grace period. Held assets are retried at once if the set of
 //! open assets changes, and otherwise with exponential backoff (an approval may have arrived), so a stuck epoch doesn't fill the
 //! log. Overlapping leaders may both propose; the second finds nothing open.
+//!
+//! Epochs without open statements are left to [`Gateway::reseal`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -12,6 +12,7 @@
 //! The shadow ledger trusts an epoch that is loaded from this node's archive.
 
 mod archiver;
+mod dry_run;
 mod format;
 mod group;
 mod journals;

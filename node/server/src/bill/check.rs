@@ -10,7 +10,7 @@ use ledger::query::trust::Trust;
 use ledger::{Action, ClusterId, Digest, PublicKey};
 
 use super::period::Clock;
-use super::proof::{ContractProof, EpochProof, FORMAT, Proof, Sealed, Signed, confirmation_bytes};
+use super::proof::{ContractProof, EpochProof, Proof, Sealed, Signed, confirmation_bytes};
 
 /// Which part of a proof fails.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -42,9 +42,10 @@ pub(super) struct Checked {
 /// Checks a proof without its `since`.
 pub(super) fn check(proof: &Proof, trust: &Trust) -> Result<Checked, Invalid> {
     require!(
-        proof.format == FORMAT,
-        "its format is {:?}, and this build reads {FORMAT}",
-        proof.format
+        proof.format == proof.expected_format(),
+        "its format is {:?}, and this build reads {}",
+        proof.format,
+        proof.expected_format()
     );
     let cluster = proof.genesis.cluster();
     let clock = proof.period.clock(proof.genesis.epoch_ms);
@@ -54,6 +55,14 @@ pub(super) fn check(proof: &Proof, trust: &Trust) -> Result<Checked, Invalid> {
     require!(
         proof.epochs.is_sorted_by(|a, b| a.epoch < b.epoch),
         "its epochs are repeated or out of order"
+    );
+    require!(
+        proof
+            .caveats
+            .epochs
+            .keys()
+            .all(|epoch| proof.period.range().contains(epoch)),
+        "it has a caveat outside the period"
     );
     for entry in &proof.epochs {
         let in_epoch = |Invalid(why)| Invalid(format!("epoch {}: {why}", entry.epoch));
@@ -68,7 +77,7 @@ pub(super) fn check(proof: &Proof, trust: &Trust) -> Result<Checked, Invalid> {
     let reference = proof.reference();
     let confirmers = signers(&proof.confirmations, |_| confirmation_bytes(reference)).ok_or_else(|| {
         Invalid(
-            "the voters confirmed another bill: its asset, period, zone, block, seals or terms were changed"
+            "the voters confirmed another bill: its asset, period, zone, block, seals, caveats or terms were changed"
                 .to_owned(),
         )
     })?;

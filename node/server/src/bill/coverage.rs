@@ -6,12 +6,13 @@ use ledger::model::statement::Kind;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::caveats::Reason;
 use super::check::{Invalid, require};
 use super::period::Clock;
 use super::proof::{EpochProof, Pending, Proof, Sealed};
 
 /// What is special about an epoch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(inline)]
 pub(super) enum Remark {
@@ -22,6 +23,10 @@ pub(super) enum Remark {
     UncertifiedCorrection,
     TermsUnbound,
     Corrected,
+    AwaitsReseal,
+    Held,
+    PartnerHeld,
+    Unchecked,
 }
 
 impl Remark {
@@ -34,6 +39,18 @@ impl Remark {
             Remark::UncertifiedCorrection => "partly covered: a correction is not certified yet",
             Remark::TermsUnbound => "the contracts' terms are not bound by a quorum",
             Remark::Corrected => "changed since the earlier bill",
+            Remark::AwaitsReseal => "outdated: changed terms or others' values await a reseal",
+            Remark::Held => "held: the asset can't be sealed",
+            Remark::PartnerHeld => "held: a contract's partner can't be sealed",
+            Remark::Unchecked => "unknown: not checked for changed terms yet",
+        }
+    }
+
+    /// Why the epoch keeps a bill from being final, if it does.
+    pub(super) fn why_not_final(self) -> Option<&'static str> {
+        match self {
+            Remark::Empty | Remark::TermsUnbound | Remark::Corrected => None,
+            _ => self.words().split_once(": ").map(|(_, why)| why),
         }
     }
 }
@@ -91,11 +108,19 @@ pub(super) fn gaps(proof: &Proof, confirmed: bool, clock: &Clock) -> Vec<Span> {
         Some((true, Some(Pending::Unsealed))) => Some(Remark::Late),
         Some((true, Some(Pending::Uncertified))) => Some(Remark::UncertifiedCorrection),
     };
+    let remark = |epoch: u64, entry| match (proof.caveats.epochs.get(&epoch), gap(entry)) {
+        (Some(Reason::Held), _) => Some(Remark::Held),
+        (Some(Reason::PartnerHeld), _) => Some(Remark::PartnerHeld),
+        (Some(Reason::Due), None) => Some(Remark::AwaitsReseal),
+        (Some(Reason::Due), Some(Remark::Empty)) => Some(Remark::Unsealed),
+        (Some(Reason::Unchecked), None | Some(Remark::Empty)) => Some(Remark::Unchecked),
+        (_, gap) => gap,
+    };
     let trades = |sealed: &Sealed| {
         let mut kinds = sealed.statements.iter().map(|statement| &statement.0.kind);
         kinds.any(|kind| matches!(kind, Kind::Contract { .. }))
     };
-    let gaps = entries(proof).filter_map(|(epoch, entry)| Some((epoch, gap(entry)?)));
+    let gaps = entries(proof).filter_map(|(epoch, entry)| Some((epoch, remark(epoch, entry)?)));
     let unbound = entries(proof).filter(|(_, entry)| !confirmed && sealed(*entry).is_some_and(trades));
     spans(
         gaps.chain(unbound.map(|(epoch, _)| (epoch, Remark::TermsUnbound))),

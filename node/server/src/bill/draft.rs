@@ -12,6 +12,7 @@ use ledger::state::journal::SealRecord;
 use ledger::{AssetId, ContractId, Digest, Epoch, Ledger, Statement};
 use serde::{Deserialize, Serialize};
 
+use super::caveats::Caveats;
 use super::period::Period;
 use super::proof::{Chain, ContractProof, Encoded, EpochProof, FORMAT, Pending, Proof, Sealed, Signed};
 
@@ -96,11 +97,12 @@ impl Draft {
 
     /// The unconfirmed proof out of a ledger without an archive; `None` before the genesis.
     pub(crate) fn of_resident(ledger: &Ledger, query: Query) -> Result<Option<Proof>, TooLarge> {
+        let caveats = Caveats::of_resident(ledger, &query.asset, &query.period);
         let mut draft = Draft::new(query);
         for epoch in draft.query.epochs(ledger) {
             draft.add(draft.copy(ledger, epoch))?;
         }
-        Ok(draft.finish(ledger))
+        Ok(draft.finish(ledger).map(|proof| proof.with_caveats(caveats)))
     }
 
     fn certified<'a>(&self, seals: &'a [SealRecord]) -> Option<&'a SealRecord> {
@@ -202,6 +204,7 @@ impl Draft {
             contracts: self.contracts.iter().filter_map(contract).collect(),
             chains: chains(ledger, sealed.map(|sealed| sealed.block).collect()),
             epochs: self.epochs,
+            caveats: Caveats::default(),
             confirmations: Vec::new(),
             endorsements: links.endorsements.into_iter().map(Encoded).collect(),
             recoveries: links.recoveries.into_iter().map(Encoded).collect(),

@@ -6,6 +6,7 @@
 //!
 //! A [`Bill`] can only be computed from a [`Proof`], so a node, `gridseal bill` and `gridseal verify` show the same figures.
 
+mod caveats;
 mod check;
 mod coverage;
 mod draft;
@@ -17,6 +18,7 @@ mod summary;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use caveats::{Caveats, Reason};
 pub use check::Invalid;
 pub use draft::TooLarge;
 pub(crate) use draft::{Draft, Journal, Query};

@@ -93,6 +93,11 @@ impl Period {
         (self.last.get() + 1).saturating_sub(self.first.get())
     }
 
+    /// The numbers of its epochs.
+    pub(crate) fn range(&self) -> std::ops::Range<u64> {
+        self.first.get()..self.last.get() + 1
+    }
+
     /// Checks the period, and returns the clock that shows its times.
     pub(crate) fn clock(&self, epoch_ms: u64) -> Result<Clock, PeriodError> {
         let zone = time_zone(&self.zone)?;
@@ -104,7 +109,7 @@ impl Period {
             )),
             epochs if epochs > MOST_EPOCHS => Err(expected(
                 "to",
-                format!("at most {MOST_EPOCHS} epochs in one bill, not {epochs}; make several bills"),
+                format!("at most {MOST_EPOCHS} epochs, not {epochs}; split the period"),
             )),
             _ if clock.start(self.last.get() + 1).is_none() => {
                 Err(expected("to", "an end before the year 9999"))

@@ -13,10 +13,14 @@ use ledger::{AssetId, Digest, Envelope, Epoch, Genesis, PublicKey, Signature, St
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::caveats::Caveats;
 use super::period::Period;
 
 /// The `format` of a proof. It also fixes the bytes of the bill's text, CSV and HTML, which verifiers compare.
 pub const FORMAT: &str = "gridseal-bill/1";
+
+/// The `format` of a proof with caveats, which an older verifier would overlook.
+const FORMAT_WITH_CAVEATS: &str = "gridseal-bill/2";
 
 /// Everything that a bill is computed from and verified with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +41,8 @@ pub struct Proof {
     pub(super) contracts: Vec<ContractProof>,
     /// The headers of the seals' blocks, ascending.
     pub(super) chains: Vec<Chain>,
+    #[serde(default, skip_serializing_if = "Caveats::is_empty")]
+    pub(super) caveats: Caveats,
     /// The voters' signatures of [`confirmation_bytes`].
     pub(crate) confirmations: Vec<Signed>,
     pub(super) endorsements: Vec<Encoded<Envelope>>,
@@ -151,6 +157,20 @@ impl Proof {
         serde_json::to_string(self).unwrap_or_default()
     }
 
+    pub(crate) fn with_caveats(mut self, caveats: Caveats) -> Proof {
+        self.caveats = caveats;
+        self.format = self.expected_format().to_owned();
+        self
+    }
+
+    pub(super) fn expected_format(&self) -> &'static str {
+        if self.caveats.is_empty() {
+            FORMAT
+        } else {
+            FORMAT_WITH_CAVEATS
+        }
+    }
+
     pub(super) fn lineage(&self) -> Lineage {
         Lineage(self.recoveries.iter().map(|recovery| recovery.0.link()).collect())
     }
@@ -185,6 +205,9 @@ impl Proof {
             for envelope in [&contract.proposal, &contract.confirmation] {
                 out.optional(envelope.as_ref().map(|envelope| &envelope.0));
             }
+        }
+        if !self.caveats.is_empty() {
+            self.caveats.encode(&mut out);
         }
         digest("bill", out.as_bytes())
     }

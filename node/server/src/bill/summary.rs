@@ -1,5 +1,7 @@
 //! The bill: everything that is shown, computed from a proof. Figures are exact decimal strings.
 
+use std::collections::BTreeMap;
+
 use ledger::crypto::jws::base64url;
 use ledger::query::trust::Trust;
 use ledger::{Envelope, Genesis};
@@ -7,7 +9,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::check::{Checked, Invalid, check, require};
-use super::coverage::{self, Span};
+use super::coverage::{self, Remark, Span};
 use super::figures::Figures;
 use super::proof::{ContractProof, Encoded, Proof, Since};
 
@@ -22,10 +24,23 @@ pub struct Bill {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Corrections")]
     pub(super) corrections: Option<Corrections>,
-    /// The period's amount plus corrections; if the earlier bill has the same period, the corrections alone.
+    /// The period's amount plus corrections; if the earlier bill has the same period, the corrections alone. Missing for a study's asset.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(super) due: String,
     /// The same, rounded to two decimals.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(super) due_rounded: String,
+    /// Whether no epoch awaits a seal or a certificate. The remarks name those that do.
+    #[serde(rename = "final", skip_serializing_if = "Option::is_none")]
+    pub(super) is_final: Option<bool>,
+    /// Partners that can't be sealed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) held_partners: Vec<String>,
+    /// Set if the asset certifies a study, whose prices its contracts lack.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) study: bool,
+    #[serde(skip)]
+    has_caveats: bool,
     /// Whether a quorum of voters confirmed the terms, and that no seal is missing or outdated.
     pub(super) confirmed: bool,
     /// A block whose signers can't be linked to the genesis. Such a bill doesn't verify.
@@ -138,6 +153,15 @@ impl Bill {
             corrections: None,
             due: String::new(),
             due_rounded: String::new(),
+            is_final: None,
+            held_partners: proof
+                .caveats
+                .held_partners
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
+            study: proof.caveats.study,
+            has_caveats: !proof.caveats.is_empty(),
             confirmed: checked.confirmed,
             unlinked_block: checked.unlinked,
             signatures: proof.contracts.iter().map(ContractSigners::of).collect(),
@@ -147,8 +171,11 @@ impl Bill {
             Some(since) if since.current.is_none() => bill.correct(proof, since, &trust)?,
             Some(since) => figures.amount() + bill.correct(proof, since, &trust)?,
         };
-        bill.due = decimal(due, 6);
-        bill.due_rounded = decimal((due + 5_000 * due.signum()) / 10_000, 2);
+        bill.is_final = Some(bill.is_final());
+        if !bill.study {
+            bill.due = decimal(due, 6);
+            bill.due_rounded = decimal((due + 5_000 * due.signum()) / 10_000, 2);
+        }
         Ok(bill)
     }
 
@@ -172,6 +199,72 @@ impl Bill {
     /// Whether a quorum of voters confirmed the terms, and that no seal is missing or outdated.
     pub fn is_confirmed(&self) -> bool {
         self.confirmed
+    }
+
+    /// Whether no epoch awaits a seal or a certificate. Values and changes that arrive later can still correct a final bill.
+    pub fn is_final(&self) -> bool {
+        self.unfinished().is_empty()
+    }
+
+    /// Why it isn't final.
+    pub fn why_not_final(&self) -> Option<String> {
+        let reason = |(remark, count): (Remark, u64)| {
+            let plural = if count == 1 { "" } else { "s" };
+            Some(format!("{} ({count} epoch{plural})", remark.why_not_final()?))
+        };
+        let mut reasons: Vec<String> = self.unfinished().into_iter().filter_map(reason).collect();
+        if reasons.is_empty() {
+            return None;
+        }
+        if !self.held_partners.is_empty() {
+            let quoted: Vec<String> = self
+                .held_partners
+                .iter()
+                .map(|id| serde_json::json!(id).to_string())
+                .collect();
+            reasons.push(format!("held partners: {}", quoted.join(", ")));
+        }
+        Some(reasons.join("; "))
+    }
+
+    /// How many epochs the node had no time to check, if nothing else keeps the bill from being final. It continues with the next request.
+    pub fn only_unchecked(&self) -> Option<u64> {
+        let unfinished = self.unfinished();
+        unfinished
+            .get(&Remark::Unchecked)
+            .copied()
+            .filter(|_| unfinished.len() == 1)
+    }
+
+    /// The number of epochs with each remark that keeps it from being final.
+    fn unfinished(&self) -> BTreeMap<Remark, u64> {
+        let corrected = self
+            .corrections
+            .iter()
+            .flat_map(|corrections| &corrections.changes.remarks);
+        let mut counts = BTreeMap::new();
+        for span in self.period.remarks.iter().chain(corrected) {
+            if span.remark.why_not_final().is_some() {
+                *counts.entry(span.remark).or_default() += span.last - span.first + 1;
+            }
+        }
+        counts
+    }
+
+    /// Why it has no amount due.
+    pub fn why_no_amount(&self) -> Option<&'static str> {
+        self.study.then_some(
+            "this asset certifies the energy of a study, and its contracts lack the study's prices; the amounts are in the study's \
+             certified_bills.csv",
+        )
+    }
+
+    /// The bill as release 0.2.0 wrote it, which didn't say whether it is final; `None` if that release can't have made its proof.
+    pub fn without_finality(&self) -> Option<Bill> {
+        (!self.has_caveats).then(|| Bill {
+            is_final: None,
+            ..self.clone()
+        })
     }
 
     /// Why the proof would fail a verification, or be unconfirmed.
@@ -218,6 +311,11 @@ impl Bill {
             .extend(coverage::corrected(earlier, current, &now.clock)?);
         // Epochs dropped from an unconfirmed earlier proof would show as corrections.
         self.confirmed &= now.confirmed && before.confirmed;
+        self.has_caveats |= !current.caveats.is_empty();
+        self.held_partners
+            .extend(current.caveats.held_partners.iter().map(ToString::to_string));
+        self.held_partners.sort();
+        self.held_partners.dedup();
         self.unlinked_block = self.unlinked_block.or(now.unlinked).or(before.unlinked);
         let is_changed = |signers: &ContractSigners| {
             change
@@ -274,7 +372,7 @@ impl Part {
             covered: proof
                 .epochs
                 .iter()
-                .filter(|entry| entry.pending.is_none())
+                .filter(|entry| entry.pending.is_none() && !proof.caveats.contains(entry.epoch))
                 .count(),
             as_of_block: proof.as_of,
             reference: checked.reference.to_string(),

@@ -142,6 +142,7 @@ impl Backend for Gateway {
     }
 
     fn notices(&self) -> Vec<String> {
+        self.update_held_notice();
         self.inner.notices.list()
     }
 

@@ -2,6 +2,9 @@
 //!
 //! Seals show what happened, but neither a contract's terms nor that no other seal exists. So each voter assembles the same bill from
 //! its own ledger and signs its reference. Builds without bills answer `Malformed`, and the bill may then stay unconfirmed.
+//!
+//! Caveats can only be found for the ledger's present state. So the node that makes the bill sends its own along, and a voter refuses
+//! if it finds one that they lack.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,7 +12,7 @@ use std::time::Duration;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use ledger::log::voters::Voters;
 use ledger::query::trust::Trust;
-use ledger::{AssetId, NodeId, Signature};
+use ledger::{AssetId, Epoch, NodeId, Signature};
 use raft::AttachmentError;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
@@ -18,7 +21,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Gateway;
 use super::peer_protocol::{self, Request, Response};
 use crate::backend::{Backend as _, RequestError};
-use crate::bill::{Period, Proof, Query, Signed, TooLarge, confirmation_bytes};
+use crate::bill::{Caveats, Period, Proof, Query, Reason, Signed, TooLarge, confirmation_bytes};
 
 /// How long a voter works on a confirmation at most.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -28,6 +31,10 @@ const GRACE: Duration = Duration::from_secs(4);
 
 /// How long a client's bill waits for its turn.
 const QUEUE: Duration = Duration::from_secs(5);
+
+/// How long the node that makes a bill spends on dry runs, and how long a voter does.
+const CHECKING: Duration = Duration::from_secs(5);
+const RECHECKING: Duration = Duration::from_secs(2);
 
 impl Gateway {
     pub(super) async fn make_bill(
@@ -42,9 +49,17 @@ impl Gateway {
         let _turn = timeout(QUEUE, self.inner.peers.billing.acquire())
             .await
             .map_err(|_| busy)?;
-        let (query, voters) = {
+        let ((mut caveats, unchecked), query, voters) = {
             let ledger = self.inner.view.read();
-            (Query::now(&ledger, asset, period), ledger.voters().clone())
+            let begun = Caveats::begin(&ledger, &asset, &period);
+            (begun, Query::now(&ledger, asset, period), ledger.voters().clone())
+        };
+        self.check_epochs(&query, unchecked, &mut caveats)
+            .await
+            .map_err(damaged)?;
+        let request = match caveats.is_empty() {
+            true => Request::ConfirmBill(query.clone()),
+            false => Request::ConfirmBillWith(query.clone(), caveats.clone()),
         };
         // Each confirmation costs its voter as much as the bill, so only a quorum is asked at first.
         let (first, others) = self.split_voters(&voters);
@@ -59,9 +74,9 @@ impl Gateway {
                 sleep(started.elapsed() + GRACE).await;
             }
         };
-        let ((proof, took), answers) = tokio::join!(own, self.ask(&first, &query, give_up));
+        let ((proof, took), answers) = tokio::join!(own, self.ask(&first, &request, give_up));
         let mut proof = match proof? {
-            Ok(proof) => proof,
+            Ok(proof) => proof.with_caveats(caveats),
             too_large => return Ok(too_large),
         };
         let message = confirmation_bytes(proof.reference());
@@ -73,10 +88,60 @@ impl Gateway {
         proof.confirmations = own.into_iter().chain(answers).filter_map(valid).collect();
         let trust = Trust::of(&proof.genesis, &proof.links()).unwrap_or_default();
         if !trust.certifies(&proof.confirmations.iter().map(|signed| signed.key).collect()) {
-            let answers = self.ask(&others, &query, sleep(2 * took + GRACE)).await;
+            let answers = self.ask(&others, &request, sleep(2 * took + GRACE)).await;
             proof.confirmations.extend(answers.into_iter().filter_map(valid));
         }
         Ok(Ok(proof))
+    }
+
+    /// Adds what dry runs of these epochs find.
+    async fn check_epochs(
+        &self,
+        query: &Query,
+        epochs: Vec<Epoch>,
+        caveats: &mut Caveats,
+    ) -> Result<(), AttachmentError> {
+        let (archive, deadline) = (&self.inner.archive, Instant::now() + CHECKING);
+        for epoch in epochs {
+            if Instant::now() >= deadline {
+                caveats.set(epoch, Reason::Unchecked);
+                continue;
+            }
+            let (run, revision) = archive.dry_run(epoch).await?;
+            // The bill lacks a correction that was made meanwhile.
+            match run.booked_after(&query.asset, query.entry) {
+                true => caveats.set(epoch, Reason::Due),
+                false => caveats.add(&query.asset, epoch, archive.outstanding(epoch, run, revision)),
+            }
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
+    /// Whether this voter finds no caveat that a peer's bill lacks. It can't judge what has changed since the query.
+    async fn accepts(&self, query: &Query, claimed: &Caveats) -> Result<bool, AttachmentError> {
+        let (archive, deadline) = (&self.inner.archive, Instant::now() + RECHECKING);
+        let (mut found, unchecked) = {
+            let ledger = self.inner.view.read();
+            let (found, mut unchecked) = Caveats::begin(&ledger, &query.asset, &query.period);
+            unchecked.retain(|epoch| {
+                !claimed.contains(*epoch)
+                    && !ledger.is_as_restored(*epoch)
+                    && !ledger.is_unsealed(&query.asset, *epoch)
+            });
+            (found, unchecked)
+        };
+        for epoch in unchecked {
+            if Instant::now() >= deadline {
+                break;
+            }
+            let (run, revision) = archive.dry_run(epoch).await?;
+            if !run.changed_after(query.entry) {
+                found.add(&query.asset, epoch, archive.outstanding(epoch, run, revision));
+            }
+            tokio::task::yield_now().await;
+        }
+        Ok(claimed.cover(&found) || self.inner.view.read().terms_changed_after(query.entry))
     }
 
     /// The other voters that make a quorum with this node, reachable ones first, and the rest.
@@ -92,8 +157,13 @@ impl Gateway {
     }
 
     /// The signatures that arrive before `give_up` ends.
-    async fn ask(&self, nodes: &[NodeId], query: &Query, give_up: impl Future) -> Vec<(NodeId, Signature)> {
-        let request = &peer_protocol::encode(&Request::ConfirmBill(query.clone()));
+    async fn ask(
+        &self,
+        nodes: &[NodeId],
+        request: &Request,
+        give_up: impl Future,
+    ) -> Vec<(NodeId, Signature)> {
+        let request = &peer_protocol::encode(request);
         let ask = |&node: &NodeId| async move {
             let answer = self.replica().call(node, request.clone(), PATIENCE).await.ok()?;
             match peer_protocol::decode(&answer)? {
@@ -109,14 +179,12 @@ impl Gateway {
     }
 
     async fn assemble(&self, query: Query) -> Result<Result<Proof, TooLarge>, RequestError> {
-        let assembled = self.inner.archive.bill(query).await;
-        let assembled =
-            assembled.map_err(|why: AttachmentError| RequestError::Damaged { why: why.to_string() })?;
+        let assembled = self.inner.archive.bill(query).await.map_err(damaged)?;
         assembled.transpose().ok_or(RequestError::NoLeader)
     }
 
     /// This node's signature of the bill that its own ledger gives for a peer's query.
-    pub(super) async fn confirm_bill(self, query: Query) -> Option<Signature> {
+    pub(super) async fn confirm_bill(self, query: Query, caveats: Caveats) -> Option<Signature> {
         // In a task of its own, because a peer's calls share one. Dropping the set ends it.
         let mut task = JoinSet::new();
         task.spawn(timeout(PATIENCE, async move {
@@ -128,9 +196,20 @@ impl Gateway {
                 let is_certified = query.block == 0 || ledger.block(query.block)?.certified;
                 (is_certified && query.block <= query.entry).then_some(())?;
             }
-            let reference = self.assemble(query).await.ok()?.ok()?.reference();
+            self.accepts(&query, &caveats).await.ok()?.then_some(())?;
+            let reference = self
+                .assemble(query)
+                .await
+                .ok()?
+                .ok()?
+                .with_caveats(caveats)
+                .reference();
             (!self.inner.alarms.raised()).then(|| self.sign(&confirmation_bytes(reference)))
         }));
         task.join_next().await?.ok()?.ok()?
     }
+}
+
+fn damaged(why: AttachmentError) -> RequestError {
+    RequestError::Damaged { why: why.to_string() }
 }

@@ -25,6 +25,7 @@ mod peer_prober;
 mod peer_protocol;
 mod peer_service;
 mod read_barrier;
+mod resealer;
 mod seal_pacing;
 mod signature_buffer;
 mod timestamp;
@@ -65,6 +66,7 @@ use crate::keys::last_signed::SignedRange;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
+use crate::runtime::held::HeldSummary;
 use crate::runtime::notices::Notices;
 use crate::runtime::status::{self, StatusCell};
 use crate::runtime::supervisor::Supervisor;
@@ -163,6 +165,15 @@ impl Gateway {
 
     pub(crate) async fn read_ledger(&self) -> RwLockReadGuard<'_, Ledger> {
         status::read_async(&self.inner.ledger).await
+    }
+
+    /// Sets or clears the notice about held assets, unless the ledger is busy.
+    fn update_held_notice(&self) {
+        if let Some(ledger) = self.inner.ledger.try_read() {
+            self.inner
+                .notices
+                .set("held", HeldSummary::of(&ledger).notice(self.inner.is_private));
+        }
     }
 
     /// A removed node gets no more entries: it would show old data, and never learn the outcome of a write.

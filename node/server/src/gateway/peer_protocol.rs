@@ -7,7 +7,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::backend::ChangeRefusal;
-use crate::bill::Query;
+use crate::bill::{Caveats, Query};
 
 /// A request to the leader. First byte: the version of this enum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +27,8 @@ pub(crate) enum Request {
     ConfirmBill(Query),
     /// Asks any member for its [`Progress`]. Older builds answer `Malformed`.
     Progress,
+    /// [`Request::ConfirmBill`] for a bill with caveats. Older builds answer `Malformed`.
+    ConfirmBillWith(Query, Caveats),
 }
 
 impl Request {

@@ -16,6 +16,7 @@ use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
 use super::{Gateway, Inner, archive_budget, membership_check};
+use crate::bill::{Caveats, Query};
 use crate::runtime::read_view::ReadView;
 
 /// The service behind the peers' port.
@@ -173,6 +174,14 @@ impl PeerService {
             }
         }
     }
+
+    async fn confirm_bill(&self, query: Query, caveats: Caveats) -> Response {
+        let Some(inner) = self.gateway.get().and_then(Weak::upgrade) else {
+            return Response::Busy;
+        };
+        let signature = Gateway { inner }.confirm_bill(query, caveats).await;
+        signature.map_or(Response::Busy, Response::BillConfirmed)
+    }
 }
 
 fn respond(outcome: Result<(), NotProposed>) -> Response {
@@ -199,13 +208,8 @@ impl Service for PeerService {
                     envelopes,
                     attestations,
                 }) => self.propose(from, envelopes, attestations).await,
-                Some(Request::ConfirmBill(query)) => match self.gateway.get().and_then(Weak::upgrade) {
-                    Some(inner) => {
-                        let signature = Gateway { inner }.confirm_bill(query).await;
-                        signature.map_or(Response::Busy, Response::BillConfirmed)
-                    }
-                    None => Response::Busy,
-                },
+                Some(Request::ConfirmBill(query)) => self.confirm_bill(query, Caveats::default()).await,
+                Some(Request::ConfirmBillWith(query, caveats)) => self.confirm_bill(query, caveats).await,
                 Some(Request::Progress) => {
                     let inner = self.gateway.get().and_then(Weak::upgrade);
                     let progress = inner.and_then(|inner| Gateway { inner }.progress());

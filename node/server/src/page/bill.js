@@ -12,6 +12,9 @@ function save(blob, name) {
   setTimeout(() => URL.revokeObjectURL(href), KEEP_MS)
 }
 
+/** How each format says that the bill isn't final. Ids are escaped, so none can imitate these. */
+const NOT_FINAL = { html: /^<p class="strong">NOT FINAL/m, csv: /^"(?:[^"]|"")*",warning,+"NOT FINAL/m, json: /[{,]"final":false/ }
+
 /** The bill of the month in which a time, in milliseconds, lies in the page's time zone. */
 export function billOffer(assetId, time) {
   const date = new Date(time)
@@ -28,7 +31,8 @@ export function billOffer(assetId, time) {
       const bill = await readFile('balancing.bill', { assetId, month, zone: ZONE, format })
       const name = `bill-${assetId.replace(/[^\p{L}\p{N}._-]+/gu, '_')}-${month}.${format}`
       save(bill, name)
-      say(`Downloaded ${name}.`, 'soft')
+      if (NOT_FINAL[format].test(await bill.text())) say(`Downloaded ${name}. This bill is not final: its remarks name the epochs that may change.`, 'bad')
+      else say(`Downloaded ${name}.`, 'soft')
     } catch (error) {
       say(error.message, 'bad')
     }

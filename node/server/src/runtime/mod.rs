@@ -5,6 +5,7 @@ pub mod alarm;
 pub(crate) mod arbiter;
 pub mod events;
 pub(crate) mod feed;
+pub(crate) mod held;
 pub(crate) mod http_server;
 mod https;
 pub(crate) mod notices;

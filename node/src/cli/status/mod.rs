@@ -103,9 +103,12 @@ impl Status {
             for problem in &problems {
                 outln!("{}", problem.text);
             }
+            let mut noted = std::collections::BTreeSet::new();
             for status in reports.iter().filter_map(|report| report.status.as_ref().ok()) {
                 for notice in status["notices"].as_array().into_iter().flatten() {
-                    outln!("Note: {}.", notice.as_str().unwrap_or_default());
+                    if noted.insert(notice.as_str()) {
+                        outln!("Note: {}.", notice.as_str().unwrap_or_default());
+                    }
                 }
             }
             let mut said = reports.iter().filter_map(|report| report.status.as_ref().ok());

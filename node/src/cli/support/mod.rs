@@ -5,6 +5,7 @@ pub(super) mod client;
 pub(super) mod cluster_file;
 pub(super) mod disk_source;
 pub(super) mod local_nodes;
+pub(super) mod period;
 pub(super) mod program_name;
 pub(super) mod sealing;
 pub(super) mod wait_notice;

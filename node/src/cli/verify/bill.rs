@@ -46,17 +46,19 @@ pub(in crate::cli) fn parse(text: &str) -> Result<Proof, String> {
     parse_both(text).map(|(proof, _)| proof)
 }
 
-/// The bill and the verdict in words, and whether a quorum confirmed it.
+/// The bill with the verdict in words, and the bill itself.
 pub(super) fn check(
     proof: &str,
     documents: &[(&Path, &str)],
     genesis: &Genesis,
     earlier: Option<&Proof>,
-) -> Result<(String, bool), Failure> {
+) -> Result<(String, Bill), Failure> {
     let (proof, claimed) = parse_both(proof).map_err(Failure::Refused)?;
     let bill = Bill::verify(&proof, genesis)
         .map_err(|why| Failure::Refused(format!("the proof is invalid: {why}")))?;
-    if claimed.is_some_and(|claimed| claimed != serde_json::json!(bill)) {
+    let legacy = bill.without_finality();
+    let forms = || std::iter::once(&bill).chain(&legacy);
+    if claimed.is_some_and(|claimed| forms().all(|form| claimed != serde_json::json!(form))) {
         return Err(Failure::Refused(
             "the field `bill` is not the bill of the field `proof`".to_owned(),
         ));
@@ -70,18 +72,30 @@ pub(super) fn check(
     let mut words = bill.render(Format::Text) + "\n";
     for (file, document) in documents {
         // Mail and editors change line endings.
-        if !Format::ALL
-            .iter()
-            .any(|format| bill.render(*format).lines().eq(document.lines()))
-        {
+        let fits = |form: &Bill| {
+            Format::ALL
+                .iter()
+                .any(|format| form.render(*format).lines().eq(document.lines()))
+        };
+        let Some(form) = forms().position(fits) else {
             return Err(Failure::Refused(format!(
                 "{} is not the bill of this proof: it was changed, or made from another proof",
                 file.display()
             )));
-        }
-        words += &format!("{} is this bill.\n", file.display());
+        };
+        let lack = if form == 0 || bill.is_final() {
+            ""
+        } else {
+            ", without the notice that it is not final"
+        };
+        words += &format!("{} is this bill{lack}.\n", file.display());
     }
     words += match bill.is_confirmed() {
+        true if !bill.is_final() => {
+            "VALID BUT NOT FINAL: a quorum of voters linked to your genesis sealed these statements and confirmed the terms.\n\
+             The sums are recomputed, but may change with the seals that are outstanding. Ask for a final bill.\n\
+             Not proved: that the meters told the truth."
+        }
         true => {
             "VALID: a quorum of voters linked to your genesis sealed these statements, and confirmed the terms and\n\
              that no certified seal is missing or outdated. The sums are recomputed.\n\
@@ -98,5 +112,5 @@ pub(super) fn check(
             "\nNot checked: that the earlier bill, reference {reference}, is the one that you received; add --since with its proof."
         );
     }
-    Ok((words, bill.is_confirmed()))
+    Ok((words, bill))
 }

@@ -57,7 +57,10 @@ pub(super) struct Verify {
     /// Accept a bill that no quorum has confirmed, and name the epochs whose terms aren't bound. Its sender may have left epochs out.
     #[arg(long)]
     allow_unconfirmed: bool,
-    /// Print {"valid": …, "verdict" or "error": …}; for valid results also "certified", and for valid bills "confirmed".
+    /// Refuse a bill that isn't final.
+    #[arg(long)]
+    strict: bool,
+    /// Print {"valid": …, "verdict" or "error": …}; for valid results also "certified", and for valid bills "confirmed" and "final".
     #[arg(long)]
     json: bool,
 }
@@ -101,7 +104,7 @@ impl Verify {
             };
             return self.print(
                 verdict.map(printable).map_err(text::printable_failure),
-                Some(("certified", is_certified)),
+                &[("certified", is_certified)],
             );
         }
         let texts = self.file.iter().map(|file| read(file));
@@ -119,7 +122,7 @@ impl Verify {
             [(_, proof)] => check(proof, &trusted),
             proofs => check_all(proofs, &trusted),
         };
-        self.print(verdict, None)
+        self.print(verdict, &[])
     }
 
     /// Checks the bill's proof at this place among the files' texts, and the others against it.
@@ -142,7 +145,12 @@ impl Verify {
             &identity::read_genesis(genesis)?,
             earlier.as_ref(),
         );
-        let is_confirmed = verdict.as_ref().is_ok_and(|(_, is_confirmed)| *is_confirmed);
+        let is_confirmed = verdict.as_ref().is_ok_and(|(_, bill)| bill.is_confirmed());
+        let not_final = verdict.as_ref().ok().and_then(|(_, bill)| bill.why_not_final());
+        let verdict = match &not_final {
+            Some(why) if self.strict => Err(Failure::Refused(format!("the bill is not final: {why}"))),
+            _ => verdict,
+        };
         let accept = |(words, _)| {
             match is_confirmed || self.allow_unconfirmed {
             true => Ok(words),
@@ -154,17 +162,24 @@ impl Verify {
         }
         };
         let words = verdict.and_then(accept).map_err(text::printable_failure);
-        self.print(words, Some(("confirmed", is_confirmed)))
+        self.print(
+            words,
+            &[("confirmed", is_confirmed), ("final", not_final.is_none())],
+        )
     }
 
-    fn print(&self, verdict: Result<String, Failure>, flag: Option<(&str, bool)>) -> Result<(), Failure> {
+    fn print(&self, verdict: Result<String, Failure>, flags: &[(&str, bool)]) -> Result<(), Failure> {
         if self.json {
-            let report = match (&verdict, flag) {
-                (Ok(words), None) => json!({"valid": true, "verdict": words}),
-                (Ok(words), Some((name, is_set))) => {
-                    json!({"valid": true, name: is_set, "verdict": words})
+            let report = match &verdict {
+                Ok(words) => {
+                    let mut report = json!({"valid": true});
+                    flags
+                        .iter()
+                        .for_each(|(name, is_set)| report[*name] = json!(is_set));
+                    report["verdict"] = json!(words);
+                    report
                 }
-                (Err(failure), _) => json!({"valid": false, "error": failure.to_string()}),
+                Err(failure) => json!({"valid": false, "error": failure.to_string()}),
             };
             client::print(&report, false)?;
         } else if let Ok(words) = &verdict {

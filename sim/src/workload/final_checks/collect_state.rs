@@ -31,6 +31,16 @@ impl Client {
         }
         journals.extend(sealed.iter().map(|(asset, epoch, _)| (asset.clone(), *epoch)));
         epochs.extend(journals.iter().map(|(_, epoch)| *epoch));
+        // With automatic sealing, the nodes also seal epochs that no client named.
+        if self.load.seals_after.is_some() {
+            let (node, all) = (self.healthy()[0], json!({"limit": 1_000}));
+            let listed = self
+                .call_with_retry(node, "balancing.epochs", &all, None)
+                .await?
+                .body;
+            let listed = listed.as_array().into_iter().flatten();
+            epochs.extend(listed.filter_map(|entry| entry["epoch"].as_u64()));
+        }
         // A firm contract delivers in any epoch that is sealed, whether its parties reported anything or not.
         let parties = community.contracts.iter().flat_map(|contract| {
             let names = ["assetId", "partnerId"];

@@ -198,6 +198,10 @@ impl Client {
             valid_until: self.chance(30).then(|| epoch(current + 8)),
             price: MicroCurrency::new(120_000).unwrap_or_default(),
         };
+        // After a jump of the clocks, one without an end would be sealed in thousands of epochs.
+        if terms.delivery == Delivery::Firm {
+            terms.valid_until.get_or_insert(epoch(current + 60));
+        }
         let proposal = Action::ProposeContract {
             terms: terms.clone(),
             priority: *self.rng.pick(&[1, LAST_PRIORITY]),

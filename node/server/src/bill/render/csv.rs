@@ -1,6 +1,6 @@
 //! A bill as one table (RFC 4180). The column `kind` says what a row is.
 
-use super::layout::{ROUNDING, epochs, signed_by};
+use super::layout::{ROUNDING, epochs, notices, signed_by};
 use super::visible;
 use crate::bill::summary::{Bill, Part};
 
@@ -52,6 +52,16 @@ pub(super) fn write(bill: &Bill) -> String {
         );
     };
     let blank = Row::default();
+    for note in notices(bill) {
+        add(
+            "",
+            Row {
+                kind: "warning",
+                note: &note,
+                ..blank
+            },
+        );
+    }
     part(&bill.period, &mut |row| add("", row));
     if let Some(corrections) = &bill.corrections {
         part(&corrections.changes, &mut |row| add("correction_", row));
@@ -69,23 +79,22 @@ pub(super) fn write(bill: &Bill) -> String {
             },
         );
     }
-    add(
-        "",
-        Row {
-            kind: "due",
-            amount: &bill.due,
-            ..blank
-        },
-    );
-    add(
-        "",
-        Row {
-            kind: "due_rounded",
-            amount: &bill.due_rounded,
-            note: ROUNDING,
-            ..blank
-        },
-    );
+    if !bill.study {
+        for (kind, amount, note) in [
+            ("due", &bill.due, ""),
+            ("due_rounded", &bill.due_rounded, ROUNDING),
+        ] {
+            add(
+                "",
+                Row {
+                    kind,
+                    amount,
+                    note,
+                    ..blank
+                },
+            );
+        }
+    }
     for signers in &bill.signatures {
         add(
             "",

@@ -1,5 +1,6 @@
 //! The content of a bill for people, in reading order. Text and HTML show the same blocks.
 
+use super::visible;
 use crate::bill::summary::{Bill, ContractSigners, Part};
 
 pub(super) const ROUNDING: &str = "Amounts are in the contracts' currency. Positive ones are paid, negative ones received. Each \
@@ -34,8 +35,18 @@ fn row<const N: usize>(cells: [&str; N]) -> Vec<String> {
     cells.map(str::to_owned).into()
 }
 
+/// What a reader must know before any figure.
+pub(super) fn notices(bill: &Bill) -> impl Iterator<Item = String> {
+    let not_final = bill.why_not_final().filter(|_| bill.is_final.is_some());
+    let not_final = not_final.map(|why| format!("NOT FINAL: {}. The figures may change.", visible(&why)));
+    not_final
+        .into_iter()
+        .chain(bill.why_no_amount().map(|why| format!("NOT FOR PAYMENT: {why}.")))
+}
+
 pub(super) fn blocks(bill: &Bill) -> Vec<Block> {
     let mut blocks = vec![Block::Title(format!("Bill for {}", bill.asset_id))];
+    blocks.extend(notices(bill).map(Block::Strong));
     blocks.extend(
         bill.warning()
             .map(|warning| Block::Strong(format!("WARNING: {warning}."))),
@@ -54,10 +65,12 @@ pub(super) fn blocks(bill: &Bill) -> Vec<Block> {
             false => "Amount due with corrections",
         };
     }
-    blocks.push(Block::Strong(format!(
-        "{due}: {} (exactly {})",
-        bill.due_rounded, bill.due
-    )));
+    if !bill.study {
+        blocks.push(Block::Strong(format!(
+            "{due}: {} (exactly {})",
+            bill.due_rounded, bill.due
+        )));
+    }
     if !bill.signatures.is_empty() {
         let signed = |signers: &ContractSigners| row([&signers.contract_id, &signed_by(signers)]);
         blocks.push(table(

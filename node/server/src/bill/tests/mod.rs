@@ -1,6 +1,7 @@
 //! Bills out of a real ledger, and the small community that these tests share.
 
 mod content;
+mod finality;
 mod links;
 mod tampering;
 

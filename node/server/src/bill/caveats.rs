@@ -1,0 +1,117 @@
+//! What an asset's journals don't show: the epochs that await a seal for other reasons than its own statements, and whether its
+//! contracts have real prices.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ledger::base::canonical::{Canonical as _, Encoder};
+use ledger::{AssetId, Epoch, Ledger, Outstanding};
+use serde::{Deserialize, Serialize};
+
+use super::period::Period;
+
+/// The most held partners that a bill names.
+const MOST_PARTNERS: usize = 16;
+
+/// Why an epoch's figures may change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Reason {
+    /// Sealing the epoch would book to the asset.
+    Due = 1,
+    /// The asset can't be sealed.
+    Held = 2,
+    /// The other side of one of its contracts can't be sealed.
+    PartnerHeld = 3,
+    /// The node ran out of time before it checked the epoch.
+    Unchecked = 4,
+}
+
+/// Part of a proof, and of a request to confirm it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Caveats {
+    pub(super) epochs: BTreeMap<u64, Reason>,
+    pub(super) held_partners: BTreeSet<AssetId>,
+    /// The asset certifies a study, whose prices its contracts lack.
+    pub(super) study: bool,
+}
+
+impl Caveats {
+    /// Those that need no dry run, and the epochs that need one.
+    pub(crate) fn begin(ledger: &Ledger, asset: &AssetId, period: &Period) -> (Caveats, Vec<Epoch>) {
+        let firm = ledger.firm_epochs(period.range(), Some(asset));
+        let caveats = Caveats {
+            epochs: firm.map(|epoch| (epoch.get(), Reason::Due)).collect(),
+            held_partners: BTreeSet::new(),
+            study: ledger.is_study_asset(asset),
+        };
+        let mut unchecked = ledger.unchecked_epochs(period.range());
+        // The proof shows the asset's own unsealed statements.
+        unchecked.retain(|epoch| ledger.is_held(*epoch) || !ledger.is_unsealed(asset, *epoch));
+        (caveats, unchecked)
+    }
+
+    /// All of them, out of a ledger without an archive.
+    pub(super) fn of_resident(ledger: &Ledger, asset: &AssetId, period: &Period) -> Caveats {
+        let (mut caveats, unchecked) = Caveats::begin(ledger, asset, period);
+        for epoch in unchecked {
+            caveats.add(
+                asset,
+                epoch,
+                ledger.dry_run(epoch, None).and_then(|run| run.run().ok()),
+            );
+        }
+        caveats
+    }
+
+    /// Adds the result of a dry run, if there is one.
+    pub(crate) fn add(&mut self, asset: &AssetId, epoch: Epoch, outstanding: Option<Outstanding>) {
+        let Some(outstanding) = outstanding else {
+            return self.set(epoch, Reason::Unchecked);
+        };
+        if outstanding.due.contains(asset) {
+            self.set(epoch, Reason::Due);
+        }
+        for (_, partner) in outstanding
+            .held_partners
+            .into_iter()
+            .filter(|(side, _)| side == asset)
+        {
+            self.set(epoch, Reason::PartnerHeld);
+            if self.held_partners.len() < MOST_PARTNERS {
+                self.held_partners.insert(partner);
+            }
+        }
+        if outstanding.held.contains(asset) {
+            self.set(epoch, Reason::Held);
+        }
+    }
+
+    pub(crate) fn set(&mut self, epoch: Epoch, reason: Reason) {
+        self.epochs.insert(epoch.get(), reason);
+    }
+
+    pub(crate) fn contains(&self, epoch: Epoch) -> bool {
+        self.epochs.contains_key(&epoch.get())
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Caveats::default()
+    }
+
+    /// Whether they conceal nothing that a voter has `found`. They may have more, since epochs are sealed meanwhile.
+    pub(crate) fn cover(&self, found: &Caveats) -> bool {
+        self.study == found.study && found.epochs.keys().all(|epoch| self.epochs.contains_key(epoch))
+    }
+
+    /// Appends their part of a bill's reference.
+    pub(super) fn encode(&self, out: &mut Encoder) {
+        out.count(self.epochs.len());
+        for (epoch, reason) in &self.epochs {
+            epoch.encode(out);
+            out.byte(*reason as u8);
+        }
+        self.held_partners.encode(out);
+        self.study.encode(out);
+    }
+}

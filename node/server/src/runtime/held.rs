@@ -1,0 +1,45 @@
+//! Summarizes the assets that can't be sealed, for the status and the metrics.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ledger::{AssetId, Epoch, Ledger};
+
+/// The most assets that a notice names.
+const NAMED: usize = 3;
+
+/// The held assets with the codes of their newest refusals, and the epochs that have any.
+#[derive(Debug, Default)]
+pub(crate) struct HeldSummary<'a> {
+    pub(crate) assets: BTreeMap<&'a AssetId, &'static str>,
+    pub(crate) epochs: BTreeSet<Epoch>,
+}
+
+impl<'a> HeldSummary<'a> {
+    pub(crate) fn of(ledger: &'a Ledger) -> Self {
+        let mut summary = Self::default();
+        for (epoch, asset, code) in ledger.held_assets() {
+            summary.assets.insert(asset, code);
+            summary.epochs.insert(epoch);
+        }
+        summary
+    }
+
+    /// The notice, if anything is held. Anybody may read the status, so with private reads it names no asset.
+    pub(crate) fn notice(&self, is_private: bool) -> Option<String> {
+        let first = self.epochs.first()?;
+        let cause = |(asset, code): (&&AssetId, &&str)| match is_private {
+            true => (*code).to_owned(),
+            false => format!("{:?}: {code}", asset.as_str()),
+        };
+        let causes: BTreeSet<String> = self.assets.iter().take(NAMED).map(cause).collect();
+        let assets = match self.assets.len() {
+            1 => "1 asset is".to_owned(),
+            many => format!("{many} assets are"),
+        };
+        Some(format!(
+            "{assets} held and can't be sealed, first in epoch {first} ({}). The bills of held assets and of their partners are not \
+             final, and name the held partners",
+            Vec::from_iter(causes).join(", ")
+        ))
+    }
+}

@@ -1,0 +1,109 @@
+//! `gridseal seal`: seals and corrects the epochs of a period.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use serde_json::json;
+
+use super::progress::Progress;
+use super::support::period::PeriodOptions;
+use super::support::{client, sealing};
+use super::{Failure, text};
+use server::client::{ApiRequest, Client};
+use server::outln;
+
+/// How long the nodes are tried.
+const PATIENCE: Duration = Duration::from_secs(60);
+/// The most epochs that a node takes from one request.
+const BATCH: usize = 64;
+
+/// Seal a month or any other period: new and late values, backdated terms and firm contracts.
+///
+/// Epochs that need no seal stay as they are, so it is safe to repeat or interrupt. Epochs that haven't ended are left out. The exit
+/// code is 1 if an asset can't be sealed; all others still are.
+#[derive(Debug, Args)]
+pub(super) struct Command {
+    #[command(flatten)]
+    period: PeriodOptions,
+    /// Seal only this asset and those below it, which needs the role `operator` on it instead of on `*`.
+    #[arg(long, value_name = "ASSET")]
+    under: Option<String>,
+    /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
+    #[arg(long, value_name = "URL")]
+    node: Vec<String>,
+    /// The cluster file that names the nodes.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
+    #[command(flatten)]
+    credentials: client::Credentials,
+}
+
+impl Command {
+    pub(super) async fn run(self) -> Result<(), Failure> {
+        self.seal().await.map_err(text::printable_failure)
+    }
+
+    async fn seal(self) -> Result<(), Failure> {
+        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+        client::check_listening(&nodes).await?;
+        let client = self.credentials.client(nodes, PATIENCE)?;
+        let (epochs, key) = (self.ended_epochs(&client).await?, client::random_key()?);
+        let progress = Progress::new("epochs", epochs.len() as u64);
+        let (mut rest, mut changed, mut held, mut first_held) = (&epochs[..], 0, 0, None);
+        while let Some(first) = rest.first() {
+            let results = match self.under.as_deref() {
+                None => sealing::seal_some(&client, 0, &rest[..rest.len().min(BATCH)], &key).await,
+                under => sealing::seal_one(&client, 0, *first, under, &key)
+                    .await
+                    .map(|result| vec![result]),
+            };
+            let results = results.inspect_err(|_| progress.finish())?;
+            for result in &results {
+                changed += usize::from(result["seals"] != 0);
+                if sealing::has_held(result) {
+                    held += 1;
+                    first_held
+                        .get_or_insert_with(|| format!("epoch {}: {}", result["epoch"], result["held"]));
+                }
+            }
+            progress.add(results.len() as u64);
+            rest = &rest[results.len()..];
+        }
+        progress.finish();
+        outln!("{changed} of {} epochs got new seals.", epochs.len());
+        first_held.map_or(Ok(()), |first| {
+            Err(Failure::Refused(format!(
+                "assets are held in {held} of {} epochs, first in {first}",
+                epochs.len()
+            )))
+        })
+    }
+
+    /// The period's epochs, except those in which a firm contract would be billed ahead of time.
+    async fn ended_epochs(&self, client: &Client) -> Result<Vec<u64>, Failure> {
+        let read = async |action: &str| client.call(0, &ApiRequest::new(action, &json!({}))).await;
+        let genesis = read("cluster.genesis").await?.ok("cluster.genesis")?;
+        let status = read("cluster.status").await?;
+        let (Some(epoch_ms @ 1..), Some(now)) = (genesis["epoch_ms"].as_u64(), status.now) else {
+            return Err(Failure::Broken(
+                "the node reported no epoch length or no time".to_owned(),
+            ));
+        };
+        // An idle ledger's time lags behind the nodes' clocks.
+        let current = (now + status.body["time"]["lag_ms"].as_u64().unwrap_or(0)) / epoch_ms;
+        let period = self.period.period(epoch_ms)?;
+        let (first, end) = (period.first.get(), period.last.get() + 1);
+        if first >= current {
+            return Err(Failure::Refused(format!(
+                "no epoch of this period has ended: it begins with epoch {first}, and the current one is {current}"
+            )));
+        }
+        if end > current {
+            text::note(&format!(
+                "The epochs from {current} on haven't ended and are left out."
+            ));
+        }
+        Ok((first..end.min(current)).collect())
+    }
+}

@@ -1,0 +1,38 @@
+//! The options that name a period, for `bill` and `seal`.
+
+use clap::Args;
+use serde_json::{Value, json};
+
+use crate::cli::Failure;
+use server::bill::Period;
+
+// No comment of its own: the help would begin with it.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct PeriodOptions {
+    /// A calendar month, such as 2026-11.
+    #[arg(long, value_name = "YYYY-MM", conflicts_with_all = ["from", "to"], required_unless_present = "from")]
+    month: Option<String>,
+    /// The first day (2026-11-01) or epoch, or the time at which the period begins (2026-11-01T06:00).
+    #[arg(long, value_name = "WHEN", requires = "to")]
+    from: Option<String>,
+    /// The last day or epoch, or the time at which the period ends.
+    #[arg(long, value_name = "WHEN", requires = "from")]
+    to: Option<String>,
+    /// The time zone of the period, such as Europe/Berlin.
+    #[arg(long, value_name = "ZONE", default_value = "UTC")]
+    zone: String,
+}
+
+impl PeriodOptions {
+    /// The period in a cluster with epochs of this length.
+    pub(in crate::cli) fn period(&self, epoch_ms: u64) -> Result<Period, Failure> {
+        let range = (self.from.as_deref(), self.to.as_deref());
+        Period::parse(self.month.as_deref(), range, &self.zone, epoch_ms)
+            .map_err(|error| Failure::Usage(format!("--{error}")))
+    }
+
+    /// The parameters of `balancing.bill` for an asset.
+    pub(in crate::cli) fn bill_params(&self, asset: &str) -> Value {
+        json!({"assetId": asset, "month": self.month, "from": self.from, "to": self.to, "zone": self.zone})
+    }
+}
