@@ -172,6 +172,11 @@ fn without_automatic_sealing_a_bill_is_not_final_until_its_period_is_sealed() {
     assert_says(on_day(&cluster, &["seal"]), 0, &["10 of 96 epochs"]);
     await_amount(&cluster, "new", "2.00");
     assert_says(
+        cluster.cli(&["bill", "new", "--month", "2999-01"]),
+        0,
+        &["the period hasn't ended"],
+    );
+    assert_says(
         on_day(&cluster, &["bill", "old", "--strict"]),
         0,
         &["Amount due: 12.00"],

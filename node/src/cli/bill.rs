@@ -74,6 +74,9 @@ impl Command {
         client::check_listening(&nodes).await?;
         let client = self.credentials.client(nodes, PATIENCE)?;
         let (proof, bill) = self.await_bill(&client, earlier.as_ref()).await?;
+        if has_future_epochs(&proof) {
+            text::note("warning: the period hasn't ended, so the bill covers only a part of it");
+        }
         if let Some(name) = &self.out {
             save(name, &proof, &bill, self.force)?;
         }
@@ -143,6 +146,11 @@ impl Command {
             )),
         }
     }
+}
+
+fn has_future_epochs(proof: &Proof) -> bool {
+    let last_start = proof.period.last.get().saturating_mul(proof.genesis.epoch_ms);
+    last_start > jiff::Timestamp::now().as_millisecond().unsigned_abs()
 }
 
 /// An earlier bill's proof, without its own corrections.
