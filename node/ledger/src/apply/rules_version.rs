@@ -60,8 +60,13 @@ impl Ledger {
             if !nodes.is_empty() {
                 return Err(Refusal::RulesUnknownTo { rules, nodes });
             }
+            let had_safeguards = self.has_safeguards();
             self.in_force.rules = wanted;
+            if !had_safeguards && self.has_safeguards() {
+                self.carry_over_proposals();
+            }
             self.allocations.forget();
+            self.seal_progress.rules_adopted();
             work.event(Event::RulesAdopted { rules });
         }
         Ok(self.rules_outcome(work))
@@ -91,8 +96,9 @@ impl Ledger {
         let handle = self.sealable(asset)?;
         match self.rules_of(epoch) {
             Rules::One => self.seal_v1(work, handle, epoch),
-            Rules::Two => self.seal_v2(work, handle, epoch),
+            Rules::Two | Rules::Three => self.seal_v2(work, handle, epoch),
         }
+        .inspect(|_| self.seal_progress.sealed_part(epoch, |held| held == asset, &[]))
     }
 
     /// Makes the next version of `(asset, epoch)`.
@@ -105,8 +111,9 @@ impl Ledger {
         let handle = self.sealable(asset)?;
         match self.rules_of(epoch) {
             Rules::One => self.correct_v1(work, handle, epoch),
-            Rules::Two => self.correct_v2(work, handle, epoch),
+            Rules::Two | Rules::Three => self.correct_v2(work, handle, epoch),
         }
+        .inspect(|_| self.seal_progress.sealed_part(epoch, |held| held == asset, &[]))
     }
 
     /// Seals all that `epoch` has open, or of that what is `under` an asset.
@@ -126,8 +133,19 @@ impl Ledger {
         };
         let (seals, held) = match self.rules_of(epoch) {
             Rules::One => self.seal_epoch_v1(work, epoch, scope.as_ref()),
-            Rules::Two => self.seal_epoch_v2(work, epoch, scope.as_ref())?,
+            Rules::Two | Rules::Three => self.seal_epoch_v2(work, epoch, scope.as_ref())?,
         };
+        match &scope {
+            None => self.seal_progress.sealed_whole(epoch, &held),
+            Some(scope) => {
+                let is_in_scope = |id: &AssetId| {
+                    self.assets
+                        .handle(id.as_str())
+                        .is_some_and(|asset| scope.contains(&asset))
+                };
+                self.seal_progress.sealed_part(epoch, is_in_scope, &held);
+            }
+        }
         Ok(Outcome::EpochSealed {
             index: work.index,
             seals: seals.into(),
