@@ -144,6 +144,7 @@ fn shrinking_keeps_a_failed_expectation_and_its_cause() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn the_seed_option_replaces_the_seed_of_a_scenario() {
     let dir = dir();
     let [one, two] = [1, 2].map(|seed| {
@@ -183,6 +184,7 @@ fn replicas_alone_take_no_option_that_needs_the_ledger() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn exploring_says_what_was_seen() {
     let out = sim(&[
         "explore",

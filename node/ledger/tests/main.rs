@@ -3,6 +3,7 @@
 #![allow(unreachable_pub, reason = "a test is no API")]
 
 mod adoption;
+mod approvals;
 mod archive;
 mod batches;
 mod books;
@@ -10,11 +11,11 @@ mod certificates;
 mod common;
 mod consent;
 mod generations;
-mod oracle;
 mod preparation;
 mod read_copy;
 mod readings;
 mod replay;
+mod resealing;
 mod scripts;
 mod totals;
 mod vectors;

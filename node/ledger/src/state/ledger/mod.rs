@@ -16,6 +16,7 @@
 //! | `08` | the outcome of a genesis or an undecodable entry |
 //! | `09` | roster batch: epoch, label, row count (4 bytes), and per row from and to (handles, 4 bytes each), energy, co2eq |
 //! | `0a`, `0d`, `0e` | roster added: its id; rules adopted: their number; reading: meter, reading |
+//! | `0f`, `10`, `11` | direction set: meter, direction; exchange: meter, reading; link ended: asset, upstream, first epoch |
 //!
 //! Attestations, ticks and membership changes leave `state` unchanged.
 
@@ -57,6 +58,8 @@ use crate::state::archive_row::Bounds;
 use crate::state::journal::Book;
 use crate::state::nonce::NonceTable;
 use crate::state::rules_version::InForce;
+use crate::state::safeguards::Safeguards;
+use crate::state::seal_progress::SealProgress;
 use sha2::{Digest as _, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -78,6 +81,7 @@ pub struct Ledger {
     pub(crate) nonces: NonceTable,
     pub(crate) membership: Membership,
     pub(crate) access: Shared<Access>,
+    pub(crate) safeguards: Shared<Safeguards>,
     pub(crate) chain: Chain,
     pub(crate) generations: Generations,
     pub(crate) in_force: InForce,
@@ -85,6 +89,7 @@ pub struct Ledger {
     pub(crate) readings: Shared<BTreeMap<Handle, Reading>>,
     /// What contracts deliver, worked out last: it follows from the rest.
     pub(crate) allocations: AllocationCache,
+    pub(crate) seal_progress: SealProgress,
     /// Of the epoch that is being closed.
     pub(crate) leaves: LeafHashCache,
     /// Work done ahead for the next epoch to be sealed.
@@ -161,11 +166,13 @@ impl Ledger {
             nonces: NonceTable::default(),
             membership: Membership::default(),
             access: Shared::default(),
+            safeguards: Shared::default(),
             chain: Chain::default(),
             generations: Generations::default(),
             in_force: InForce::default(),
             readings: Shared::default(),
             allocations: AllocationCache::default(),
+            seal_progress: SealProgress::default(),
             leaves: LeafHashCache::default(),
             prepared: Prepared::default(),
         }
@@ -333,6 +340,23 @@ impl ApplyContext {
             Event::Read { meter, reading, .. } => self.record(14, |out| {
                 meter.encode(out);
                 reading.encode(out);
+            }),
+            Event::DirectionSet { meter, direction, .. } => self.record(15, |out| {
+                meter.encode(out);
+                direction.encode(out);
+            }),
+            Event::Exchanged { meter, reading } => self.record(16, |out| {
+                meter.encode(out);
+                reading.encode(out);
+            }),
+            Event::LinkEnded {
+                asset,
+                upstream,
+                valid_from,
+            } => self.record(17, |out| {
+                asset.encode(out);
+                upstream.encode(out);
+                valid_from.encode(out);
             }),
             Event::AuditRuleSet { asset, rule } => self.record(4, |out| {
                 asset.encode(out);
