@@ -267,3 +267,55 @@ fn limits_are_errors() {
         })
     );
 }
+
+#[test]
+fn with_differing_tariffs_exact_and_sampled_values_follow_from_the_coalitions_costs() {
+    const MEMBERS: usize = 11;
+    let prices = |member: usize| Prices {
+        buy: [300_000, 410_000, 150_000][member % 3],
+        sell: [60_000, -20_000][member % 2],
+        shared: 30_000,
+    };
+    let steps: Vec<Vec<i64>> = (1..70)
+        .map(|step| {
+            (1..)
+                .take(MEMBERS)
+                .map(|member| step * member * 7_919 % 2_001 - 1_000)
+                .collect()
+        })
+        .collect();
+    let mut game = Game::new(MEMBERS).unwrap();
+    for net in &steps {
+        game.add_step_pro_rata(net, prices).unwrap();
+    }
+    let bills = |coalition: usize| {
+        let (members, mut sum) = ((0..MEMBERS).filter(|member| coalition >> member & 1 == 1), 0.0);
+        for net in &steps {
+            let [need, surplus] = [1, -1].map(|sign| {
+                members
+                    .clone()
+                    .map(|member| (sign * net[member]).max(0))
+                    .sum::<i64>() as f64
+            });
+            for (load, own) in members.clone().map(|member| (net[member] as f64, prices(member))) {
+                let part = need.min(surplus) / if load > 0.0 { need } else { surplus.max(1.0) };
+                let (supplier, fee) = if load > 0.0 {
+                    (own.buy, own.shared)
+                } else {
+                    (own.sell, 0)
+                };
+                sum += load * ((1.0 - part) * supplier as f64 + part * fee as f64);
+            }
+        }
+        (sum / 1e3).round() as i64
+    };
+    let costs: Vec<i64> = (0..1 << MEMBERS).map(bills).collect();
+    let expected = market::fairness::Analysis::from_costs(MEMBERS, &costs).unwrap();
+    let (exact, sampled) = (game.exact(3).unwrap(), game.sample(300, 1, 2).unwrap());
+    assert_eq!(exact, game.exact(1).unwrap());
+    assert_eq!([exact.total, sampled.total], [expected.total; 2]);
+    for (member, error) in sampled.standard_errors.unwrap().into_iter().enumerate() {
+        assert!((exact.shapley[member] - expected.shapley[member]).abs() <= 2);
+        assert!((sampled.shapley[member] - expected.shapley[member]).abs() <= 4 * error);
+    }
+}

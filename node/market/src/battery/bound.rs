@@ -72,7 +72,14 @@ fn internal_prices(fleets: &[Fleet<'_>], values: &[Vec<i128>], net: &[i64], pric
 ///
 /// At a negative price it may charge and discharge in the same step, which can only lower the result.
 fn least_cost(fleet: Fleet<'_>, prices: &[i64]) -> i128 {
-    let Fleet { battery, count } = fleet;
+    let (mut battery, count) = (fleet.battery.clone(), fleet.count);
+    // No step moves more than the capacity.
+    battery.max_rise = battery.max_rise.min(battery.capacity);
+    battery.max_fall = battery.max_fall.min(battery.capacity);
+    let fleet = Fleet {
+        battery: &battery,
+        count,
+    };
     let plan = fleet.solve(prices.len(), false, |step, pieces| {
         pieces.insert(Piece::new(
             fleet.discharge_slope(prices[step]),

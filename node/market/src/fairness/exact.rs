@@ -5,8 +5,11 @@
 
 use std::ops::Add;
 
+use super::pro_rata::{Entry, Sides};
 use super::rounding::{PER_MILLIONTH, round_shares, to_millionths};
-use super::{Analysis, Assessment, Coalitions, Error, Game, MAX_EXACT_MEMBERS, MAX_EXACT_WORK, in_parallel};
+use super::{
+    Analysis, Assessment, Coalitions, Error, Game, MAX_EXACT_MEMBERS, MAX_EXACT_WORK, MAX_MONEY, in_parallel,
+};
 
 const COLUMN_BITS: usize = 9;
 /// Steps that are summed in 64 bits before the sum is widened.
@@ -22,7 +25,7 @@ impl Game {
     pub fn exact(&self, threads: usize) -> Result<Analysis, Error> {
         let members = self.loads.len();
         let most =
-            MAX_EXACT_MEMBERS.min((MAX_EXACT_WORK / self.savings.len().max(1) as u64).ilog2() as usize);
+            MAX_EXACT_MEMBERS.min((MAX_EXACT_WORK / self.weighted_steps().max(1) as u64).ilog2() as usize);
         if members > most {
             return Err(Error::TooManyForExact { members, most });
         }
@@ -37,18 +40,11 @@ impl Game {
             for step in &wide {
                 self.add_wide(*step, bits, first, rows);
             }
+            for steps in self.pro_rata.chunks(BATCH) {
+                add_pro_rata(steps, bits, first, rows);
+            }
         });
-        let total = to_millionths(costs[costs.len() - 1]);
-        Ok(Analysis {
-            shapley: round_shares(
-                &shapley_numerators(&costs, members),
-                DENOMINATOR * PER_MILLIONTH,
-                total,
-            ),
-            standard_errors: None,
-            total,
-            coalitions: Coalitions::All(costs.iter().copied().map(to_millionths).collect()),
-        })
+        Ok(analyse(&costs, members))
     }
 
     /// Whether a step's net loads and saving fit in 32 bits, and a batch of such steps in 64.
@@ -96,6 +92,77 @@ impl Game {
     ) -> (Vec<N>, Vec<N>) {
         let sums = |members: &[Vec<i32>]| subset_sums(members.iter().map(|loads| N::from(loads[step])));
         (sums(&self.loads[..bits]), sums(&self.loads[bits..]))
+    }
+}
+
+impl Analysis {
+    /// Analyses any game from the costs of all its coalitions, indexed by their members as bits. The first cost is ignored.
+    ///
+    /// # Errors
+    /// Unless there are 2ⁿ costs for 1 to [`MAX_EXACT_MEMBERS`] members, or if they are too large.
+    pub fn from_costs(members: usize, costs: &[i64]) -> Result<Self, Error> {
+        match members {
+            0 => return Err(Error::Members),
+            1..=MAX_EXACT_MEMBERS => {}
+            _ => {
+                return Err(Error::TooManyForExact {
+                    members,
+                    most: MAX_EXACT_MEMBERS,
+                });
+            }
+        }
+        if costs.len() != 1 << members {
+            return Err(Error::Length {
+                expected: 1 << members,
+                found: costs.len(),
+            });
+        }
+        if costs
+            .iter()
+            .any(|cost| i128::from(*cost).abs() * members as i128 > MAX_MONEY)
+        {
+            return Err(Error::TooMuchMoney);
+        }
+        let costs: Vec<i128> = costs
+            .iter()
+            .map(|cost| i128::from(*cost) * PER_MILLIONTH)
+            .collect();
+        Ok(analyse(&costs, members))
+    }
+}
+
+/// `costs` are in billionths.
+fn analyse(costs: &[i128], members: usize) -> Analysis {
+    let total = to_millionths(costs[costs.len() - 1]);
+    Analysis {
+        shapley: round_shares(
+            &shapley_numerators(costs, members),
+            DENOMINATOR * PER_MILLIONTH,
+            total,
+        ),
+        standard_errors: None,
+        total,
+        coalitions: Coalitions::All(costs.iter().copied().map(to_millionths).collect()),
+    }
+}
+
+fn add_pro_rata(steps: &[Vec<Entry>], bits: usize, first: usize, rows: &mut [i128]) {
+    let sums = |members: &[Entry]| subset_sums(members.iter().map(Sides::of));
+    let tables: Vec<_> = steps
+        .iter()
+        .map(|step| (sums(&step[..bits]), sums(&step[bits..])))
+        .collect();
+    let mut savings = vec![0.0; 1 << bits];
+    for (row, costs) in (first..).zip(rows.chunks_mut(1 << bits)) {
+        for (by_column, by_row) in &tables {
+            let row = by_row[row];
+            for (saving, column) in savings.iter_mut().zip(by_column) {
+                *saving += (*column + row).saving();
+            }
+        }
+        for (cost, saving) in costs.iter_mut().zip(&mut savings) {
+            *cost -= std::mem::take(saving) as i128;
+        }
     }
 }
 

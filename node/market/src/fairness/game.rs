@@ -3,6 +3,7 @@
 //! If a coalition needs D and has a surplus of G in a step, it shares min(D, G) = D − max(D − G, 0), and each shared kWh saves
 //! `buy − shared − sell`. So its cost is a sum over its members, plus saving × max(net load, 0) for each step with both need and surplus.
 
+use super::pro_rata::{self, Entry};
 use super::rounding::{PER_MILLIONTH, to_millionths};
 use super::{Error, MAX_MONEY};
 
@@ -26,8 +27,8 @@ pub struct Prices {
 ///
 /// - A coalition shares all it can in every step, even where fees make that a loss. The price between members cancels out.
 /// - Net loads are the same in every coalition. That holds for batteries run for their owner, but not for those run for the community.
-/// - Tariffs may differ only where it doesn't matter who gets or gives the shared energy: in a step with both need and surplus, all with
-///   a need must have the same `buy − shared`, and all with a surplus the same `sell`.
+/// - For [`Game::add_step`], all with a need must have the same `buy − shared`, and all with a surplus the same `sell`, if the step has
+///   both. [`Game::add_step_pro_rata`] takes any tariffs.
 /// - A cost is summed exactly and rounded once to a millionth, halves away from zero.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Game {
@@ -39,6 +40,8 @@ pub struct Game {
     pub(super) loads: Vec<Vec<i32>>,
     /// By kept step: what a shared kWh saves.
     pub(super) savings: Vec<i64>,
+    /// By step with differing tariffs, and member.
+    pub(super) pro_rata: Vec<Vec<Entry>>,
     /// A bound on the magnitude of any cost and on the summed magnitudes of marginal costs, in billionths.
     bound: i128,
 }
@@ -57,6 +60,7 @@ impl Game {
             additive: vec![0; members],
             loads: vec![Vec::new(); members],
             savings: Vec::new(),
+            pro_rata: Vec::new(),
             bound: 0,
         })
     }
@@ -83,7 +87,7 @@ impl Game {
         }
         let saving = saving(net, &prices)?;
         bound += i128::from(saving.abs()) * energy;
-        if saving != 0 && (self.savings.len() + 1) * (net.len() + 2) > MAX_VALUES {
+        if saving != 0 && (self.weighted_steps() + 1) * (net.len() + 2) > MAX_VALUES {
             return Err(Error::TooManySteps);
         }
         self.raise_bound(bound)?;
@@ -99,6 +103,60 @@ impl Game {
             }
         }
         Ok(())
+    }
+
+    /// Like [`Self::add_step`], for any tariffs. A coalition divides the shared energy in proportion to its members' need and surplus.
+    /// Where tariffs differ, the saving has the precision of `f64`.
+    ///
+    /// # Errors
+    /// If a limit is exceeded. The game is then unchanged.
+    pub fn add_step_pro_rata(&mut self, net: &[i64], prices: impl Fn(usize) -> Prices) -> Result<(), Error> {
+        match self.add_step(net, &prices) {
+            Err(Error::DifferentTariffs(..)) => {}
+            other => return other,
+        }
+        if (self.weighted_steps() + pro_rata::WEIGHT) * (net.len() + 2) > MAX_VALUES {
+            return Err(Error::TooManySteps);
+        }
+        let members = || {
+            net.iter()
+                .enumerate()
+                .map(|(member, load)| (*load, prices(member)))
+        };
+        let step: Vec<Entry> = members()
+            .map(|(load, own)| (load as i32, worth(load, own)))
+            .collect();
+        let largest = i128::from(step.iter().map(|(_, worth)| worth.abs()).max().unwrap_or(0));
+        let bounds =
+            members().map(|(load, own)| cost_alone(load, own).abs() + 4 * largest * i128::from(load.abs()));
+        self.raise_bound(self.bound + bounds.sum::<i128>())?;
+        for (member, (load, own)) in members().enumerate() {
+            self.alone[member] += cost_alone(load, own);
+            self.additive[member] += cost_alone(load, own);
+        }
+        self.pro_rata.push(step);
+        Ok(())
+    }
+
+    /// Returns the number of steps that the limits of time and memory count.
+    pub(super) fn weighted_steps(&self) -> usize {
+        self.savings.len() + pro_rata::WEIGHT * self.pro_rata.len()
+    }
+
+    /// Returns the cost of one coalition of distinct members.
+    ///
+    /// # Panics
+    /// If the game has no such member.
+    pub fn cost(&self, members: &[usize]) -> i64 {
+        let mut cost: i128 = members.iter().map(|member| self.additive[*member]).sum();
+        for (step, saving) in self.savings.iter().enumerate() {
+            let net: i64 = members
+                .iter()
+                .map(|member| i64::from(self.loads[*member][step]))
+                .sum();
+            cost += i128::from(*saving) * i128::from(net.max(0));
+        }
+        to_millionths(cost - pro_rata::prefix_savings(&self.pro_rata, members.iter().copied())[members.len()])
     }
 
     /// Adds what each member pays in any coalition, such as monthly fees.
@@ -143,6 +201,15 @@ fn cost_alone(load: i64, prices: Prices) -> i128 {
     i128::from(load) * i128::from(if load > 0 { prices.buy } else { prices.sell })
 }
 
+/// Returns the price between members at which a member neither gains nor loses by sharing.
+fn worth(load: i64, prices: Prices) -> i64 {
+    if load > 0 {
+        prices.buy - prices.shared
+    } else {
+        prices.sell
+    }
+}
+
 /// Returns what a shared kWh saves in a step, or 0 if nothing can be shared.
 fn saving(net: &[i64], prices: impl Fn(usize) -> Prices) -> Result<i64, Error> {
     let (Some(buyer), Some(seller)) = (
@@ -151,14 +218,7 @@ fn saving(net: &[i64], prices: impl Fn(usize) -> Prices) -> Result<i64, Error> {
     ) else {
         return Ok(0);
     };
-    let worth = |member: usize| {
-        let own = prices(member);
-        if net[member] > 0 {
-            own.buy - own.shared
-        } else {
-            own.sell
-        }
-    };
+    let worth = |member: usize| worth(net[member], prices(member));
     let (to_buyers, to_sellers) = (worth(buyer), worth(seller));
     for (member, load) in net.iter().enumerate().filter(|(_, load)| **load != 0) {
         let (first, expected) = if *load > 0 {

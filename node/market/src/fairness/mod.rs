@@ -6,6 +6,7 @@
 mod error;
 mod exact;
 mod game;
+mod pro_rata;
 mod rounding;
 mod sampled;
 

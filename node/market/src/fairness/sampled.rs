@@ -2,6 +2,7 @@
 
 use allocation::splitmix64;
 
+use super::pro_rata::prefix_savings;
 use super::rounding::{round_shares, to_millionths};
 use super::{
     Analysis, Assessment, Coalitions, Error, Game, MAX_SAMPLED_MEMBERS, MAX_SAMPLED_WORK, in_parallel,
@@ -24,7 +25,7 @@ impl Game {
     pub fn sample(&self, samples: u64, seed: u64, threads: usize) -> Result<Analysis, Error> {
         let members = self.loads.len();
         let most =
-            MAX_SAMPLED_MEMBERS.min(MAX_SAMPLED_WORK / self.savings.len().max(1) as u64) / members as u64;
+            MAX_SAMPLED_MEMBERS.min(MAX_SAMPLED_WORK / self.weighted_steps().max(1) as u64) / members as u64;
         if !(2..=most).contains(&samples) {
             return Err(Error::Samples { most });
         }
@@ -34,15 +35,13 @@ impl Game {
                 *total += i64::from(*load);
             }
         }
-        let imports = totals
-            .iter()
-            .zip(&self.savings)
-            .map(|(net, saving)| import_cost(*net, *saving));
-        let total = to_millionths(self.additive.iter().sum::<i128>() + imports.sum::<i128>());
+        let total = self.cost(&(0..members).collect::<Vec<_>>());
         let mut cuts = vec![(0, total); samples as usize * (members + 1)];
         in_parallel(&mut cuts, members + 1, threads, |first, rows| {
             for (sample, cuts) in (first..).zip(rows.chunks_mut(members + 1)) {
                 self.walk(&permutation(seed, sample, members), &totals, &mut cuts[1..]);
+                // Floating-point sums may depend on the order of the members.
+                cuts[members].0 = total;
             }
         });
         let drawn = Samples {
@@ -64,10 +63,12 @@ impl Game {
     fn walk(&self, order: &[usize], totals: &[i64], cuts: &mut [(i64, i64)]) {
         let mut nets = vec![0; totals.len()];
         let (mut joined, mut rest) = (0, self.additive.iter().sum::<i128>());
-        for (member, cut) in order.iter().zip(cuts) {
+        let saved = prefix_savings(&self.pro_rata, order.iter().copied());
+        let saved_by_rest = prefix_savings(&self.pro_rata, order.iter().rev().copied());
+        for (count, (member, cut)) in (1..).zip(order.iter().zip(cuts)) {
             joined += self.additive[*member];
             rest -= self.additive[*member];
-            let mut costs = (joined, rest);
+            let mut costs = (joined - saved[count], rest - saved_by_rest[order.len() - count]);
             for (((net, load), total), saving) in nets
                 .iter_mut()
                 .zip(&self.loads[*member])
