@@ -44,10 +44,12 @@ def choose(page: Page) -> None:
     """The charts follow the choice."""
     first, last = (page.locator("#variant option").nth(place).get_attribute("value") for place in (0, -1))
     before = page.locator("#members").text_content()
+    headline = page.locator("#variant").input_value()
+    assert page.locator("#variant option:checked").text_content() in page.locator("#summary").text_content()
     page.locator("#variant").select_option(first)
     assert page.locator("#members").text_content() != before
     page.locator("#variant").select_option(last)
-    page.locator("#variant").select_option("1")
+    page.locator("#variant").select_option(headline)
     assert page.locator("#members").text_content() == before
 
 

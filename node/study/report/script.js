@@ -70,8 +70,8 @@ function course(id, values, unit, xaxis = {}) {
   draw(id, [...bars, fed], { barmode: "stack", bargap: 0.05, xaxis, yaxis: { title: { text: unit } } });
 }
 
-const priceColors = { buy_price: "#7d8ca3", sell_price: colors.to_grid, sharing_price: colors.traded, auction_price: "#9b6bcc" };
-const priceWords = { buy_price: words.from_grid, sell_price: words.to_grid, sharing_price: "sharing", auction_price: "auction" };
+const priceColors = { buy_price: "#7d8ca3", sell_price: colors.to_grid, sharing_price: colors.traded, auction_price: "#9b6bcc", trades_price: "#3d8bd9" };
+const priceWords = { buy_price: words.from_grid, sell_price: words.to_grid, sharing_price: "sharing", auction_price: "auction", trades_price: "trades" };
 
 // Columns of the quarter-hours as lines. Where a point stands for several quarter-hours, a bar shows their range.
 function overTime(id, lines, unit, factor, remark = "") {
@@ -200,8 +200,22 @@ function sweep() {
   }], { xaxis: axis(x), yaxis: axis(y) });
 }
 
+// The savings of the variants that have charts, with the chosen one highlighted. A sweep has its own chart.
+function ranking(place) {
+  const places = data.charts.slice(1).map((chart) => chart.variant);
+  find("ranking-section").hidden = places.length < 2 || sweeps.length > 0;
+  if (find("ranking-section").hidden) return;
+  const shown = places.map((at) => data.variants[at]);
+  draw("ranking", [{
+    type: "bar", orientation: "h", x: shown.map((one) => one.saving), y: shown.map((one) => category(one.name)),
+    text: shown.map((one) => number(one.saving, 2)), insidetextfont: { color: "#000" },
+    marker: { color: places.map((at) => (at === place ? colors.traded : colors.from_grid)) },
+  }], { height: 70 + 32 * shown.length, xaxis: { title: { text: plain(data.currency) } }, yaxis: { type: "category", autorange: "reversed" } });
+}
+
 function show(place) {
-  const chart = data.charts[place];
+  const chart = data.charts.find((one) => one.variant === place);
+  ranking(place);
   const { names, source, target, kwh } = chart.flows;
   draw("flows", [{
     type: "sankey", valueformat: ",.0f", valuesuffix: " kWh",
@@ -267,14 +281,15 @@ table(
 find("variants").classList.toggle("crowded", find("variants").rows[0].cells.length > 10);
 list(find("explanations"), data.explanations);
 if (has_matching) list(find("explanations"), ["The 24/7 score is the part of the use that own or contracted production covers in the same hour; shared energy doesn’t count"]);
+list(find("warnings"), data.warnings);
 list(find("missing"), data.missing);
 list(find("notes"), data.notes);
 find("gaps").hidden = data.missing.length === 0;
 find("gaps").open = data.missing.length < 4;
 find("gaps").firstElementChild.textContent = "Some meters have gaps, which count as 0, so the figures are too low.";
 const choice = find("variant");
-data.charts.forEach((_, place) => choice.add(new Option(data.variants[place].name, place)));
-choice.value = Math.min(1, data.charts.length - 1);
+for (const { variant } of data.charts) choice.add(new Option(data.variants[variant].name, variant));
+choice.value = data.headline;
 const again = () => show(Number(choice.value));
 choice.addEventListener("change", again);
 dark.addEventListener("change", again);

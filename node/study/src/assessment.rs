@@ -1,10 +1,12 @@
 //! Computes the indicators by which variants are compared, per member and for the whole community.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::details::Details;
 use crate::details::ratio;
 use crate::input::community::{Community, SharingPrice};
+use crate::input::meter_values::abbreviate;
 use crate::input::price_rule::PriceRule;
 use crate::trade::{self, Inputs};
 use crate::{Error, Outcome, Study};
@@ -141,6 +143,45 @@ impl Assessment<'_> {
         all.any(|indicators| indicators.saving != indicators.saving_by_trading)
     }
 
+    /// Returns why some variants' figures may not be what they seem. [`Self::notes`] includes this.
+    pub fn warnings(&self) -> Vec<String> {
+        let mut affected = BTreeMap::<&str, Vec<&str>>::new();
+        for ((variant, _), details) in self.study.variants.iter().zip(&self.details) {
+            let community = &variant.community;
+            let charge =
+                |details: &Details, member: usize| details.car_charge.get(member).copied().unwrap_or(0);
+            let checks = [
+                (
+                    (0..community.member.len())
+                        .any(|member| charge(details, member) != charge(&self.details[0], member)),
+                    "cars end with another charge than in the baseline, relative to their start; `saving` and CO2 include that energy (see `stored_wh`)",
+                ),
+                (
+                    community.has_dates_without_zone(),
+                    "dates are taken as UTC, because the community has no `time_zone`",
+                ),
+                (
+                    community
+                        .terms
+                        .trades
+                        .as_ref()
+                        .is_some_and(|table| table.rows.is_empty()),
+                    "[trades] has no trades for this variant",
+                ),
+            ];
+            let found = checks
+                .into_iter()
+                .filter_map(|(applies, warning)| applies.then_some(warning));
+            for warning in found.chain(details.warnings.iter().map(String::as_str)) {
+                affected.entry(warning).or_default().push(&variant.name);
+            }
+        }
+        affected
+            .iter()
+            .map(|(warning, names)| format!("{}: {warning}", abbreviate(names, 3)))
+            .collect()
+    }
+
     /// What a reader must know to interpret the figures, a sentence or two each.
     pub fn notes(&self) -> Vec<String> {
         let is_used = |rule: &PriceRule| {
@@ -178,6 +219,7 @@ impl Assessment<'_> {
                 notes.push(note.clone());
             }
         }
+        notes.extend(self.warnings());
         notes
     }
 }

@@ -14,6 +14,8 @@ pub(crate) struct Details {
     pub(crate) coverage: Coverage,
     /// By member, if there are batteries: the watt-hours that its cars charged, less what they fed back.
     pub(crate) car_use: Vec<i64>,
+    /// By member, if there are batteries: the watt-hours in its cars at the end, less those at the start.
+    pub(crate) car_charge: Vec<i64>,
     /// Further columns of `variants`, with one row.
     pub(crate) variant: Columns,
     /// Further columns of `members`, with a row for each member.
@@ -22,6 +24,8 @@ pub(crate) struct Details {
     pub(crate) quarters: Columns,
     /// What a reader must know. A note that several variants have is shown once.
     pub(crate) notes: Vec<String>,
+    /// Why the variant's figures may not be what they seem.
+    pub(crate) warnings: Vec<String>,
     /// The report's script finds this as `details` of the variant.
     pub(crate) report: Map<String, Value>,
 }

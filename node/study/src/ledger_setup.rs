@@ -78,7 +78,7 @@ pub struct EpochAllocation {
     /// By agreement, in watt-hours.
     pub agreements: Vec<i64>,
     /// Whether a firm agreement sold more than its seller fed in. The ledger then assigns part of the grid's CO2 to all who
-    /// share; the study does not.
+    /// share, and takes the shortfall from the shared surplus; the study's tables do neither.
     pub is_oversold: bool,
 }
 
@@ -196,6 +196,11 @@ pub(crate) fn inexpressible(community: &Community) -> Option<String> {
             .map(|block| format!("the battery {:?}", block.name)))
         .or(co2.map(|_| "a series as `grid_co2`".to_owned()))
         .or(community.terms.market.as_ref().map(|_| "an auction".to_owned()))
+        .or(community
+            .terms
+            .trades
+            .as_ref()
+            .map(|_| "a table of trades".to_owned()))
 }
 
 impl Study {

@@ -17,6 +17,7 @@ pub mod indicators;
 mod input;
 mod ledger_setup;
 mod output;
+mod prepared;
 mod replay;
 mod source;
 mod table;
@@ -24,7 +25,6 @@ mod trade;
 mod verify;
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use output::manifest::{self, Manifest};
 
@@ -44,11 +44,12 @@ pub use input::quantity::{Intensity, Price, Share, WattHours};
 pub use input::variant::{BASELINE, Variant};
 pub use ledger_setup::{Contract, EpochAllocation, LedgerSetup, MemberQuantities};
 pub use output::frames::{Frame, FrameColumn};
+pub use prepared::{PreparedStudy, Supplied, TradingRound};
 pub use replay::{Bills, MemberBill, Replay};
 pub use source::Source;
 pub use table::guarded as spreadsheet_text;
 pub use trade::outcome::{Account, Outcome, QuarterHour, Traded};
-pub use trade::stepping::{Action, Agent, Observation, Settlement, SteppedMarket};
+pub use trade::stepping::{Action, Agent, Observation, ObservationRanges, Settlement, SteppedMarket};
 pub use verify::{InputsFound, Results};
 
 /// Why a study failed.
@@ -136,59 +137,7 @@ impl Study {
         text: &str,
         values: impl FnOnce(&Community) -> Result<MeterValues, Error>,
     ) -> Result<Self, Error> {
-        Self::simulate(text, values, |_, _| Ok(()))
-    }
-
-    fn simulate(
-        text: &str,
-        values: impl FnOnce(&Community) -> Result<MeterValues, Error>,
-        mut progress: impl FnMut(usize, usize) -> Result<(), Error>,
-    ) -> Result<Self, Error> {
-        let mut variants = input::variant::read(text)?;
-        let described = &variants[0].community;
-        let mut values = values(described)?;
-        input::limits::check_rows(variants.len(), &values.epochs())?;
-        if described.terms.results.member_quarters {
-            input::limits::check_member_rows(variants.len(), described.member.len(), &values.epochs())?;
-        }
-        let epochs = values.epochs();
-        let timeline = input::timeline::Timeline::new(described.time_zone.as_deref(), epochs.clone())?;
-        for variant in &variants {
-            values.market_files.read(&variant.community, &timeline)?;
-            values.schedules.read(&variant.community, &epochs)?;
-        }
-        let communities = variants.iter().map(|variant| &variant.community);
-        (values.sources).add_terms(text, &values.market_files.folder, communities);
-        let inputs = trade::Inputs::new(described, &values)?;
-        let sellers = values.sellers();
-        for variant in &mut variants {
-            variant.community.add_random_agreements(&sellers)?;
-        }
-        let mut fairness = trade::fairness::Fairness::default();
-        let count = variants.len();
-        let run = |(index, mut variant): (usize, Variant)| {
-            let (outcome, mut details) =
-                trade::run(&variant.community, &inputs).map_err(|error| error.within(&variant.name))?;
-            let note = fairness
-                .assess(&variant.community, &inputs, &outcome, &mut details)
-                .map_err(|error| error.within(&variant.name))?;
-            if index >= details::CHARTED {
-                details.coverage.forget_quarters();
-            } else if let Some(note) = note {
-                details.notes.push(format!("{}: {note}", variant.name));
-            }
-            variant.community.details = Some(Arc::new(details));
-            progress(index + 1, count)?;
-            Ok((variant, outcome))
-        };
-        let variants = variants
-            .into_iter()
-            .enumerate()
-            .map(run)
-            .collect::<Result<_, Error>>()?;
-        // From here on, the caller may change the files.
-        values.sources.files()?;
-        Ok(Self { variants, values })
+        PreparedStudy::new(text, &Supplied::default(), values)?.run(|_, _| Ok(()))
     }
 
     /// Returns each member's saving against the baseline, in millionths of the currency.

@@ -82,6 +82,13 @@ impl Replay {
             energy.clone(),
         );
         group.name();
+        let mut by_age: Vec<_> = community
+            .agreement_ages()
+            .into_iter()
+            .zip(group.agreements())
+            .collect();
+        by_age.sort_by_key(|(age, _)| *age);
+        let agreements = by_age.into_iter().map(|(_, contract)| contract);
         let quarters = study.values.epochs().zip(&outcome.quarters);
         let quarters = quarters.filter(|(epoch, _)| epochs.contains(epoch));
         let members = accounts.iter().map(|account| MemberBill {
@@ -97,7 +104,7 @@ impl Replay {
                 traded: quarters.map(|(_, quarter)| quarter.traded).collect(),
             },
             assets: group.assets(),
-            contracts: [group.agreements(), group.shared_contracts()].concat(),
+            contracts: agreements.chain(group.shared_contracts()).collect(),
             layout: group.layout,
             study: Arc::clone(&study),
             variant,

@@ -6,6 +6,7 @@ use crate::input::community::Community;
 use crate::input::meter_table::MeterTable;
 use crate::input::timeline::Timeline;
 use crate::input::variant;
+use crate::prepared::{PreparedStudy, Supplied};
 use crate::trade::stepping::SteppedMarket;
 use crate::{CommunityError, Error, MeterValues, Study};
 
@@ -45,21 +46,37 @@ impl Source {
 
     /// Simulates every variant. After each, `progress` gets the number done and the total; its error ends the study.
     pub fn run(&self, progress: impl FnMut(usize, usize) -> Result<(), Error>) -> Result<Study, Error> {
-        let mut study = Study::simulate(&self.text, |community| self.values(community), progress)
+        self.prepare(&Supplied::default())?.run(progress)
+    }
+
+    /// Reads and checks the input, part of which may be `supplied`.
+    pub fn prepare(&self, supplied: &Supplied) -> Result<PreparedStudy, Error> {
+        let mut study = PreparedStudy::new(&self.text, supplied, |community| self.values(community))
             .map_err(|error| error.in_file(&self.file, &self.text))?;
         let name = self.file.file_name();
         study.values.sources.terms_file = name.map(|name| name.to_string_lossy().into_owned());
+        study.origin = Some((self.file.clone(), self.text.clone()));
         Ok(study)
     }
 
     /// Opens the community's market, without variants and sweeps, for `agents` to act in. By default these are all members who
     /// can act.
     pub fn open_market(&self, agents: Option<&[String]>) -> Result<SteppedMarket, Error> {
+        self.open_market_with(&Supplied::default(), agents)
+    }
+
+    /// Like [`Self::open_market`], with some files `supplied`.
+    pub fn open_market_with(
+        &self,
+        supplied: &Supplied,
+        agents: Option<&[String]>,
+    ) -> Result<SteppedMarket, Error> {
         let open = || {
             // Checks the whole file.
             variant::read(&self.text)?;
             let mut community: Community =
                 toml::from_str(&self.text).map_err(|error| CommunityError::from_toml(&error, &self.text))?;
+            supplied.apply(&mut community);
             let mut values = self.values(&community)?;
             let timeline = Timeline::new(community.time_zone.as_deref(), values.epochs())?;
             values.market_files.read(&community, &timeline)?;

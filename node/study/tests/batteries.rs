@@ -131,14 +131,26 @@ fn a_car_is_charged_for_its_trip_and_feeds_back_only_if_told() {
         &text(tariff, 100, "'own-bill'", &rest).replace("4 kW", "8 kW"),
         &values,
     );
-    // The baseline charges on arrival.
-    let stored = [[2_000, 2_000, 1_000, 2_000], [0, 1_000, 0, 0], [0, 1_500, 500, 0]];
+    // The baseline charges on arrival, and every control ends with its charge.
+    let stored = [
+        [2_000, 2_000, 1_000, 2_000],
+        [0, 2_000, 1_000, 2_000],
+        [0, 2_000, 1_000, 2_000],
+    ];
     assert_eq!(
         numbers(&study, "quarters", "stored_wh"),
         stored.concat().into_iter().map(f64::from).collect::<Vec<_>>()
     );
     let bills = study.variants.iter().map(|(_, outcome)| outcome.accounts[0].bill);
-    assert_eq!(bills.collect::<Vec<_>>(), [1_050_000, 250_000, 150_000]);
+    assert_eq!(bills.collect::<Vec<_>>(), [1_050_000, 650_000, 650_000]);
+
+    // A full car covers an early need only if it may.
+    let values = meters(&[("a", &[(500, 0), (0, 0), (0, 0), (0, 0)]), ("b", &B)]);
+    let study = run(
+        &text(tariff, 100, "'own-bill'", &rest.replace("0 kWh", "2 kWh")),
+        &values,
+    );
+    assert_eq!(numbers(&study, "variants", "saving"), [0.0, 0.0, 0.1]);
 }
 
 #[test]

@@ -14,10 +14,10 @@ use crate::folder::{community, meters, study};
 use crate::seals::common::{Cluster, script};
 
 /// The first epoch of [`meters`], and the midnight after it.
-const FIRST: u64 = 1_978_120;
+pub const FIRST: u64 = 1_978_120;
 const MIDNIGHT: u64 = FIRST + 56;
 /// Long enough for the forecast `yesterday` to begin.
-const LENGTH: u64 = 100;
+pub const LENGTH: u64 = 100;
 const NAMES: [&str; 4] = ["A", "B", "C", "D"];
 
 /// A ledger in memory, with its newest seals.
@@ -162,7 +162,7 @@ fn verify(out: &Path, seals: &BTreeMap<u64, Seals>) -> Result<usize, String> {
 }
 
 /// Returns random terms, and the files that they may name.
-fn draw(rng: &mut Rng, length: u64) -> (String, [(&'static str, String); 3]) {
+pub fn draw(rng: &mut Rng, length: u64) -> (String, [(&'static str, String); 4]) {
     let maybe = |rng: &mut Rng, percent: u64, texts: &[&str]| match rng.chance(percent) {
         true => format!("{}\n", rng.pick(texts)),
         false => String::new(),
@@ -182,6 +182,7 @@ fn draw(rng: &mut Rng, length: u64) -> (String, [(&'static str, String); 3]) {
         80,
         &["grid_co2 = '380 g/kWh'", "grid_co2 = { series = 'mix' }"],
     ) + &community(&[], &tariff);
+    text += "[[tariff]]\nname = 'flat'\nbuy = '31 ct'\nsell = '8 ct'\n";
     for (name, column, unit) in [("spot", "price", "ct/kWh"), ("mix", "mix", "g/kWh")] {
         let _ = writeln!(
             text,
@@ -197,6 +198,7 @@ fn draw(rng: &mut Rng, length: u64) -> (String, [(&'static str, String); 3]) {
     let mut has_dates = false;
     for name in NAMES {
         let terms = maybe(rng, 15, &terms);
+        let terms = terms + &maybe(rng, 25, &["tariff = 'flat'"]);
         has_dates |= terms.contains("2026");
         let _ = write!(text, "[[member]]\nname = '{name}'\n{terms}");
     }
@@ -276,6 +278,8 @@ fn draw(rng: &mut Rng, length: u64) -> (String, [(&'static str, String); 3]) {
             "bids = { file = 'bids.csv' }",
         ];
         text += &maybe(rng, 90, &orders[..if has_dates { 2 } else { 3 }]);
+    } else if !has_dates {
+        text += &maybe(rng, 50, &["[trades]\nfile = 'trades.csv'"]);
     }
     let mut amount = || (rng.below(3).min(1) * rng.below(1_500)).cast_signed();
     let values = NAMES.map(|_| (0..length).map(|_| (amount(), amount())).collect::<Vec<_>>());
@@ -285,7 +289,17 @@ fn draw(rng: &mut Rng, length: u64) -> (String, [(&'static str, String); 3]) {
         "start,price,mix\n".to_owned(),
         "epoch,member,side,energy_wh,price\n".to_owned(),
     );
+    let mut trades = "epoch,seller,buyer,energy_wh,price,fee\n".to_owned();
     for epoch in FIRST..FIRST + length {
+        for _ in 0..3 {
+            let (pair, fee) = (rng.pick(&["A,B", "B,A", "B,C", "D,C"]), rng.pick(&["", "0.013"]));
+            let _ = writeln!(
+                trades,
+                "{epoch},{pair},{},0.1{},{fee}",
+                rng.below(700),
+                rng.below(99)
+            );
+        }
         let start = jiff::Timestamp::from_second(epoch.cast_signed() * 900).expect("a time");
         let _ = writeln!(
             prices,
@@ -309,11 +323,12 @@ fn draw(rng: &mut Rng, length: u64) -> (String, [(&'static str, String); 3]) {
             ("m.csv", meters(&members)),
             ("prices.csv", prices),
             ("bids.csv", bids),
+            ("trades.csv", trades),
         ],
     )
 }
 
-fn run(text: &str, files: &[(&str, String)]) -> (Study, tempfile::TempDir) {
+pub fn run(text: &str, files: &[(&str, String)]) -> (Study, tempfile::TempDir) {
     let files: Vec<(&str, &str)> = files.iter().map(|(name, text)| (*name, &**text)).collect();
     study(text, &files).unwrap_or_else(|error| panic!("{error}\n{text}"))
 }
@@ -489,4 +504,54 @@ fn meter_values_have_one_digest_from_files_and_from_memory() {
         digest(&from_file),
         "ad85bbd6165ce73a921d4d0139a0082e705aae1783b48423bd0b838d38cb9da9"
     );
+}
+
+#[test]
+fn trades_that_differ_from_the_seals_are_noticed() {
+    let text = community(&NAMES, "buy = '30 ct'") + "[trades]\nfile = 'trades.csv'";
+    let [(study, folder), (other, _)] = [1, 2].map(|seed| run(&text, &draw(&mut Rng(seed), 4).1));
+    let out = folder.path().join("results");
+    let seals = certify(&study, study.values.epochs(), &out).expect("certified");
+    assert_eq!(verify(&out, &seals), Ok(8));
+    other.write(&out.join("other")).expect("written");
+    std::fs::copy(
+        out.join("other/used_trades.parquet"),
+        out.join("used_trades.parquet"),
+    )
+    .expect("copied");
+    assert!(
+        verify(&out, &seals)
+            .expect_err("noticed")
+            .contains("used_trades.parquet was changed")
+    );
+    let error = Results::open(&out)
+        .and_then(|results| results.check_seals(&seals))
+        .expect_err("noticed");
+    assert!(error.contains("the trades give"), "{error}");
+}
+
+/// The folder has the manifest, the terms and the bills of a study that release 0.2.0 certified. Its terms are refused today, and its
+/// last seller got every remainder.
+#[test]
+fn results_of_format_1_verify() {
+    let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/format-1");
+    let terms = std::fs::read_to_string(old.join("used_terms.toml")).expect("the terms");
+    let roof = &[(0, 500); 3][..];
+    let values = meters(&[("A", roof), ("B", roof), ("C", roof), ("D", &[(10, 0); 3])]);
+    let (study, folder) = run(
+        &format!("time_zone = 'UTC'\n{}", terms.replace("sharing = {}", "")),
+        &[("m.csv", values)],
+    );
+    let mut seals =
+        certify(&study, study.values.epochs(), &folder.path().join("results")).expect("certified");
+    let (results, first) = (
+        Results::open(&old).expect("a manifest"),
+        seals.get_mut(&FIRST).expect("sealed"),
+    );
+    first.retain(|asset, _| !asset.starts_with("study manifest"));
+    first.insert(
+        format!("study manifest {}", results.digest()),
+        SealFigures::default(),
+    );
+    assert_eq!(results.check_seals(&seals), Ok(12));
 }

@@ -98,13 +98,8 @@ fn sampled_values_are_within_their_error() {
 
 #[test]
 fn what_the_game_cannot_represent_is_refused() {
-    let other = "tariff = 'x'\n[[tariff]]\nname = 'x'\nbuy = '40 ct'\n";
     let ppa = "[[ppa]]\nseller = 'roof'\nbuyer = 'a'\nprice = '1 ct'\ngrid_community = '1 ct'\n";
     for (rest, words) in [
-        (
-            format!("{other}{SHARING}{EXACT}"),
-            ["line 22", "a and b have different prices"],
-        ),
         (format!("{SHARING}vat = true\n{EXACT}"), ["line 19", "VAT"]),
         (format!("{ppa}{EXACT}"), ["line 20", "`grid_community`"]),
         (
@@ -121,4 +116,33 @@ fn what_the_game_cannot_represent_is_refused() {
     let names: Vec<String> = (0..21).map(|number| format!("m{number}")).collect();
     let many = community(&names.iter().map(String::as_str).collect::<Vec<_>>(), TARIFF) + SHARING + EXACT;
     refused(&many, &[], &["community.toml: line 54", "20 members", "samples"]);
+}
+
+#[test]
+fn members_may_have_different_tariffs() {
+    let study = run(
+        TARIFF,
+        &format!("tariff = 'x'\n[[tariff]]\nname = 'x'\nbuy = '42 ct'\n{SHARING}{EXACT}"),
+    );
+    // The roof saves 24 ct with a, 36 ct with b, and 30 ct with both. Shapley gives 20, 2 and 8.
+    assert_eq!(
+        column(&study, "members", "shapley")[3..],
+        ["-0.260000", "0.280000", "0.340000"]
+    );
+    assert!(!notes(&study).contains("add up to"));
+}
+
+#[test]
+fn the_example_has_fair_bills_that_add_up_to_its_bills() {
+    let [(_, text), values] = study::EXAMPLE;
+    let (study, _) = folder::study(
+        &format!("{text}[fairness]\nshapley = {{ samples = 20 }}"),
+        &[values],
+    )
+    .expect("it runs");
+    let fair: f64 = column(&study, "members", "shapley")[20..40]
+        .iter()
+        .map(|cell| cell.parse::<f64>().expect("a number"))
+        .sum();
+    assert!((fair - 133.364).abs() < 0.05, "{fair}");
 }

@@ -80,3 +80,14 @@ fn only_variants_with_a_score_have_one() {
     assert_eq!(data["variants"][0]["details"].get("matching_hourly"), None);
     assert_eq!(data["variants"][1]["details"]["matching_hourly"], 0.4);
 }
+
+#[test]
+fn the_variant_that_saves_most_has_charts_wherever_it_is() {
+    let data = data(
+        2,
+        &format!("{SHARING}[sweep]\n'tariff.sell' = {{ from = 2, to = 30, step = 2, unit = 'ct' }}"),
+    );
+    let chart = &data["charts"][12];
+    assert_eq!([&data["headline"], &chart["variant"]], [15, 15]);
+    assert_eq!(chart["days"]["traded"], json!([0.5]));
+}

@@ -157,3 +157,62 @@ fn variants_and_sweeps_use_series() {
         ["200", "100"]
     );
 }
+
+/// Returns a file with a row for each of these quarter-hours since 1 June 2026 00:00 UTC, whose price is that number.
+fn numbered(heading: &str, offset: i8, quarters: impl Iterator<Item = i64>) -> String {
+    quarters.fold(format!("{heading},price\n"), |file, quarter| {
+        let time = jiff::Timestamp::from_second(1_780_272_000 + quarter * 900).expect("a time");
+        file + &format!(
+            "{},{quarter}\n",
+            time.display_with_offset(jiff::tz::offset(offset))
+        )
+    })
+}
+
+fn cents(rest: &str, file: &str) -> Result<i64, String> {
+    run(SPOT, "ct/kWh", rest, file).map(|study| study.variants[0].1.accounts[0].bill / 10_000)
+}
+
+#[test]
+fn prices_are_not_shifted_because_they_begin_at_one_o_clock() {
+    let file = numbered("time", 1, (0..96).step_by(4));
+    assert!(
+        cents("", &file)
+            .expect_err("a question")
+            .contains("stamp = \"start\"")
+    );
+    assert_eq!(cents("layout.stamp = 'start'", &file), Ok(4 * (40 + 44)));
+}
+
+#[test]
+fn the_interval_of_a_series_may_change_but_a_gap_stays_an_error() {
+    for (first, end) in [(0, 96), (-960, 48), (-8_000, 400)] {
+        let file = numbered("start", 0, (first..44).step_by(4).chain(44..end));
+        assert_eq!(cents("", &file), Ok(4 * 40 + 44 + 45 + 46 + 47), "{first}");
+    }
+    let file = numbered("start", 0, (0..44).chain((44..96).step_by(2)));
+    assert_eq!(cents("", &file), Ok(40 + 41 + 42 + 43 + 2 * (44 + 46)));
+    let file = numbered("start", 0, (0..41).chain(44..96));
+    assert!(
+        cents("", &file)
+            .expect_err("a gap")
+            .contains("no value from 1 June 2026 10:15")
+    );
+}
+
+#[test]
+fn a_unit_that_contradicts_the_heading_is_refused() {
+    for heading in ["Price (EUR/MWh)", "price_eur_per_mwh", "DE [€/MWh]"] {
+        let series =
+            format!("[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = '{heading}'\nunit = 'ct/kWh'");
+        let files = [
+            ("m.csv", &*meters(&[("Ann", &[(1, 0); 8])])),
+            ("p.csv", &*HOURLY.replace("price", heading)),
+        ];
+        folder::refused(
+            &(community(&["Ann"], SPOT) + &series),
+            &files,
+            &["contradicts", "/mwh"],
+        );
+    }
+}

@@ -74,7 +74,7 @@ pub(super) fn check(
         ),
         format!("All {count} seals that the study should have are present and final."),
         format!("The {bills} bills from {period}, recomputed from the sealed energy and the terms, {scope}."),
-        inputs_line(found),
+        inputs_line(&results, found),
         proved.to_owned(),
     ];
     Ok((lines.join("\n"), trusted.is_some()))
@@ -91,7 +91,7 @@ fn check_uncertified(
     let mut lines = vec![
         "NOT CERTIFIED: nothing in these results is certified, and no bill was recomputed.".to_owned(),
         format!("All {files} files match the manifest, and the tables add up."),
-        inputs_line(found),
+        inputs_line(results, found),
         format!(
             "An uncertified manifest can be edited along with the files. Compare its digest with a trusted copy: {}",
             results.digest()
@@ -109,7 +109,15 @@ fn check_uncertified(
     }
 }
 
-fn inputs_line(InputsFound { compared, listed }: InputsFound) -> String {
+fn inputs_line(results: &Results, found: InputsFound) -> String {
+    let files = files_line(found);
+    match results.has_meter_files() {
+        true => files,
+        false => format!("The meter values came from memory, not from files, and were not compared. {files}"),
+    }
+}
+
+fn files_line(InputsFound { compared, listed }: InputsFound) -> String {
     match compared {
         0 if listed == 0 => "The study had no input files.".to_owned(),
         0 => "The input files were not compared: the study's community file is not beside the results, or was changed. --inputs names its folder."

@@ -73,6 +73,7 @@ impl<'a> Group<'a> {
             feeding: (0..community.member.len()).filter(feeds_in).collect(),
             firm_agreements: physical().any(|(_, terms)| terms.share.is_some())
                 || (validity.iter().any(Option::is_some) && is_contested()),
+            has_shortfall: community.sharing.is_some() && energy.iter().any(|energy| energy.shortfall > 0),
             energy_sha256: String::new(),
         };
         Self {
@@ -121,6 +122,7 @@ impl<'a> Group<'a> {
         let names: Vec<&String> = community.member.iter().map(|member| &member.name).collect();
         let mut terms = json!([names, self.setup.contracts, self.setup.co2]);
         if self.record.firm_agreements
+            || self.record.has_shortfall
             || ledger_setup::inexpressible(community).is_some()
             || community.ppa.iter().any(|ppa| ppa.delivery == Delivery::Cfd)
         {

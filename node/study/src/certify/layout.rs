@@ -109,12 +109,16 @@ impl Layout {
             shape: Shape {
                 members: names.enumerate().map(member).collect(),
                 firm_agreements: record.firm_agreements,
-                has_auction: market.is_some(),
-                has_imbalance: market.is_some_and(|market| {
-                    matches!(market.bids, Bids::File(_)) || market.forecast != Forecast::Exact
-                }),
+                has_auction: community.has_market(),
+                has_imbalance: community.terms.trades.is_some()
+                    || market.is_some_and(|market| {
+                        matches!(market.bids, Bids::File(_)) || market.forecast != Forecast::Exact
+                    }),
                 has_pool: community.sharing.is_some()
-                    && (is_partial || market.is_some() || record.firm_agreements),
+                    && (is_partial
+                        || community.has_market()
+                        || record.firm_agreements
+                        || record.has_shortfall),
             },
         }
     }
@@ -259,8 +263,7 @@ impl Layout {
     pub(crate) fn totals(&self, energy: &Energy) -> BTreeMap<String, (i64, i64)> {
         let mut totals = BTreeMap::from([(self.id.clone(), (0, 0))]);
         for part in self.own_parts() {
-            let drawn = if part == "pool" { energy.shortfall } else { 0 };
-            totals.insert(self.own(part), (drawn, 0));
+            totals.insert(self.own(part), (0, 0));
         }
         for (seller, _) in self.agreements().filter(|_| self.shape.firm_agreements) {
             totals.insert(self.of(seller, "trading"), (0, 0));

@@ -35,6 +35,15 @@ impl CommunityError {
         let span = error.span().unwrap_or_default();
         let word = text.get(span.clone()).unwrap_or_default();
         let is_short = !word.contains('\n');
+        let mut message = error.message().to_owned();
+        // These messages quote nothing from the file, and generated text has no line to show.
+        if ["expected a string", "invalid type"]
+            .iter()
+            .any(|start| message.starts_with(start))
+            && let Some(key) = key_at(text, span.start)
+        {
+            message = format!("`{key}`: {message}");
+        }
         Self {
             line: error.span().map(|span| line_at(text, span.start)),
             ..Self::about(
@@ -43,7 +52,7 @@ impl CommunityError {
                 } else {
                     ""
                 },
-                error.message(),
+                message,
             )
         }
     }
@@ -85,6 +94,17 @@ impl CommunityError {
 }
 
 impl std::error::Error for CommunityError {}
+
+/// Returns the key of the value, or the name of the table, that begins at `index`.
+fn key_at(text: &str, index: usize) -> Option<&str> {
+    match text.get(..index)?.trim_end().strip_suffix('=') {
+        Some(before) => before.trim_end().rsplit([' ', '\t', '\n', '{', ',']).next(),
+        None => {
+            let line = text.lines().nth(line_at(text, index) - 1)?.strip_prefix('[')?;
+            line.trim_start_matches('[').split(']').next()
+        }
+    }
+}
 
 fn line_at(text: &str, index: usize) -> usize {
     text.bytes().take(index).filter(|byte| *byte == b'\n').count() + 1

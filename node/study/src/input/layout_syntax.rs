@@ -24,6 +24,23 @@ pub(crate) fn notes(summary: &Report) -> Vec<String> {
     translated.notes()
 }
 
+/// What the reader assumed about a file, a sentence each.
+pub(crate) fn assumptions(file: &str, summary: &Report) -> Vec<String> {
+    // Nearly every file leaves unsaid that it has no counter readings, and its numbers show that.
+    let all = summary
+        .assumed
+        .iter()
+        .filter(|one| options(&one.option) != "counter = true");
+    all.map(|one| {
+        format!(
+            "{file}: assumed that {}; `layout` with {} changes that",
+            one.what,
+            options(&one.option)
+        )
+    })
+    .collect()
+}
+
 fn options(flags: &str) -> String {
     // Columns are given in the layout itself, with headings that may look like options.
     let (flags, columns) = flags.split_once("--layout FILE with ").unwrap_or((flags, ""));

@@ -168,6 +168,15 @@ impl Orders {
         Ok(())
     }
 
+    /// Returns the watt-hours of the largest book.
+    pub(crate) fn largest_book(&self) -> i64 {
+        let books = self.rows.chunk_by(|one, other| one.0 == other.0);
+        books
+            .map(|rows| rows.iter().map(|row| row.2.energy).sum())
+            .max()
+            .unwrap_or(0)
+    }
+
     /// Returns the book of an epoch.
     pub(crate) fn at(&self, epoch: u64) -> impl Iterator<Item = Order> {
         let rows = &self.rows[self.rows.partition_point(|row| row.0 < epoch)..];

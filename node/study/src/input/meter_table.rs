@@ -50,6 +50,15 @@ impl MeterTable {
     /// Reads all meters of some files, as a study reads its members' meters. Paths may have wildcards, `layout` is TOML, and
     /// `time_zone` is for files that specify none.
     pub fn read(patterns: &[PathBuf], layout: &str, time_zone: Option<&str>) -> Result<MeterReading, Error> {
+        Self::read_with_warnings(patterns, layout, time_zone).map(|(reading, _)| reading)
+    }
+
+    /// Like [`Self::read`], and also returns the gaps together with what was assumed.
+    pub fn read_with_warnings(
+        patterns: &[PathBuf],
+        layout: &str,
+        time_zone: Option<&str>,
+    ) -> Result<(MeterReading, Vec<String>), Error> {
         // Refuses an unknown zone.
         Timeline::new(time_zone, 0..0)?;
         let mut layout: meters::Options = toml::from_str(layout)
@@ -87,11 +96,14 @@ impl MeterTable {
             added.map_err(|found| meter_values::conflict_error(&found, &names, &clock))?;
             table.push(id, period.start, &rows);
         }
-        Ok(MeterReading {
+        files.missing = abbreviated(missing);
+        let warnings = files.warnings();
+        let reading = MeterReading {
             table,
             notes: files.notes,
-            missing: abbreviated(missing),
-        })
+            missing: files.missing,
+        };
+        Ok((reading, warnings))
     }
 
     fn push(&mut self, id: &str, first: u64, rows: &[Option<[i64; 2]>]) {

@@ -38,6 +38,8 @@ pub struct MeterValues {
     pub(crate) schedules: Schedules,
     pub(crate) market_files: MarketFiles,
     pub(crate) sources: super::sources::Sources,
+    /// The part of the notes that the files did not state.
+    pub(crate) assumed: Vec<String>,
     /// The first epoch.
     pub first: u64,
     /// The epoch after the last.
@@ -101,12 +103,13 @@ impl MeterValues {
             layout.usual_zone.clone_from(&community.time_zone);
             let (mut part, mut covered) = (Self::default(), Coverage::default());
             let file = part.read_file((path, name), &layout, Some(&wanted), &mut covered);
-            file.map(|file| (file, covered, part.notes))
+            file.map(|file| (file, covered, part))
         })?;
-        for (index, (file, own, notes)) in files.into_iter().enumerate() {
+        for (index, (file, own, part)) in files.into_iter().enumerate() {
             readings.add_file(file, index);
             covered.join(&own);
-            values.notes.extend(notes);
+            values.notes.extend(part.notes);
+            values.assumed.extend(part.assumed);
         }
         let ids: BTreeSet<Arc<str>> = covered.meters().cloned().collect();
         let (mut times, mut taken) = (Vec::new(), BTreeSet::new());
@@ -171,11 +174,25 @@ impl MeterValues {
         folder.clone_into(&mut self.schedules.folder);
         folder.clone_into(&mut self.market_files.folder);
         for block in &community.terms.series {
-            let (series, note) = Series::read(block, community, folder, &self.epochs())?;
+            let (series, note, assumed) = Series::read(block, community, folder, &self.epochs())?;
             self.series.insert(block.name.clone(), series);
             self.notes.push(note);
+            self.assumed.extend(assumed);
         }
         Ok(())
+    }
+
+    /// Returns the gaps, and what was assumed in reading the files.
+    pub fn warnings(&self) -> Vec<String> {
+        let mut all = self.missing.clone();
+        all.extend(self.assumed.iter().take(NAMED).cloned());
+        if self.assumed.len() > NAMED {
+            all.push(format!(
+                "the notes have {} more assumptions",
+                self.assumed.len() - NAMED
+            ));
+        }
+        all
     }
 
     /// Returns a series by its name.
@@ -265,6 +282,7 @@ impl MeterValues {
         covered.join(&summary.covered);
         let mut lines = vec![format!("{name}: {summary}")];
         lines.extend(layout_syntax::notes(&summary));
+        self.assumed.extend(layout_syntax::assumptions(name, &summary));
         if summary.began_anew > 0 {
             lines.push(format!(
                 "a counter was reset {} times; the energy in those intervals is unknown",
@@ -339,7 +357,7 @@ fn name_of(path: &Path) -> String {
 }
 
 /// Lists the first `most` ids and counts the rest.
-pub(super) fn abbreviate(ids: &[&str], most: usize) -> String {
+pub(crate) fn abbreviate(ids: &[&str], most: usize) -> String {
     let named = ids[..ids.len().min(most)].join(", ");
     match ids.len().saturating_sub(most) {
         0 => named,

@@ -165,6 +165,14 @@ pub(crate) enum TextOrNumber {
     Number(f64),
 }
 
+fn missing_unit(number: f64, unit: &str) -> String {
+    if unit == "ct" && number != 0.0 && number.abs() < 1.0 {
+        let cents = (number * 1e6).round() / 1e4;
+        return format!("{number} has no unit: for {number} of the currency per kWh, write \"{cents} ct\"");
+    }
+    format!("{number} has no unit: write \"{number} {unit}\"")
+}
+
 macro_rules! impl_deserialize {
     ($type:ty, $unit:literal, $example:literal) => {
         impl<'de> Deserialize<'de> for $type {
@@ -172,11 +180,7 @@ macro_rules! impl_deserialize {
                 let text = match TextOrNumber::deserialize(deserializer)? {
                     TextOrNumber::Text(text) => text,
                     TextOrNumber::Number(number) if Self::parse(&number.to_string()).is_none() => {
-                        let message = format!(
-                            "{number} has no unit: write {:?}",
-                            format!("{number} {}", $unit)
-                        );
-                        return Err(D::Error::custom(message));
+                        return Err(D::Error::custom(missing_unit(number, $unit)));
                     }
                     TextOrNumber::Number(number) => number.to_string(),
                 };

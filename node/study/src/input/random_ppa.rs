@@ -10,6 +10,15 @@ const STEP: u64 = 1_000;
 impl Community {
     /// Appends the generated agreements to the listed ones. Any of `sellers` may sell to any other member.
     pub(crate) fn add_random_agreements(&mut self, sellers: &[usize]) -> Result<(), CommunityError> {
+        self.draw_agreements(sellers, false)
+    }
+
+    /// Pairs that have an agreement are left out; with `counts_void`, as in results of format 1, even if it is for no energy.
+    pub(crate) fn draw_agreements(
+        &mut self,
+        sellers: &[usize],
+        counts_void: bool,
+    ) -> Result<(), CommunityError> {
         let Some(random) = self.random_ppa.take() else {
             return Ok(());
         };
@@ -20,9 +29,9 @@ impl Community {
             .flat_map(|seller| buyers().map(move |buyer| (*seller, buyer)));
         let is_listed = |(seller, buyer): &(usize, usize)| {
             let parties = (name(*seller), name(*buyer));
-            self.ppa
-                .iter()
-                .any(|ppa| ppa.seller == parties.0 && ppa.buyer == parties.1)
+            self.agreements()
+                .filter(|(ppa, terms)| counts_void || !ppa.is_void(terms))
+                .any(|(ppa, _)| ppa.seller == parties.0 && ppa.buyer == parties.1)
         };
         let mut pairs: Vec<_> = pairs
             .filter(|(seller, buyer)| seller != buyer)

@@ -3,6 +3,7 @@
 //! The meter reader does the parsing, so times and numbers are read exactly as in meter files. It is told that the column is a
 //! power: like a price, a power holds for each quarter-hour of its interval.
 
+use std::io::Read as _;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
@@ -13,6 +14,9 @@ use crate::input::community::Community;
 use crate::input::community::terms::{Measure, SeriesBlock};
 use crate::input::layout_syntax;
 use crate::{CommunityError, Error};
+
+/// This many values in a row, each an hour or half an hour after the last, are a longer interval and not gaps.
+const SHORTEST_RUN: usize = 6;
 
 /// A value for each epoch of a study: millionths of the currency per kWh, or grams per kWh. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -43,19 +47,26 @@ impl Series {
         self.first <= epochs.start && epochs.end <= self.first + self.values.len() as u64
     }
 
-    /// Reads the values of `epochs`, and describes how the file was read.
+    /// Reads the values of `epochs`, and describes how the file was read and what was assumed.
     pub(crate) fn read(
         block: &SeriesBlock,
         community: &Community,
         folder: &Path,
         epochs: &Range<u64>,
-    ) -> Result<(Self, String), Error> {
+    ) -> Result<(Self, String, Vec<String>), Error> {
         let (measure, divisor) = block.measure(&community.currency).ok_or_else(|| {
             CommunityError::about(
                 &block.unit,
                 format!("{:?} is no unit of a price or of CO2", block.unit),
             )
         })?;
+        if let Some(stated) = block.other_unit_in_heading(&community.currency) {
+            let message = format!(
+                "the heading {:?} contradicts unit = {:?}; write unit = {stated:?}, or correct the heading",
+                block.column, block.unit
+            );
+            return Err(CommunityError::about(&block.unit, message).into());
+        }
         let path = folder.join(&block.path);
         let invalid = |rows: u64, line: u64, reason: String| Error::Rows {
             path: path.clone(),
@@ -71,6 +82,15 @@ impl Series {
             layout.stamp = Some(IntervalLabel::Start);
             read = Rows::read(&path, &layout, epochs);
         }
+        let is_complete = matches!(&read, Ok((rows, report)) if rows.is_complete(report));
+        let mut step_changes = false;
+        if !is_complete
+            && layout.step_minutes.is_none()
+            && path.is_file()
+            && let Some(mixed) = Rows::read_mixed_steps(&path, &layout, epochs, &clock)
+        {
+            (read, step_changes) = (Ok(mixed), true);
+        }
         let (rows, mut report) = read.map_err(|error| match error {
             meters::Error::NoTable | meters::Error::NoColumn(_) => {
                 let message = format!(
@@ -82,6 +102,14 @@ impl Series {
             }
             error => Error::File(path.clone(), error),
         })?;
+        // Whole days of another time zone look like ends of intervals.
+        if report.assumed.iter().any(|one| one.option == "--stamp start") && !has_hour_24(&path) {
+            let message = format!(
+                "{}: do the times mark the start or the end of each interval? Give the series layout = {{ stamp = \"start\" }} or {{ stamp = \"end\" }}",
+                path.display()
+            );
+            return Err(CommunityError::about(&block.name, message).into());
+        }
         if let Some(problem) = report.problems.first() {
             return Err(invalid(report.bad_rows, problem.line, problem.reason.clone()));
         }
@@ -111,9 +139,12 @@ impl Series {
         let values: Arc<[i64]> = rows
             .map(|(value, _)| (value.abs() + divisor / 2) / divisor * value.signum())
             .collect();
+        // The results must not depend on where the files are.
+        let name = block.path.file_name().filter(|_| block.path.is_absolute());
+        let name = name.map_or(&*block.path, Path::new).display().to_string();
         let mut note = vec![format!(
             "{}: series {:?} in {}, a value every {} minutes, times in {}",
-            block.path.display(),
+            name,
             block.name,
             block.unit,
             report.step / 60,
@@ -125,11 +156,29 @@ impl Series {
                     .to_owned(),
             );
         }
+        if step_changes {
+            note.push(
+                "where the rows are regularly an hour or half an hour apart, each value holds that long"
+                    .to_owned(),
+            );
+        }
+        let mut assumed = layout_syntax::assumptions(&name, &report);
+        assumed.extend(note[1..].iter().map(|what| format!("{name}: {what}")));
         // The other columns are not meant to be read.
         report.skipped.clear();
         note.extend(layout_syntax::notes(&report));
-        Ok((Self::new(epochs.start, values), note.join("; ")))
+        Ok((Self::new(epochs.start, values), note.join("; "), assumed))
     }
+}
+
+/// Whether the beginning of a file has the time 24:00, which only ends an interval.
+fn has_hour_24(path: &Path) -> bool {
+    let mut head = Vec::new();
+    let read = crate::digest::open(path).and_then(|file| file.take(1 << 16).read_to_end(&mut head));
+    read.is_ok()
+        && head
+            .windows(6)
+            .any(|text| text[0] != b':' && text.ends_with(b"24:00"))
 }
 
 /// Returns the layout under which the reader's watt-hours are millionths of the series' unit.
@@ -183,6 +232,47 @@ impl Rows {
         );
         let report = meters::read_report(&name, input, layout, &mut |value| rows.add(&value))?;
         Ok((rows, report))
+    }
+
+    fn is_complete(&self, report: &Report) -> bool {
+        report.problems.is_empty() && self.repeated.is_none() && self.gap().is_none()
+    }
+
+    /// Reads a file whose interval changes, and returns it if that covers `epochs`.
+    fn read_mixed_steps(
+        path: &Path,
+        layout: &meters::Options,
+        epochs: &Range<u64>,
+        clock: &Clock,
+    ) -> Option<(Self, Report)> {
+        let mut layout = layout.clone();
+        layout.step_minutes = Some(15);
+        let margin = 4 * SHORTEST_RUN as u64;
+        let wider = epochs.start.saturating_sub(margin)..epochs.end + margin;
+        let (mut rows, report) = Self::read(path, &layout, &wider).ok()?;
+        rows.hold(4, clock);
+        rows.hold(2, clock);
+        rows.values.truncate((epochs.end - wider.start) as usize);
+        rows.values.drain(..(epochs.start - wider.start) as usize);
+        rows.epochs = epochs.clone();
+        rows.is_complete(&report).then_some((rows, report))
+    }
+
+    /// Extends each value to `step` quarter-hours, where adjacent lines are regularly that far apart.
+    fn hold(&mut self, step: usize, clock: &Clock) {
+        let begins_interval = |index: usize| {
+            usize::from(clock.at(self.epochs.start + index as u64).minute().unsigned_abs()) % (15 * step) == 0
+        };
+        let windows = self.values.windows(step).enumerate();
+        let starts: Vec<(usize, u64)> = windows
+            .filter(|(index, values)| values[1..].iter().all(Option::is_none) && begins_interval(*index))
+            .filter_map(|(index, values)| Some((index, values[0]?.1)))
+            .collect();
+        let runs = starts.chunk_by(|one, next| next.0 == one.0 + step && next.1.abs_diff(one.1) == 1);
+        for (start, _) in runs.filter(|run| run.len() >= SHORTEST_RUN).flatten() {
+            let value = self.values[*start];
+            self.values[*start..start + step].fill(value);
+        }
     }
 
     fn add(&mut self, value: &meters::Value) {

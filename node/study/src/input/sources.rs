@@ -6,15 +6,12 @@ use std::sync::{Arc, LazyLock};
 
 use serde::{Deserialize, Serialize};
 
-use crate::input::community::Community;
-use crate::input::community::battery::Control;
-use crate::input::community::market::{Bids, Forecast};
 use crate::{Error, digest};
 
 /// A file that a study has read.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct InputFile {
-    /// `meters`, `series`, `schedule`, `bids` or `forecast`.
+    /// `meters`, `series`, `schedule`, `bids`, `forecast` or `trades`.
     pub(crate) kind: String,
     /// Relative to the community file, unless that names it by an absolute path.
     pub(crate) path: String,
@@ -33,6 +30,8 @@ pub(crate) struct Sources {
     pub(crate) terms: Option<String>,
     /// The name of the community file, if the terms came from one.
     pub(crate) terms_file: Option<String>,
+    /// Temporary input files, which are copied into the results.
+    pub(crate) attached: BTreeSet<PathBuf>,
     meter_files: Option<Arc<Pending>>,
     other_files: Option<Arc<Pending>>,
 }
@@ -45,30 +44,8 @@ impl Sources {
 
     /// Records the terms, and starts hashing the other files that the variants name. Both replace those of an earlier study of the
     /// same meter values.
-    pub(crate) fn add_terms<'a>(
-        &mut self,
-        text: &str,
-        folder: &Path,
-        variants: impl Iterator<Item = &'a Community>,
-    ) {
+    pub(crate) fn add_terms(&mut self, text: &str, folder: &Path, files: BTreeSet<(&'static str, PathBuf)>) {
         (self.terms, self.terms_file) = (Some(text.to_owned()), None);
-        let mut files = BTreeSet::new();
-        for terms in variants.map(|community| &community.terms) {
-            files.extend(terms.series.iter().map(|block| ("series", &block.path)));
-            for block in &terms.batteries {
-                if let Control::Schedule(path) = &block.control {
-                    files.insert(("schedule", path));
-                }
-            }
-            if let Some(market) = &terms.market {
-                if let Bids::File(path) = &market.bids {
-                    files.insert(("bids", path));
-                }
-                if let Forecast::File(path) = &market.forecast {
-                    files.insert(("forecast", path));
-                }
-            }
-        }
         let files = files.into_iter().map(|(kind, path)| (kind, folder.join(path)));
         self.other_files = Self::start(folder, files.collect());
     }

@@ -1,6 +1,8 @@
 //! Expands a community file into its variants: the baseline, the file as written, each `[[variant]]` and their sweep
 //! combinations.
 
+use std::collections::BTreeMap;
+
 use toml::{Table, Value};
 
 use crate::input::community::Community;
@@ -17,14 +19,64 @@ pub struct Variant {
     pub community: Community,
 }
 
+impl Variant {
+    /// Returns the variant's name before the sweep, and each swept path with its value.
+    pub fn sweep_values(&self) -> (&str, &[(String, String)]) {
+        match &self.community.sweep_point {
+            Some(point) => (&point.base, &point.values),
+            None => (&self.name, &[]),
+        }
+    }
+}
+
 /// The variant that the others are compared with.
 pub const BASELINE: &str = "no community";
 
 /// The community as its file describes it.
 const AS_AGREED: &str = "as agreed";
 
+/// What a variant or a sweep can remove with `false`.
+const REMOVABLE: [&str; 7] = [
+    "sharing",
+    "market",
+    "trades",
+    "fairness",
+    "random_ppa",
+    "ppa",
+    "battery",
+];
+
 /// Reads a community's file: the baseline, the community as described, and its variants.
 pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
+    let variants = expand(text, no_empty_blocks)?;
+    for variant in &variants {
+        variant.community.check_time_zone()?;
+    }
+    Ok(variants)
+}
+
+/// Like [`read`], for the terms of certified results. It accepts the misleading terms that release 0.2.0 did.
+pub(crate) fn read_certified(text: &str) -> Result<Vec<Variant>, Error> {
+    expand(text, |_| Ok(()))
+}
+
+fn no_empty_blocks(change: &Table) -> Result<(), CommunityError> {
+    let is_empty = |key: &&str| {
+        change
+            .get(*key)
+            .and_then(Value::as_table)
+            .is_some_and(Table::is_empty)
+    };
+    match REMOVABLE.into_iter().find(is_empty) {
+        Some(key) => Err(CommunityError::about(
+            key,
+            format!("an empty `{key}` changes nothing; to remove it from a variant, write {key} = false"),
+        )),
+        None => Ok(()),
+    }
+}
+
+fn expand(text: &str, check_change: fn(&Table) -> Result<(), CommunityError>) -> Result<Vec<Variant>, Error> {
     let parsed = |error: toml::de::Error| CommunityError::from_toml(&error, text);
     let mut file: Table = toml::from_str(text).map_err(parsed)?;
     let changes = take_list(&mut file, "variant")?;
@@ -61,6 +113,7 @@ pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
             return Err(invalid(CommunityError::about(&name, message)).into());
         }
         same_meters(&described, &change).map_err(invalid)?;
+        check_change(&change).map_err(invalid)?;
         let mut changed = file.clone();
         merge(&mut changed, change);
         community(&changed, &name, &described).map_err(invalid)?;
@@ -108,7 +161,11 @@ fn same_meters(described: &Community, change: &Table) -> Result<(), CommunityErr
 }
 
 fn community(file: &Table, name: &str, described: &Community) -> Result<Community, CommunityError> {
-    let text = toml::to_string(file).map_err(|error| CommunityError::new(error.to_string()))?;
+    let is_kept = |(key, value): &(&String, &Value)| {
+        value.as_bool() != Some(false) || !REMOVABLE.contains(&key.as_str())
+    };
+    let kept: BTreeMap<_, _> = file.iter().filter(is_kept).collect();
+    let text = toml::to_string(&kept).map_err(|error| CommunityError::new(error.to_string()))?;
     let read: Result<Community, _> = toml::from_str(&text);
     let read = read.map_err(|error| CommunityError::from_toml(&error, &text).within(name))?;
     read.check().map_err(|error| error.within(name))?;
@@ -156,8 +213,10 @@ fn take_list(file: &mut Table, key: &str) -> Result<Vec<Table>, Error> {
 fn merge(file: &mut Table, change: Table) {
     for (key, new) in change {
         match (file.get_mut(&key), new) {
-            // The keys of `bids` are alternatives.
-            (Some(Value::Table(old)), Value::Table(new)) if key != "bids" => merge(old, new),
+            // The keys of `bids` and `trades` are alternatives.
+            (Some(Value::Table(old)), Value::Table(new)) if key != "bids" && key != "trades" => {
+                merge(old, new)
+            }
             (Some(Value::Array(old)), Value::Array(new))
                 if !new.is_empty() && new.iter().all(|one| one.get("name").is_some()) =>
             {

@@ -9,13 +9,15 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::used_series;
+use super::{used_series, used_trades};
 use crate::digest::{self, Hasher};
+use crate::input::community::trades::USED_TABLE;
 use crate::input::sources::InputFile;
 use crate::{Error, Study};
 
 pub(crate) const FILE: &str = "manifest.json";
-pub(crate) const FORMAT: u32 = 1;
+/// Results of format 1 round the sellers' parts of shared energy in another way.
+pub(crate) const FORMAT: u32 = 2;
 pub(crate) const TERMS: &str = "used_terms.toml";
 pub(crate) const REPORT: &str = "report.html";
 /// A table, and a CSV file, that only certified results have.
@@ -68,6 +70,9 @@ pub(crate) struct GroupRecord {
     pub(crate) feeding: Vec<usize>,
     /// Whether agreements are booked as firm deliveries of the study's quantities.
     pub(crate) firm_agreements: bool,
+    /// Whether a firm seller lacks energy, which must not be taken from what the others share.
+    #[serde(default)]
+    pub(crate) has_shortfall: bool,
     /// The digest of all quantities that the seals must show.
     pub(crate) energy_sha256: String,
 }
@@ -94,6 +99,15 @@ impl Manifest {
         }
         if study.variants[0].0.community.terms.results.member_quarters && !manifest.epochs.is_empty() {
             manifest.add_table(folder, "member_quarters")?;
+        }
+        if used_trades::exists(study) {
+            manifest.add_table(folder, USED_TABLE)?;
+        }
+        for path in &sources.attached {
+            let name = path.file_name().unwrap_or_default();
+            let copied = std::fs::read(path).and_then(|bytes| std::fs::write(folder.join(name), bytes));
+            copied.map_err(|error| Error::File(folder.join(name), error.into()))?;
+            manifest.add(folder, &name.to_string_lossy())?;
         }
         manifest.add(folder, REPORT)?;
         if let Some(text) = &sources.terms {
@@ -158,6 +172,10 @@ pub(crate) fn meter_values_digest(study: &Study) -> String {
 
 /// Removes the manifest of an earlier run, and the files that only some runs write.
 pub(crate) fn remove(folder: &Path) -> Result<(), Error> {
+    // Beside a saved study, the same table is an input.
+    if read(folder, FILE).is_ok_and(|text| text.contains(USED_TABLE)) {
+        crate::table::remove(folder, USED_TABLE)?;
+    }
     for name in [FILE, TERMS, used_series::FILE, ORDERS] {
         let path = folder.join(name);
         match std::fs::remove_file(&path) {

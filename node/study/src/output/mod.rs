@@ -7,3 +7,4 @@ pub(crate) mod report;
 mod report_periods;
 pub(crate) mod tables;
 pub(crate) mod used_series;
+mod used_trades;

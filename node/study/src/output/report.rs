@@ -117,17 +117,21 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
                 })
             });
         Ok(json!({
-            "over_time": over_time, "fairness": fairness(&details.members),
+            "variant": index, "over_time": over_time, "fairness": fairness(&details.members),
             "flows": flows(variant, outcome), "days": time_series(by_day, false), "day": time_series(by_time, true),
             "members": members.collect::<Vec<_>>(),
         }))
     };
-    let charts = (0..study.variants.len().min(CHARTED)).map(chart);
+    let cents = |index: &usize| study.variants[*index].1.cents_saved(&study.variants[0].1);
+    let headline = (1..study.variants.len()).rev().max_by_key(cents).unwrap_or(0);
+    let charts = (0..study.variants.len())
+        .filter(|index| *index < CHARTED || *index == headline)
+        .map(chart);
     let charts = charts.collect::<Result<Vec<Value>, Error>>()?;
     Ok(json!({
         "name": community.name, "currency": community.currency, "period": period, "notes": study.values.notes,
         "missing": study.values.missing, "explanations": assessment.notes(), "tariffs_differ": assessment.tariffs_differ(),
-        "variants": variants, "charts": charts, "periods": periods.into_json(),
+        "variants": variants, "charts": charts, "periods": periods.into_json(), "headline": headline, "warnings": assessment.warnings(),
     }))
 }
 

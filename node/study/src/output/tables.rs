@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use super::used_trades;
 use crate::details::Details;
 use crate::indicators::{gini, jain, sum};
 use crate::input::tariff::{PriceTable, Prices};
@@ -39,7 +40,8 @@ pub(super) fn emit(assessment: &Assessment, sink: &mut Sink) -> Result<(), Error
     });
     sink("quarters", &mut parts)?;
     failure?;
-    sink("flows", &mut [flows(study)].into_iter())
+    sink("flows", &mut [flows(study)].into_iter())?;
+    used_trades::emit(study, sink)
 }
 
 /// Returns, without rows, the further columns that any variant has for a table.
@@ -244,23 +246,23 @@ fn flows(study: &Study) -> Columns {
     for (variant, outcome) in &study.variants {
         let community = &variant.community;
         let mut by_agreement = vec![(0, 0, 0, 0); community.member.len()];
-        for (ppa, traded) in community.ppa.iter().zip(&outcome.agreements) {
-            rows.push((
-                &variant.name,
-                &ppa.seller,
-                &ppa.buyer,
-                traded.energy,
-                traded.value,
-            ));
-            if let (Some(seller), Some(buyer)) = (
-                community.member_index(&ppa.seller),
-                community.member_index(&ppa.buyer),
-            ) {
-                by_agreement[seller].0 += traded.energy;
-                by_agreement[seller].1 += traded.value;
-                by_agreement[buyer].2 += traded.energy;
-                by_agreement[buyer].3 += traded.value;
-            }
+        let agreements = community
+            .ppa
+            .iter()
+            .zip(&outcome.agreements)
+            .filter_map(|(ppa, traded)| {
+                let parties = community
+                    .member_index(&ppa.seller)
+                    .zip(community.member_index(&ppa.buyer));
+                Some((parties?, *traded))
+            });
+        for ((seller, buyer), traded) in agreements.chain(used_trades::by_pair(community)) {
+            let [from, to] = [seller, buyer].map(|member| &community.member[member].name);
+            rows.push((&variant.name, from, to, traded.energy, traded.value));
+            by_agreement[seller].0 += traded.energy;
+            by_agreement[seller].1 += traded.value;
+            by_agreement[buyer].2 += traded.energy;
+            by_agreement[buyer].3 += traded.value;
         }
         for ((member, account), ppas) in community.member.iter().zip(&outcome.accounts).zip(by_agreement) {
             rows.push((

@@ -5,7 +5,7 @@ use market::auction::Clearing;
 use crate::details::Details;
 use crate::table::Column;
 
-/// Empty for a community without an auction.
+/// Empty for a community without an auction or a table of trades.
 #[derive(Clone, Default)]
 pub(crate) struct AuctionResults {
     /// By quarter-hour.
@@ -13,6 +13,7 @@ pub(crate) struct AuctionResults {
     /// By quarter-hour, in the currency per kWh.
     prices: Vec<Option<f64>>,
     surplus: i64,
+    is_table: bool,
     /// Watt-hours of deviations that were settled with the supplier, in both directions.
     pub(super) imbalance: i64,
 }
@@ -22,6 +23,13 @@ impl AuctionResults {
         self.volumes.push(clearing.volume);
         self.prices.push(clearing.price.map(|price| price as f64 / 1e6));
         self.surplus += clearing.surplus;
+    }
+
+    pub(super) fn record_trades(&mut self, volume: i64, paid: i64) {
+        self.is_table = true;
+        self.volumes.push(volume);
+        self.prices
+            .push((volume > 0).then(|| paid as f64 / volume as f64 / 1e3));
     }
 
     /// Returns the volume and the price of the latest auction.
@@ -37,6 +45,7 @@ impl AuctionResults {
         self.volumes.extend(later.volumes);
         self.prices.extend(later.prices);
         self.surplus += later.surplus;
+        self.is_table |= later.is_table;
         self.imbalance += later.imbalance;
     }
 
@@ -44,14 +53,18 @@ impl AuctionResults {
         if self.volumes.is_empty() {
             return;
         }
+        let (volume, price) = match self.is_table {
+            true => ("trades_wh", "trades_price"),
+            false => ("auction_wh", "auction_price"),
+        };
         details.variant.extend([
-            ("auction_wh", Column::Whole(vec![self.volumes.iter().sum()])),
+            (volume, Column::Whole(vec![self.volumes.iter().sum()])),
             ("imbalance_wh", Column::Whole(vec![self.imbalance])),
             ("market_surplus", Column::money([self.surplus])),
         ]);
         details.quarters.extend([
-            ("auction_wh", Column::Whole(self.volumes)),
-            ("auction_price", Column::Real(self.prices)),
+            (volume, Column::Whole(self.volumes)),
+            (price, Column::Real(self.prices)),
         ]);
         if self.surplus != 0 {
             let note = "pay-as-bid: the market keeps the difference between bids and offers (`market_surplus`); it is no part of the \

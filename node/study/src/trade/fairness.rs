@@ -7,15 +7,21 @@ use super::outcome::Outcome;
 use super::quarter::Quarter;
 use crate::CommunityError;
 use crate::details::Details;
-use crate::input::community::Community;
 use crate::input::community::fairness::Method;
+use crate::input::community::{Community, Sharing, SharingKey, SharingPrice};
+use crate::input::quantity::{Price, Share};
 use crate::input::tariff::cost;
 use crate::table::Column;
 
 /// The most members of a coalition that a note lists.
 const NAMED: usize = 20;
-const ASSUMED: &str = "Fairness: a coalition alone shares all it can, without agreements, fixed keys or an auction. Its members keep \
-                       their net loads, tariffs, monthly fees, dates and participation";
+const ASSUMED: &str = "Fairness: a coalition alone shares all it can by a dynamic key, without agreements or an auction. Its members keep \
+                       their tariffs, monthly fees, dates, participation and battery schedules, except under the control `community`";
+/// The limits for planning batteries for each coalition: of members, and of coalitions × quarter-hours × passes over them.
+const MAX_PLANNED_MEMBERS: usize = 12;
+const MAX_PLANNED_WORK: usize = 100_000_000;
+/// How often each kind of battery is planned if there are several.
+const PASSES_PER_KIND: usize = 35;
 
 /// Assesses one variant after another. Consecutive variants with the same game share its analysis.
 #[derive(Default)]
@@ -36,15 +42,43 @@ impl Fairness {
             return Ok(None);
         };
         let refused = |error| refusal(error, community);
-        let (game, method) = (game(community, inputs)?, block.shapley);
-        let known = self.last.take().filter(|last| last.0 == game && last.1 == method);
-        let threads = std::thread::available_parallelism().map_or(1, usize::from);
-        let analysis = match (known, method) {
-            (Some((.., analysis)), _) => Ok(analysis),
-            (None, Method::Exact) => game.exact(threads),
-            (None, Method::Sampled(sampling)) => game.sample(sampling.samples, sampling.seed, threads),
+        if community
+            .terms
+            .trades
+            .iter()
+            .flat_map(|table| table.rows.iter())
+            .any(|trade| trade.fee.is_some())
+        {
+            details.warnings.push(
+                "the fairness figures are left out, because the `fee` of a coalition's trades is unknown"
+                    .to_owned(),
+            );
+            return Ok(None);
+        }
+        let planned;
+        let (analysis, method) = match community
+            .terms
+            .batteries
+            .iter()
+            .filter(|block| block.serves_community())
+            .count()
+        {
+            0 => (
+                self.analyse(game(community, inputs)?, block.shapley)
+                    .map_err(refused)?,
+                block.shapley,
+            ),
+            kinds if can_plan_coalitions(community.member.len(), kinds, outcome.quarters.len()) => {
+                planned = plan_coalitions(community, inputs)?;
+                (&planned, Method::Exact)
+            }
+            _ => {
+                let warning = "the fairness figures are left out, because there are too many coalitions to plan the batteries for each; \
+                               use control = \"own-bill\", fewer members or a shorter period";
+                details.warnings.push(warning.to_owned());
+                return Ok(None);
+            }
         };
-        let (.., analysis) = self.last.insert((game, method, analysis.map_err(refused)?));
         let bills: Vec<i64> = outcome.accounts.iter().map(|account| account.bill).collect();
         // Bills are rounded in every quarter-hour, and a coalition's cost only once.
         let tolerance = 2 * (bills.len() + community.ppa.len()) as u64 * outcome.quarters.len() as u64;
@@ -55,6 +89,43 @@ impl Fairness {
         let excess = (excess.unsigned_abs() > tolerance).then_some(excess);
         Ok(Some(note(community, method, &assessment, excess)))
     }
+
+    fn analyse(&mut self, game: Game, method: Method) -> Result<&Analysis, Error> {
+        let known = self.last.take().filter(|last| last.0 == game && last.1 == method);
+        let threads = std::thread::available_parallelism().map_or(1, usize::from);
+        let analysis = match (known, method) {
+            (Some((.., analysis)), _) => analysis,
+            (None, Method::Exact) => game.exact(threads)?,
+            (None, Method::Sampled(sampling)) => game.sample(sampling.samples, sampling.seed, threads)?,
+        };
+        Ok(&self.last.insert((game, method, analysis)).2)
+    }
+}
+
+fn can_plan_coalitions(members: usize, kinds: usize, quarters: usize) -> bool {
+    let passes = members + if kinds > 1 { kinds * PASSES_PER_KIND } else { 0 };
+    members <= MAX_PLANNED_MEMBERS && passes.saturating_mul(quarters) <= MAX_PLANNED_WORK >> members
+}
+
+/// Analyses the game in which each coalition plans its batteries for itself.
+fn plan_coalitions(community: &Community, inputs: &Inputs) -> Result<Analysis, CommunityError> {
+    let (count, mut alone, mut costs) = (community.member.len(), community.without_trading(), vec![0]);
+    alone.sharing = Some(Sharing {
+        key: SharingKey::Dynamic,
+        price: SharingPrice::Agreed(Price(0)),
+        shares: Default::default(),
+        first: Vec::new(),
+    });
+    for coalition in 1..1_usize << count {
+        let (members, others): (Vec<usize>, Vec<usize>) =
+            (0..count).partition(|member| coalition >> member & 1 == 1);
+        alone.terms.members.clone_from(&community.terms.members);
+        for other in others {
+            alone.terms.members[other].participation = Some(Share(0));
+        }
+        costs.push(game(&alone, inputs)?.cost(&members));
+    }
+    Analysis::from_costs(count, &costs).map_err(|error| refusal(error, community))
 }
 
 /// Trades the variant again, and builds the game from the net loads that its metering gives.
@@ -80,7 +151,7 @@ fn game(community: &Community, inputs: &Inputs) -> Result<Game, CommunityError> 
                 shared: prices.within,
             }
         };
-        added = added.and_then(|()| game.add_step(&net, prices));
+        added = added.and_then(|()| game.add_step_pro_rata(&net, prices));
     };
     let totals = inputs
         .market(community)?
@@ -94,9 +165,6 @@ fn game(community: &Community, inputs: &Inputs) -> Result<Game, CommunityError> 
 fn refusal(error: Error, community: &Community) -> CommunityError {
     let name = |member: usize| &community.member[member].name;
     let message = match error {
-        Error::DifferentTariffs(one, other) => {
-            format!("{} and {} have different prices. {error}", name(one), name(other))
-        }
         Error::OutOfRange(member) => format!("{}: {error}", name(member)),
         _ => error.to_string(),
     };

@@ -7,7 +7,7 @@ use super::agreements::Agreements;
 use super::auction::Auction;
 use super::batteries::Plan;
 use super::coverage::CoverageBuffers;
-use super::quarter::Quarter;
+use super::quarter::{Position, Quarter};
 use super::sharing::Sharing;
 use super::totals::Totals;
 use super::{metering, supplier};
@@ -26,7 +26,7 @@ pub(crate) struct Market {
     pub(crate) batteries: Arc<Plan>,
     agreements: Option<Agreements>,
     pub(super) auction: Option<Auction>,
-    sharing: Option<Sharing>,
+    pub(super) sharing: Option<Sharing>,
     coverage: CoverageBuffers,
     has_trades: bool,
     /// Since the last [`Self::take`].
@@ -70,8 +70,8 @@ impl Market {
         &self.quarter.table
     }
 
-    /// Trades one epoch of the timeline. `row` has the watt-hours that each member used and produced.
-    pub(crate) fn step(&mut self, epoch: u64, row: &[(u32, u32)]) {
+    /// Runs the stages before the auction.
+    fn serve_agreements(&mut self, epoch: u64, row: &[(u32, u32)]) {
         let (quarter, totals) = (&mut self.quarter, &mut self.totals);
         quarter.begin(epoch);
         metering::read(row, quarter, totals);
@@ -79,8 +79,29 @@ impl Market {
         if let Some(agreements) = &mut self.agreements {
             agreements.serve(quarter, totals);
         }
+    }
+
+    /// Returns the members' positions after agreements. It discards the totals, so [take](Self::take) them first.
+    pub(super) fn preview(&mut self, epoch: u64, row: &[(u32, u32)]) -> &[Position] {
+        self.serve_agreements(epoch, row);
+        self.take();
+        &self.quarter.members
+    }
+
+    /// Returns the need, or the surplus if negative, that each member brings to the market. It discards the totals.
+    pub(crate) fn open_positions(&mut self, epoch: u64, row: &[(u32, u32)]) -> Vec<i64> {
+        self.preview(epoch, row)
+            .iter()
+            .map(|member| member.pooled(member.open()))
+            .collect()
+    }
+
+    /// Trades one epoch of the timeline. `row` has the watt-hours that each member used and produced.
+    pub(crate) fn step(&mut self, epoch: u64, row: &[(u32, u32)]) {
+        self.serve_agreements(epoch, row);
+        let (quarter, totals) = (&mut self.quarter, &mut self.totals);
         if let Some(auction) = &mut self.auction {
-            auction.clear(quarter, totals);
+            auction.clear(quarter, row, totals);
         }
         if let Some(sharing) = &mut self.sharing {
             sharing.share(quarter, totals);

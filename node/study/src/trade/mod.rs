@@ -69,16 +69,43 @@ impl<'a> Inputs<'a> {
             community,
             self.values,
             &prices,
-            self.energy + batteries.throughput(),
+            self.energy
+                + batteries
+                    .throughput()
+                    .max(batteries.fallback.as_ref().map_or(0, |plan| plan.throughput())),
         )?;
-        let ages: Vec<u64> = (0..).take(community.ppa.len()).collect();
+        let ages = community.agreement_ages();
         let mut market = Market::new(community, self.values, prices, &ages)?;
         market.batteries = batteries;
+        if let Some(fallback) = &market.batteries.fallback {
+            let mut other = market.clone();
+            other.batteries = Arc::clone(fallback);
+            if self.trade(&other).outcome.bill() < self.trade(&market).outcome.bill() {
+                return Ok(other);
+            }
+        }
         Ok(market)
+    }
+
+    /// Trades all epochs, in parallel.
+    fn trade(&self, market: &Market) -> totals::Totals {
+        let threads = std::thread::available_parallelism().map_or(1, usize::from);
+        let mut totals = market.clone().take();
+        std::thread::scope(|scope| {
+            let start = |epochs: Range<u64>| {
+                let mut market = market.clone();
+                scope.spawn(move || market.run(self.values, epochs))
+            };
+            let parts: Vec<_> = self.timeline.split(threads).into_iter().map(start).collect();
+            for part in parts {
+                totals.add(part.join().expect("a simulation thread panicked"));
+            }
+        });
+        totals
     }
 }
 
-/// Simulates each epoch separately. `ages` are those of the agreements that deliver energy.
+/// Simulates each epoch as a ledger with a [`crate::LedgerSetup`] seals it. `ages` are those of the agreements that deliver energy.
 pub(crate) fn each(
     community: &Community,
     values: &MeterValues,
@@ -92,6 +119,9 @@ pub(crate) fn each(
         PriceTable::new(community, values, &timeline)?,
         ages,
     )?;
+    if let Some(sharing) = &mut market.sharing {
+        sharing.deducts_shortfall = true;
+    }
     Ok(epochs
         .map(|epoch| market.run(values, epoch..epoch + 1).outcome)
         .collect())
@@ -99,20 +129,8 @@ pub(crate) fn each(
 
 /// Simulates all epochs, in parallel.
 pub(crate) fn run(community: &Community, inputs: &Inputs) -> Result<(Outcome, Details), CommunityError> {
-    let mut market = inputs.market(community)?;
-    let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    let mut totals = market.take();
-    std::thread::scope(|scope| {
-        let start = |epochs: Range<u64>| {
-            let mut market = market.clone();
-            scope.spawn(move || market.run(inputs.values, epochs))
-        };
-        let parts: Vec<_> = inputs.timeline.split(threads).into_iter().map(start).collect();
-        for part in parts {
-            totals.add(part.join().expect("a simulation thread panicked"));
-        }
-    });
-    let (outcome, mut details) = totals.finish(market.prices());
+    let market = inputs.market(community)?;
+    let (outcome, mut details) = inputs.trade(&market).finish(market.prices());
     market.batteries.report(community, &mut details);
     details.notes.extend(metering::note(community));
     Ok((outcome, details))

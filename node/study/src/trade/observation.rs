@@ -38,7 +38,7 @@ pub(crate) struct Energy {
     pub(crate) members: Vec<MemberEnergy>,
     /// By agreement, without contracts for difference.
     pub(crate) agreements: Vec<i64>,
-    /// What firm sellers lack, which reduces the surplus that is shared.
+    /// What firm sellers have sold beyond their feed-in.
     pub(crate) shortfall: i64,
 }
 
@@ -100,7 +100,7 @@ pub(crate) fn observe_market(
         for (number, (member, (bought, sold))) in positions.iter().zip(traded).enumerate() {
             let (from_grid, to_grid) = member.grid();
             let deviation = auction.map_or(0, |(_, deviations)| deviations[number]);
-            now.shortfall += member.pooled((sold - member.offers).max(0));
+            now.shortfall += (sold - member.offers).max(0);
             now.members.push(MemberEnergy {
                 drawn: member.needs,
                 fed_in: member.offers,

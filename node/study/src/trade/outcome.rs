@@ -95,6 +95,16 @@ impl Account {
 }
 
 impl Outcome {
+    /// Returns the saving in hundredths of the currency, by which the report ranks variants.
+    pub(crate) fn cents_saved(&self, baseline: &Self) -> i64 {
+        (baseline.bill() - self.bill() + 5_000).div_euclid(10_000)
+    }
+
+    /// Returns the sum of all bills.
+    pub(crate) fn bill(&self) -> i64 {
+        self.accounts.iter().map(|account| account.bill).sum()
+    }
+
     /// Adds what came after.
     pub(crate) fn add(&mut self, later: Self) {
         self.quarters.extend(later.quarters);

@@ -91,9 +91,19 @@ impl Position {
         (self.needs - self.bought).max(0)
     }
 
+    /// Returns the surplus after agreements, or what a firm seller lacks if negative.
+    pub(super) fn balance(&self) -> i64 {
+        self.offers - self.sold + (self.bought - self.needs).max(0)
+    }
+
     /// Returns the surplus after agreements. A firm seller's shortfall comes from the grid.
     pub(super) fn left(&self) -> i64 {
-        (self.offers - self.sold).max(0) + (self.bought - self.needs).max(0)
+        self.balance().max(0)
+    }
+
+    /// Returns the need after agreements, or the surplus if negative.
+    pub(super) fn open(&self) -> i64 {
+        self.unmet() - self.left()
     }
 
     /// Returns the part of an amount that takes part in sharing.

@@ -1,5 +1,7 @@
 //! The stage that shares the surplus that agreements left. Sellers contribute and are paid in proportion to their surplus.
 
+use allocation::apportion;
+
 use super::pool::Pool;
 use super::quarter::{Position, Quarter, up_to};
 use super::totals::Totals;
@@ -13,6 +15,12 @@ pub(super) struct Sharing {
     pools: Vec<Pool>,
     price: SharingPrice,
     has_vat: bool,
+    /// Whether what firm sellers lack reduces the surplus, as in a ledger in which they feed the sharing group directly.
+    pub(super) deducts_shortfall: bool,
+    /// The members with a surplus, their surplus, and the part of it that is shared.
+    sellers: Vec<usize>,
+    offers: Vec<i64>,
+    parts: Vec<i64>,
 }
 
 impl Sharing {
@@ -22,16 +30,31 @@ impl Sharing {
             price: community.sharing.as_ref()?.price,
             pools: Pool::all(community),
             has_vat: community.terms.sharing_vat,
+            deducts_shortfall: false,
+            sellers: Vec::new(),
+            offers: Vec::new(),
+            parts: Vec::new(),
         })
     }
 
     pub(super) fn share(&mut self, quarter: &mut Quarter, totals: &mut Totals) {
-        let (mut offered, mut shortfall) = (0, 0);
-        for member in &quarter.members {
-            offered += member.pool_offer();
-            // As in the ledger, what a firm seller lacks reduces the surplus of the group.
-            shortfall += member.pooled((member.sold - member.offers).max(0));
+        self.sellers.clear();
+        self.offers.clear();
+        for (index, member) in quarter.members.iter().enumerate() {
+            if let offer @ 1.. = member.pool_offer() {
+                self.sellers.push(index);
+                self.offers.push(offer);
+            }
         }
+        let offered: i64 = self.offers.iter().sum();
+        let shortfall: i64 = match self.deducts_shortfall {
+            true => quarter
+                .members
+                .iter()
+                .map(|member| (-member.balance()).max(0))
+                .sum(),
+            false => 0,
+        };
         let mut shared = 0;
         if offered > shortfall {
             for pool in &mut self.pools {
@@ -46,15 +69,18 @@ impl Sharing {
         totals
             .sharing_prices
             .push(Some(paid as f64 / shared as f64 / 1e3));
-        let (mut sum, mut given, mut received) = (0, 0, 0);
-        let members = quarter.members.iter_mut().zip(&mut totals.outcome.accounts);
-        for (member, account) in members.filter(|(member, _)| member.pool_offer() > 0) {
-            sum += member.pool_offer();
-            let until = up_to(shared, sum, offered);
-            member.given = until - given;
-            given = until;
-            let until = up_to(paid, sum, offered);
-            account.receive(until - received);
+        let parts = if shared == offered {
+            &self.offers
+        } else {
+            apportion(shared, &self.offers, quarter.epoch, &mut self.parts);
+            &self.parts
+        };
+        let (mut given, mut received) = (0, 0);
+        for (seller, part) in self.sellers.iter().zip(parts) {
+            quarter.members[*seller].given = *part;
+            given += part;
+            let until = up_to(paid, given, shared);
+            totals.outcome.accounts[*seller].receive(until - received);
             received = until;
         }
     }

@@ -66,6 +66,8 @@ pub(crate) struct Billing<'a> {
     bills: Vec<Bill>,
     /// Whether the seals may lack a member's fill, which is then not billed.
     pub(crate) is_provisional: bool,
+    /// Whether sellers' parts are rounded as in results of format 1.
+    pub(crate) rounds_in_member_order: bool,
 }
 
 /// Returns `amount × part / whole`, rounded down.
@@ -113,6 +115,7 @@ impl<'a> Billing<'a> {
             pooled: [vec![(0, 0); count], vec![(0, 0); count]],
             bills: vec![Bill::default(); count],
             is_provisional: false,
+            rounds_in_member_order: false,
         })
     }
 
@@ -127,6 +130,7 @@ impl<'a> Billing<'a> {
         let mut trades = vec![Trades::default(); self.bills.len()];
         self.agreements(epoch, energy, &mut trades);
         self.auction(epoch, &energy.members, book, &mut trades)?;
+        self.table(epoch, &energy.members, &mut trades)?;
         self.sharing(epoch, &energy.members, &mut trades)?;
         let mut sums = [0; 3];
         for (index, (member, trades)) in energy.members.iter().zip(&trades).enumerate() {
@@ -235,6 +239,44 @@ impl<'a> Billing<'a> {
         Ok(())
     }
 
+    /// Bills the rows of `[trades]`. Each member's purchases less its sales must be the sealed ones.
+    fn table(&self, epoch: u64, members: &[MemberEnergy], trades: &mut [Trades]) -> Result<(), String> {
+        let Some(table) = &self.community.terms.trades else {
+            return Ok(());
+        };
+        let mut fills = vec![0; members.len()];
+        for row in table.at(epoch) {
+            fills[row.buyer] += row.energy;
+            fills[row.seller] -= row.energy;
+        }
+        if let Some(index) = (0..members.len()).find(|index| members[*index].fill != fills[*index]) {
+            let (name, fill, sealed) = (
+                &self.community.member[index].name,
+                fills[index],
+                members[index].fill,
+            );
+            // A trade has two sides, so none is billed until all are sealed.
+            return match self.is_provisional && sealed == 0 {
+                true => Ok(()),
+                false => Err(format!(
+                    "the trades give {name} {fill} Wh, but {sealed} Wh are sealed"
+                )),
+            };
+        }
+        for row in table.at(epoch) {
+            trades[row.seller].sold += row.energy;
+            trades[row.seller].amount -= value(row.energy, row.price);
+            let buyer = &mut trades[row.buyer];
+            buyer.bought += row.energy;
+            buyer.amount += value(row.energy, row.price);
+            if let Some(fee) = row.fee {
+                buyer.fee_paid += row.energy;
+                buyer.amount += value(row.energy, self.prices.gross(row.buyer).of(fee));
+            }
+        }
+        Ok(())
+    }
+
     fn sharing(&self, epoch: u64, members: &[MemberEnergy], trades: &mut [Trades]) -> Result<(), String> {
         let shared: i64 = members.iter().map(|member| member.shared).sum();
         let Some(sharing) = self.community.sharing.as_ref().filter(|_| shared > 0) else {
@@ -272,11 +314,21 @@ impl<'a> Billing<'a> {
                 net
             });
         }
+        let offers: Vec<i64> = members
+            .iter()
+            .map(|member| -member.pool)
+            .filter(|offer| *offer > 0)
+            .collect();
+        let mut weights = offers.clone();
+        if !self.rounds_in_member_order {
+            apportion(shared, &offers, epoch, &mut weights);
+        }
         // Each seller gets the difference of two running totals, so that nothing is lost to rounding.
-        let mut before = 0;
-        for (member, trades) in members.iter().zip(trades) {
-            let after = before + (-member.pool).max(0);
-            let part = |total: i64| part_of(total, after, offered) - part_of(total, before, offered);
+        let (mut before, whole) = (0, weights.iter().sum());
+        let sellers = members.iter().zip(trades).filter(|(member, _)| member.pool < 0);
+        for ((_, trades), weight) in sellers.zip(weights) {
+            let after = before + weight;
+            let part = |total: i64| part_of(total, after, whole) - part_of(total, before, whole);
             trades.given = part(shared);
             trades.sold += trades.given;
             trades.amount -= i128::from(part(paid));
@@ -289,7 +341,7 @@ impl<'a> Billing<'a> {
     fn imbalance(&self, epoch: u64, member: usize, energy: i64) -> i128 {
         let prices = self.prices.of_member(member, epoch);
         match &self.imbalance[self.prices.tariff_of[member]] {
-            _ if self.community.terms.market.is_none() => 0,
+            _ if !self.community.has_market() => 0,
             [Some(buy), _] if energy > 0 => value(
                 energy,
                 self.prices.gross(member).of(buy.at(epoch)) - prices.energy,

@@ -40,10 +40,10 @@ impl Results {
             ))
         })?;
         let value: serde_json::Value = serde_json::from_str(&text).map_err(|error| failed(&error))?;
-        if value["format"] != manifest::FORMAT {
+        if (1..=manifest::FORMAT).all(|known| value["format"] != known) {
             let format = manifest::FORMAT;
             return Err(failed(&format!(
-                "`format` is {}, and this version reads {format}",
+                "`format` is {}, and this version reads 1 to {format}",
                 value["format"]
             )));
         }
@@ -68,6 +68,11 @@ impl Results {
     pub fn period(&self) -> Option<(&str, bool)> {
         let certified = self.manifest.certified.as_ref()?;
         Some((&certified.period, certified.epochs == self.manifest.epochs))
+    }
+
+    /// Whether the meter values came from files. If a program supplied them, [`Self::check_inputs`] says nothing about them.
+    pub fn has_meter_files(&self) -> bool {
+        self.manifest.inputs.iter().any(|input| input.kind == "meters")
     }
 
     /// Checks the files' digests, and that the tables add up. Returns the number of files.

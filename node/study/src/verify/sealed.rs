@@ -11,8 +11,10 @@ use super::tables;
 use crate::certify::layout::Layout;
 use crate::certify::{MAX_SEALS, OrderRow, Seals};
 use crate::digest::{self, Hasher};
+use crate::input::community::trades::USED_FILE;
 use crate::input::meter_values::MeterValues;
 use crate::input::timeline::Timeline;
+use crate::input::trade_files::{self, TradeCount};
 use crate::input::variant::{self, Variant};
 use crate::output::manifest::{self, Certified, Manifest};
 use crate::output::used_series;
@@ -28,7 +30,7 @@ pub(super) fn check(
     seals: &BTreeMap<u64, Seals>,
 ) -> Result<usize, String> {
     let (epochs, study) = (&certified.epochs, &manifest.epochs);
-    let variants = read_terms(folder, certified)?;
+    let mut variants = read_terms(folder, certified, manifest.format)?;
     let mut numbers: Vec<usize> = (certified.groups.iter())
         .flat_map(|group| group.variants.clone())
         .collect();
@@ -61,6 +63,20 @@ pub(super) fn check(
     }
     let in_terms = |error: crate::CommunityError| format!("{}: {error}", manifest::TERMS);
     let timeline = Arc::new(Timeline::new(described.time_zone.as_deref(), epochs.clone()).map_err(in_terms)?);
+    let has_table = |variant: &Variant| variant.community.terms.trades.is_some();
+    if variants.iter().any(has_table) {
+        if !manifest.files.contains_key(USED_FILE) {
+            return Err(format!("{} doesn't list {USED_FILE}", manifest::FILE));
+        }
+        trade_files::read(
+            &folder.join(USED_FILE),
+            &mut variants,
+            has_table,
+            &timeline,
+            &mut TradeCount::default(),
+        )
+        .map_err(|error| error.to_string())?;
+    }
     let books = match manifest.files.contains_key(manifest::ORDERS) {
         true => read_orders(folder).map_err(|error| format!("{}: {error}", manifest::ORDERS))?,
         false => BTreeMap::new(),
@@ -80,6 +96,7 @@ pub(super) fn check(
         for index in group.variants.iter().copied() {
             let Variant { name, community } = &variants[index];
             let mut billing = Billing::new(community, &series, &timeline).map_err(in_terms)?;
+            billing.rounds_in_member_order = manifest.format == 1;
             for (epoch, energy) in epochs.clone().zip(&energy) {
                 let book = books.get(&(index, epoch)).map_or(&[][..], Vec::as_slice);
                 let sums = billing.add(epoch, energy, book);
@@ -104,16 +121,16 @@ pub(super) fn check(
     }
 }
 
-fn read_terms(folder: &Path, certified: &Certified) -> Result<Vec<Variant>, String> {
+fn read_terms(folder: &Path, certified: &Certified, format: u32) -> Result<Vec<Variant>, String> {
     let failed = |error: &dyn std::fmt::Display| format!("{}: {error}", manifest::TERMS);
     let text = manifest::read(folder, manifest::TERMS).map_err(|error| failed(&error))?;
-    let mut variants = variant::read(&text).map_err(|error| failed(&error))?;
+    let mut variants = variant::read_certified(&text).map_err(|error| failed(&error))?;
     let (sellers, members) = (&certified.sellers, variants[0].community.member.len());
     if !sellers.is_sorted_by(|a, b| a < b) || sellers.last().is_some_and(|last| *last >= members) {
         return Err(format!("{}: `sellers` doesn't fit the members", manifest::FILE));
     }
     for variant in &mut variants {
-        let added = variant.community.add_random_agreements(sellers);
+        let added = variant.community.draw_agreements(sellers, format == 1);
         added.map_err(|error| failed(&error))?;
     }
     Ok(variants)

@@ -143,6 +143,29 @@ impl BatteryBlock {
         self.members.iter().any(|pattern| matches(pattern, member))
     }
 
+    /// Whether the battery can store anything.
+    pub(crate) fn can_store(&self) -> bool {
+        self.capacity.0 > 0 && self.power >= 4
+    }
+
+    /// Whether the battery is planned for the community's bill.
+    pub(crate) fn serves_community(&self) -> bool {
+        self.control == Control::Community && self.can_store()
+    }
+
+    /// Returns the watt-hours stored when the study begins.
+    pub(crate) fn initial_charge(&self) -> i64 {
+        let largest_need = self
+            .trips
+            .iter()
+            .flatten()
+            .map(|trip| trip.needs)
+            .max()
+            .unwrap_or(0);
+        self.initial
+            .map_or(largest_need.min(self.capacity.0), |initial| initial.0)
+    }
+
     /// Returns the battery without its trips.
     pub(crate) fn stationary(&self) -> Result<Battery, CommunityError> {
         let reason = "`efficiency` must be from 1 % to 100 %, `capacity` at most 1000 MWh, and `power` at most 4000 MW";

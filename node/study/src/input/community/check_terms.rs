@@ -32,6 +32,30 @@ impl Community {
         self.check_shares_of_production()
     }
 
+    /// Refuses prices by time, and trips, without a time zone.
+    pub(crate) fn check_time_zone(&self) -> Result<(), CommunityError> {
+        let key = if self.time_zone.is_some() {
+            return Ok(());
+        } else if self.terms.tariffs.iter().any(|tariff| !tariff.at.is_empty()) {
+            "at"
+        } else if self.terms.batteries.iter().any(|block| block.trips.is_some()) {
+            "trips"
+        } else {
+            return Ok(());
+        };
+        let message = format!(
+            "`{key}` is in local time, but the community has no `time_zone`; add one, such as time_zone = \"Europe/Berlin\" or \"UTC\""
+        );
+        Err(CommunityError::about(key, message))
+    }
+
+    /// Whether dates of members or agreements are taken as UTC for lack of a time zone.
+    pub(crate) fn has_dates_without_zone(&self) -> bool {
+        let members = self.members().map(|(_, terms)| terms.period);
+        let mut periods = members.chain(self.agreements().map(|(_, terms)| terms.period));
+        self.time_zone.is_none() && periods.any(|period| !period.is_unlimited())
+    }
+
     fn check_series(&self) -> Result<(), CommunityError> {
         if self.terms.series.len() > limits::SERIES {
             let message = format!("a study has at most {} series", limits::SERIES);

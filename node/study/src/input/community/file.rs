@@ -10,6 +10,7 @@ use super::market::MarketBlock;
 use super::period::{Day, Period};
 use super::rate::Rate;
 use super::terms::{AgreementTerms, MemberTerms, ResultsBlock, SeriesBlock, TariffBlock, Terms, TimedRates};
+use super::trades::TradesBlock;
 use super::{
     Agreement, Community, Delivery, Member, MeterFiles, RandomAgreements, Sharing, SharingKey, SharingPrice,
     Tariff, TimeOfUse,
@@ -39,6 +40,7 @@ pub(super) struct CommunityFile {
     #[serde(default)]
     results: ResultsBlock,
     market: Option<MarketBlock>,
+    trades: Option<TradesBlock>,
     fairness: Option<FairnessBlock>,
     /// Variants and sweeps are applied to the TOML.
     #[serde(default, rename = "variant")]
@@ -115,6 +117,7 @@ impl From<CommunityFile> for Community {
                 sharing_vat: file.sharing.as_ref().is_some_and(|sharing| sharing.vat),
                 results: file.results,
                 market: file.market,
+                trades: file.trades,
                 fairness: file.fairness,
             },
             member: file.member.into_iter().map(member).collect(),

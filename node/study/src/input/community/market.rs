@@ -78,6 +78,10 @@ impl Community {
         let Some(market) = &self.terms.market else {
             return Ok(());
         };
+        if self.terms.trades.is_some() {
+            let message = "[trades] takes the place of [market]; remove one, in a variant with market = false or trades = false";
+            return Err(CommunityError::about("trades", message));
+        }
         if matches!(market.bids, Bids::File(_)) && market.forecast != Forecast::Exact {
             let message = "bids from a file have their own energy, so a forecast has no effect; write forecast = \"exact\" or leave it out";
             return Err(CommunityError::about("forecast", message));

@@ -12,6 +12,7 @@ pub(crate) mod market;
 pub(crate) mod period;
 pub(crate) mod rate;
 pub(crate) mod terms;
+pub(crate) mod trades;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -164,6 +165,11 @@ pub struct Agreement {
 pub(crate) const NO_CAP: i64 = 1 << 40;
 
 impl Agreement {
+    /// Whether the agreement is for no energy at all.
+    pub(crate) fn is_void(&self, terms: &AgreementTerms) -> bool {
+        self.cap() == 0 || terms.share == Some(Share(0))
+    }
+
     /// Returns the cap in watt-hours per quarter-hour.
     pub(crate) fn cap(&self) -> i64 {
         self.at_most.map_or(NO_CAP, |amount| amount.0)
@@ -257,6 +263,7 @@ impl Community {
             sweep_point: None,
             terms: Terms {
                 market: None,
+                trades: None,
                 ..self.terms.clone()
             },
             ..self.clone()
@@ -265,10 +272,12 @@ impl Community {
 
     /// Whether the members have any way to trade.
     pub(crate) fn has_trades(&self) -> bool {
-        !self.ppa.is_empty()
-            || self.random_ppa.is_some()
-            || self.sharing.is_some()
-            || self.terms.market.is_some()
+        !self.ppa.is_empty() || self.random_ppa.is_some() || self.sharing.is_some() || self.has_market()
+    }
+
+    /// Whether there is an auction, or a table of trades in its place.
+    pub(crate) fn has_market(&self) -> bool {
+        self.terms.market.is_some() || self.terms.trades.is_some()
     }
 
     /// Whether both communities have the same bills without trading.
@@ -285,6 +294,19 @@ impl Community {
     /// Returns the members with their terms.
     pub(crate) fn members(&self) -> impl Iterator<Item = (&Member, &MemberTerms)> {
         self.member.iter().zip(&self.terms.members)
+    }
+
+    /// Returns the ages of the agreements that deliver energy. Void ones count as the newest, so that they change no seller's turn.
+    pub(crate) fn agreement_ages(&self) -> Vec<u64> {
+        let physical = self.agreements().filter(|(ppa, _)| ppa.delivery != Delivery::Cfd);
+        let void: Vec<bool> = physical.map(|(ppa, terms)| ppa.is_void(terms)).collect();
+        let mut order: Vec<usize> = (0..void.len()).collect();
+        order.sort_by_key(|index| void[*index]);
+        let mut ages = vec![0; void.len()];
+        for (age, index) in (0..).zip(order) {
+            ages[index] = age;
+        }
+        ages
     }
 
     /// Returns the agreements with their terms.

@@ -4,11 +4,12 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 
-use super::battery::BatteryBlock;
+use super::battery::{BatteryBlock, Control};
 use super::fairness::FairnessBlock;
-use super::market::MarketBlock;
+use super::market::{Bids, Forecast, MarketBlock};
 use super::period::{Period, Times};
 use super::rate::Rate;
+use super::trades::TradesBlock;
 use crate::input::quantity::{Factor, Intensity, MonthlyFee, Price, Share, WHOLE, millionths_in};
 
 /// The terms of one variant. The lists have the order of the community's.
@@ -25,7 +26,38 @@ pub(crate) struct Terms {
     pub(crate) sharing_vat: bool,
     pub(crate) results: ResultsBlock,
     pub(crate) market: Option<MarketBlock>,
+    pub(crate) trades: Option<TradesBlock>,
     pub(crate) fairness: Option<FairnessBlock>,
+}
+
+impl Terms {
+    /// Returns the kind and the path of each file that the terms name.
+    pub(crate) fn files_mut(&mut self) -> Vec<(&'static str, &mut PathBuf)> {
+        let mut files: Vec<_> = self
+            .series
+            .iter_mut()
+            .map(|block| ("series", &mut block.path))
+            .collect();
+        for block in &mut self.batteries {
+            if let Control::Schedule(path) = &mut block.control {
+                files.push(("schedule", path));
+            }
+        }
+        if let Some(market) = &mut self.market {
+            if let Bids::File(path) = &mut market.bids {
+                files.push(("bids", path));
+            }
+            if let Forecast::File(path) = &mut market.forecast {
+                files.push(("forecast", path));
+            }
+        }
+        files.extend(
+            self.trades
+                .as_mut()
+                .and_then(|block| Some(("trades", block.file.as_mut()?))),
+        );
+        files
+    }
 }
 
 /// A `[[series]]` block: a column of prices or CO2 intensities in a file.
@@ -50,7 +82,29 @@ pub(crate) enum Measure {
 impl SeriesBlock {
     /// Returns what the series measures, and how many millionths of its unit make one unit of a [`Price`] or an [`Intensity`].
     pub(crate) fn measure(&self, currency: &str) -> Option<(Measure, i64)> {
-        let unit = self.unit.to_lowercase().replace(' ', "");
+        Self::measure_of(&self.unit, currency)
+    }
+
+    /// Returns the unit in the column's heading, if there is one and it contradicts `unit`.
+    pub(crate) fn other_unit_in_heading(&self, currency: &str) -> Option<String> {
+        let heading = self
+            .column
+            .to_lowercase()
+            .replace('₂', "2")
+            .replace("co2eq", "")
+            .replace("co2e", "")
+            .replace("co2", "");
+        let words = heading.split(|c: char| !c.is_alphabetic() && !"€£$".contains(c));
+        let words: Vec<&str> = words.filter(|word| !["", "per", "pro"].contains(word)).collect();
+        let stated = words
+            .windows(2)
+            .map(|pair| pair.join("/"))
+            .find(|unit| Self::measure_of(unit, currency).is_some())?;
+        (Self::measure_of(&stated, currency) != self.measure(currency)).then_some(stated)
+    }
+
+    fn measure_of(unit: &str, currency: &str) -> Option<(Measure, i64)> {
+        let unit = unit.to_lowercase().replace(' ', "");
         let (amount, energy) = unit.split_once('/')?;
         let kwh = match energy {
             "kwh" => 1,

@@ -1,4 +1,4 @@
-//! Reads a CSV or Parquet file with rows for a quarter-hour and a member: schedules, bids and forecasts.
+//! Reads a CSV or Parquet file with rows for a quarter-hour and a member: schedules, bids, forecasts and trades.
 
 mod cell;
 mod parquet_file;
@@ -12,6 +12,7 @@ use meters::Problem;
 
 use crate::Error;
 use crate::input::community::Community;
+use crate::table::guarded;
 pub(crate) use cell::Cell;
 
 /// The largest file, which also bounds the length of a line.
@@ -54,29 +55,72 @@ fn unreadable(path: &Path, reason: String) -> Error {
     Error::File(path.to_owned(), meters::Error::Unreadable(reason))
 }
 
-/// Where a file has the time, the member and the wanted columns.
+/// Finds members or variants by the name in a cell, which may have the apostrophe that the results' CSV files add.
+pub(crate) struct Names(BTreeMap<String, u32>);
+
+impl Names {
+    pub(crate) fn new<'a>(names: impl Iterator<Item = &'a String> + Clone) -> Self {
+        let aliases = names.clone().map(|name| guarded(name)).zip(0..);
+        Self(aliases.chain(names.cloned().zip(0..)).collect())
+    }
+
+    pub(crate) fn of_members(community: &Community) -> Self {
+        Self::new(community.member.iter().map(|member| &member.name))
+    }
+
+    pub(crate) fn find(&self, cell: Cell) -> Option<u32> {
+        match cell {
+            Cell::Text(name) => self.0.get(name).copied(),
+            Cell::Whole(number) => self.0.get(&number.to_string()).copied(),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn member(&self, cell: Cell) -> Result<u32, String> {
+        self.find(cell)
+            .ok_or_else(|| format!("unknown member {cell}; expected the name of a [[member]]"))
+    }
+}
+
+/// Where a file has the time and the wanted columns.
 struct Layout {
     has_epochs: bool,
+    /// The columns to read.
     places: Vec<usize>,
+    /// For the time and each wanted column: its index in `places`, if the file has it.
+    indexes: Vec<Option<usize>>,
 }
 
 impl Layout {
     fn find(headings: &[&str], columns: &[&str]) -> Result<Self, String> {
         let has_epochs = headings.contains(&"epoch");
-        let place = |name: &&str| {
-            let mut found = (0..headings.len()).filter(|place| headings[*place] == *name);
-            match (found.next(), found.next()) {
-                (Some(place), None) => Ok(place),
-                (Some(_), Some(_)) => Err(format!("two columns are called `{name}`; remove one")),
-                (None, _) => Err(format!(
-                    "no column `{name}`; expected time (or epoch),member,{}",
-                    columns.join(",")
-                )),
+        let (mut places, mut indexes) = (Vec::new(), Vec::new());
+        for column in [if has_epochs { "epoch" } else { "time" }].iter().chain(columns) {
+            let name = column.trim_end_matches('?');
+            let mut found = (0..headings.len()).filter(|place| headings[*place] == name);
+            let place = found.next();
+            if found.next().is_some() {
+                return Err(format!("two columns are called `{name}`; remove one"));
             }
-        };
-        let keys = [if has_epochs { "epoch" } else { "time" }, "member"];
-        let places = keys.iter().chain(columns).map(place).collect::<Result<_, _>>()?;
-        Ok(Self { has_epochs, places })
+            if place.is_none() && name == *column {
+                let required: Vec<&str> = columns
+                    .iter()
+                    .copied()
+                    .filter(|name| !name.ends_with('?'))
+                    .collect();
+                return Err(format!(
+                    "no column `{name}`; expected time (or epoch),{}",
+                    required.join(",")
+                ));
+            }
+            indexes.push(place.map(|_| places.len()));
+            places.extend(place);
+        }
+        Ok(Self {
+            has_epochs,
+            places,
+            indexes,
+        })
     }
 }
 
@@ -89,17 +133,20 @@ pub(crate) fn read<const N: usize>(
     path: &Path,
     community: &Community,
     columns: [&str; N],
+    take: impl FnMut(Row<N>) -> Result<(), String>,
+) -> Result<(), Error> {
+    read_by(path, ("member", &Names::of_members(community)), columns, take)
+}
+
+/// Like [`read`], with the member in the column `key`. A column whose name is followed by `?` may be absent.
+pub(crate) fn read_by<const N: usize>(
+    path: &Path,
+    (key, members): (&str, &Names),
+    columns: [&str; N],
     mut take: impl FnMut(Row<N>) -> Result<(), String>,
 ) -> Result<(), Error> {
-    let names = community.member.iter().map(|member| member.name.as_str());
-    let members: BTreeMap<&str, u32> = names.zip(0..).collect();
+    let columns = [&[key], &columns[..]].concat();
     let record: &mut Record = &mut |line, layout, cell| {
-        let member = match cell(1) {
-            Cell::Text(name) => members.get(name),
-            Cell::Whole(number) => members.get(number.to_string().as_str()),
-            _ => None,
-        };
-        let unknown = || format!("unknown member {}; expected the name of a [[member]]", cell(1));
         take(Row {
             line,
             epoch: if layout.has_epochs {
@@ -107,8 +154,8 @@ pub(crate) fn read<const N: usize>(
             } else {
                 cell(0).time()?
             },
-            member: *member.ok_or_else(unknown)?,
-            cells: std::array::from_fn(|index| cell(index + 2)),
+            member: members.member(cell(1))?,
+            cells: std::array::from_fn(|index| layout.indexes[index + 2].map_or(Cell::Missing, cell)),
         })
     };
     let failed = |error: io::Error| Error::File(path.to_owned(), error.into());

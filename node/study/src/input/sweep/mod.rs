@@ -33,9 +33,9 @@ pub(crate) struct Base<'a> {
 #[derive(Clone, Debug, serde::Serialize)]
 pub(crate) struct SweepPoint {
     /// The variant's name before the sweep.
-    base: String,
+    pub(super) base: String,
     /// Each path that applies to the variant, with its value.
-    values: Vec<(String, String)>,
+    pub(super) values: Vec<(String, String)>,
 }
 
 impl Sweep {
@@ -83,9 +83,35 @@ impl Sweep {
         Ok(())
     }
 
+    /// Lets a path such as `market.bids.random` apply to every auction, unless some already have such a table.
+    fn add_market_tables(&self, files: &mut [(String, Table)]) {
+        for axis in &self.axes {
+            let inner = axis
+                .path
+                .strip_prefix("market.")
+                .and_then(|rest| rest.split_once('.'));
+            let Some((key @ ("bids" | "forecast"), _)) = inner else {
+                continue;
+            };
+            let markets: Vec<&mut Table> = files
+                .iter_mut()
+                .filter_map(|(_, file)| file.get_mut("market")?.as_table_mut())
+                .collect();
+            if !markets
+                .iter()
+                .any(|market| market.get(key).is_some_and(Value::is_table))
+            {
+                for market in markets {
+                    market.insert(key.to_owned(), Table::new().into());
+                }
+            }
+        }
+    }
+
     /// Finds the axes that apply to each variant, and checks the size of the sweep before anything is expanded. A variant that lacks
     /// the block of a path is not swept along it; a path that applies to no variant is an error.
-    pub(crate) fn plan(&self, files: Vec<(String, Table)>) -> Result<Vec<Base<'_>>, CommunityError> {
+    pub(crate) fn plan(&self, mut files: Vec<(String, Table)>) -> Result<Vec<Base<'_>>, CommunityError> {
+        self.add_market_tables(&mut files);
         let mut bases = Vec::new();
         // For each axis: whether it matched, or else the first reason why not.
         let mut matched: Vec<Option<Result<(), String>>> = vec![None; self.axes.len()];
@@ -140,7 +166,11 @@ impl Base<'_> {
             stride /= axis.values.len();
             let value = &axis.values[number / stride % axis.values.len()];
             path::set(&mut file, &axis.path, value).map_err(|miss| invalid(&axis.path, miss.reason()))?;
-            let shown = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+            let shown = value
+                .get("mechanism")
+                .unwrap_or(value)
+                .as_str()
+                .map_or_else(|| value.to_string(), str::to_owned);
             name = format!("{name}, {} {shown}", self.label(axis));
             values.push((axis.path.clone(), shown));
         }

@@ -3,7 +3,7 @@
 use toml::{Table, Value};
 
 /// Top-level keys that a sweep may change.
-const SWEPT: [&str; 8] = [
+const SWEPT: [&str; 9] = [
     "sharing",
     "tariff",
     "ppa",
@@ -12,6 +12,7 @@ const SWEPT: [&str; 8] = [
     "grid_co2",
     "battery",
     "market",
+    "trades",
 ];
 /// Lists of blocks.
 const BLOCKS: [&str; 4] = ["tariff", "ppa", "member", "battery"];

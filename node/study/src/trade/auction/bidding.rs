@@ -6,7 +6,6 @@ use std::sync::Arc;
 use allocation::splitmix64;
 use market::auction::{MAX_ENERGY, Order, Side};
 
-use super::open;
 use crate::CommunityError;
 use crate::input::community::market::{Bids, Forecast, MarketBlock};
 use crate::input::market_files::{Forecasts, Orders};
@@ -48,16 +47,19 @@ pub(super) enum Forecaster {
 
 impl Forecaster {
     /// Returns what a member expected agreements to leave; `None` on the first day of `Yesterday`.
-    fn expected(&mut self, quarter: &Quarter, index: usize) -> Option<i64> {
+    fn expected(&mut self, quarter: &Quarter, index: usize, (used, made): (u32, u32)) -> Option<i64> {
         let (epoch, member) = (quarter.epoch, &quarter.members[index]);
         match self {
-            Self::Exact => Some(open(member)),
+            Self::Exact => Some(member.open()),
             Self::Yesterday { first, next, past } => {
                 *next = epoch + 1;
                 let slot = &mut past[(epoch % DAY) as usize * quarter.members.len() + index];
-                Some(std::mem::replace(slot, open(member))).filter(|_| epoch >= *first + DAY)
+                Some(std::mem::replace(slot, member.open())).filter(|_| epoch >= *first + DAY)
             }
-            Self::Imported(net) => Some(open(member) + net.at(epoch, index) - (member.needs - member.offers)),
+            // The file forecasts the meter values. Batteries, scaling and agreements add no error.
+            Self::Imported(net) => {
+                Some(member.open() + net.at(epoch, index) - (i64::from(used) - i64::from(made)))
+            }
         }
     }
 }
@@ -110,7 +112,13 @@ impl Bidding {
     }
 
     /// Writes the quarter-hour's book. Unless the orders are imported, it also sets each member's error of forecast.
-    pub(super) fn place(&mut self, quarter: &Quarter, book: &mut Vec<Order>, deviations: &mut [i64]) {
+    pub(super) fn place(
+        &mut self,
+        quarter: &Quarter,
+        row: &[(u32, u32)],
+        book: &mut Vec<Order>,
+        deviations: &mut [i64],
+    ) {
         book.clear();
         let (forecaster, seed) = match self {
             Self::Imported(orders) => return book.extend(orders.at(quarter.epoch)),
@@ -119,7 +127,7 @@ impl Bidding {
                 submitted,
                 others,
             } => {
-                others.place(quarter, book, deviations);
+                others.place(quarter, row, book, deviations);
                 book.retain(|order| agents.binary_search(&(order.member as usize)).is_err());
                 book.append(submitted);
                 // As in a file: the order of the book decides ties.
@@ -133,9 +141,9 @@ impl Bidding {
         for ((number, member), deviation) in (0_u32..).zip(&quarter.members).zip(deviations) {
             let index = number as usize;
             let expected = forecaster
-                .expected(quarter, index)
+                .expected(quarter, index, row[index])
                 .filter(|_| member.withheld < WHOLE);
-            *deviation = expected.map_or(0, |expected| open(member) - expected);
+            *deviation = expected.map_or(0, |expected| member.open() - expected);
             let energy = member.pooled(expected.unwrap_or(0));
             if energy != 0 {
                 let side = if energy > 0 { Side::Bid } else { Side::Offer };

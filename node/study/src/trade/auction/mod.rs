@@ -1,4 +1,4 @@
-//! The stage of the double auction (docs/markets.md).
+//! The stage of the double auction (docs/markets.md), or of a table of trades in its place (docs/mechanisms.md).
 //!
 //! [`Auction::clear`] runs before sharing and [`Auction::deliver`] after it, so that sharing sees only what the auction leaves to it
 //! and never a fill that the meter doesn't back. Energy is signed: a need or a purchase is positive.
@@ -9,11 +9,12 @@ use std::ops::Range;
 
 use market::auction::{self, MAX_PRICE, Order, Pricing, Side};
 
-use super::quarter::{Position, Quarter};
+use super::quarter::Quarter;
 use super::totals::Totals;
 use crate::CommunityError;
 use crate::input::community::Community;
 use crate::input::community::rate::Rate;
+use crate::input::community::trades::TradesBlock;
 use crate::input::meter_values::MeterValues;
 use crate::input::quantity::Price;
 use crate::input::tariff::{Curve, PriceTable, cost};
@@ -22,13 +23,12 @@ use bidding::Bidding;
 /// A community's auction.
 #[derive(Clone)]
 pub(super) struct Auction {
-    pricing: Pricing,
-    bidding: Bidding,
+    mechanism: Mechanism,
     engine: auction::Auction,
     book: Vec<Order>,
     /// By tariff: `imbalance_buy` and `imbalance_sell`.
     imbalance: Vec<[Option<Curve>; 2]>,
-    /// By member. Its orders can't cross, so only one side is filled.
+    /// By member: purchases less sales. Its orders can't cross, so an auction fills only one side.
     fills: Vec<i64>,
     /// By member: the need beyond what was expected.
     deviations: Vec<i64>,
@@ -36,9 +36,11 @@ pub(super) struct Auction {
     pub(super) excluded: Vec<usize>,
 }
 
-/// Returns a member's need, or its surplus, after agreements. What a firm seller lacks comes from its surplus or the supplier.
-fn open(member: &Position) -> i64 {
-    member.unmet() - (member.left() - (member.sold - member.offers).max(0)).max(0)
+/// What decides the fills.
+#[derive(Clone)]
+enum Mechanism {
+    Orders(Bidding, Pricing),
+    Table(TradesBlock),
 }
 
 /// Returns the part of `amount` that lies between 0 and `limit`.
@@ -53,8 +55,11 @@ impl Auction {
         values: &MeterValues,
         prices: &PriceTable,
     ) -> Result<Option<Self>, CommunityError> {
-        let Some(block) = &community.terms.market else {
-            return Ok(None);
+        let count = community.member.len();
+        let mechanism = match (&community.terms.market, &community.terms.trades) {
+            (Some(block), _) => Mechanism::Orders(Bidding::new(block, values, count)?, block.pricing()),
+            (None, Some(table)) => Mechanism::Table(table.clone()),
+            (None, None) => return Ok(None),
         };
         // A bid is made of three rates, each with up to 100 % VAT.
         if prices.largest() > MAX_PRICE / 6 {
@@ -71,10 +76,8 @@ impl Auction {
         let tariffs = community.terms.tariffs.iter();
         let imbalance =
             tariffs.map(|tariff| Ok([curve(&tariff.imbalance_buy)?, curve(&tariff.imbalance_sell)?]));
-        let count = community.member.len();
         Ok(Some(Self {
-            pricing: block.pricing(),
-            bidding: Bidding::new(block, values, count)?,
+            mechanism,
             engine: auction::Auction::default(),
             book: Vec::new(),
             imbalance: imbalance.collect::<Result<_, CommunityError>>()?,
@@ -86,7 +89,10 @@ impl Auction {
 
     /// Returns the watt-hours of the auction's files, and a bound on its own prices.
     pub(super) fn magnitude(&self) -> (i128, i64) {
-        let (energy, price) = self.bidding.magnitude();
+        let (energy, price) = match &self.mechanism {
+            Mechanism::Orders(bidding, _) => bidding.magnitude(),
+            Mechanism::Table(table) => table.magnitude(),
+        };
         let curves = self.imbalance.iter().flatten().flatten();
         (energy, curves.map(Curve::largest).fold(price, i64::max))
     }
@@ -98,23 +104,28 @@ impl Auction {
 
     /// Returns the epochs that must be traded before `epoch`, for the forecast to know them.
     pub(super) fn history(&self, epoch: u64) -> Range<u64> {
-        self.bidding.history(epoch)
+        match &self.mechanism {
+            Mechanism::Orders(bidding, _) => bidding.history(epoch),
+            Mechanism::Table(_) => epoch..epoch,
+        }
     }
 
     /// Lets these members [submit](Self::submit) their own orders.
     pub(super) fn admit_agents(&mut self, members: &[usize]) {
         let mut agents = members.to_vec();
         agents.sort_unstable();
-        self.bidding = Bidding::Agents {
-            agents,
-            submitted: Vec::new(),
-            others: Box::new(self.bidding.clone()),
-        };
+        if let Mechanism::Orders(bidding, _) = &mut self.mechanism {
+            *bidding = Bidding::Agents {
+                agents,
+                submitted: Vec::new(),
+                others: Box::new(bidding.clone()),
+            };
+        }
     }
 
     /// Sets the agents' orders for the next quarter-hour: at most one each, within the limits of a file.
     pub(super) fn submit(&mut self, orders: Vec<Order>) {
-        if let Bidding::Agents { submitted, .. } = &mut self.bidding {
+        if let Mechanism::Orders(Bidding::Agents { submitted, .. }, _) = &mut self.mechanism {
             *submitted = orders;
         }
     }
@@ -125,16 +136,31 @@ impl Auction {
     }
 
     /// Clears the quarter-hour's book, books the payments, and limits what each member brings to sharing.
-    pub(super) fn clear(&mut self, quarter: &mut Quarter, totals: &mut Totals) {
-        self.bidding.place(quarter, &mut self.book, &mut self.deviations);
+    pub(super) fn clear(&mut self, quarter: &mut Quarter, row: &[(u32, u32)], totals: &mut Totals) {
+        self.fills.fill(0);
+        let has_own_orders = match &mut self.mechanism {
+            Mechanism::Orders(bidding, pricing) => {
+                bidding.place(quarter, row, &mut self.book, &mut self.deviations);
+                let (pricing, is_imported) = (*pricing, bidding.is_imported());
+                self.clear_book(pricing, quarter.epoch, totals);
+                is_imported
+            }
+            Mechanism::Table(table) => {
+                pay_trades(table, quarter, &mut self.fills, totals);
+                true
+            }
+        };
+        self.leave_to_sharing(quarter, has_own_orders);
+    }
+
+    fn clear_book(&mut self, pricing: Pricing, epoch: u64, totals: &mut Totals) {
         if !self.excluded.is_empty() {
             (self.book).retain(|order| !self.excluded.contains(&(order.member as usize)));
         }
         let clearing = self
             .engine
-            .clear(&self.book, self.pricing, quarter.epoch)
+            .clear(&self.book, pricing, epoch)
             .expect("files and magnitudes are checked");
-        self.fills.fill(0);
         for ((order, fill), payment) in self.book.iter().zip(clearing.fills).zip(clearing.payments) {
             let member = order.member as usize;
             let account = &mut totals.outcome.accounts[member];
@@ -147,14 +173,16 @@ impl Auction {
             }
         }
         totals.auction.record(&clearing);
-        let has_own_orders = self.bidding.is_imported();
+    }
+
+    fn leave_to_sharing(&mut self, quarter: &mut Quarter, has_own_orders: bool) {
         for ((member, fill), deviation) in quarter
             .members
             .iter_mut()
             .zip(&self.fills)
             .zip(&mut self.deviations)
         {
-            let actual = open(member);
+            let actual = member.open();
             if has_own_orders {
                 *deviation = within(*fill, actual) - fill;
             }
@@ -170,14 +198,23 @@ impl Auction {
 
     /// Delivers the fills. Deviations that reach the grid are charged the imbalance price in place of the supplier's.
     pub(super) fn deliver(&self, quarter: &mut Quarter, totals: &mut Totals) {
-        for (index, (fill, deviation)) in self.fills.iter().zip(&self.deviations).enumerate() {
-            let member = &mut quarter.members[index];
-            member.bought += fill.max(&0);
-            member.sold -= fill.min(&0);
+        if let Mechanism::Table(table) = &self.mechanism {
+            // A member may both buy and sell.
+            for trade in table.at(quarter.epoch) {
+                quarter.members[trade.buyer].bought += trade.energy;
+                quarter.members[trade.seller].sold += trade.energy;
+            }
+        } else {
+            for (member, fill) in quarter.members.iter_mut().zip(&self.fills) {
+                member.bought += fill.max(&0);
+                member.sold -= fill.min(&0);
+            }
+        }
+        for (index, deviation) in self.deviations.iter().enumerate() {
             if *deviation == 0 {
                 continue;
             }
-            let (from_grid, to_grid) = member.grid();
+            let (from_grid, to_grid) = quarter.members[index].grid();
             let imbalance = within(*deviation, from_grid - to_grid);
             totals.auction.imbalance += imbalance.abs();
             let prices = quarter.prices(index);
@@ -194,4 +231,26 @@ impl Auction {
             }
         }
     }
+}
+
+/// Books the payments and fees of a quarter-hour's trades, and adds their energy to `fills`.
+fn pay_trades(table: &TradesBlock, quarter: &mut Quarter, fills: &mut [i64], totals: &mut Totals) {
+    let (mut volume, mut paid) = (0, 0);
+    for trade in table.at(quarter.epoch) {
+        let value = cost(trade.energy, trade.price);
+        totals.outcome.accounts[trade.buyer].pay(value);
+        totals.outcome.accounts[trade.seller].receive(value);
+        fills[trade.buyer] += trade.energy;
+        fills[trade.seller] -= trade.energy;
+        if let Some(fee) = trade.fee {
+            quarter.members[trade.buyer].fee_paid += trade.energy;
+            totals.charge(
+                trade.buyer,
+                cost(trade.energy, quarter.table.gross(trade.buyer).of(fee)),
+            );
+        }
+        volume += trade.energy;
+        paid += value;
+    }
+    totals.auction.record_trades(volume, paid);
 }

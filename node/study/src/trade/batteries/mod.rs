@@ -4,12 +4,13 @@
 
 pub(super) mod operated;
 mod planning;
+mod reach;
 mod trips;
 
 use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::quarter::{Quarter, up_to};
+use super::quarter::Quarter;
 use super::totals::Totals;
 use crate::CommunityError;
 use crate::details::Details;
@@ -40,6 +41,14 @@ pub(crate) struct Plan {
     units: Vec<Unit>,
     /// The most that better schedules for the community could save, in millionths of the currency.
     gap: Option<i64>,
+    /// Whether any battery has the control `community` in a variant with trading.
+    is_joint: bool,
+    /// Whether the terms keep the owner of such a battery from trading freely.
+    is_restricted: bool,
+    /// The owners' own schedules, to be used if they give lower bills under those terms.
+    pub(super) fallback: Option<Arc<Plan>>,
+    /// Whether an optimising battery meets prices other than 0 ≤ sell ≤ buy.
+    is_nonconvex: bool,
 }
 
 /// The latest plan, which the next variant uses if it differs only in how members trade.
@@ -60,7 +69,7 @@ impl LastPlan {
         let fits = |(other, _): &(Community, _)| {
             other.is_same_without_trading(community)
                 && other.terms.members == community.terms.members
-                && planning::is_joint(other) == planning::is_joint(community)
+                && planning::reach(other) == planning::reach(community)
         };
         // A plan that doesn't fit is freed before the next is made.
         let plan = match last.take().filter(fits) {
@@ -167,6 +176,7 @@ impl Plan {
         let (blocks, count) = (&community.terms.batteries, community.member.len());
         let (mut variant, mut members, mut quarters) = (Sums::new(1), Sums::new(count), Sums::new(steps));
         details.car_use = vec![0; count];
+        details.car_charge = vec![0; count];
         for unit in &self.units {
             let mut total = [0; 3];
             for step in 0..steps {
@@ -178,6 +188,7 @@ impl Plan {
             members.add(unit.member, total);
             if blocks[unit.block].trips.is_some() {
                 details.car_use[unit.member] += total[0] - total[1];
+                details.car_charge[unit.member] += total[2] - blocks[unit.block].initial_charge();
             }
         }
         details.variant.extend(variant.columns());
@@ -196,15 +207,26 @@ impl Plan {
                 "The battery controls `own-bill` and `community` know all future loads and prices, so a real controller saves less",
             );
         }
-        if let Some(gap) = self.gap {
+        if self
+            .units
+            .iter()
+            .any(|unit| blocks[unit.block].trips.is_none() && unit.states.last() > Some(&0))
+        {
+            note("What stationary batteries hold at the end (`stored_wh`) is no part of the savings");
+        }
+        if self.is_joint {
             note(
                 "The battery control `community` treats the members as one customer, without fees on shared energy; `battery_gap` is the \
                   most that better schedules could save that customer",
             );
-            details.variant.push(("battery_gap", Column::money([gap])));
-            details
-                .report
-                .insert("battery_gap".to_owned(), (gap as f64 / 1e6).into());
+            let gap = self.gap.map(|gap| gap as f64 / 1e6);
+            details.variant.push(("battery_gap", Column::Real(vec![gap])));
+        }
+        if self.is_nonconvex {
+            details.warnings.push("`sell` is at times negative or above the price of buying, so the schedules of `own-bill` and `community` may not be optimal".to_owned());
+        }
+        if self.is_restricted {
+            details.warnings.push("dates, `participation`, a fixed key or agreements limit what batteries with the control `community` can trade, so their schedules may not be optimal".to_owned());
         }
     }
 }

@@ -37,11 +37,24 @@ impl Plan {
             batteries.push(Operated {
                 unit: index,
                 block: unit.block,
-                operation: trips::battery(&community.terms.batteries[unit.block], timeline, &clock)?.start(),
+                operation: trips::battery(&community.terms.batteries[unit.block], false, timeline, &clock)?
+                    .start(),
             });
         }
         batteries.sort_by_key(|battery| battery.block);
         Ok(batteries)
+    }
+
+    /// Lets a battery that has not been operated yet follow its planned schedule for some steps.
+    pub(in crate::trade) fn skip(&self, battery: &mut Operated, steps: usize) {
+        for energy in &self.units[battery.unit].schedule[..steps] {
+            battery.operation.apply((*energy).into());
+        }
+    }
+
+    /// Makes a battery idle in its next step, until [`Self::follow`] takes that step.
+    pub(in crate::trade) fn pause(&mut self, battery: &Operated) {
+        self.units[battery.unit].schedule[battery.operation.step()] = 0;
     }
 
     /// Takes a battery's next step with `wanted` Wh at the terminals, enters it in the schedule, and returns what was possible.

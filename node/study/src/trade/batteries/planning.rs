@@ -1,17 +1,19 @@
 //! Plans the schedules of a variant: each member's batteries in turn, and then those that the community controls together.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use market::battery::{self, Battery, Error, PooledPrices, Prices};
 use meters::Clock;
 
+use super::reach::Reach;
 use super::{Plan, Unit, trips};
 use crate::CommunityError;
 use crate::input::community::Community;
 use crate::input::community::battery::{BatteryBlock, Control};
 use crate::input::limits;
 use crate::input::meter_values::MeterValues;
-use crate::input::quantity::WHOLE;
+
 use crate::input::tariff::PriceTable;
 
 struct Planner<'a> {
@@ -47,10 +49,11 @@ impl LastTariff {
     }
 }
 
-/// Whether batteries are planned for the community. Without trading, they are planned for their owners.
-pub(super) fn is_joint(community: &Community) -> bool {
+/// Returns `None` unless batteries are planned for the community. Without trading, they are planned for their owners.
+pub(super) fn reach(community: &Community) -> Option<Reach> {
     let mut blocks = community.terms.batteries.iter();
-    community.has_trades() && blocks.any(|block| block.control == Control::Community)
+    (community.has_trades() && blocks.any(|block| block.control == Control::Community))
+        .then(|| Reach::of(community))
 }
 
 pub(super) fn plan(
@@ -74,9 +77,10 @@ pub(super) fn plan(
         blocks.iter().map(|block| owners(block).max(1)).sum(),
         &values.epochs(),
     )?;
-    let batteries = blocks
-        .iter()
-        .map(|block| trips::battery(block, &table.timeline, &clock));
+    let batteries = blocks.iter().map(|block| {
+        let ends_charged = !matches!(block.control, Control::Schedule(_) | Control::OnArrival);
+        trips::battery(block, ends_charged, &table.timeline, &clock)
+    });
     let planner = Planner {
         batteries: batteries.collect::<Result<_, _>>()?,
         community,
@@ -85,15 +89,24 @@ pub(super) fn plan(
         clock,
         blocks,
     };
-    let mut units = planner.for_members()?;
-    let gap = is_joint(community)
-        .then(|| planner.for_community(&mut units))
-        .transpose()?;
-    Ok(Plan {
+    let units = planner.for_members()?;
+    let mut plan = Plan {
         first: values.first,
+        is_nonconvex: planner.is_nonconvex(&units),
         units,
-        gap: gap.flatten(),
-    })
+        ..Plan::default()
+    };
+    if let Some(reach) = reach(community) {
+        planner.for_community(&reach, &mut plan)?;
+    }
+    Ok(plan)
+}
+
+/// Members as one customer, by step.
+struct Customer {
+    net: Vec<i64>,
+    buy: Vec<i64>,
+    sell: Vec<i64>,
 }
 
 impl Planner<'_> {
@@ -203,63 +216,163 @@ impl Planner<'_> {
             .collect()
     }
 
-    /// Improves the schedules of the batteries that the community controls, and returns the gap in millionths of the currency.
-    fn for_community(&self, units: &mut [Unit]) -> Result<Option<i64>, CommunityError> {
-        let is_joint = |unit: &Unit| self.blocks[unit.block].control == Control::Community;
-        let joint: Vec<usize> = (0..units.len()).filter(|unit| is_joint(&units[*unit])).collect();
-        let Some(first) = joint.first().map(|unit| &self.blocks[units[*unit].block]) else {
-            return Ok(None);
+    /// Whether an optimising battery meets prices at which its plan may not be the best.
+    fn is_nonconvex(&self, units: &[Unit]) -> bool {
+        let optimises = |unit: &&Unit| {
+            let block = &self.blocks[unit.block];
+            block.can_store() && matches!(block.control, Control::OwnBill | Control::Community)
         };
-        let invalid = |error: Error| first.error(trips::describe(&error, self.values.first, &self.clock));
-        let batteries = || joint.iter().map(|unit| &self.batteries[units[*unit].block]);
-        limits::check_battery_kinds(batteries().collect::<BTreeSet<_>>().len(), &self.values.epochs())?;
-        let batteries: Vec<Battery> = batteries().cloned().collect();
+        let tariffs: BTreeSet<usize> = units
+            .iter()
+            .filter(optimises)
+            .map(|unit| self.table.tariff_of[unit.member])
+            .collect();
+        tariffs.into_iter().any(|tariff| {
+            let mut prices = self
+                .values
+                .epochs()
+                .map(|epoch| self.table.of_tariff(tariff, epoch));
+            prices.any(|prices| !(0..=prices.buy).contains(&prices.sell))
+        })
+    }
 
+    /// Adds up members' loads without the batteries that the community controls. With `reach`, only what those can serve counts.
+    fn customer(
+        &self,
+        members: impl Iterator<Item = usize>,
+        units: &[Unit],
+        reach: Option<&Reach>,
+    ) -> Result<Customer, Error> {
         let timeline = &self.table.timeline;
         let mut total = vec![0; timeline.epochs.clone().count()];
-        let (mut pool, mut tariff) = (
-            PooledPrices::new(total.len()).map_err(invalid)?,
-            LastTariff::default(),
-        );
-        let mut rest = &*units;
-        for (member, terms) in self.community.terms.members.iter().enumerate() {
-            let own;
-            (own, rest) = rest.split_at(rest.partition_point(|unit| unit.member == member));
+        let (mut pool, mut tariff) = (PooledPrices::new(total.len())?, LastTariff::default());
+        for member in members {
             let mut net = self.net(member);
-            for unit in own.iter().filter(|unit| !is_joint(unit)) {
-                add(&mut net, &unit.schedule);
-            }
-            // Of the other members, only the load that takes part in sharing can be served.
-            if !own.iter().any(is_joint) {
-                let share = terms.participation.map_or(WHOLE, |share| share.0.into());
-                for (net, epoch) in net.iter_mut().zip(timeline.epochs.clone()) {
-                    let is_member = terms.period.contains(timeline.day(epoch).date);
-                    *net = if is_member {
-                        net.signum() * super::up_to(net.abs(), share, WHOLE)
-                    } else {
-                        0
-                    };
+            let own = units[units.partition_point(|unit| unit.member < member)..].iter();
+            for unit in own.take_while(|unit| unit.member == member) {
+                if !self.blocks[unit.block].serves_community() {
+                    add(&mut net, &unit.schedule);
                 }
             }
-            tariff
-                .of(member, self.table)
-                .and_then(|prices| pool.add(&net, prices))
-                .map_err(invalid)?;
+            if let Some(reach) = reach {
+                for (net, epoch) in net.iter_mut().zip(timeline.epochs.clone()) {
+                    *net = reach.members[member].reachable(*net, timeline.day(epoch).date);
+                }
+            }
+            pool.add(&net, tariff.of(member, self.table)?)?;
             add(&mut total, &net);
         }
         let [buy, sell] = pool.buy_and_sell();
-        let start = joint
+        Ok(Customer {
+            net: total,
+            buy,
+            sell,
+        })
+    }
+
+    /// Improves the schedules of the batteries that the community controls. Those whose owners can trade on the same days are planned
+    /// together, and those whose owners never can keep their schedules.
+    fn for_community(&self, reach: &Reach, plan: &mut Plan) -> Result<(), CommunityError> {
+        let timeline = &self.table.timeline;
+        let days_of = |member: usize| -> Vec<bool> {
+            timeline
+                .days
+                .iter()
+                .map(|day| reach.members[member].is_connected(day.date))
+                .collect()
+        };
+        let mut groups = BTreeMap::<Vec<bool>, Vec<usize>>::new();
+        for (index, unit) in plan.units.iter().enumerate() {
+            if self.blocks[unit.block].serves_community() {
+                groups.entry(days_of(unit.member)).or_default().push(index);
+            }
+        }
+        groups.retain(|days, _| days.contains(&true));
+        plan.is_joint = true;
+        let joint = || groups.values().flatten().map(|unit| &plan.units[*unit]);
+        let Some(first) = joint().next().map(|unit| &self.blocks[unit.block]) else {
+            plan.gap = Some(0);
+            return Ok(());
+        };
+        let invalid = |error: Error| first.error(trips::describe(&error, self.values.first, &self.clock));
+        let kinds: BTreeSet<_> = joint().map(|unit| &self.batteries[unit.block]).collect();
+        limits::check_battery_kinds(kinds.len(), &self.values.epochs())?;
+        let has_dates = groups.keys().any(|days| days.contains(&false));
+        plan.is_restricted = has_dates || joint().any(|unit| !reach.is_unrestricted(unit.member));
+        if plan.is_restricted && !reach.has_table {
+            plan.fallback = Some(Arc::new(plan.clone()));
+        }
+        let connected = (0..reach.members.len()).filter(|member| days_of(*member).contains(&true));
+        let mut all = self
+            .customer(connected, &plan.units, Some(reach))
+            .map_err(invalid)?;
+        for (days, group) in groups.iter().rev() {
+            let connected: Vec<bool> = self
+                .values
+                .epochs()
+                .map(|epoch| days[timeline.moment(epoch).0])
+                .collect();
+            let planned = self
+                .for_group(group, &connected, &all, &mut plan.units)
+                .map_err(invalid)?;
+            // The bound holds only if all batteries were planned at once.
+            plan.gap = (!has_dates).then(|| i64::try_from((planned.gap() + 999) / 1_000).unwrap_or(i64::MAX));
+            for (unit, schedule) in group.iter().zip(planned.schedules) {
+                for ((net, energy), is_connected) in all.net.iter_mut().zip(&schedule).zip(&connected) {
+                    *net += i64::from(*energy) * i64::from(*is_connected);
+                }
+                let unit = &mut plan.units[*unit];
+                *unit = self.unit(unit.block, unit.member, schedule)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Plans some units for `all` in the steps in which they are `connected`, and for their owners in the others. It takes their
+    /// schedules as the start.
+    fn for_group(
+        &self,
+        group: &[usize],
+        connected: &[bool],
+        all: &Customer,
+        units: &mut [Unit],
+    ) -> Result<battery::CommunityPlan, Error> {
+        let batteries: Vec<Battery> = group
+            .iter()
+            .map(|unit| self.batteries[units[*unit].block].clone())
+            .collect();
+        let start: Vec<Vec<i32>> = group
             .iter()
             .map(|unit| std::mem::take(&mut units[*unit].schedule))
             .collect();
-        let plan =
-            Prices::new(&buy, &sell).and_then(|prices| battery::community(&batteries, start, &total, prices));
-        let plan = plan.map_err(invalid)?;
-        let gap = i64::try_from((plan.gap() + 999) / 1_000).unwrap_or(i64::MAX);
-        for (unit, schedule) in joint.into_iter().zip(plan.schedules) {
-            units[unit] = self.unit(units[unit].block, units[unit].member, schedule)?;
+        let plan_for = |customer: &Customer, start| {
+            battery::community(
+                &batteries,
+                start,
+                &customer.net,
+                Prices::new(&customer.buy, &customer.sell)?,
+            )
+        };
+        if !connected.contains(&false) {
+            return plan_for(all, start);
         }
-        Ok(Some(gap))
+        let owners: BTreeSet<usize> = group.iter().map(|unit| units[*unit].member).collect();
+        let mut customer = self.customer(owners.iter().copied(), units, None)?;
+        for step in (0..connected.len()).filter(|step| connected[*step]) {
+            customer.net[step] = all.net[step];
+            (customer.buy[step], customer.sell[step]) = (all.buy[step], all.sell[step]);
+        }
+        let mut plan = plan_for(&customer, start.clone())?;
+        if owners.len() > 1 {
+            // Outside the community, the owners can't serve each other either.
+            for ((battery, schedule), own) in batteries.iter().zip(&mut plan.schedules).zip(start) {
+                let mut operation = battery.start();
+                for ((energy, own), is_connected) in schedule.iter_mut().zip(own).zip(connected) {
+                    *energy = operation.apply(i64::from(if *is_connected { *energy } else { own }));
+                }
+            }
+        }
+        Ok(plan)
     }
 }
 

@@ -2,15 +2,17 @@
 
 use jiff::ToSpan;
 use jiff::civil::Date;
-use market::battery::{Battery, Error, Trip};
+use market::battery::{Battery, Error, Trip, charge_on_arrival};
 use meters::Clock;
 
 use crate::CommunityError;
 use crate::input::community::battery::{BatteryBlock, TripBlock};
 use crate::input::timeline::Timeline;
 
+/// With `ends_charged`, a car must end the study with the charge that `on-arrival` leaves it, as in the baseline.
 pub(super) fn battery(
     block: &BatteryBlock,
+    ends_charged: bool,
     timeline: &Timeline,
     clock: &Clock,
 ) -> Result<Battery, CommunityError> {
@@ -18,13 +20,30 @@ pub(super) fn battery(
     let Some(entries) = &block.trips else {
         return Ok(battery);
     };
-    let largest_need = entries.iter().map(|entry| entry.needs).max().unwrap_or(0);
-    let initial = block
-        .initial
-        .map_or(largest_need.min(block.capacity.0), |initial| initial.0);
-    let trips = trips(entries, timeline, clock);
-    let car = battery.into_car(initial, &trips, block.feeds_back.unwrap_or(false));
-    car.map_err(|error| block.error(describe(&error, timeline.epochs.start, clock)))
+    let initial = block.initial_charge();
+    let mut trips = trips(entries, timeline, clock);
+    let invalid = |error| block.error(describe(&error, timeline.epochs.start, clock));
+    let car = |trips: &[Trip]| {
+        battery
+            .clone()
+            .into_car(initial, trips, block.feeds_back.unwrap_or(false))
+            .map_err(invalid)
+    };
+    if ends_charged {
+        let (free, steps) = (car(&trips)?, timeline.epochs.clone().count());
+        let states = charge_on_arrival(&free, steps).and_then(|schedule| free.states(&schedule));
+        let (last, end) = (states.map_err(invalid)?.pop().unwrap_or(initial), steps as u32);
+        match trips.last_mut().filter(|trip| trip.returns > end) {
+            Some(under_way) => under_way.least_state = last + under_way.energy,
+            None => trips.push(Trip {
+                departs: end,
+                returns: end + 1,
+                energy: 0,
+                least_state: last,
+            }),
+        }
+    }
+    car(&trips)
 }
 
 /// Describes an error with the local time in place of its step.

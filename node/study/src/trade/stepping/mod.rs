@@ -3,10 +3,12 @@
 //! It calls [`Market::step`] as a study does, and treats the agents' actions like schedules and bids from files. A study of the
 //! saved files therefore gives the same bills.
 
+mod ranges;
 mod save;
 mod setup;
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 
 use market::auction::{Order, Side};
@@ -19,6 +21,7 @@ use super::{Inputs, Market};
 use crate::input::community::Community;
 use crate::input::meter_values::MeterValues;
 use crate::{CommunityError, Error};
+pub use ranges::ObservationRanges;
 
 /// The largest order in watt-hours, and its largest price: the limits of a bid file.
 const LARGEST: u64 = 1_000_000_000_000;
@@ -78,10 +81,11 @@ pub struct Settlement {
     pub batteries: Vec<i64>,
 }
 
-/// The state of one pass through the period.
+/// The state of one pass through the period, or through a window of it.
 #[derive(Clone)]
 struct Run {
     market: Market,
+    window: Range<u64>,
     /// The next epoch to trade.
     epoch: u64,
     /// By agent.
@@ -138,6 +142,7 @@ impl SteppedMarket {
             bound: Bound::of(&community, &values, market.prices(), energy)?,
             totals: market.take(),
             market,
+            window: values.epochs(),
             epoch: values.first,
             batteries,
             bills: vec![0; community.member.len()],
@@ -189,9 +194,47 @@ impl SteppedMarket {
         self.run = self.start.clone();
     }
 
+    /// Starts a run over a part of the period. Batteries begin with the charge that their `control` gives them by then.
+    pub fn reset_to(&mut self, window: Range<u64>) -> Result<(), Error> {
+        if window.is_empty() || window.start < self.values.first || window.end > self.values.end {
+            let clock = meters::Clock::of(self.community.time_zone.as_deref());
+            let [from, until] = [self.values.first, self.values.end].map(|epoch| clock.moment(epoch));
+            let message = format!("an episode must lie within the meter values, {from} to {until}");
+            return Err(CommunityError::new(message).into());
+        }
+        self.reset();
+        for battery in self.run.batteries.iter_mut().flatten() {
+            self.start
+                .market
+                .batteries
+                .skip(battery, (window.start - self.values.first) as usize);
+        }
+        (self.run.epoch, self.run.window) = (window.start, window);
+        Ok(())
+    }
+
+    /// Returns the watt-hours that each agent would buy and sell under agreements in the coming quarter-hour, if all agents' batteries
+    /// were idle. After the period, both are 0.
+    pub fn preview_agreements(&mut self) -> Vec<[i64; 2]> {
+        if self.run.epoch == self.values.end {
+            return vec![[0; 2]; self.agents.len()];
+        }
+        let (row, run) = (self.row(self.run.epoch), &mut self.run);
+        let plan = Arc::make_mut(&mut run.market.batteries);
+        run.batteries
+            .iter()
+            .flatten()
+            .for_each(|battery| plan.pause(battery));
+        let members = run.market.preview(run.epoch, &row);
+        self.agents
+            .iter()
+            .map(|agent| [members[agent.member].bought, members[agent.member].sold])
+            .collect()
+    }
+
     /// Whether the last quarter-hour has been traded.
     pub fn is_finished(&self) -> bool {
-        self.run.epoch == self.values.end
+        self.run.epoch == self.run.window.end
     }
 
     /// Returns each member's bill so far, in millionths of the currency.
@@ -257,7 +300,7 @@ impl SteppedMarket {
         let mut accounts = totals.outcome.accounts.clone();
         run.totals.add(totals);
         run.epoch += 1;
-        if run.epoch == self.values.end {
+        if run.epoch == run.window.end {
             let (outcome, _) = run.totals.clone().finish(run.market.prices());
             for ((account, total), before) in accounts.iter_mut().zip(outcome.accounts).zip(&run.bills) {
                 account.bill = total.bill - before;

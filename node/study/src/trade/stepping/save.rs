@@ -15,6 +15,10 @@ impl SteppedMarket {
     /// Writes a finished run's schedules and orders, those of all members, into a folder: `schedule-N.parquet` for the Nth
     /// `[[battery]]` block if it has owners, and `bids.parquet` if there is an auction.
     pub fn save(&self, folder: &Path) -> Result<(), Error> {
+        if self.run.window != self.values.epochs() {
+            let message = "only an episode over the whole period can be saved; to save a part, give the study only its meter values";
+            return Err(CommunityError::new(message).into());
+        }
         if !self.is_finished() {
             let left = self.values.end - self.run.epoch;
             let message = format!("only a finished run can be saved; {left} quarter-hours are left");

@@ -47,6 +47,10 @@ pub(super) fn check(community: &Community, steps: usize) -> Result<(), Community
             "{what} × quarter-hours exceed the limit of {limit} million; use a shorter period"
         ))
     };
+    if community.terms.trades.is_some() {
+        let message = "[trades] can't respond to agents; move it into a variant, or use a [market]";
+        return Err(CommunityError::about("trades", message));
+    }
     if let Some(market) = &community.terms.market {
         if market.forecast != Forecast::Exact {
             let message = "agents' orders have their own energy, so a forecast has no effect; write forecast = \"exact\" or leave it out";

@@ -1,0 +1,76 @@
+//! The table `used_trades`: each variant's rows of `[trades]`, in the form in which a study reads them.
+
+use std::collections::BTreeMap;
+
+use crate::input::community::trades::{Trade, USED_TABLE};
+use crate::input::tariff::cost;
+use crate::table::{Column, Columns, Sink};
+use crate::{Community, Error, Study, Traded, Variant};
+
+/// Rows in memory at a time.
+const PART_ROWS: usize = 65_536;
+
+/// Whether the results have the table.
+pub(super) fn exists(study: &Study) -> bool {
+    study
+        .variants
+        .iter()
+        .any(|(variant, _)| variant.community.terms.trades.is_some())
+}
+
+fn rows(community: &Community) -> &[Trade] {
+    community
+        .terms
+        .trades
+        .as_ref()
+        .map_or(&[], |table| &table.rows[..])
+}
+
+/// Passes the table to `sink`, if it exists.
+pub(super) fn emit(study: &Study, sink: &mut Sink) -> Result<(), Error> {
+    if !exists(study) {
+        return Ok(());
+    }
+    // A sweep that repeats a value repeats a variant.
+    let mut names = std::collections::BTreeSet::new();
+    let variants = study
+        .variants
+        .iter()
+        .filter(|(variant, _)| names.insert(&variant.name));
+    let mut parts = variants.flat_map(|(variant, _)| {
+        rows(&variant.community)
+            .chunks(PART_ROWS)
+            .map(move |rows| part(variant, rows))
+    });
+    let first = parts.next().unwrap_or_else(|| part(&study.variants[0].0, &[]));
+    sink(USED_TABLE, &mut std::iter::once(first).chain(parts))
+}
+
+fn part(variant: &Variant, rows: &[Trade]) -> Columns {
+    let members = &variant.community.member;
+    let names = |of: fn(&Trade) -> usize| {
+        Column::Text(rows.iter().map(|trade| members[of(trade)].name.clone()).collect())
+    };
+    let whole = |of: fn(&Trade) -> i64| Column::Whole(rows.iter().map(of).collect());
+    let fees = rows.iter().map(|trade| trade.fee.map(|fee| fee as f64 / 1e6));
+    vec![
+        ("variant", Column::Same(variant.name.clone(), rows.len())),
+        ("epoch", whole(|trade| trade.epoch.cast_signed())),
+        ("seller", names(|trade| trade.seller)),
+        ("buyer", names(|trade| trade.buyer)),
+        ("energy_wh", whole(|trade| trade.energy)),
+        ("price", Column::money(rows.iter().map(|trade| trade.price))),
+        ("fee", Column::Real(fees.collect())),
+    ]
+}
+
+/// Sums a variant's trades by seller and buyer.
+pub(super) fn by_pair(community: &Community) -> BTreeMap<(usize, usize), Traded> {
+    let mut pairs = BTreeMap::<_, Traded>::new();
+    for trade in rows(community) {
+        let sum = pairs.entry((trade.seller, trade.buyer)).or_default();
+        sum.energy += trade.energy;
+        sum.value += cost(trade.energy, trade.price);
+    }
+    pairs
+}

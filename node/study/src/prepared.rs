@@ -1,0 +1,259 @@
+//! A study between reading its input and simulating it. Here a program's own mechanisms make their trades.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use meters::Clock;
+
+use crate::details::CHARTED;
+use crate::input::community::trades::Trade;
+use crate::input::rows::{Cell, Names};
+use crate::input::timeline::Timeline;
+use crate::input::trade_files::{self, TradeCount};
+use crate::input::{limits, variant};
+use crate::trade::{self, Inputs};
+use crate::{Community, CommunityError, Error, MeterValues, Outcome, Study, Variant};
+
+/// What a program supplies in place of files that the community names.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Supplied {
+    /// Absolute paths of temporary files, which the community names by their file names alone. They are copied into the results.
+    pub files: BTreeSet<PathBuf>,
+    /// The values of `mechanism` in `[trades]` that [`PreparedStudy::run_mechanisms`] is to run.
+    pub mechanisms: Vec<String>,
+}
+
+impl Supplied {
+    /// Points a community to what is supplied, and returns the kind and path of its other files.
+    pub(crate) fn apply(&self, community: &mut Community) -> Vec<(&'static str, PathBuf)> {
+        if let Some(block) = &mut community.terms.trades
+            && block
+                .mechanism
+                .as_ref()
+                .is_some_and(|name| self.mechanisms.contains(name))
+        {
+            block.file = None;
+        }
+        let mut others = Vec::new();
+        for (kind, path) in community.terms.files_mut() {
+            match self
+                .files
+                .iter()
+                .find(|file| file.file_name() == Some(path.as_os_str()))
+            {
+                Some(file) => path.clone_from(file),
+                None => others.push((kind, path.clone())),
+            }
+        }
+        others
+    }
+}
+
+/// A quarter-hour of a variant, in which a mechanism makes trades.
+pub struct TradingRound<'a> {
+    /// The mechanism's name.
+    pub mechanism: &'a str,
+    /// The variant's name.
+    pub variant: &'a str,
+    /// Unix seconds / 900.
+    pub epoch: u64,
+    /// By member: the watt-hours needed after batteries and agreements, or left over if negative.
+    pub positions: Vec<i64>,
+    /// By member, in millionths of the currency per kWh and with VAT: the supplier's price with grid fees, what the supplier pays,
+    /// and the grid fee on energy from members.
+    pub prices: Vec<[i64; 3]>,
+    community: &'a Community,
+    timeline: &'a Timeline,
+    members: Names,
+    count: &'a mut TradeCount,
+    trades: Vec<Trade>,
+}
+
+impl TradingRound<'_> {
+    /// Names the mechanism, the variant and the quarter-hour, for an error.
+    pub fn describe(&self) -> String {
+        let time = Clock::of(self.community.time_zone.as_deref()).moment(self.epoch);
+        format!(
+            "the mechanism {} in variant {:?} at {time} (epoch {})",
+            self.mechanism, self.variant, self.epoch
+        )
+    }
+
+    /// Adds a trade with the units and limits of a row in a file, or says what is wrong with it.
+    pub fn trade(
+        &mut self,
+        seller: &str,
+        buyer: &str,
+        energy_wh: f64,
+        price: f64,
+        fee: Option<f64>,
+    ) -> Result<(), String> {
+        // A solver returns whole numbers only up to its tolerance.
+        let energy = Some(energy_wh.round()).filter(|whole| (whole - energy_wh).abs() <= 1e-6);
+        let cells = [
+            Cell::Text(buyer),
+            Cell::Real(energy.unwrap_or(energy_wh)),
+            Cell::Real(price),
+            fee.map_or(Cell::Missing, Cell::Real),
+        ];
+        let seller = self.members.member(Cell::Text(seller))?;
+        if let Some(trade) = trade_files::parse(self.epoch, seller, cells, &self.members)? {
+            self.count.admit(&trade, self.community, self.timeline)?;
+            self.trades.push(trade);
+        }
+        Ok(())
+    }
+}
+
+/// A study whose input has been read and checked.
+pub struct PreparedStudy {
+    variants: Vec<Variant>,
+    pub(crate) values: MeterValues,
+    count: TradeCount,
+    /// What errors call the community file, and its text.
+    pub(crate) origin: Option<(PathBuf, String)>,
+}
+
+impl PreparedStudy {
+    pub(crate) fn new(
+        text: &str,
+        supplied: &Supplied,
+        values: impl FnOnce(&Community) -> Result<MeterValues, Error>,
+    ) -> Result<Self, Error> {
+        let mut variants = variant::read(text)?;
+        let files = variants
+            .iter_mut()
+            .flat_map(|variant| supplied.apply(&mut variant.community))
+            .collect();
+        let described = &variants[0].community;
+        let mut values = values(described)?;
+        let epochs = values.epochs();
+        limits::check_rows(variants.len(), &epochs)?;
+        if described.terms.results.member_quarters {
+            limits::check_member_rows(variants.len(), described.member.len(), &epochs)?;
+        }
+        let timeline = Timeline::new(described.time_zone.as_deref(), epochs.clone())?;
+        let sellers = values.sellers();
+        for variant in &mut variants {
+            values.market_files.read(&variant.community, &timeline)?;
+            values.schedules.read(&variant.community, &epochs)?;
+            variant.community.add_random_agreements(&sellers)?;
+        }
+        let count = trade_files::read_all(&mut variants, &values.market_files.folder, &timeline)?;
+        values.sources.add_terms(text, &values.market_files.folder, files);
+        values.sources.attached.clone_from(&supplied.files);
+        Ok(Self {
+            variants,
+            values,
+            count,
+            origin: None,
+        })
+    }
+
+    /// Returns the variants, the baseline first.
+    pub fn variants(&self) -> &[Variant] {
+        &self.variants
+    }
+
+    /// Calls `mechanism` for each quarter-hour, in order, of each variant whose mechanism is [supplied](Supplied::mechanisms).
+    pub fn run_mechanisms<E: From<Error>>(
+        &mut self,
+        mut mechanism: impl FnMut(&mut TradingRound) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let inputs = Inputs::new(&self.variants[0].community, &self.values).map_err(Error::from)?;
+        let mut row = Vec::new();
+        for index in 0..self.variants.len() {
+            let Variant { name, community } = &self.variants[index];
+            let Some(mut block) = community
+                .terms
+                .trades
+                .clone()
+                .filter(|block| block.file.is_none())
+            else {
+                continue;
+            };
+            // A sweep that repeats a value repeats a variant, and the saved table has its trades once.
+            if let Some(same) = self.variants[..index].iter().find(|other| other.name == *name) {
+                self.variants[index].community.terms.trades = same.community.terms.trades.clone();
+                continue;
+            }
+            let mut market = inputs
+                .market(community)
+                .map_err(|error| Error::from(error.within(name)))?;
+            let mut round = TradingRound {
+                mechanism: block.mechanism.as_deref().unwrap_or_default(),
+                variant: name,
+                epoch: 0,
+                positions: Vec::new(),
+                prices: vec![[0; 3]; community.member.len()],
+                community,
+                timeline: &inputs.timeline,
+                members: Names::of_members(community),
+                count: &mut self.count,
+                trades: Vec::new(),
+            };
+            for epoch in self.values.epochs() {
+                self.values.block(epoch, 1, &mut row);
+                (round.epoch, round.positions) = (epoch, market.open_positions(epoch, &row));
+                for (member, prices) in round.prices.iter_mut().enumerate() {
+                    let own = market.prices().of_member(member, epoch);
+                    *prices = [own.buy, own.sell, own.within];
+                }
+                mechanism(&mut round)?;
+            }
+            block.rows = Arc::new(round.trades);
+            self.variants[index].community.terms.trades = Some(block);
+        }
+        Ok(())
+    }
+
+    /// Simulates every variant. After each, `progress` gets the number done and the total; its error ends the study.
+    pub fn run(mut self, progress: impl FnMut(usize, usize) -> Result<(), Error>) -> Result<Study, Error> {
+        let origin = self.origin.take();
+        self.simulate(progress).map_err(|error| match origin {
+            Some((file, text)) => error.in_file(&file, &text),
+            None => error,
+        })
+    }
+
+    fn simulate(self, mut progress: impl FnMut(usize, usize) -> Result<(), Error>) -> Result<Study, Error> {
+        let (values, count) = (self.values, self.variants.len());
+        let inputs = Inputs::new(&self.variants[0].community, &values)?;
+        let mut fairness = trade::fairness::Fairness::default();
+        let (mut variants, mut headline) = (Vec::<(Variant, Outcome)>::new(), 1);
+        for (index, mut variant) in self.variants.into_iter().enumerate() {
+            let within = |error: CommunityError| error.within(&variant.name);
+            let (outcome, mut details) = trade::run(&variant.community, &inputs).map_err(within)?;
+            let note = fairness
+                .assess(&variant.community, &inputs, &outcome, &mut details)
+                .map_err(within)?;
+            if let Some(note) = note.filter(|_| index < CHARTED) {
+                details.notes.push(format!("{}: {note}", variant.name));
+            }
+            variant.community.details = Some(Arc::new(details));
+            variants.push((variant, outcome));
+            // Of the later variants, only the one that saves most has charts.
+            let cents = |index: usize| variants[index].1.cents_saved(&variants[0].1);
+            let other = match index > 1 && cents(index) > cents(headline) {
+                true => std::mem::replace(&mut headline, index),
+                false => index,
+            };
+            if other >= CHARTED
+                && let Some(details) = variants[other]
+                    .0
+                    .community
+                    .details
+                    .as_mut()
+                    .and_then(Arc::get_mut)
+            {
+                details.coverage.forget_quarters();
+            }
+            progress(index + 1, count)?;
+        }
+        // From here on, the caller may change the files.
+        values.sources.files()?;
+        Ok(Study { variants, values })
+    }
+}
