@@ -8,6 +8,8 @@
 from . import _native
 from ._client import Client, ClientError, Forbidden, Invalid, NoAnswer, NotFound, Pending, Refused
 from ._errors import StudyError, StudyWarning
+from ._frames import Frame
+from ._mechanism import Quarter, Trade
 from ._meters import read_meters
 from ._study import Results, Study, study
 
@@ -15,15 +17,18 @@ __all__ = [
     "Client",
     "ClientError",
     "Forbidden",
+    "Frame",
     "Invalid",
     "NoAnswer",
     "NotFound",
     "Pending",
+    "Quarter",
     "Refused",
     "Results",
     "Study",
     "StudyError",
     "StudyWarning",
+    "Trade",
     "read_meters",
     "study",
 ]

@@ -9,7 +9,7 @@ class StudyError(ValueError):
 
 
 class StudyWarning(UserWarning):
-    """The results are incomplete in a way that the caller may not expect, such as by gaps in the meter values."""
+    """The results rest on an assumption, or are incomplete, in a way that the caller may not expect."""
 
 
 def warn(messages: Iterable[str]) -> None:

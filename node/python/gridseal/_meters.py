@@ -3,24 +3,23 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import pandas as pd
-from numpy.typing import NDArray
 
 from . import _native
 from ._convert import StrPath, to_frame, to_toml
 from ._errors import StudyError, warn
+from ._frames import EPOCH_SECONDS, KINDS, Reader, split_unit
 
 if TYPE_CHECKING:
     from ._native import _Meters
 
 COLUMNS = ("time", "meter", "used_wh", "produced_wh")
-EPOCH_SECONDS = 900
-# How far a float may be from a whole number, as 1.001 * 1000 is.
-TOLERANCE = 1e-6
+LABEL = "the table of meter values"
 
 
 def read_meters(
@@ -38,38 +37,25 @@ def read_meters(
     files = [os.fspath(path) for path in ([paths] if isinstance(paths, str | os.PathLike) else paths)]
     if not files:
         raise StudyError("`paths` is empty; name at least one meter file")
-    columns, notes, gaps = _native.read_meters(files, to_toml(layout or {}), time_zone)
+    columns, notes, warnings = _native.read_meters(files, to_toml(layout or {}), time_zone)
     frame = to_frame(columns)
     if frame.empty:
         raise StudyError("; ".join(notes))
     frame["time"] = pd.to_datetime(frame["time"] * EPOCH_SECONDS, unit="s", utc=True).dt.tz_convert(time_zone or "UTC")
     frame.attrs["notes"] = notes
-    warn(gaps)
+    warn(warnings)
     return frame
 
 
-def to_columns(frame: pd.DataFrame) -> _Meters:
-    """Checks the types of a frame of meter values, and copies its columns. The extension checks the values."""
-    if not isinstance(frame, pd.DataFrame):
-        raise TypeError(f"`meters` must be a pandas DataFrame, not {type(frame).__name__}; see `read_meters`")
-    levels = [name for name in frame.index.names if name in COLUMNS and name not in frame.columns]
-    if levels:
-        frame = frame.reset_index(level=levels)
-    for name in COLUMNS:
-        if list(frame.columns).count(name) != 1:
-            raise _invalid(
-                f"expected one column `{name}`. The columns must be {', '.join(COLUMNS)}, with energy in "
-                f"watt-hours; found {', '.join(map(str, frame.columns[:10]))}"
-            )
-    if frame.empty:
-        raise _invalid("there are no rows")
-    for name in COLUMNS:
-        _refuse(frame[name], frame[name].isna().to_numpy(), "fill it in, or drop the row, which then counts as 0")
-    codes, ids = pd.factorize(frame["meter"])
-    if not all(isinstance(meter, str | int | np.integer) for meter in ids):
-        raise _invalid("the ids in `meter` must be texts or integers")
-    energy = [_watt_hours(frame[name]) for name in ("used_wh", "produced_wh")]
-    columns = [codes, _epochs(frame["time"]), *energy]
+def to_columns(meters: Any, zone: str | None, assumed: list[str]) -> _Meters:
+    """Copies meter values from a frame, a dictionary of wide frames by kind, or a list of either.
+
+    The extension checks the values.
+    """
+    tables = [_table(part, zone, assumed) for part in (meters if isinstance(meters, list) and meters else [meters])]
+    table = pd.concat(tables) if len(tables) > 1 else tables[0]
+    codes, ids = pd.factorize(table["meter"])
+    columns = [codes, table["epoch"], table["used"], table["produced"]]
     return [str(meter) for meter in ids], [np.asarray(column, "<i8").tobytes() for column in columns]
 
 
@@ -81,36 +67,76 @@ def from_columns(meters: _Meters) -> pd.DataFrame:
     return pd.DataFrame(dict(zip(COLUMNS, (times, pd.Index(ids).take(codes), used, produced), strict=True)))
 
 
-def _invalid(reason: str) -> StudyError:
-    return StudyError(f"the table of meter values: {reason}")
+def _table(meters: Any, zone: str | None, assumed: list[str]) -> pd.DataFrame:
+    def read(frame: Any, label: str) -> Reader:
+        reader = Reader(frame, label, zone, assumed)
+        if reader.data.empty:
+            raise reader.invalid("there are no rows")
+        return reader
+
+    if isinstance(meters, Mapping):
+        if not meters or not meters.keys() <= KINDS.keys():
+            raise StudyError(f"`meters` has the keys {list(meters)}; expected `used`, `produced` or `net`")
+        return _wide([(read(frame, f"the table `{kind}`"), kind) for kind, frame in meters.items()])
+    reader = read(meters, LABEL)
+    key = reader.find(["meter", "member"])
+    return _long(reader, key) if key else _wide([(reader, None)])
 
 
-def _refuse(column: pd.Series[Any], is_invalid: NDArray[np.bool_], remedy: str) -> None:
-    if is_invalid.any():
-        row = int(is_invalid.argmax())
-        raise _invalid(f"row {row}: `{column.name}` is {column.iloc[row]}; {remedy}")
+def _flows(energy: dict[str, Any]) -> dict[str, Any]:
+    if "net" in energy:
+        return {"used": np.maximum(energy["net"], 0), "produced": np.maximum(-energy["net"], 0)}
+    return {"used": 0, "produced": 0} | energy
 
 
-def _epochs(column: pd.Series[Any]) -> NDArray[np.int64]:
-    if column.dtype.kind != "M":
-        raise _invalid(f"`time` has the type {column.dtype}; convert it to timestamps with `pandas.to_datetime`")
-    times = pd.DatetimeIndex(column)
-    if times.tz is None:
-        raise _invalid('`time` has no time zone; give it one, as with `.dt.tz_localize("Europe/Berlin")`')
-    exact = times.tz_convert(None).to_numpy()
-    seconds = exact.astype("datetime64[s]")
-    epochs, rest = np.divmod(seconds.astype(np.int64), EPOCH_SECONDS)
-    remedy = "expected the start of a quarter-hour. Add up shorter intervals"
-    _refuse(column, (rest != 0) | (seconds != exact), remedy)
-    return np.asarray(epochs, np.int64)
+def _long(reader: Reader, key: str) -> pd.DataFrame:
+    reader.refuse(reader.data[key], reader.data[key].isna(), "fill it in")
+    codes, ids = pd.factorize(reader.data[key])
+    if not all(isinstance(meter, str | int | np.integer) for meter in ids):
+        raise reader.invalid(f"the ids in `{key}` must be texts or integers")
+    headings = {kind: heading for kind in ("used", "produced") if (heading := reader.find(KINDS[kind]))}
+    if len(headings) < 2:
+        net = reader.find(KINDS["net"])
+        if net and not headings:
+            headings = {"net": net}
+        # Another column might hold what is missing.
+        elif not headings or len(reader.data.columns) > 2:
+            raise reader.missing(f"`{'produced' if 'used' in headings else 'used'}_wh`, or the same in kwh or kw")
+    epochs = reader.epochs(codes)
+    energy = {kind: reader.watt_hours(heading, epochs, codes) for kind, heading in headings.items()}
+    meter = pd.Categorical.from_codes(np.repeat(codes, epochs.shape[1]), pd.Index(list(ids)))
+    return pd.DataFrame({"meter": meter, "epoch": epochs.ravel(), **_flows(energy)})
 
 
-def _watt_hours(column: pd.Series[Any]) -> NDArray[np.int64]:
-    if column.dtype.kind not in "iuf":
-        raise _invalid(f"`{column.name}` has the type {column.dtype}; expected numbers")
-    values = column.to_numpy(np.float64)
-    _refuse(column, ~(np.abs(values) < 2.0**53), "expected 0 to 2 GWh")
-    whole = np.rint(values)
-    remedy = "expected whole watt-hours. Multiply kWh by 1000, and use `.round()`"
-    _refuse(column, np.abs(values - whole) > TOLERANCE, remedy)
-    return np.asarray(whole, np.int64)
+def _meter_and_kind(heading: str) -> tuple[str, str | None]:
+    name, _ = split_unit(heading)
+    # Net comes first, because `net_load` ends in `load`.
+    for kind, words in reversed(KINDS.items()):
+        word = "|".join(reversed(words))
+        if found := re.fullmatch(f"(.+?)[ _](?:{word})", name, re.IGNORECASE):
+            return found[1], kind
+    return name, None
+
+
+def _wide(frames: list[tuple[Reader, str | None]]) -> pd.DataFrame:
+    """Reads frames with a column for each meter. Without a frame's kind, its headings have it."""
+    meters: dict[str, tuple[Any, dict[str, Any]]] = {}
+    for reader, given in frames:
+        keys = np.zeros(len(reader.data), np.int64)
+        epochs = reader.epochs(keys)
+        order = np.argsort(epochs.ravel())
+        ordered = epochs.ravel()[order]
+        for heading in reader.data.columns:
+            meter, kind = (split_unit(heading)[0], given) if given else _meter_and_kind(heading)
+            if kind is None:
+                kind = "net"
+                reader.assume("columns are taken as use less production", 'meters={"net": …}')
+            times, energy = meters.setdefault(meter, (ordered, {}))
+            if kind in energy or (energy and "net" in (kind, *energy)):
+                raise reader.invalid(f"`{heading}` would count energy of {meter} twice; remove a column")
+            if not np.array_equal(times, ordered):
+                raise reader.invalid(f"the use and the production of {meter} must cover the same times")
+            energy[kind] = reader.watt_hours(heading, epochs, keys)[order]
+    return pd.concat(
+        pd.DataFrame({"meter": meter, "epoch": times, **_flows(energy)}) for meter, (times, energy) in meters.items()
+    )

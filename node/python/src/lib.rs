@@ -4,6 +4,7 @@
 //! `gridseal/_native.pyi` has the signatures.
 
 mod market;
+mod mechanism;
 mod worker;
 
 use std::path::PathBuf;
@@ -11,7 +12,7 @@ use std::path::PathBuf;
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedBytes;
 use pyo3::types::PyByteArray;
-use study::{Error, Frame, FrameColumn, MeterTable, Source};
+use study::{Error, Frame, FrameColumn, MeterTable, Source, Supplied};
 
 pyo3::import_exception!(gridseal._errors, StudyError);
 
@@ -20,6 +21,16 @@ const MEMBER_QUARTERS_IN_MEMORY: u64 = 10_000_000;
 
 fn raised(error: Error) -> PyErr {
     StudyError::new_err(error.to_string())
+}
+
+fn currency(millionths: i64) -> f64 {
+    millionths as f64 / 1e6
+}
+
+fn supplied(files: Vec<PathBuf>) -> Supplied {
+    let mut supplied = Supplied::default();
+    supplied.files.extend(files);
+    supplied
 }
 
 /// The ids, and the columns of a [`MeterTable`]. They are bytes, because an unpickled array may be unaligned.
@@ -111,8 +122,8 @@ fn read_meters(
     layout: String,
     time_zone: Option<String>,
 ) -> PyResult<Noted<Vec<Column<'_>>>> {
-    let reading = worker::run(py, move |_| {
-        MeterTable::read(&paths, &layout, time_zone.as_deref())
+    let (reading, warnings) = worker::run(py, move |_| {
+        MeterTable::read_with_warnings(&paths, &layout, time_zone.as_deref())
     })?;
     let table = reading.table;
     let table = vec![
@@ -121,21 +132,46 @@ fn read_meters(
         ("used_wh", FrameColumn::Whole(table.used)),
         ("produced_wh", FrameColumn::Whole(table.made)),
     ];
-    Ok((columns(py, table)?, reading.notes, reading.missing))
+    Ok((columns(py, table)?, reading.notes, warnings))
 }
 
 type Tables<'py> = Vec<(String, Vec<Column<'py>>)>;
 
+/// A variant's name, its name before the sweep, and each swept path with its value.
+type SweepPoint = (String, String, Vec<(String, String)>);
+
 /// Runs a study, and writes its results into `out` if given.
 #[pyfunction]
-fn run(py: Python<'_>, source: SourceArgument, out: Option<PathBuf>) -> PyResult<Noted<Tables<'_>>> {
-    let source = source.into_source();
+fn run<'py>(
+    py: Python<'py>,
+    source: SourceArgument,
+    files: Vec<PathBuf>,
+    mechanisms: mechanism::Mechanisms<'py>,
+    out: Option<PathBuf>,
+) -> PyResult<Noted<(Tables<'py>, Vec<SweepPoint>)>> {
+    let (source, mut supplied) = (source.into_source(), supplied(files));
+    supplied.mechanisms.extend(mechanisms.keys().cloned());
+    let mut prepared = worker::run(py, move |_| source.prepare(&supplied))?;
+    if !mechanisms.is_empty() {
+        mechanism::run(py, &mut prepared, &mechanisms)?;
+    }
+    let point = |variant: &study::Variant| {
+        let (base, values) = variant.sweep_values();
+        (variant.name.clone(), base.to_owned(), values.to_vec())
+    };
+    let points = prepared.variants().iter().map(point).collect();
     let (frames, notes, warnings) = worker::run(py, move |interrupt| {
-        let study = source.run(|_, _| interrupt.check())?;
+        let study = prepared.run(|_, _| interrupt.check())?;
         let assessment = study.assess()?;
         interrupt.check()?;
-        let (mut frames, mut warnings) = (assessment.frames()?, study.values.missing.clone());
-        let notes = [study.values.notes.clone(), warnings.clone(), assessment.notes()].concat();
+        let (mut frames, mut warnings) = (assessment.frames()?, study.values.warnings());
+        warnings.extend(assessment.warnings());
+        let notes = [
+            study.values.notes.clone(),
+            study.values.missing.clone(),
+            assessment.notes(),
+        ]
+        .concat();
         match assessment.member_quarters_rows() {
             Some(..=MEMBER_QUARTERS_IN_MEMORY) => frames.extend(assessment.member_quarters_frame()?),
             Some(rows) => warnings.push(format!(
@@ -150,7 +186,7 @@ fn run(py: Python<'_>, source: SourceArgument, out: Option<PathBuf>) -> PyResult
     })?;
     let table = |frame: Frame| Ok((frame.name, columns(py, frame.columns)?));
     Ok((
-        frames.into_iter().map(table).collect::<PyResult<_>>()?,
+        (frames.into_iter().map(table).collect::<PyResult<_>>()?, points),
         notes,
         warnings,
     ))

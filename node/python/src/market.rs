@@ -4,19 +4,10 @@ use std::path::PathBuf;
 
 use pyo3::buffer::PyBuffer;
 use pyo3::prelude::*;
-use study::{Action, Agent, SteppedMarket};
+use study::{Action, Agent, Delivery, ObservationRanges, SteppedMarket};
 
-use crate::{Buffer, SourceArgument, StudyError, buffer, raised, worker};
+use crate::{Buffer, SourceArgument, StudyError, buffer, currency, raised, supplied, worker};
 
-const OBSERVED: [&str; 6] = [
-    "hour",
-    "weekday",
-    "used_wh",
-    "produced_wh",
-    "buy_price",
-    "sell_price",
-];
-const OBSERVED_AT_AUCTION: [&str; 2] = ["last_auction_wh", "last_auction_price"];
 const SETTLED: [&str; 5] = [
     "bill",
     "from_community_wh",
@@ -25,12 +16,12 @@ const SETTLED: [&str; 5] = [
     "to_grid_wh",
 ];
 
-fn currency(millionths: i64) -> f64 {
-    millionths as f64 / 1e6
-}
-
-/// An agent's name, its action's fields with their ranges, and the fields of its observation and its settlement.
-type Description = (String, Vec<(String, f64, f64)>, Vec<String>, Vec<String>);
+/// A name, with the lowest and the highest value.
+type Field = (String, f64, f64);
+/// An agent's name, and the fields of its action, its observation and its settlement.
+type Description = (String, Vec<Field>, Vec<Field>, Vec<String>);
+/// The seller, the buyer, the delivery, the price, and the cap in watt-hours.
+type Agreement = (String, String, &'static str, f64, Option<i64>);
 
 /// A community's market under the control of agents.
 #[pyclass(module = "gridseal._native")]
@@ -38,19 +29,46 @@ pub(crate) struct Market {
     market: SteppedMarket,
     /// The range of the suppliers' prices, if there is an auction.
     prices: Option<(i64, i64)>,
+    observes_agreements: bool,
 }
 
 impl Market {
-    fn describe(&self, agent: &Agent) -> Description {
-        let mut observed = OBSERVED.map(str::to_owned).to_vec();
+    fn describe(&self, agent: &Agent, ranges: &ObservationRanges) -> Description {
+        // No range is empty, so that observations can be scaled by it.
+        let amount = |name: &str, most: i64| (name.to_owned(), 0.0, most.max(1) as f64);
+        let price = |name: &str| {
+            (
+                name.to_owned(),
+                currency(ranges.prices.0),
+                currency(ranges.prices.1.max(1)),
+            )
+        };
+        let mut observed = vec![
+            amount("hour", 24),
+            amount("weekday", 6),
+            amount("used_wh", ranges.used),
+            amount("produced_wh", ranges.made),
+            price("buy_price"),
+            price("sell_price"),
+        ];
         let (mut actions, mut settled) = (Vec::new(), SETTLED.map(str::to_owned).to_vec());
         if self.prices.is_some() {
-            observed.extend(OBSERVED_AT_AUCTION.map(str::to_owned));
+            observed.extend([
+                amount("last_auction_wh", ranges.auction_volume),
+                price("last_auction_price"),
+            ]);
         }
-        for (name, power) in &agent.batteries {
+        for ((name, power), capacity) in agent.batteries.iter().zip(&ranges.capacities) {
             actions.push((format!("{name}.energy_wh"), -*power as f64, *power as f64));
-            observed.extend([format!("{name}.stored_wh"), format!("{name}.plugged_in")]);
+            observed.extend([
+                amount(&format!("{name}.stored_wh"), *capacity),
+                amount(&format!("{name}.plugged_in"), 1),
+            ]);
             settled.push(format!("{name}.energy_wh"));
+        }
+        if self.observes_agreements {
+            let [bought, sold] = ranges.agreements;
+            observed.extend([amount("ppa_bought_wh", bought), amount("ppa_sold_wh", sold)]);
         }
         if let Some((lowest, highest)) = self.prices {
             let power: i64 = agent.batteries.iter().map(|(_, power)| power).sum();
@@ -94,12 +112,22 @@ impl Market {
 #[pymethods]
 impl Market {
     #[new]
-    fn new(py: Python<'_>, source: SourceArgument, agents: Option<Vec<String>>) -> PyResult<Self> {
+    fn new(
+        py: Python<'_>,
+        source: SourceArgument,
+        files: Vec<PathBuf>,
+        agents: Option<Vec<String>>,
+        observes_agreements: bool,
+    ) -> PyResult<Self> {
         let source = source.into_source();
         worker::run(py, move |_| {
-            let market = source.open_market(agents.as_deref())?;
+            let market = source.open_market_with(&supplied(files), agents.as_deref())?;
             let prices = market.auction_prices();
-            Ok(Self { market, prices })
+            Ok(Self {
+                market,
+                prices,
+                observes_agreements,
+            })
         })
     }
 
@@ -107,16 +135,40 @@ impl Market {
         self.market
             .agents()
             .iter()
-            .map(|agent| self.describe(agent))
+            .zip(self.market.observation_ranges())
+            .map(|(agent, ranges)| self.describe(agent, &ranges))
             .collect()
     }
 
-    fn gaps(&self) -> Vec<String> {
-        self.market.values().missing.clone()
+    fn agreements(&self) -> Vec<Agreement> {
+        let describe = |ppa: &study::Agreement| {
+            let delivery = match ppa.delivery {
+                Delivery::Matched => "matched",
+                Delivery::AsAvailable => "as_available",
+                Delivery::Firm => "firm",
+                Delivery::Cfd => "cfd",
+            };
+            (
+                ppa.seller.clone(),
+                ppa.buyer.clone(),
+                delivery,
+                currency(ppa.price.0),
+                ppa.at_most.map(|cap| cap.0),
+            )
+        };
+        self.market.community().ppa.iter().map(describe).collect()
     }
 
-    fn reset(&mut self) {
-        self.market.reset();
+    fn warnings(&self) -> Vec<String> {
+        self.market.values().warnings()
+    }
+
+    fn period(&self) -> (u64, u64) {
+        (self.market.values().first, self.market.values().end)
+    }
+
+    fn reset(&mut self, first: u64, end: u64) -> PyResult<()> {
+        self.market.reset_to(first..end).map_err(raised)
     }
 
     fn is_finished(&self) -> bool {
@@ -130,9 +182,10 @@ impl Market {
             .collect()
     }
 
-    fn observe<'py>(&self, py: Python<'py>) -> PyResult<Buffer<'py>> {
+    fn observe<'py>(&mut self, py: Python<'py>) -> PyResult<Buffer<'py>> {
         let mut numbers = Vec::new();
-        for seen in self.market.observe() {
+        let agreed = self.observes_agreements.then(|| self.market.preview_agreements());
+        for (agent, seen) in self.market.observe().into_iter().enumerate() {
             numbers.extend([seen.quarter_of_day as f64 / 4.0, seen.weekday.into()]);
             numbers.extend([
                 seen.used as f64,
@@ -145,6 +198,9 @@ impl Market {
             }
             for (stored, is_plugged) in seen.batteries {
                 numbers.extend([stored as f64, is_plugged.into()]);
+            }
+            if let Some(agreed) = &agreed {
+                numbers.extend(agreed[agent].map(|energy| energy as f64));
             }
         }
         buffer(py, numbers, f64::to_ne_bytes)

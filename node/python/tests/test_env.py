@@ -162,3 +162,40 @@ def test_saving_keeps_other_files_and_notices_changed_meter_files(street, config
     with pytest.raises(gridseal.StudyError, match="not saved"):
         env.save(tmp_path / "changed")
     assert not (tmp_path / "changed").exists()
+
+
+def test_a_window_has_the_bills_of_the_same_quarter_hours_in_the_study(config, battery, meters, tmp_path):
+    study = gridseal.Study(config | {"battery": [battery], "results": {"member_quarters": True}}, meters)
+    env = MarketEnv(study, episode_steps=24)
+    starts = [env.reset(seed=seed) and env.window[0] for seed in [*range(9), 0]]
+    assert starts[0] == starts[-1] and len(set(starts)) > 2 and {start.hour for start in starts} == {0}
+
+    seen, _ = env.reset(options={"start": "2016-06-08 18:00"})
+    assert seen["House_01"][-2] > 0
+    while env.agents:
+        seen, _, terminated, truncated, _ = env.step({agent: [own[3] - own[2]] for agent, own in seen.items()})
+    assert (terminated["House_01"], truncated["House_01"]) == (False, True)
+    rows = study.run().member_quarters.query("variant == 'as agreed'")
+    rows = rows[rows["time"].between(*env.window, inclusive="left")]
+    assert env.bills == pytest.approx(rows.groupby("member")["bill"].sum().to_dict())
+    with pytest.raises(gridseal.StudyError, match="whole period"):
+        env.save(tmp_path / "run")
+    for options in {"start": 671}, {"start": "1960-01-01"}, {"start": "2016-06-08 18:01"}, {"steps": 0}:
+        with pytest.raises(gridseal.StudyError, match=r"must lie within|expected"):
+            env.reset(options=options)
+
+
+def test_the_state_is_bounded_and_shows_what_agreements_deliver(config, battery, day):
+    del config["sharing"]
+    env = MarketEnv(gridseal.Study(config | {"battery": [battery]}, day), observe_ppas=True)
+    terms = {"seller": "House_01", "buyer": "House_12", "delivery": "matched", "price": 0.14, "at_most_wh": 1000}
+    assert env.ppas == {"House_01": [terms], "House_02": [], "House_09": []}
+    assert env.state_space.is_bounded()
+    (seen, _), sold = env.reset(), []
+    while env.agents:
+        assert env.state_space.contains(env.state())
+        assert env.state().tolist() == np.concatenate(list(seen.values())).tolist()
+        sold.append(seen["House_01"][-1])
+        seen, *_, infos = env.step({agent: [0] for agent in env.agents})
+        assert infos["House_01"]["to_community_wh"] == sold[-1]
+    assert sum(sold) > 0

@@ -1,18 +1,19 @@
-"""Runs the examples of docs/python.md as one script, and compares what they print with the page."""
+"""Runs the examples of each page as one script, and compares what they print with the page."""
 
 import re
+import socket
 import subprocess
 import sys
 from pathlib import Path
 
-PAGE = Path(__file__).parents[3] / "docs/python.md"
+import gridseal
+
+DOCS = Path(__file__).parents[3] / "docs"
 
 
-def test_the_examples_run_and_print_what_the_page_shows(tmp_path):
+def run(page, tmp_path):
     script, shown = ["import subprocess"], ""
-    for kind, body in re.findall(
-        r"^```([^\n]*)\n(.*?)^```$", PAGE.read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL
-    ):
+    for kind, body in re.findall(r"^```([^\n]*)\n(.*?)^```$", page, re.MULTILINE | re.DOTALL):
         if kind == "sh":
             script.append(f"subprocess.run(['sh', '-ec', {body!r}], check=True, stdout=subprocess.DEVNULL)")
         elif kind == "python":
@@ -25,5 +26,26 @@ def test_the_examples_run_and_print_what_the_page_shows(tmp_path):
     )
     assert done.returncode == 0, done.stderr
     assert [line.rstrip() for line in done.stdout.splitlines()] == shown.splitlines()
+
+
+def test_the_examples_run_and_print_what_the_page_shows(tmp_path):
+    run((DOCS / "python.md").read_text(encoding="utf-8"), tmp_path)
     assert (tmp_path / "savings.png").read_bytes().startswith(b"\x89PNG")
     assert (tmp_path / "episode/results/report.html").exists()
+
+
+def test_a_function_leads_to_a_certified_comparison(tmp_path, command):
+    with socket.create_server(("127.0.0.1", 0)) as one, socket.create_server(("127.0.0.1", 0)) as other:
+        api, peer = (f"127.0.0.1:{listener.getsockname()[1]}" for listener in (one, other))
+    (file := tmp_path / "cluster.toml").write_text(
+        f'epoch_ms = 900_000\ndevelopment = true\n[[node]]\nid = 1\napi = "{api}"\npeer = "{peer}"\n'
+    )
+    place = ["--cluster", file, "--data", tmp_path / "data"]
+    command("keys", "init", *place).check_returncode()
+    with subprocess.Popen(["gridseal", "node", "--id", "1", *place]) as node:
+        try:
+            gridseal.Client(api, patience=60).call("asset.find")
+            run((DOCS / "mechanisms.md").read_text(encoding="utf-8").replace("127.0.0.1:3000", api), tmp_path)
+        finally:
+            node.kill()
+    assert "<strong>Certified." in (tmp_path / "paper/results/report.html").read_text(encoding="utf-8")

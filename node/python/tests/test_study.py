@@ -32,7 +32,7 @@ def test_tables_notes_and_files_are_those_of_the_command(street, command, config
     results = gridseal.study(file, out=tmp_path / "python")
     for name in [*TABLES, "member_quarters"]:
         expected = pd.read_parquet(tmp_path / "command" / f"{name}.parquet")
-        assert_frame_equal(getattr(results, name), expected, check_exact=True)
+        assert_frame_equal(getattr(results, name).drop(columns="time", errors="ignore"), expected, check_exact=True)
     assert len(results.notes) > 2
     assert all(note in done.stdout + done.stderr for note in results.notes)
     written = [{path.name: path.read_bytes() for path in (tmp_path / by).iterdir()} for by in ("python", "command")]
@@ -156,3 +156,27 @@ def test_a_sweep_runs_on_dask(config, battery, day):
     bills = [each.variants["bill"].iloc[-1] for each in results]
     assert bills == swept.variants["bill"].tolist()[1:]
     assert len(set(bills)) == 3
+
+
+def test_results_have_times_and_swept_values(config, day):
+    config |= {"market": {"kind": "uniform"}, "sweep": {"market.bids.random": [1, 2], "sharing.price": ["9 ct"]}}
+    results = gridseal.study(config, day)
+    swept = results.variants[["base_variant", "market.bids.random", "sharing.price"]]
+    assert swept.dropna().to_numpy().tolist() == [["as agreed", 1, "9 ct"], ["as agreed", 2, "9 ct"]]
+    last = results.quarters.iloc[-1]
+    assert (str(last["time"]), last["market.bids.random"]) == ("2016-06-09 23:45:00+02:00", 2)
+
+
+def test_assumptions_about_files_and_doubtful_figures_are_warnings(config, battery, day, tmp_path):
+    day[:96].to_csv(tmp_path / "p.csv", columns=["time", "used_wh"], header=["time", "price"], index=False)
+    config["series"] = [{"name": "spot", "path": tmp_path / "p.csv", "column": "price", "unit": "ct/kWh"}]
+    config["tariff"][0]["sell"] = "90 ct"
+    with pytest.warns(gridseal.StudyWarning) as warned:
+        gridseal.study(config | {"battery": [battery | {"control": "own-bill"}]}, day)
+    assert "p.csv: assumed that times are the start" in str(warned[0].message)
+    assert "may not be optimal" in str(warned[-1].message)
+
+
+def test_verify_says_that_a_frame_replaced_the_meter_files(street, day, command, tmp_path):
+    gridseal.study(street, day, out=tmp_path)
+    assert "meter values came from memory" in command("verify", tmp_path, "--inputs", street.parent).stdout

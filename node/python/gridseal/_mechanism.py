@@ -1,0 +1,65 @@
+"""What a mechanism gets and returns in each quarter-hour."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, NamedTuple, TypeAlias
+
+import pandas as pd
+
+from ._frames import EPOCH_SECONDS, is_frame, to_pandas
+
+
+class Trade(NamedTuple):
+    """A firm delivery of whole watt-hours. `price` and `fee` are in the currency per kWh."""
+
+    seller: str
+    buyer: str
+    energy_wh: float
+    price: float
+    fee: float | None = None
+    """The buyer's grid fee before VAT, in place of `grid_community`."""
+
+
+@dataclass(slots=True)
+class Quarter:
+    """A quarter-hour after batteries and agreements. Its dictionaries are by member, and a mechanism may change them.
+
+    Energy is in watt-hours, and prices are in the currency per kWh, with VAT.
+    """
+
+    time_zone: str
+    variant: str
+    epoch: int
+    needs: dict[str, int]
+    """Only of the members who have a need."""
+    surpluses: dict[str, int]
+    """Only of the members who have a surplus."""
+    buy: dict[str, float]
+    """The supplier's price with grid fees."""
+    sell: dict[str, float]
+    """What the supplier pays."""
+    fee: dict[str, float]
+    """The grid fee on energy from members."""
+
+    @property
+    def time(self) -> pd.Timestamp:
+        """The start, in the community's time zone."""
+        return pd.Timestamp(self.epoch * EPOCH_SECONDS, unit="s", tz=self.time_zone)
+
+
+Mechanism: TypeAlias = Callable[[Quarter], Any]
+
+
+def adapt(mechanism: Mechanism, zone: str | None) -> Callable[..., Any]:
+    """Returns the function that the extension calls."""
+
+    def call(*fields: Any) -> Any:
+        trades = mechanism(Quarter(zone or "UTC", *fields))
+        if trades is None:
+            raise TypeError("it returned None; return [] if there are no trades")
+        if isinstance(trades, list) or not is_frame(trades):
+            return trades
+        frame = to_pandas(trades).filter(Trade._fields)
+        return frame.astype(object).where(frame.notna(), None).to_dict("records")
+
+    return call

@@ -1,0 +1,111 @@
+import numpy as np
+import pandas as pd
+import polars as pl
+import pytest
+from pandas.testing import assert_frame_equal
+
+import gridseal
+from gridseal import Frame
+
+ZONE = "Europe/Berlin"
+PAIR = {
+    "name": "pair",
+    "time_zone": ZONE,
+    "member": [{"name": "=A"}, {"name": "B"}],
+    "tariff": [{"name": "t", "buy": "30 ct"}],
+}
+HOURS = pd.date_range("2026-06-01 10:00", periods=3, freq="h", tz=ZONE)
+NET = pd.DataFrame({"=A": -1.0, "B": 2.0}, HOURS)
+METERS = {"net": Frame(NET, unit="kW", step="1h")}
+
+
+def wide(day, column):
+    return day.pivot(index="time", columns="meter", values=column)
+
+
+def in_kw(day):
+    return day[["time", "meter"]].assign(load_kw=day["used_wh"] / 250, pv_kW=day["produced_wh"] / 250)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        in_kw,
+        pl.from_pandas,
+        lambda day: pl.from_pandas(in_kw(day)).lazy(),
+        lambda day: [day[:100], in_kw(day[100:])],
+        lambda day: wide(day, ["used_wh", "produced_wh"]).swaplevel(axis=1),
+        lambda day: wide(day, ["used_wh", "produced_wh"]),
+        lambda day: Frame(day.assign(time=day["time"].dt.tz_convert(None)), time_zone="UTC"),
+        lambda day: Frame(day.assign(time=day["time"] + pd.Timedelta("15min")), stamp="end"),
+        lambda day: {
+            "used": Frame(wide(day, "used_wh") / 1000, unit="kWh"),
+            "produced": Frame(wide(day, "produced_wh").iloc[::-1, :5] * 4, unit="W"),
+        },
+    ],
+)
+def test_shapes_and_units_give_the_same(config, day, change):
+    assert_frame_equal(gridseal.study(config, change(day)).quarters, gridseal.study(config, day).quarters)
+
+
+@pytest.mark.parametrize("day", ["2026-03-29", "2026-10-25"])
+@pytest.mark.parametrize(("step", "unit", "factor"), [(4, "kW", 250), (2, "kW", 250), (2, "kWh", 500), (1, "W", 0.25)])
+def test_naive_times_and_longer_intervals_keep_the_running_total(day, step, unit, factor):
+    times = pd.date_range(day, periods=30, freq=f"{15 * step}min", tz=ZONE)
+    values = np.random.default_rng(1).uniform(0, 9, 30)
+    frame = pd.DataFrame({"=A": values, "B": 0}, times.tz_localize(None))
+    with pytest.warns(gridseal.StudyWarning, match="taken as Europe/Berlin|spread evenly") as warned:
+        quarters = gridseal.study(PAIR, {"used": Frame(frame, unit=unit)}).quarters
+    assert len(warned) == 1 + (step > 1)
+    assert quarters["time"].tolist()[::step] == times.tolist()
+    assert np.abs(quarters["used_wh"].cumsum() - np.repeat(values * factor, step).cumsum()).max() <= 0.501
+
+
+@pytest.mark.parametrize(
+    ("meters", "words"),
+    [
+        (NET, "needs a unit"),
+        ({"load": NET}, "expected `used`"),
+        (Frame(NET.add_suffix("_kwh"), unit="kW"), "contradicts"),
+        (Frame(NET, unit="kW", step=60), "`step` is 60"),
+        (Frame(NET.rename_axis("interval_end"), unit="kW"), "ends of intervals"),
+        (Frame(NET.tz_localize(None), unit="kW", time_zone="Mars"), "unknown time zone"),
+        (Frame(NET.set_axis(pd.date_range("2026-03-29", periods=3, freq="h")), unit="kW"), "row 2.*skip or repeat"),
+        ({"used": Frame(NET.abs(), unit="kW"), "produced": Frame(NET[1:].abs(), unit="kW")}, "same times"),
+        (METERS | {"used": METERS["net"]}, "twice"),
+    ],
+)
+def test_an_unclear_frame_is_refused(meters, words):
+    with pytest.raises(gridseal.StudyError, match=words):
+        gridseal.study(PAIR, meters)
+
+
+def test_prices_schedules_bids_and_forecasts_are_frames_too(battery, command, tmp_path):
+    bids = pd.DataFrame({"time": HOURS[1], "member": ["=A", "B"], "side": ["offer", "bid"], "power_kw": 1, "price": 0})
+    schedule = Frame(pd.Series([0.5, 0, -0.5], HOURS, name="B"), unit="kW", step="1h")
+    prices = pl.DataFrame({"when": HOURS, "EUR/MWh": [100, 200, 400], "other": 1})
+    config = PAIR | {
+        "series": [{"name": "spot", "data": prices, "column": "EUR/MWh", "unit": "EUR/MWh"}],
+        "tariff": [{"name": "t", "buy": {"series": "spot"}}],
+        "variant": [
+            {"name": "battery", "battery": [battery | {"members": ["B"], "efficiency": 1, "control": schedule}]},
+            {"name": "bids", "market": {"kind": "uniform", "bids": Frame(bids, step="1h")}},
+            {"name": "forecast", "market": {"kind": "uniform", "forecast": {"file": METERS["net"]}}},
+        ],
+    }
+    for out, terms in ("one", config), ("two", gridseal.Study(config).config):
+        assert gridseal.study(terms, METERS, out=tmp_path / out).variants["bill"].tolist() == [1.4, 1.25, 1.2, 0.7]
+        command("verify", tmp_path / out).check_returncode()
+    assert len(list((tmp_path / "one").glob("frame-*.csv"))) == 4
+    assert (tmp_path / "one/report.html").read_bytes() == (tmp_path / "two/report.html").read_bytes()
+    config["series"][0]["unit"] = "ct/kWh"
+    with pytest.raises(gridseal.StudyError, match="contradicts"):
+        gridseal.study(config, METERS)
+
+
+def test_errors_in_a_table_name_the_frames_row():
+    trades = pd.DataFrame({"seller": "=A", "buyer": ["B", "B", "C"], "energy_kwh": 1, "price": 0.1}, HOURS)
+    with pytest.raises(gridseal.StudyError, match="how long is a row's interval"):
+        gridseal.study(PAIR | {"trades": trades}, METERS)
+    with pytest.raises(gridseal.StudyError, match=r'^the table `trades`: row 2: unknown member "C"'):
+        gridseal.study(PAIR | {"trades": Frame(trades, step="1h")}, METERS)
