@@ -3,6 +3,7 @@
 #![allow(unreachable_pub, reason = "a test is no API")]
 
 mod adoption;
+mod approvals;
 mod archive;
 mod batches;
 mod books;
@@ -14,6 +15,7 @@ mod preparation;
 mod read_copy;
 mod readings;
 mod replay;
+mod resealing;
 mod scripts;
 mod totals;
 mod vectors;

@@ -12,6 +12,7 @@ use crate::model::asset::{AssetId, Handle};
 use crate::model::booked::Booked;
 use crate::model::by_epoch::ByEpoch;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 name!(
     /// The name of a contract: 1–128 characters, no control characters.
@@ -114,6 +115,9 @@ string_enum!(
 /// A share of everything, in millionths.
 pub const WHOLE_SHARE: u32 = 1_000_000;
 
+/// Under rules 3, asks for the priority behind all contracts that a new one could compete with.
+pub const LAST_PRIORITY: i64 = i64::MAX;
+
 /// What the parties agreed on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Terms {
@@ -163,6 +167,11 @@ impl Terms {
     pub fn valid_in(&self, epoch: Epoch) -> bool {
         self.valid_from.is_none_or(|first| first <= epoch)
             && self.valid_until.is_none_or(|last| epoch <= last)
+    }
+
+    /// The epochs of `valid_from..=valid_until`.
+    pub(crate) fn validity(&self) -> Range<u64> {
+        self.valid_from.unwrap_or_default().get()..self.valid_until.map_or(EPOCHS, |last| last.get() + 1)
     }
 
     /// What a confirmation names: the digest of these terms and their notice period in epochs.
@@ -314,17 +323,68 @@ impl Record {
 
     /// Whether it is served in this epoch or any later one.
     pub(crate) fn served_since(&self, epoch: Epoch) -> bool {
-        let terms = &self.contract.terms;
-        let first = epoch.max(terms.valid_from.unwrap_or_default()).get();
-        let end = terms.valid_until.map_or(EPOCHS, |last| last.get() + 1);
-        match &self.history {
-            None => first < end && self.contract.status == Status::Active,
-            Some(history) => {
-                let end = history.end.map_or(end, |cancelled| end.min(cancelled.get()));
-                let mut statuses = history.status.within((first, end));
-                statuses.any(|(status, _)| *status == Status::Active)
-            }
-        }
+        self.served_within(epoch.get()..EPOCHS).next().is_some()
+    }
+
+    /// The parts of a range of epochs in which it is served.
+    pub(crate) fn served_within(&self, epochs: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+        let valid = self.contract.terms.validity();
+        let (first, end) = (epochs.start.max(valid.start), epochs.end.min(valid.end));
+        let constant =
+            (self.history.is_none() && first < end).then_some((&self.contract.status, (first, end)));
+        let dated = self.history.iter().flat_map(move |history| {
+            let end = history.end.map_or(end, |cancelled| end.min(cancelled.get()));
+            history.status.within((first, end))
+        });
+        let active = dated
+            .chain(constant)
+            .filter(|(status, _)| **status == Status::Active);
+        active.map(|(_, (first, end))| first..end)
+    }
+
+    /// The epochs of its validity that a change from this epoch on, or for all epochs, applies to.
+    pub(crate) fn valid_since(&self, epoch: Option<Epoch>) -> Range<u64> {
+        let valid = self.contract.terms.validity();
+        valid.start.max(epoch.unwrap_or_default().get())..valid.end
+    }
+
+    /// The epoch after the last one of `from..before` in which it is served.
+    pub(crate) fn served_until(&self, from: Epoch, before: Epoch) -> Option<Epoch> {
+        Epoch::new(self.served_within(from.get()..before.get()).last()?.end).ok()
+    }
+
+    /// Its end, if a cancellation from this epoch would move that to later, and so put it in force again.
+    pub(crate) fn revived_from(&self, cancellation: Epoch) -> Option<Epoch> {
+        let history = self.history.as_ref()?;
+        let end = history.end?;
+        let mut between = history.status.within((end.get(), cancellation.get()));
+        between
+            .any(|(status, _)| *status == Status::Active)
+            .then_some(end)
+    }
+
+    /// Its best and its worst priority from an epoch on.
+    pub(crate) fn priorities_since(&self, epoch: Epoch) -> (i64, i64) {
+        let last = self.contract.priority;
+        let all = self
+            .history
+            .iter()
+            .flat_map(|history| history.priority.within((epoch.get(), EPOCHS)));
+        all.fold((last, last), |(best, worst), (priority, _)| {
+            (best.min(*priority), worst.max(*priority))
+        })
+    }
+
+    pub(crate) fn sides(&self) -> [Handle; 2] {
+        [self.owner, self.partner]
+    }
+
+    pub(crate) fn is_firm(&self) -> bool {
+        self.contract.terms.delivery == Delivery::Firm
+    }
+
+    pub(crate) fn is_shared(&self) -> bool {
+        matches!(self.contract.terms.delivery, Delivery::Shared { .. })
     }
 
     /// The contract as it is in an epoch.
@@ -389,6 +449,10 @@ impl Contracts {
 
     pub(crate) fn number(&self, id: &str) -> Option<u32> {
         self.by_id.get(id).copied()
+    }
+
+    pub(crate) fn named(&self, id: &ContractId) -> Option<&Record> {
+        self.number(id.as_str()).map(|number| self.get(number))
     }
 
     /// In id order.

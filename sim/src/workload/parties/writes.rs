@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ledger::model::balancing_rule::Rule;
-use ledger::model::contract::{Change, Delivery, Direction, Terms};
+use ledger::model::contract::{Change, Delivery, Direction, LAST_PRIORITY, Terms};
 use ledger::{Action, AssetId, Epoch, GramsCo2, Grant, MicroCurrency, Role, SealPolicy, Settlement, Wh};
 
 use super::client::{Client, Signer};
@@ -198,9 +198,13 @@ impl Client {
             valid_until: self.chance(30).then(|| epoch(current + 8)),
             price: MicroCurrency::new(120_000).unwrap_or_default(),
         };
+        // After a jump of the clocks, one without an end would be sealed in thousands of epochs.
+        if terms.delivery == Delivery::Firm {
+            terms.valid_until.get_or_insert(epoch(current + 60));
+        }
         let proposal = Action::ProposeContract {
             terms: terms.clone(),
-            priority: 1,
+            priority: *self.rng.pick(&[1, LAST_PRIORITY]),
             notice,
         };
         let signer = self.mostly(Holder::Operator(party));

@@ -28,14 +28,13 @@ impl Ledger {
             archive: self.archive.clone(),
             membership: self.membership.clone(),
             access: self.access.clone(),
+            safeguards: self.safeguards.clone(),
             chain: self.chain.clone(),
             generations: self.generations.clone(),
             in_force: self.in_force.clone(),
             readings: self.readings.clone(),
-            allocations: AllocationCache {
-                complete: self.allocations.complete.clone(),
-                ..AllocationCache::default()
-            },
+            allocations: AllocationCache::default(),
+            seal_progress: self.seal_progress.clone(),
             nonces: Default::default(),
             leaves: Default::default(),
             prepared: Default::default(),
