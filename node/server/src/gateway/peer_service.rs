@@ -12,10 +12,12 @@ use ledger::{Envelope, Refusal};
 use raft::{BoxFuture, ReadError, Replica, Service};
 use tokio::sync::{Mutex, Semaphore, mpsc, oneshot};
 
+use super::inbound_monitor::Callers;
 use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
 use super::{Gateway, Inner, archive_budget, membership_check};
+use crate::bill::{Caveats, Query};
 use crate::runtime::read_view::ReadView;
 
 /// The service behind the peers' port.
@@ -25,6 +27,7 @@ pub(crate) struct PeerService {
     /// Known only after the replica, which serves this, has started.
     replica: Arc<OnceLock<Replica>>,
     pub(crate) prober: Arc<PeerProber>,
+    pub(super) callers: Callers,
     /// Held from the check of a membership change until it is applied: two may each be harmless, and together stop the cluster.
     changing: Mutex<()>,
     /// Confirms bills, once the node has started.
@@ -58,6 +61,7 @@ impl PeerService {
             view,
             replica,
             prober,
+            callers: Callers::default(),
             changing: Mutex::new(()),
             gateway: OnceLock::new(),
             confirming: Semaphore::new(2),
@@ -173,6 +177,14 @@ impl PeerService {
             }
         }
     }
+
+    async fn confirm_bill(&self, query: Query, caveats: Caveats) -> Response {
+        let Some(inner) = self.gateway.get().and_then(Weak::upgrade) else {
+            return Response::Busy;
+        };
+        let signature = Gateway { inner }.confirm_bill(query, caveats).await;
+        signature.map_or(Response::Busy, Response::BillConfirmed)
+    }
 }
 
 fn respond(outcome: Result<(), NotProposed>) -> Response {
@@ -188,6 +200,7 @@ fn respond(outcome: Result<(), NotProposed>) -> Response {
 
 impl Service for PeerService {
     fn serve(&self, from: u64, request: Bytes) -> BoxFuture<'_, Bytes> {
+        self.callers.note(from);
         Box::pin(async move {
             let response = match peer_protocol::decode(&request) {
                 Some(request) if request == Request::PROBE => Response::Report(self.prober.report(from)),
@@ -199,13 +212,8 @@ impl Service for PeerService {
                     envelopes,
                     attestations,
                 }) => self.propose(from, envelopes, attestations).await,
-                Some(Request::ConfirmBill(query)) => match self.gateway.get().and_then(Weak::upgrade) {
-                    Some(inner) => {
-                        let signature = Gateway { inner }.confirm_bill(query).await;
-                        signature.map_or(Response::Busy, Response::BillConfirmed)
-                    }
-                    None => Response::Busy,
-                },
+                Some(Request::ConfirmBill(query)) => self.confirm_bill(query, Caveats::default()).await,
+                Some(Request::ConfirmBillWith(query, caveats)) => self.confirm_bill(query, caveats).await,
                 Some(Request::Progress) => {
                     let inner = self.gateway.get().and_then(Weak::upgrade);
                     let progress = inner.and_then(|inner| Gateway { inner }.progress());
