@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -61,7 +62,10 @@ impl Backup {
         let committed = working.filter_map(|status| status["committed"].as_u64()).max();
 
         fs::create_dir_all(partial.parent().unwrap_or(Path::new("."))).map_err(at(&partial))?;
-        fs::create_dir(&partial).map_err(at(&partial))?;
+        fs::DirBuilder::new()
+            .mode(0o700)
+            .create(&partial)
+            .map_err(at(&partial))?;
         let written = async {
             let image = copy(node, &disk, &partial, committed).await?;
             let manifest = manifest(&genesis, lineage.number(), &image);

@@ -95,7 +95,7 @@ fn broken(spec: &NodeSpec, error: &io::Error) -> Failure {
 /// Renames the previous run's log to `log.old`.
 pub(super) fn rotate_log(log: &Path) -> io::Result<()> {
     if let Some(directory) = log.parent() {
-        fs::create_dir_all(directory)?;
+        server::keys::identity::create_private_dir(directory)?;
     }
     match fs::rename(log, log.with_extension("old")) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),

@@ -258,7 +258,7 @@ impl Stop {
 fn lock(data: &Path) -> Result<File, Failure> {
     let path = data.join("up.lock");
     let open = || {
-        std::fs::create_dir_all(data)?;
+        identity::create_private_dir(data)?;
         File::create(&path)
     };
     let file = open().map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))?;

@@ -7,7 +7,7 @@
 use std::cell::Cell;
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io;
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -23,10 +23,12 @@ use super::{Disk, DiskFile, DiskLock, DiskWork};
 
 /// Zeros are written in pieces of this size.
 const ZEROS: usize = 1 << 20;
+/// A longer read checks the file's size before it allocates.
+const LARGE_READ: usize = 8 << 20;
 /// What a device writes at least.
 const BLOCK: u64 = 4096;
 
-/// Files below a real directory.
+/// Files below a real directory. Only the owner can access those that it creates.
 #[derive(Debug, Clone)]
 pub struct FileDisk {
     root: Arc<Path>,
@@ -101,12 +103,16 @@ fn sync_dir(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
 
+fn create_private(path: &Path) -> io::Result<()> {
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
+}
+
 /// Makes a directory and what is above it. A directory lasts only once the one that names it was synced, or a power cut
 /// takes it away with all that was synced in it.
 fn create_durably(path: &Path) -> io::Result<()> {
     let missing = |dir: &&Path| !dir.as_os_str().is_empty() && !dir.exists();
     let made: Vec<&Path> = path.ancestors().take_while(missing).collect();
-    fs::create_dir_all(path).map_err(at(path))?;
+    create_private(path).map_err(at(path))?;
     for dir in made {
         let parent = dir.parent().filter(|parent| !parent.as_os_str().is_empty());
         let parent = parent.unwrap_or(Path::new("."));
@@ -166,7 +172,7 @@ impl Disk for FileDisk {
         let open = move |path: &Path| {
             let mut options = OpenOptions::new();
             options.create(create).truncate(false).read(true).write(writable);
-            options.open(path)
+            options.mode(0o600).open(path)
         };
         Box::pin(async move {
             let file = Arc::new(patiently(path.clone(), open).await?);
@@ -178,7 +184,7 @@ impl Disk for FileDisk {
     fn create_dir<'a>(&'a self, dir: &'a str) -> BoxFuture<'a, io::Result<()>> {
         let (root, path) = (Arc::clone(&self.root), self.path(dir));
         Box::pin(blocking(move || {
-            fs::create_dir_all(&path).map_err(at(&path))?;
+            create_private(&path).map_err(at(&path))?;
             sync_dir(&root).map_err(at(&root))
         }))
     }
@@ -256,6 +262,11 @@ impl DiskFile for OpenFile {
 
     fn read_at(&self, offset: u64, len: usize) -> BoxFuture<'_, io::Result<Bytes>> {
         self.run(move |file| {
+            // A damaged header may claim any length.
+            let len = match len > LARGE_READ {
+                true => file.metadata()?.len().saturating_sub(offset).min(len as u64) as usize,
+                false => len,
+            };
             let mut buffer = vec![0; len];
             let mut filled = 0;
             while filled < len {

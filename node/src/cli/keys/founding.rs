@@ -129,7 +129,7 @@ impl MakeGenesis {
 
         if let Some((id, path)) = &own {
             let numbered = identity::node_key_path(data, *id);
-            fs::create_dir_all(identity::node_dir(data, *id)).map_err(at(data))?;
+            identity::create_private_dir(&identity::node_dir(data, *id)).map_err(at(data))?;
             fs::rename(path, &numbered).map_err(at(path))?;
             fs::File::open(identity::node_dir(data, *id))
                 .and_then(|dir| dir.sync_all())

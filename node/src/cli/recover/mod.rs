@@ -159,7 +159,7 @@ impl Recover {
         let suffix = &recovery.salt.to_string()[..8];
         let target = identity::node_dir(data, first).join("disk");
         let draft = target.join(format!("{DRAFT}{suffix}"));
-        fs::create_dir_all(&draft).map_err(at(&draft))?;
+        identity::create_private_dir(&draft).map_err(at(&draft))?;
         let recovered = source
             .carry_out(&recovery, cosignatures, (first, Arc::new(FileDisk::new(&draft))))
             .await;
@@ -324,7 +324,7 @@ async fn lock(disks: &BTreeMap<NodeId, PathBuf>) -> Result<Vec<DiskLock>, Failur
 
 /// Moves a node's files durably, in the order of their names, so the archive arrives before the snapshot that refers to it.
 fn move_contents(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to)?;
+    identity::create_private_dir(to)?;
     let names = fs::read_dir(from)?.map(|entry| Ok(entry?.file_name()));
     for name in names.collect::<io::Result<BTreeSet<_>>>()? {
         let stays = |prefix: &&str| name.to_string_lossy().starts_with(prefix);

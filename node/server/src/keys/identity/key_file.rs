@@ -140,11 +140,20 @@ pub fn parse_key_x(x: &str) -> Result<PublicKey, String> {
     Ok(PublicKey(bytes))
 }
 
+/// Creates a directory and its missing parents, accessible to their owner only. Existing ones keep their mode.
+///
+/// # Errors
+/// The file system's.
+pub fn create_private_dir(path: &Path) -> io::Result<()> {
+    use std::os::unix::fs::DirBuilderExt as _;
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
+}
+
 /// Creates `path` with `content`, whole or not at all, durable before it returns; never replaces a file.
 pub(super) fn write_new(path: &Path, content: &[u8], mode: u32) -> Result<(), IdentityError> {
     let write = || -> io::Result<()> {
         let directory = path.parent().unwrap_or(Path::new("."));
-        fs::create_dir_all(directory)?;
+        create_private_dir(directory)?;
         let draft = path.with_extension("draft");
         // A draft that a crash left behind was never used by anyone.
         if let Err(error) = fs::remove_file(&draft)

@@ -30,7 +30,8 @@ pub use self::generation::{generation_path, load_generation_keys, load_lineage, 
 use self::genesis::GenesisJson;
 use self::key_file::write_new;
 pub use self::key_file::{
-    Fill, ensure_key, key_x, os_entropy, parse_key_x, public, read_key, renew_key, sign_envelope,
+    Fill, create_private_dir, ensure_key, key_x, os_entropy, parse_key_x, public, read_key, renew_key,
+    sign_envelope,
 };
 use crate::base::config::Cluster;
 
@@ -268,7 +269,15 @@ pub fn load_genesis(data: &Path) -> Result<Genesis, IdentityError> {
 /// # Errors
 /// As [`load_genesis`].
 pub fn read_genesis(path: &Path) -> Result<Genesis, IdentityError> {
-    let text = match fs::read_to_string(path) {
+    const MAX_BYTES: u64 = 1 << 20;
+    let read = |file| io::read_to_string(io::Read::take(file, MAX_BYTES + 1));
+    let text = match fs::File::open(path).and_then(read) {
+        Ok(text) if text.len() as u64 > MAX_BYTES => {
+            return Err(IdentityError::file(
+                path,
+                "not a genesis: it is larger than 1 MiB",
+            ));
+        }
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             return Err(IdentityError::NoGenesis(path.to_owned()));
