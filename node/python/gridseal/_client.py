@@ -70,6 +70,7 @@ class Client:
     """Calls the nodes at `urls` in turn, for up to `patience` seconds per call.
 
     With a `key` file it signs writes on this machine, and only for the cluster of `genesis`. A `token` only reads.
+    `ca` is a PEM file with certificates to trust for `https://` addresses, besides the system's.
     """
 
     def __init__(
@@ -79,6 +80,7 @@ class Client:
         key: str | os.PathLike[str] | None = None,
         genesis: str | os.PathLike[str] | None = None,
         token: str | None = None,
+        ca: str | os.PathLike[str] | None = None,
         patience: float = 20,
     ) -> None:
         nodes = [urls] if isinstance(urls, str) else list(urls)
@@ -92,6 +94,8 @@ class Client:
         self._options = [f"--node={node}" for node in nodes] + [f"--patience={math.ceil(patience)}", "--json"]
         if genesis is not None:
             self._options.append(f"--genesis={Path(genesis).absolute()}")
+        if ca is not None:
+            self._options.append(f"--ca={Path(ca).absolute()}")
         # Other users can see a process's arguments, but not its environment.
         self._environment: dict[str, str] = {}
         if key is not None:

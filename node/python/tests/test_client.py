@@ -1,8 +1,11 @@
 """`gridseal.Client` against a real node that accepts only signed writes."""
 
 import datetime
+import http.server
 import socket
+import ssl
 import subprocess
+import threading
 import types
 
 import numpy as np
@@ -92,3 +95,23 @@ def test_another_cluster_a_missing_key_and_silence_are_told_apart(node, tmp_path
     with pytest.raises(gridseal.NoAnswer) as silence:
         gridseal.Client(free_address(), patience=0).call("asset.upsert", assetId="a")
     assert silence.value.idempotency_key
+
+
+def test_a_502_of_a_tls_1_2_proxy_is_an_unknown_outcome(tmp_path):
+    class BadGateway(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            self.rfile.read(int(self.headers["content-length"]))
+            self.send_error(502)
+
+    make = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out cert -subj /CN=proxy"
+    make += " -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE"
+    subprocess.run(make.split(), cwd=tmp_path, check=True)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.maximum_version = ssl.TLSVersion.TLSv1_2
+    tls.load_cert_chain(tmp_path / "cert", tmp_path / "key")
+    with http.server.HTTPServer(("127.0.0.1", 0), BadGateway) as proxy:
+        proxy.socket = tls.wrap_socket(proxy.socket, server_side=True)
+        threading.Thread(target=proxy.handle_request, daemon=True).start()
+        client = gridseal.Client(f"https://127.0.0.1:{proxy.server_port}", ca=tmp_path / "cert", patience=0)
+        with pytest.raises(gridseal.NoAnswer, match=r"502.*may have taken effect"):
+            client.call("asset.upsert", assetId="a")

@@ -350,8 +350,11 @@ impl Exchange<'_> {
             );
             let path = format!("/api/envelope/submit{query}");
             let request = ApiRequest::bytes(&path, "application/octet-stream", envelope.to_bytes().into());
+            // The call may abandon this attempt while it waits.
+            let was_uncertain = std::mem::replace(&mut state.uncertain, true);
             let reply = self.send(&request).await?;
-            state.uncertain |= !reply.as_ref().is_ok_and(|response| response.status != 504);
+            let is_known = |reply: &RawResponse| !crate::client::is_outcome_unknown(reply.status, reply.now);
+            state.uncertain = was_uncertain || !reply.as_ref().is_ok_and(is_known);
             let refusal = reply
                 .as_ref()
                 .ok()

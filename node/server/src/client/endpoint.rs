@@ -10,23 +10,59 @@ use hyper::body::Bytes;
 use hyper::{Request, Uri};
 use hyper_util::client::legacy::{self, Client};
 use hyper_util::rt::TokioExecutor;
-use tokio::time::timeout;
+use parking_lot::Mutex;
+use tokio::time::{Instant, timeout};
 
 use super::connector::{CONNECT, Connector};
 use super::response::RawResponse;
 use crate::base::config::{api_url, split_scheme};
+
+/// How long a silent node is asked last.
+const AVOID: Duration = Duration::from_secs(60);
+/// The JSON values of a limited response. Parsed, one can take a hundred times its bytes.
+const MAX_VALUES: usize = 100_000;
+
+pub(super) enum SendError {
+    /// A network failure or a timeout.
+    Failed(String),
+    /// The response exceeds this limit.
+    TooLarge(String),
+}
+
+impl<T: Into<String>> From<T> for SendError {
+    fn from(why: T) -> Self {
+        SendError::Failed(why.into())
+    }
+}
 
 #[derive(Debug)]
 pub(super) struct Endpoint {
     address: String,
     /// Resends a request only if a pooled connection closed before any of it was written.
     pool: Client<Connector, Full<Bytes>>,
+    /// The most bytes of a response.
+    pub(super) limit: Option<usize>,
+    /// When it was found silent, unless it has responded since.
+    silent_at: Mutex<Option<Instant>>,
 }
 
 impl Endpoint {
     pub(super) fn new(address: String) -> Self {
         let pool = Client::builder(TokioExecutor::new()).build(Connector::new());
-        Self { address, pool }
+        Self {
+            address,
+            pool,
+            limit: None,
+            silent_at: Mutex::new(None),
+        }
+    }
+
+    pub(super) fn mark_silent(&self) {
+        *self.silent_at.lock() = Some(Instant::now());
+    }
+
+    pub(super) fn was_silent(&self) -> bool {
+        self.silent_at.lock().is_some_and(|at| at.elapsed() < AVOID)
     }
 
     pub(super) fn address(&self) -> &str {
@@ -38,7 +74,7 @@ impl Endpoint {
         &self,
         mut request: Request<Full<Bytes>>,
         patience: Duration,
-    ) -> Result<RawResponse, String> {
+    ) -> Result<RawResponse, SendError> {
         let silent = |_| format!("no answer within {} s", patience.as_secs());
         // Without a port the pool would connect to port 80.
         let uri = format!("{}{}", api_url(&self.address), request.uri()).parse::<Uri>();
@@ -52,6 +88,7 @@ impl Endpoint {
         }
         let response = timeout(patience, self.pool.request(request)).await;
         let response = response.map_err(silent)?.map_err(|error| describe(&error))?;
+        *self.silent_at.lock() = None;
         let status = response.status().as_u16();
         let now = response
             .headers()
@@ -60,8 +97,15 @@ impl Endpoint {
         let (mut coming, mut body) = (response.into_body(), BytesMut::new());
         while let Some(frame) = timeout(patience, coming.frame()).await.map_err(silent)? {
             if let Ok(data) = frame.map_err(|error| chain(&error))?.into_data() {
+                if let Some(limit) = self.limit.filter(|limit| body.len() + data.len() > *limit) {
+                    return Err(SendError::TooLarge(format!("{limit} bytes")));
+                }
                 body.extend_from_slice(&data);
             }
+        }
+        let mut values = body.iter().filter(|byte| matches!(byte, b',' | b'[' | b'{'));
+        if self.limit.is_some() && values.nth(MAX_VALUES).is_some() {
+            return Err(SendError::TooLarge(format!("{MAX_VALUES} JSON values")));
         }
         let body = body.freeze();
         Ok(RawResponse { status, body, now })

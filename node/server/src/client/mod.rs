@@ -18,19 +18,21 @@
 //! ```
 //!
 //! A write made with [`ApiRequest::once`] carries the same `Idempotency-Key` to every node, so a retry never applies it twice.
-//! [`Client::call`] retries only network failures, timeouts, 429, 503 and 504; a refusal is returned at once. [`Client::send`]
+//! [`Client::call`] retries only network failures, timeouts, 429, 503, 504 and a proxy's errors, such as 502; a refusal is returned
+//! at once. It leaves a silent node within a second, and asks it last for the next minute. [`Client::send`]
 //! makes one attempt and doesn't parse the body. [`stream::StreamClient`] pipelines requests without HTTP's overhead.
 //!
 //! A client made [`with_key`](Client::with_key) signs every write itself and sends a reader token with every request. A write may
 //! then be *pending*, waiting for others' signatures: [`ApiResponse::done`] treats that as an error, and [`ApiResponse::ok`] doesn't.
 //!
-//! An address `https://host:port` uses TLS 1.3, and trusts the system's certificates and those of [`trust_ca_file`]. Redirects, proxies
-//! and cookies are not supported.
+//! An address `https://host:port` uses TLS 1.3 or 1.2, and trusts the system's certificates and those of [`trust_ca_file`]. Redirects,
+//! forward proxies and cookies are not supported.
 
 mod connector;
 pub(crate) mod credentials;
 mod endpoint;
 mod error;
+mod liveness;
 mod request;
 mod response;
 pub mod stream;
@@ -47,15 +49,14 @@ pub use request::ApiRequest;
 pub use response::{ApiResponse, RawResponse, missing_in_words};
 
 use credentials::{CallState, Credentials};
-use endpoint::Endpoint;
+use endpoint::{Endpoint, SendError};
+pub(crate) use response::is_outcome_unknown;
 
 #[doc(hidden)]
 pub use crate::compat::client_names::*;
 
 /// How long to wait for the next bytes of a response. Longer than the node's own deadline, so that its 504 arrives.
 const ATTEMPT: Duration = Duration::from_secs(15);
-/// The timeout of [`Client::request_all`].
-const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 /// The pause after every node was tried without an answer.
 const PAUSE: Duration = Duration::from_millis(50);
 /// A call that takes longer reports its progress.
@@ -106,6 +107,15 @@ impl Client {
         self.with_credentials(Credentials::Token(token.into()))
     }
 
+    /// For nodes that aren't trusted: a response with more bytes, or with over 100 000 JSON values, is [`Error::Impossible`].
+    #[must_use]
+    pub fn with_response_limit(mut self, bytes: usize) -> Self {
+        for node in &mut self.nodes {
+            node.limit = Some(bytes);
+        }
+        self
+    }
+
     pub(crate) fn with_credentials(self, credentials: Credentials) -> Self {
         Self { credentials, ..self }
     }
@@ -140,13 +150,30 @@ impl Client {
     pub async fn call(&self, first: usize, request: &ApiRequest) -> Result<ApiResponse, Error> {
         let started = Instant::now();
         let (mut tried, mut state) = (0usize, CallState::default());
+        let mut order: Vec<usize> = (0..self.len()).map(|step| (first + step) % self.len()).collect();
+        order.sort_by_cached_key(|node| self.nodes[*node].was_silent());
+        let (mut give_ups, mut is_unknown) = (0, false);
         loop {
-            let last = match self
-                .request_with_progress(first + tried, request, &mut state)
-                .await?
-            {
-                Ok(answer) if !matches!(answer.status, 429 | 503 | 504) => return Ok(answer),
-                Ok(answer) => format!("{} answered {} {}", answer.node, answer.status, answer.code()),
+            let node = order[tried % order.len()];
+            let result = tokio::select! {
+                biased;
+                result = self.request_with_progress(node, request, &mut state) => result?,
+                () = Box::pin(self.until_silent(node, give_ups)) => {
+                    (give_ups, is_unknown) = (give_ups + 1, true);
+                    Err(format!("{}: it doesn't respond", self.address(node)))
+                }
+            };
+            let last = match result {
+                Ok(answer) => {
+                    let is_lost = is_outcome_unknown(answer.status, answer.now);
+                    is_unknown |= is_lost;
+                    // A proxy's refusal says nothing about an earlier attempt.
+                    let is_open = is_lost || (is_unknown && answer.is_proxy_error());
+                    if !is_open && !matches!(answer.status, 429 | 503) {
+                        return Ok(answer);
+                    }
+                    format!("{} answered {} {}", answer.node, answer.status, answer.code())
+                }
                 Err(silence) => silence,
             };
             tried += 1;
@@ -209,21 +236,6 @@ impl Client {
         Ok(reply.map(|reply| ApiResponse::of(reply, self.address(node))))
     }
 
-    /// Sends a request to all nodes at once, with a timeout of three seconds. Results are in node order.
-    ///
-    /// # Errors
-    /// [`Error::Impossible`] only.
-    pub async fn request_all(&self, request: &ApiRequest) -> Result<Vec<Result<ApiResponse, String>>, Error> {
-        let asked = (0..self.nodes.len()).map(|node| async move {
-            let answer = timeout(STATUS_TIMEOUT, self.request(node, request)).await;
-            answer.unwrap_or_else(|_| {
-                let (node, seconds) = (self.address(node), STATUS_TIMEOUT.as_secs());
-                Ok(Err(format!("{node}: no answer within {seconds} s")))
-            })
-        });
-        futures::future::try_join_all(asked).await
-    }
-
     /// As [`Client::request`], with the body as it came.
     ///
     /// # Errors
@@ -262,24 +274,27 @@ impl Client {
             http.headers_mut()
                 .insert(hyper::header::AUTHORIZATION, credentials::bearer(token)?);
         }
-        let reply = endpoint.send(http, ATTEMPT).await;
-        Ok(reply.map_err(|error| format!("{}: {error}", endpoint.address())))
+        match endpoint.send(http, ATTEMPT).await {
+            Ok(reply) => Ok(Ok(reply)),
+            Err(SendError::Failed(why)) => Ok(Err(format!("{}: {why}", endpoint.address()))),
+            Err(SendError::TooLarge(limit)) => Err(Error::Impossible(format!(
+                "{}: its response to {} exceeds the limit of {limit}; use another node",
+                endpoint.address(),
+                request.action
+            ))),
+        }
     }
 
     /// The position of the node that leads, as the nodes say; `None` while none of them knows. Writes that are
     /// sent there save the way from node to node.
     pub async fn leader(&self) -> Option<usize> {
         let status = ApiRequest::new("cluster.status", &serde_json::json!({}));
-        for asked in 0..self.nodes.len() {
-            // A node knows itself by its id; which address that is, only it can say.
-            if let Ok(Ok(answer)) = self.request(asked, &status).await
-                && answer.is_ok()
-                && answer.body["leader"].is_u64()
-                && answer.body["leader"] == answer.body["node"]
-            {
-                return Some(asked);
-            }
-        }
-        None
+        let answers = self.request_all(&status).await.ok()?;
+        // A node knows itself by its id; which address that is, only it can say.
+        let leaders = answers.into_iter().enumerate().filter_map(|(node, answer)| {
+            let status = answer.ok()?.body;
+            (status["node"] == status["leader"].as_u64()?).then(|| (status["term"].as_u64(), node))
+        });
+        leaders.max().map(|(_, node)| node)
     }
 }

@@ -24,6 +24,11 @@ impl RawResponse {
     }
 }
 
+/// Whether a write may have taken effect despite this status. A proxy's errors lack the ledger's time, `now`.
+pub(crate) fn is_outcome_unknown(status: u16, now: Option<u64>) -> bool {
+    matches!(status, 502 | 504) || (now.is_none() && matches!(status, 408 | 500 | 503 | 520..))
+}
+
 /// A response with its body parsed as JSON.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ApiResponse {
@@ -52,6 +57,10 @@ impl ApiResponse {
     #[must_use]
     pub fn is_ok(&self) -> bool {
         (200..300).contains(&self.status)
+    }
+
+    pub(super) fn is_proxy_error(&self) -> bool {
+        !self.is_ok() && self.now.is_none() && matches!(self.code(), "" | "not_json")
     }
 
     /// The refusal's code, or "" if there is none.

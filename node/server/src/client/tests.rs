@@ -167,3 +167,91 @@ async fn whoever_waits_long_hears_what_for() {
     );
     assert!(told.recv().await.is_some(), "and another one, for it goes on");
 }
+
+/// A node that is ready, and answers every POST with this status and body. It reports their idempotency keys.
+async fn serving(status: u16, body: String) -> (String, tokio::sync::mpsc::UnboundedReceiver<String>) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let address = listener.local_addr().expect("bound").to_string();
+    let (seen, keys) = tokio::sync::mpsc::unbounded_channel();
+    let post = move |headers: hyper::HeaderMap| async move {
+        let _ = seen.send(headers["idempotency-key"].to_str().expect("text").to_owned());
+        (hyper::StatusCode::from_u16(status).expect("a status"), body)
+    };
+    let app = axum::Router::new().fallback_service(axum::routing::post(post).get(|| async {}));
+    tokio::spawn(axum::serve(listener, app).into_future());
+    (address, keys)
+}
+
+#[tokio::test]
+async fn a_proxy_error_is_an_unknown_outcome_and_is_retried_with_the_same_key() {
+    let request = ApiRequest::once("a.b", &json!({}), "k");
+    for status in [500, 502, 503, 524] {
+        let (proxy, _) = serving(status, "<html>".to_owned()).await;
+        let (misrouted, _) = serving(404, "<html>".to_owned()).await;
+        let (node, mut keys) = serving(200, "{}".to_owned()).await;
+        let client = Client::new([proxy.clone(), misrouted, node], Duration::from_secs(60));
+        assert_eq!(client.call(0, &request).await.expect("an answer").status, 200);
+        assert_eq!(keys.recv().await.as_deref(), Some("k"));
+        let alone = Client::new([proxy], Duration::ZERO).call(0, &request).await;
+        assert!(
+            matches!(&alone, Err(Error::NoAnswer(why)) if why.contains("may have taken effect")),
+            "{alone:?}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_silent_node_is_left_and_then_asked_last() {
+    let silent = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let (node, _) = serving(200, "{}".to_owned()).await;
+    // Without patience, each call makes one attempt.
+    let client = Client::new(
+        [silent.local_addr().expect("bound").to_string(), node.clone()],
+        Duration::ZERO,
+    );
+    let request = ApiRequest::once("a.b", &json!({}), "k");
+    let first = client.call(0, &request).await.expect_err("silence").to_string();
+    assert!(
+        first.ends_with("it doesn't respond; it may have taken effect"),
+        "{first}"
+    );
+    assert_eq!(client.call(0, &request).await.expect("an answer").node, node);
+    let all = client.request_all(&request).await.expect("a valid request");
+    assert!(matches!(all[..], [Err(_), Ok(_)]), "{all:?}");
+}
+
+#[tokio::test]
+async fn a_limited_client_refuses_a_long_or_wide_response() {
+    for (body, limit) in [
+        ("x".repeat(400_001), "400000 bytes"),
+        ("[0,".repeat(60_000), "JSON values"),
+    ] {
+        let client = Client::new([serving(200, body).await.0], Duration::ZERO).with_response_limit(400_000);
+        let result = client.call(0, &ApiRequest::once("a.b", &json!({}), "k")).await;
+        assert!(
+            matches!(result, Err(Error::Impossible(why)) if why.contains(limit)),
+            "{limit}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_proxy_with_only_tls_1_2_is_reached() {
+    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&file, made.cert.pem()).expect("written");
+    super::trust_ca_file(file.path()).expect("trusted");
+    let key = made.signing_key.serialize_der().try_into().expect("a key");
+    let config = rustls::ServerConfig::builder_with_provider(crate::base::https::provider())
+        .with_protocol_versions(&[&rustls::version::TLS12])
+        .and_then(|builder| {
+            builder
+                .with_no_client_auth()
+                .with_single_cert(vec![made.cert.der().clone()], key)
+        });
+    let acceptor = tokio_rustls::TlsAcceptor::from(std::sync::Arc::new(config.expect("a configuration")));
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let address = format!("https://{}", listener.local_addr().expect("bound"));
+    let proxy = async { acceptor.accept(listener.accept().await?.0).await };
+    tokio::try_join!(super::connect(&address), proxy).expect("a handshake");
+}

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use futures::stream::{FuturesUnordered, StreamExt as _};
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -67,8 +68,12 @@ impl Credentials {
 /// help because their certificates are refused.
 pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Failure> {
     let mut untrusted = None;
-    for node in nodes {
-        match timeout(CONNECT, connect(node)).await {
+    let mut attempts: FuturesUnordered<_> = nodes
+        .iter()
+        .map(|node| async move { (node, timeout(CONNECT, connect(node)).await) })
+        .collect();
+    while let Some((node, attempt)) = attempts.next().await {
+        match attempt {
             Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {}
             Ok(Err(error)) if error.kind() == ErrorKind::InvalidData => {
                 untrusted.get_or_insert(format!("{node}: {error}"));

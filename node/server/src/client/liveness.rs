@@ -1,0 +1,114 @@
+//! Tells a silent node from a slow request or a distant node, so that a caller waits less than a second for it.
+
+use std::time::Duration;
+
+use futures::stream::{FuturesUnordered, StreamExt as _};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::{ApiRequest, ApiResponse, Client, Error};
+
+/// How often a node is checked while a request waits for it.
+const CHECK_EVERY: Duration = Duration::from_millis(250);
+/// How much longer than another node it may take to answer that check.
+const GRACE: Duration = Duration::from_millis(450);
+/// The longest wait of [`Client::request_all`].
+const ALL_TIMEOUT: Duration = Duration::from_secs(3);
+/// Its shortest wait for a node, and that for one that was silent before.
+const STRAGGLER: Duration = Duration::from_millis(800);
+const SUSPECT: Duration = Duration::from_millis(50);
+/// The round trips of a first signed request over TLS, and one to spare.
+const ROUND_TRIPS: u32 = 6;
+
+impl Client {
+    /// Returns once the node fails to answer a health check while another one is ready. Each earlier `give_up` in a call extends
+    /// the wait, in case only a distant node can serve it.
+    pub(super) async fn until_silent(&self, node: usize, give_ups: u32) {
+        if self.len() == 1 {
+            return std::future::pending().await;
+        }
+        loop {
+            sleep(CHECK_EVERY).await;
+            let alternative = async {
+                self.until_another_is_ready(node).await;
+                sleep(GRACE * (give_ups + 1)).await;
+            };
+            let check = ApiRequest::get("/healthz");
+            tokio::select! {
+                biased;
+                // A node that refuses new connections may still finish its requests.
+                _ = self.transmit(node, &check, None) => {}
+                () = alternative => return self.nodes[node].mark_silent(),
+            }
+        }
+    }
+
+    async fn until_another_is_ready(&self, node: usize) {
+        let check = &ApiRequest::get("/readyz");
+        let others = (0..self.len()).filter(|other| *other != node);
+        let mut waits: FuturesUnordered<_> = others
+            .map(|other| async move {
+                // A nearby node has answered by then, and the others aren't asked at all.
+                sleep(SUSPECT).await;
+                while !matches!(self.transmit(other, check, None).await, Ok(Ok(reply)) if reply.is_ok()) {
+                    sleep(CHECK_EVERY).await;
+                }
+            })
+            .collect();
+        waits.next().await;
+    }
+
+    /// Sends a request to all nodes at once. Results are in node order.
+    ///
+    /// It waits at most three seconds. Once half of the nodes have answered it waits less than one, unless they were slow too or
+    /// report long round trips.
+    ///
+    /// # Errors
+    /// [`Error::Impossible`] only.
+    pub async fn request_all(&self, request: &ApiRequest) -> Result<Vec<Result<ApiResponse, String>>, Error> {
+        let started = Instant::now();
+        let mut asked: FuturesUnordered<_> = (0..self.len())
+            .map(|node| async move { (node, self.request(node, request).await) })
+            .collect();
+        let (mut results, mut limit) = (vec![None; self.len()], ALL_TIMEOUT);
+        while let Ok(Some((node, result))) = timeout_at(started + limit, asked.next()).await {
+            results[node] = Some(result?);
+            let answers = || results.iter().flatten().flatten().filter(|answer| answer.is_ok());
+            if 2 * answers().count() >= self.len() {
+                let mut open = self
+                    .nodes
+                    .iter()
+                    .zip(&results)
+                    .filter(|(_, result)| result.is_none());
+                let least = if open.all(|(node, _)| node.was_silent()) {
+                    SUSPECT
+                } else {
+                    STRAGGLER
+                };
+                let distance = answers().map(longest_round_trip).max().unwrap_or_default();
+                limit = (least + distance * ROUND_TRIPS)
+                    .max(3 * started.elapsed())
+                    .min(ALL_TIMEOUT);
+            }
+        }
+        let results = results.into_iter().zip(&self.nodes).map(|(result, node)| {
+            result.unwrap_or_else(|| {
+                node.mark_silent();
+                Err(format!(
+                    "{}: no answer within {:.1} s",
+                    node.address(),
+                    limit.as_secs_f64()
+                ))
+            })
+        });
+        Ok(results.collect())
+    }
+}
+
+/// According to a response of `cluster.status`; zero for any other.
+fn longest_round_trip(answer: &ApiResponse) -> Duration {
+    let members = answer.body["members"].as_array().into_iter().flatten();
+    let longest = members
+        .filter_map(|member| member["round_trip_ms"].as_u64())
+        .max();
+    Duration::from_millis(longest.unwrap_or(0)).min(ALL_TIMEOUT)
+}
