@@ -6,11 +6,14 @@ use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::crypto::jws::{base64url, base64url_decode};
 use ledger::{ClusterId, PublicKey, Signature, Timestamp};
 use serde::{Deserialize, Serialize};
+use serde_json::Number;
 
 use super::identity::{key_x, parse_key_x, public};
 
 /// How far a token's expiry may be ahead of the ledger's time, in milliseconds.
 pub const LONGEST_MS: u64 = 24 * 60 * 60 * 1000;
+/// The leeway for `nbf`: an idle ledger's time is behind the clocks, and libraries set it to the present.
+const LEEWAY_MS: u64 = 60_000;
 /// No token of ours is nearly this long.
 const MOST_BYTES: usize = 1024;
 const TYPE: &str = "gridseal-read+jwt";
@@ -19,16 +22,53 @@ const TYPE: &str = "gridseal-read+jwt";
 struct Header {
     alg: String,
     typ: String,
+    /// Extensions that a verifier must understand (RFC 7515, 4.1.11). None is supported, so any value is an error.
+    #[serde(default, rename = "crit", skip_serializing)]
+    _critical: Unsupported,
+}
+
+#[derive(Default)]
+struct Unsupported;
+
+impl<'de> Deserialize<'de> for Unsupported {
+    fn deserialize<D: serde::Deserializer<'de>>(_: D) -> Result<Self, D::Error> {
+        Err(serde::de::Error::custom("unsupported"))
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(untagged)]
+enum Audience {
+    One(String),
+    Many(Vec<String>),
+}
+
+impl Audience {
+    fn includes(&self, cluster: ClusterId) -> bool {
+        match self {
+            Audience::One(one) => *one == cluster.to_string(),
+            Audience::Many(all) => all.contains(&cluster.to_string()),
+        }
+    }
 }
 
 #[derive(Serialize, Deserialize)]
 struct Claims {
     /// The cluster's id, in hexadecimal.
-    aud: String,
+    aud: Audience,
     /// The public key, in base64url.
     sub: String,
     /// In seconds since 1970.
-    exp: u64,
+    exp: Number,
+    /// Not valid before this time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    nbf: Option<Number>,
+}
+
+/// Converts seconds since 1970, which may have a fraction.
+#[expect(clippy::cast_sign_loss, reason = "the cast saturates")]
+fn timestamp(seconds: &Number) -> Timestamp {
+    Timestamp::ZERO.plus((seconds.as_f64().unwrap_or(0.0) * 1000.0) as u64)
 }
 
 /// Why a token is refused.
@@ -36,7 +76,7 @@ struct Claims {
 pub enum TokenError {
     /// It isn't a reader token.
     #[error(
-        "the token is malformed: expected an EdDSA JWT of type {TYPE} with aud, sub and exp, as `gridseal token` prints it"
+        "the token is malformed: expected an EdDSA JWT of type {TYPE} with aud, sub and exp and without crit, as `gridseal token` prints it"
     )]
     Malformed,
     /// Its key didn't sign it, or it was altered.
@@ -53,6 +93,9 @@ pub enum TokenError {
         "the token expires more than 24 hours after the ledger's time; check your clock, or make a shorter one"
     )]
     TooLong,
+    /// Its `nbf` is in the future.
+    #[error("the token is not valid yet: its nbf is more than a minute after the ledger's time")]
+    NotYetValid,
 }
 
 /// Signs a token that is valid until `expires`, rounded down to a second.
@@ -73,11 +116,13 @@ pub(crate) fn issue_with(
     let header = Header {
         alg: "EdDSA".to_owned(),
         typ: TYPE.to_owned(),
+        _critical: Unsupported,
     };
     let claims = Claims {
-        aud: cluster.to_string(),
+        aud: Audience::One(cluster.to_string()),
         sub: key_x(key),
-        exp: expires.get() / 1000,
+        exp: (expires.get() / 1000).into(),
+        nbf: None,
     };
     let input = format!("{}.{}", encode(&header), encode(&claims));
     format!("{input}.{}", base64url(&sign(input.as_bytes()).0))
@@ -90,15 +135,20 @@ pub(crate) fn issue_with(
 pub fn verify(token: &str, cluster: ClusterId, now: Timestamp) -> Result<(PublicKey, Timestamp), TokenError> {
     let (input, signature, claims) = parse(token).ok_or(TokenError::Malformed)?;
     let key = parse_key_x(&claims.sub).map_err(|_| TokenError::Malformed)?;
-    let expires = Timestamp::ZERO.plus(claims.exp.saturating_mul(1000));
+    let expires = timestamp(&claims.exp);
     if !key.verify(input.as_bytes(), &signature) {
         Err(TokenError::BadSignature)
-    } else if claims.aud != cluster.to_string() {
+    } else if !claims.aud.includes(cluster) {
         Err(TokenError::ForeignCluster)
     } else if expires < now {
         Err(TokenError::Expired)
     } else if expires > now.plus(LONGEST_MS) {
         Err(TokenError::TooLong)
+    } else if claims
+        .nbf
+        .is_some_and(|nbf| timestamp(&nbf) > now.plus(LEEWAY_MS))
+    {
+        Err(TokenError::NotYetValid)
     } else {
         Ok((key, expires))
     }
@@ -110,7 +160,10 @@ fn parse(token: &str) -> Option<(&str, Signature, Claims)> {
     let header: Header = serde_json::from_slice(&base64url_decode(header)?).ok()?;
     let claims = serde_json::from_slice(&base64url_decode(claims)?).ok()?;
     let signature = Signature(base64url_decode(signature)?.try_into().ok()?);
-    (header.alg == "EdDSA" && header.typ == TYPE).then_some((input, signature, claims))
+    // A media type, whose case and prefix don't matter (RFC 7515, 4.1.9).
+    let typ = header.typ.to_ascii_lowercase();
+    (header.alg == "EdDSA" && typ.strip_prefix("application/").unwrap_or(&typ) == TYPE)
+        .then_some((input, signature, claims))
 }
 
 fn encode(part: &impl Serialize) -> String {
@@ -153,6 +206,36 @@ mod tests {
             let other = if &token[place..=place] == "A" { "Q" } else { "A" };
             let altered = format!("{}{other}{}", &token[..place], &token[place + 1..]);
             assert!(verify(&altered, CLUSTER, at(0)).is_err(), "altered at {place}");
+        }
+    }
+
+    #[test]
+    fn claims_and_headers_follow_the_rfcs() {
+        use serde_json::json;
+        let (key, id) = (SigningKey::from_bytes(&[7; 32]), CLUSTER.to_string());
+        for (part, name, value, expected) in [
+            (0, "crit", json!(["x"]), Err(TokenError::Malformed)),
+            (0, "crit", json!(null), Err(TokenError::Malformed)),
+            (0, "kid", json!("any"), Ok(900_000)),
+            (0, "typ", json!("application/GridSeal-read+JWT"), Ok(900_000)),
+            (1, "aud", json!(["other", id]), Ok(900_000)),
+            (1, "aud", json!(["other"]), Err(TokenError::ForeignCluster)),
+            (1, "exp", json!(600.5), Ok(600_500)),
+            (1, "exp", json!(-1), Err(TokenError::Expired)),
+            (1, "exp", json!(1e300), Err(TokenError::TooLong)),
+            (1, "nbf", json!(160), Ok(900_000)),
+            (1, "nbf", json!(160.5), Err(TokenError::NotYetValid)),
+            (1, "nbf", json!("soon"), Err(TokenError::Malformed)),
+        ] {
+            let mut parts = [
+                json!({"alg": "EdDSA", "typ": TYPE}),
+                json!({"aud": id, "sub": key_x(&public(&key)), "exp": 900}),
+            ];
+            parts[part][name] = value;
+            let input = format!("{}.{}", encode(&parts[0]), encode(&parts[1]));
+            let token = format!("{input}.{}", base64url(&key.sign(input.as_bytes()).to_bytes()));
+            let expires = verify(&token, CLUSTER, at(100_000)).map(|(_, expires)| expires.get());
+            assert_eq!(expires, expected, "{parts:?}");
         }
     }
 }
