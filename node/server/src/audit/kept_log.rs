@@ -99,6 +99,21 @@ impl Contents {
         record::pack(&Vec::from_iter(self.tail.iter().cloned()))
     }
 
+    /// The same in chunks of the usual size: the tail of a backup has the whole log since its snapshot.
+    pub fn tail_chunks(&self) -> impl Iterator<Item = io::Result<Bytes>> {
+        let mut rest = self.tail.iter();
+        std::iter::from_fn(move || {
+            let (mut records, mut bytes) = (Vec::new(), 0);
+            while bytes < CHUNK_BYTES
+                && let Some(record) = rest.next()
+            {
+                bytes += record.len();
+                records.push(record.clone());
+            }
+            (!records.is_empty()).then(|| record::pack(&records))
+        })
+    }
+
     /// The records of the next full chunk, if there are enough.
     fn next_chunk(&self) -> Option<Vec<Bytes>> {
         if self.tail_bytes < CHUNK_BYTES {

@@ -16,8 +16,10 @@ use raft::Payload;
 
 /// A chunk ends with the first record that brings it to this size, before compression. So all nodes write the same chunks.
 pub(super) const CHUNK_BYTES: usize = 1 << 20;
-/// No chunk is larger: that size, and one entry.
-const MOST_BYTES: u64 = 256 << 20;
+/// No chunk is larger: that size and one entry, or the few entries that a node has applied since it wrote a chunk.
+const MOST_BYTES: u64 = 32 << 20;
+/// Twice as many as the smallest records that fill a chunk.
+const MOST_RECORDS: usize = 250_000;
 
 /// What changed the ledger at one log index.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -93,10 +95,15 @@ pub fn unpack(chunk: &[u8]) -> io::Result<Vec<(u64, Record)>> {
         .take(MOST_BYTES + 1)
         .read_to_end(&mut bytes)?;
     if bytes.len() as u64 > MOST_BYTES {
-        return Err(io::Error::other("it unpacks to more than 256 MiB"));
+        return Err(io::Error::other("it unpacks to more than 32 MiB"));
     }
     let (mut from, mut records) = (Decoder::new(&bytes), Vec::new());
     while from.remaining() > 0 {
+        if records.len() == MOST_RECORDS {
+            return Err(io::Error::other(format!(
+                "it has more than {MOST_RECORDS} records"
+            )));
+        }
         records.push(Record::decode(&mut from).map_err(io::Error::other)?);
     }
     Ok(records)
@@ -128,6 +135,17 @@ mod tests {
         let chunk = pack(&encoded()).expect("in memory");
         assert_eq!(unpack(&chunk).expect("intact"), records());
         assert!((1..chunk.len()).all(|length| unpack(&chunk[..length]).is_err()));
+    }
+
+    #[test]
+    fn a_chunk_that_inflates_is_refused() {
+        for (bytes, expected) in [(9 * (MOST_RECORDS + 1), "250000 records"), (33 << 20, "32 MiB")] {
+            let chunk = pack(&[vec![0; bytes].into()]).expect("in memory");
+            assert!(
+                unpack(&chunk).is_err_and(|error| error.to_string().contains(expected)),
+                "{expected}"
+            );
+        }
     }
 
     proptest! {

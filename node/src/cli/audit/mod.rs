@@ -9,6 +9,7 @@ use ledger::crypto::jws::base64url_decode;
 use ledger::{Digest, Genesis};
 use serde_json::{Value, json};
 
+use super::support::input_limit::InputLimit;
 use super::support::local_nodes::at;
 use super::support::{client, disk_source};
 use super::{ClusterPaths, Failure};
@@ -22,6 +23,8 @@ use server::outln;
 
 /// How long a node may take to send one chunk.
 const PATIENCE: Duration = Duration::from_secs(60);
+/// The largest chunk, in base64.
+const MAX_RESPONSE_BYTES: usize = 48 << 20;
 
 /// Replay the whole log from the genesis on this machine, and compare every certified block with the result.
 ///
@@ -43,6 +46,8 @@ pub(super) struct Audit {
     /// Print JSON.
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    limit: InputLimit,
 }
 
 /// A replay, and the size of what it has read.
@@ -90,6 +95,11 @@ impl Audit {
         if !genesis.keeps_log() {
             return Err(at(&path)(NOT_KEPT));
         }
+        for disk in self.from.iter().flat_map(|from| disk_source::candidates(from)) {
+            self.limit
+                .check_disk(&disk)
+                .map_err(super::text::printable_failure)?;
+        }
         let mut run = Run {
             replay: Replay::new(genesis.clone(), scratch_file()?, Archiving::default().policy()),
             chunks: 0,
@@ -113,7 +123,10 @@ impl Audit {
     async fn read_nodes(&self, run: &mut Run) -> Result<Vec<(u64, Digest)>, Failure> {
         let nodes = client::addresses(&self.node, self.place.cluster.as_deref())?;
         client::check_listening(&nodes).await?;
-        let client = self.credentials.client(nodes, PATIENCE)?;
+        let client = self
+            .credentials
+            .client(nodes, PATIENCE)?
+            .with_response_limit(MAX_RESPONSE_BYTES);
         let statuses = client
             .request_all(&ApiRequest::new("cluster.status", &json!({})))
             .await?;
@@ -162,7 +175,9 @@ async fn read_disk(from: &Path, genesis: &Genesis, run: &mut Run) -> Result<Opti
                 .map_err(|error| Failure::Refused(format!("{}: {}: {error}", path.display(), chunk.name)))?,
         )?;
     }
-    run.take(&kept.pack_tail().map_err(at(&path))?)?;
+    for chunk in kept.tail_chunks() {
+        run.take(&chunk.map_err(at(&path))?)?;
+    }
     let ledger = source.ledger();
     let newest = ledger.certified().and_then(|index| ledger.block(index));
     Ok(newest.map(|block| (block.header.index, block.digest)))

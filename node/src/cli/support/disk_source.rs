@@ -26,16 +26,20 @@ async fn read(disk: &Path, genesis: &Genesis) -> Result<(Progress, Image), Strin
     Ok(((generation, image.last(), image.committed()), image))
 }
 
+/// The disks that [`open`] reads.
+pub(in crate::cli) fn candidates(from: &Path) -> Vec<PathBuf> {
+    let is_disk = |dir: &PathBuf| ["log", "snapshot"].iter().any(|name| dir.join(name).is_dir());
+    match [from.to_owned(), from.join("disk")].into_iter().find(is_disk) {
+        Some(disk) => vec![disk],
+        None => local_nodes::disks(from).into_values().collect(),
+    }
+}
+
 /// Opens a backup or a node's disk, or the most up-to-date disk of a data directory.
 pub(in crate::cli) async fn open(from: &Path, genesis: &Genesis) -> Result<(PathBuf, Image), Failure> {
     std::fs::metadata(from).map_err(at(from))?;
-    let is_disk = |dir: &PathBuf| ["log", "snapshot"].iter().any(|name| dir.join(name).is_dir());
-    let candidates = match [from.to_owned(), from.join("disk")].into_iter().find(is_disk) {
-        Some(disk) => vec![disk],
-        None => local_nodes::disks(from).into_values().collect(),
-    };
     let (mut found, mut unusable) = (Vec::new(), Vec::new());
-    for disk in candidates {
+    for disk in candidates(from) {
         match read(&disk, genesis).await {
             Ok((progress, image)) => found.push((progress, disk, image)),
             Err(why) => unusable.push(format!("{}: {why}", disk.display())),

@@ -4,6 +4,7 @@ pub(super) mod admin;
 pub(super) mod client;
 pub(super) mod cluster_file;
 pub(super) mod disk_source;
+pub(super) mod input_limit;
 pub(super) mod local_nodes;
 pub(super) mod program_name;
 pub(super) mod sealing;

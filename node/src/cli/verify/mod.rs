@@ -17,6 +17,7 @@ use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::support::client;
+use super::support::input_limit::InputLimit;
 use super::{Failure, text};
 use server::keys::{identity, jwks};
 use server::outln;
@@ -35,7 +36,8 @@ use server::outln;
 /// A folder of results is checked against its manifest. If it is certified, all its seals must be there, and the bills are recomputed
 /// from them. Without keys the signers are not checked; with keys, results that are not certified fail.
 ///
-/// Exit codes: 0 all is valid, 1 something is invalid (the error names the failing part), 2 a file is missing, empty or not JSON.
+/// Exit codes: 0 all is valid, 1 something is invalid (the error names the failing part), 2 a file is missing, empty, too large
+/// or not JSON.
 #[derive(Debug, Args)]
 pub(super) struct Verify {
     /// Files with one or more concatenated proofs, as returned by balancing.proof; - is standard input. Or a bill's proof and
@@ -60,6 +62,8 @@ pub(super) struct Verify {
     /// Print {"valid": …, "verdict" or "error": …}; for valid results also "certified", and for valid bills "confirmed".
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    limit: InputLimit,
 }
 
 impl Verify {
@@ -88,12 +92,17 @@ impl Verify {
             None => TrustedKeys::default(),
         };
         for file in &self.keys {
-            let keys = jwks::parse(&read(file)?);
+            let text = self.limit.read(file, 0)?;
+            self.limit.check_untyped(file, &text)?;
+            let keys = jwks::parse(&text);
             trusted
                 .lists
                 .push(keys.map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?);
         }
         if let Some(folder) = folder {
+            self.limit
+                .check_results(folder)
+                .map_err(text::printable_failure)?;
             let verdict = results::check(folder, self.inputs.as_deref(), has_keys.then_some(&trusted));
             let is_certified = verdict.as_ref().is_ok_and(|(_, is_certified)| *is_certified);
             let printable = |(words, _): (String, bool)| {
@@ -104,7 +113,12 @@ impl Verify {
                 Some(("certified", is_certified)),
             );
         }
-        let texts = self.file.iter().map(|file| read(file));
+        let mut held = 0;
+        let texts = self.file.iter().map(|file| {
+            self.limit
+                .read(file, held)
+                .inspect(|text| held += text.len() as u64)
+        });
         let texts = texts.collect::<Result<Vec<_>, _>>()?;
         if let Some(place) = texts.iter().position(|text| bill::is_proof(text)) {
             return self.check_bill(&texts, place);
@@ -132,7 +146,7 @@ impl Verify {
         let mut documents: Vec<_> = files.zip(texts.iter().map(String::as_str)).collect();
         let (_, proof) = documents.remove(place);
         let read_earlier = |file: &PathBuf| {
-            bill::parse(&read(file)?)
+            bill::parse(&self.limit.read(file, 0)?)
                 .map_err(|why| Failure::Usage(format!("--since {}: {why}", file.display())))
         };
         let earlier = self.since.as_ref().map(read_earlier).transpose()?;
@@ -175,12 +189,7 @@ impl Verify {
 }
 
 pub(super) fn read(file: &Path) -> Result<String, Failure> {
-    let text = if file == Path::new("-") {
-        std::io::read_to_string(std::io::stdin())
-    } else {
-        std::fs::read_to_string(file)
-    };
-    text.map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))
+    InputLimit::DEFAULT.read(file, 0)
 }
 
 /// What a proof is verified against.
@@ -233,7 +242,7 @@ pub(super) fn read_proof(text: &str) -> Result<Proof, Failure> {
     })
 }
 
-/// Splits a text into its JSON values, each with the number of its first line. Whatever is not JSON is the last item.
+/// Splits a text into its JSON values, each with the number of its first line. Whatever is no object or array is the last item.
 fn split(text: &str) -> Vec<(usize, &str)> {
     let (mut items, mut line, mut rest) = (Vec::new(), 1, text);
     loop {
@@ -244,7 +253,7 @@ fn split(text: &str) -> Vec<(usize, &str)> {
         line += rest[..rest.len() - value.len()].matches('\n').count();
         let mut values = serde_json::Deserializer::from_str(value).into_iter::<IgnoredAny>();
         let end = match values.next() {
-            Some(Ok(_)) => values.byte_offset(),
+            Some(Ok(_)) if value.starts_with(['{', '[']) => values.byte_offset(),
             _ => value.len(),
         };
         items.push((line, &value[..end]));
