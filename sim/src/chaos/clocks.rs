@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{fs, io};
 
+use server::keys::identity;
+
 use super::command;
 use super::layout::Layout;
 
@@ -26,29 +28,32 @@ impl Clocks {
             library: shown.trim().to_owned(),
             data: layout.data.clone(),
         };
-        clocks.self_test()?;
+        clocks.self_test(&layout.gridseal)?;
         Ok(clocks)
     }
 
-    /// Whether a program sees what a file says.
-    fn self_test(&self) -> io::Result<()> {
-        let file = self.data.join("try.clock");
+    /// Checks that this very program sees the offset: it founds a cluster, whose genesis has its time.
+    fn self_test(&self, gridseal: &Path) -> io::Result<()> {
+        let folder = self.data.join("clock-test");
+        let file = folder.join("offset");
+        fs::create_dir(&folder)?;
         set(&file, 86_400_000)?;
-        let shown = Command::new("date")
+        Command::new(gridseal)
             .envs(self.env(&file))
-            .arg("+%s")
-            .output()?
-            .stdout;
-        fs::remove_file(&file)?;
-        let shown: i64 = String::from_utf8_lossy(&shown).trim().parse().unwrap_or(0);
+            .args(["keys", "init"])
+            .current_dir(&folder)
+            .output()?;
+        let genesis = identity::load_genesis(&folder.join("data"));
+        fs::remove_dir_all(&folder)?;
+        let shown = (genesis.map_err(io::Error::other)?.created.get() / 1000).cast_signed();
         let now = std::time::UNIX_EPOCH.elapsed().map_err(io::Error::other)?;
         let ahead = shown - now.as_secs().cast_signed();
         if (86_000..87_000).contains(&ahead) {
             return Ok(());
         }
         Err(io::Error::other(format!(
-            "{} does not change the time that programs see",
-            self.library
+            "libfaketime doesn't change the clock of {}, probably a static binary; pass --gridseal with one from `cargo build`",
+            gridseal.display()
         )))
     }
 

@@ -70,6 +70,11 @@ impl Strace {
         Ok(Strace { strace, record })
     }
 
+    /// Whether it gave up, as when it may not attach to the node.
+    pub(super) fn has_failed(&mut self) -> bool {
+        matches!(self.strace.try_wait(), Ok(Some(status)) if !status.success())
+    }
+
     /// Lets go; whether any sync failed.
     pub(super) fn finish(mut self) -> bool {
         // It writes its record down at its end.

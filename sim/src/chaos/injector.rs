@@ -144,6 +144,13 @@ impl Injector {
         loop {
             let now = self.log.now_ms();
             self.handle_exits(now);
+            for (id, strace) in &mut self.straces {
+                if strace.has_failed() && self.nodes.pid(*id).is_some() {
+                    return Err(io::Error::other(format!(
+                        "an fsync fault had no effect: strace can't attach to n{id}; run as root"
+                    )));
+                }
+            }
             while let Some((_, fault, ms)) = self.steps.pop_front_if(|(at, ..)| *at <= now) {
                 match fault {
                     _ if now >= self.quiet_from_ms => {}

@@ -191,16 +191,14 @@ async fn run(options: &Options) -> io::Result<Report> {
         };
         match possible {
             Ok(()) => faults.push(class),
+            Err(why) if !everything => {
+                return Err(io::Error::other(format!("{class} faults are unavailable: {why}")));
+            }
             Err(why) => {
                 log.record(format!("{class} faults are unavailable: {why}"));
                 missing.push((class, why.to_string()));
             }
         }
-    }
-    if !everything && faults.is_empty() {
-        return Err(io::Error::other(
-            "none of the requested faults is available on this machine",
-        ));
     }
 
     let proxy = if faults.contains(&FaultClass::Proxy) {
