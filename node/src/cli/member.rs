@@ -19,9 +19,9 @@ use super::{Failure, table};
 use server::backend::ChangeRefusal;
 use server::base::config::check_address;
 use server::client::{ApiRequest, Client};
-use server::keys::identity::{self, parse_key_x};
-use server::outln;
+use server::keys::identity::{self, key_x, parse_key_x};
 use server::runtime::admin_command::{self, AdminCommand, AdminTask};
+use server::{errln, outln};
 
 /// How long a change may take.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -172,12 +172,58 @@ impl Member {
         if pending.is_none() {
             wait(&client, id, reached).await?;
         }
+        let warning = match reached {
+            Membership::Gone if pending.is_none() => remaining_admin(&client, &self.options.data, id).await,
+            _ => None,
+        };
         if self.options.json {
+            warning.inspect(|warning| errln!("{warning}"));
             return client::print(&answer, false);
         }
         outln!("{}", pending.unwrap_or_else(|| format!("node {id} {done}")));
+        warning.inspect(|warning| outln!("{warning}"));
         Ok(())
     }
+}
+
+/// In a jointly founded cluster, names the admin key that a removed node's party still has. Only the genesis pairs nodes with
+/// admins, so a later key can only be a candidate.
+async fn remaining_admin(client: &Client, data: &Path, id: u64) -> Option<String> {
+    let genesis = identity::load_genesis(data)
+        .ok()
+        .filter(|genesis| genesis.is_joint())?;
+    // Unlike `access.list`, it needs no token.
+    let answer = client
+        .call(0, &ApiRequest::new("cluster.unlinked", &json!({})))
+        .await
+        .ok();
+    let admins =
+        answer.and_then(|mut answer| serde_json::from_value(answer.body.get_mut("admins")?.take()).ok());
+    let admins: Vec<ledger::PublicKey> = admins.unwrap_or_else(|| genesis.admins.clone());
+    let mut founders = genesis.nodes.iter().zip(&genesis.admins);
+    let later: Vec<String> = admins
+        .iter()
+        .filter(|key| !genesis.admins.contains(key))
+        .map(key_x)
+        .collect();
+    let (found, key) = match founders.find(|((node, _), key)| *node == id && admins.contains(key)) {
+        Some((_, key)) => (
+            format!("Its party still has the admin key {}", key_x(key)),
+            key_x(key),
+        ),
+        None if later.is_empty() => return None,
+        None => (
+            format!(
+                "Its party may still have an admin key, one of: {}",
+                later.join(", ")
+            ),
+            "KEY".to_owned(),
+        ),
+    };
+    Some(format!(
+        "{found}. Its roles remain too. If the party is leaving, a majority of the admins run: gridseal call access.replaceKey old={key} \
+         --key data/admin.key"
+    ))
 }
 
 /// The state in Raft's membership that a change should lead to.

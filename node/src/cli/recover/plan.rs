@@ -8,6 +8,9 @@ use ledger::{Ledger, Timestamp};
 use super::members::{KeyOrigin, PlannedVoter};
 use server::cluster::recovery::Source;
 
+pub(super) const REVOCATIONS: &str = "Keys and grants that were revoked after that entry become valid again, also those of admins. Before \
+    clients can reach the nodes, check `gridseal call access.list` and revoke them again.";
+
 /// The text that is shown before anything is changed.
 pub(super) fn describe(
     path: &Path,
@@ -31,7 +34,7 @@ pub(super) fn describe(
     lines.extend(kept(source).iter().map(|line| format!("  {line}")));
     lines.push(format!(
         "\nMay be lost: every value, contract and seal that the cluster accepted after entry {cut}.\n  \
-         Clients must send these again. Certificates of blocks after {cut} are abandoned."
+         Clients must send these again. Certificates of blocks after {cut} are abandoned.\n  {REVOCATIONS}"
     ));
     lines.extend(warnings.iter().map(|line| format!("  {line}")));
     lines.push("\nVoters of the new generation:".to_owned());

@@ -8,6 +8,7 @@ use ledger::log::generation::{Cosignatures, Recovery};
 use ledger::{Genesis, Signature};
 use serde::{Deserialize, Serialize};
 
+use super::plan::REVOCATIONS;
 use crate::cli::Failure;
 use crate::cli::support::local_nodes::at;
 use server::keys::identity::{self, key_x};
@@ -60,7 +61,7 @@ impl Request {
     pub(super) fn describe(&self) -> String {
         let recovery = &self.recovery;
         let mut text = format!(
-            "The admin {} asks for a new generation.\nIt keeps the log up to entry {} and block {} ({}); everything later is lost.\nIts voters:",
+            "The admin {} asks for a new generation.\nIt keeps the log up to entry {} and block {} ({}); everything later is lost.\n{REVOCATIONS}\nIts voters:",
             key_x(&recovery.admin),
             recovery.cut,
             recovery.block,
