@@ -1,0 +1,61 @@
+# For `promtool test rules`: every alert fires for the node `bad`, and none for `good`.
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="gridseal",instance="good"}', values: '1+0x15'}
+      - {series: 'up{job="gridseal",instance="bad"}', values: '0+0x15'}
+      - {series: 'gridseal_alarms{job="gridseal",instance="good"}', values: '0+0x15'}
+      - {series: 'gridseal_alarms{job="gridseal",instance="bad"}', values: '1+0x15'}
+      - {series: 'gridseal_majority{job="gridseal",instance="good"}', values: '1+0x15'}
+      - {series: 'gridseal_majority{job="gridseal",instance="bad"}', values: '0+0x15'}
+      - {series: 'gridseal_ready{job="gridseal",instance="good"}', values: '1+0x15'}
+      - {series: 'gridseal_ready{job="gridseal",instance="bad"}', values: '0+0x15'}
+      - {series: 'gridseal_peer_reachable{job="gridseal",instance="good"}', values: '1+0x15'}
+      - {series: 'gridseal_peer_reachable{job="gridseal",instance="bad"}', values: '0+0x15'}
+      - {series: 'gridseal_recent_elections{job="gridseal",instance="good"}', values: '3+0x15'}
+      - {series: 'gridseal_recent_elections{job="gridseal",instance="bad"}', values: '4+0x15'}
+      - {series: 'gridseal_committed_index{job="gridseal",instance="good"}', values: '10+0x15'}
+      - {series: 'gridseal_committed_index{job="gridseal",instance="bad"}', values: '2000+0x15'}
+      - {series: 'gridseal_uncertified_blocks{job="gridseal",instance="good"}', values: '2+0x15'}
+      - {series: 'gridseal_uncertified_blocks{job="gridseal",instance="bad"}', values: '2+0x15'}
+      - {series: 'gridseal_key_registered{job="gridseal",instance="good"}', values: '1+0x15'}
+      - {series: 'gridseal_key_registered{job="gridseal",instance="bad"}', values: '0+0x15'}
+      - {series: 'gridseal_unendorsed_sets{job="gridseal",instance="good"}', values: '0+0x15'}
+      - {series: 'gridseal_unendorsed_sets{job="gridseal",instance="bad"}', values: '1+0x15'}
+      - {series: 'gridseal_archive_damaged_files{job="gridseal",instance="good"}', values: '0+0x15'}
+      - {series: 'gridseal_archive_damaged_files{job="gridseal",instance="bad"}', values: '1+0x15'}
+      - {series: 'gridseal_disk_free_bytes{job="gridseal",instance="good"}', values: '3000000000+0x15'}
+      - {series: 'gridseal_disk_free_bytes{job="gridseal",instance="bad"}', values: '1000000000+0x15'}
+      - {series: 'gridseal_certificate_expiry_timestamp_seconds{job="gridseal",instance="good"}', values: '1300000+0x15'}
+      - {series: 'gridseal_certificate_expiry_timestamp_seconds{job="gridseal",instance="bad"}', values: '1200000+0x15'}
+      - {series: 'gridseal_clock_skew_seconds{job="gridseal",instance="good"}', values: '1+0x15'}
+      - {series: 'gridseal_clock_skew_seconds{job="gridseal",instance="bad"}', values: '-11+0x15'}
+      - {series: 'gridseal_ledger_lag_seconds{job="gridseal",instance="good"}', values: '21+0x15'}
+      - {series: 'gridseal_ledger_lag_seconds{job="gridseal",instance="bad"}', values: '61+0x15'}
+      - {series: 'gridseal_dropped_log_lines_total{job="gridseal",instance="good"}', values: '5+0x15'}
+      - {series: 'gridseal_dropped_log_lines_total{job="gridseal",instance="bad"}', values: '0+1x15'}
+      - {series: 'gridseal_applied_index{job="gridseal",instance="good"}', values: '9+0x15'}
+      - {series: 'gridseal_applied_index{job="gridseal",instance="bad"}', values: '9+0x15'}
+      - {series: 'gridseal_certified_index{job="gridseal",instance="good"}', values: '0+1x15'}
+      - {series: 'gridseal_certified_index{job="gridseal",instance="bad"}', values: '7+0x15'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="GridSealNodeDown",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealAlarm",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealNoMajority",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealNotReady",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealPeerUnreachable",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealFrequentElections",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealBehind",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealUncertified",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealKeyNotRegistered",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealEndorsementMissing",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealArchiveDamaged",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealDiskLow",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealCertificateExpiring",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealClockSkew",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealLedgerTime",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealLogBlocked",instance="bad"}', value: 1}
