@@ -95,7 +95,8 @@ fn status_shows_every_node_and_says_who_is_silent() {
     let (code, table, error) = cluster.cli(&["status"]);
     assert_eq!(code, 0, "{table}{error}");
     // The last lines show the time, and what can be done about newer rules.
-    assert_eq!(table.lines().count(), 6, "{table}");
+    let lines = table.lines().filter(|line| !line.starts_with("Note:"));
+    assert_eq!(lines.count(), 6, "{table}");
     assert_eq!(
         table.matches("leader").count(),
         2,

@@ -126,3 +126,45 @@ fn no_cluster_but_one_for_development_can_be_broken() {
         "{error}"
     );
 }
+
+#[test]
+fn a_lost_response_is_booked_once_and_a_delay_shows_in_the_status() {
+    let (place, _up) = begin();
+    assert_eq!(breaks(&place, &["lose", "1"]).0, 0);
+    let value = json!({"meterId": "roof", "epoch": 1, "consumption": 500, "label": "sun"});
+    let write = Request::post(&place.api(1), "balancing.addSettlement", &value).key("once");
+    let booked = || {
+        let journal = ask(
+            &place,
+            1,
+            "balancing.journal",
+            &json!({"assetId": "roof", "epoch": 1}),
+        );
+        journal.expect("reads work").ok()["statements"]
+            .as_array()
+            .map(Vec::len)
+    };
+    assert!(write.send().is_none());
+    assert_eq!(booked(), Some(1));
+    write.send().expect("the retry is answered").ok();
+    assert_eq!(booked(), Some(1));
+
+    let (_, said, error) = breaks(&place, &["delay", "3", "1", "--ms", "70"]);
+    assert!(
+        said.contains("between nodes 1 and 3 take 70 ms longer"),
+        "{said}{error}"
+    );
+    eventually("node 1 measures the delay", SOON, || {
+        (status(&place, 1)["members"][2]["round_trip_ms"].as_u64()? >= 70).then_some(())
+    });
+    assert!(
+        breaks(&place, &["cut", "3", "--ms", "70"])
+            .2
+            .contains("only a delay")
+    );
+    assert!(
+        breaks(&place, &["mend", "1"])
+            .1
+            .contains("No faults are injected")
+    );
+}

@@ -301,3 +301,31 @@ fn a_node_with_unusable_certificate_files_does_not_start() {
         "open.key: all users can access this key (mode 644)",
     );
 }
+
+#[test]
+fn sighup_reloads_the_certificate_unless_the_new_one_is_unusable() {
+    let mut cluster = Plan::nodes(1).prepare();
+    certificate(&cluster, "api", "127.0.0.1");
+    cluster.set_options("[tls]\nca = \"api.pem\"\n");
+    let text = fs::read_to_string(cluster.file()).expect("the cluster file");
+    let https = "https_cert = \"api.pem\"\nhttps_key = \"api.key\"\napi = \"https://";
+    fs::write(cluster.file(), text.replace("api = \"", https)).expect("the cluster file");
+    cluster.spawn(1);
+    let status = || serde_json::from_str::<Value>(&cluster.cli(&["call", "cluster.status"]).1).ok();
+    let expires = eventually("the expiry is known", SOON, || {
+        status()?["host"]["certificate_expires"].as_u64()
+    });
+    assert_eq!(expires, 67_090_118_400_000, "rcgen's default, the start of 4096");
+    let hang_up = |line: &str| {
+        rustix::process::kill_process(cluster.pid(1), rustix::process::Signal::HUP).expect("it runs");
+        eventually(line, SOON, || cluster.log(1).contains(line).then_some(()));
+    };
+
+    fs::write(cluster.path("api.key"), "").expect("a file");
+    hang_up("the previous one stays in use");
+    assert!(status().is_some());
+    certificate(&cluster, "api", "127.0.0.1");
+    assert!(status().is_none(), "the client trusts only the new certificate");
+    hang_up("reloaded the HTTPS certificate");
+    assert!(status().is_some());
+}

@@ -4,6 +4,7 @@ mod audit;
 mod clients;
 mod founding;
 mod reads;
+mod sites;
 
 use ed25519_dalek::SigningKey;
 use ledger::{Action, Epoch, GramsCo2, Role, Settlement, Wh};

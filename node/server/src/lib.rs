@@ -24,6 +24,7 @@ pub mod keys;
 pub mod metrics;
 pub mod runtime;
 mod signing;
+mod site_metrics;
 pub mod start;
 pub(crate) mod state_machine;
 

@@ -1,12 +1,13 @@
 //! Prometheus metrics. Each node has its own registry, so many nodes can share a process.
 //!
 //! Requests are counted on completion; everything else is read from the node at scrape time, so it can't drift. Labels come from
-//! fixed lists (actions, statuses), so a client can't create a series.
+//! fixed lists (actions, statuses, members), so a client can't create a series.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use ledger::Ledger;
+use parking_lot::Mutex;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -15,8 +16,9 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
-use crate::backend::Backend;
+use crate::backend::{Backend, Health};
 use crate::runtime::status::{CachedCount, LedgerStatus};
+use crate::site_metrics::SiteMetrics;
 
 /// Upper bounds of the latency buckets, in seconds: from a local read to the patience of a request.
 const BUCKETS: [f64; 14] = [
@@ -93,6 +95,8 @@ pub struct Metrics {
     requests: Family<Request, Counter>,
     latency: Family<Action, Histogram, Buckets>,
     gauges: Gauges,
+    /// Locked until it is encoded, because an update removes its series first.
+    site: Mutex<SiteMetrics>,
     chain: CachedCount<Chain>,
 }
 
@@ -293,6 +297,7 @@ impl Metrics {
             registry.register_with_unit(name, help, Unit::Seconds, gauge.clone());
         }
         Metrics {
+            site: Mutex::new(SiteMetrics::register(&mut registry)),
             registry,
             requests,
             latency,
@@ -311,14 +316,17 @@ impl Metrics {
 
     /// The current metrics in the OpenMetrics text format.
     pub fn text(&self, backend: &dyn Backend, ready: bool) -> String {
-        self.look(backend, ready);
+        let health = backend.health();
+        self.look(backend, &health, ready);
+        let site = self.site.lock();
+        site.update(&health);
         let mut text = String::new();
         // Writing to a string doesn't fail; a scrape without lines would be seen.
         let _ = encode(&mut text, &self.registry);
         text
     }
 
-    fn look(&self, backend: &dyn Backend, ready: bool) {
+    fn look(&self, backend: &dyn Backend, health: &Health, ready: bool) {
         let status = backend.status();
         let len = |list: &[u64]| list.len() as u64;
         let gauges = &self.gauges;
@@ -345,7 +353,6 @@ impl Metrics {
         gauges.archive_waits.set(archive.waits);
         gauges.archive_damaged.set(archive.damaged);
         gauges.archive_mended.set(archive.mended);
-        let health = backend.health();
         let registered = health.registry.keys.get(&status.node);
         gauges
             .key_registered

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::Failure;
 use super::support::client;
 use server::client::{ApiRequest, Client};
-use server::fault_injection::{FaultCommand, FaultKind, FaultState};
+use server::fault_injection::{Delays, FaultCommand, FaultKind, FaultState};
 use server::outln;
 
 /// How long all nodes together may take to answer.
@@ -26,12 +26,15 @@ pub(super) struct Break {
     what: Option<FaultKind>,
     /// The node's id.
     node: Option<u64>,
-    /// A second node's id: cut, deaf, mute and mend then apply only to the link between the two.
+    /// A second node's id: cut, deaf, mute, delay and mend then apply only to the link between the two.
     other: Option<u64>,
+    /// For delay: the milliseconds to add to each round trip; 50 by default.
+    #[arg(long, value_name = "MS", requires = "what")]
+    ms: Option<u64>,
     /// The cluster file that names the nodes.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
-    /// Print JSON: each node's faults, and the blocked links as [sender, receiver].
+    /// Print JSON: each node's faults, the blocked links as [sender, receiver], and any delays as [node, node, ms].
     #[arg(long)]
     json: bool,
 }
@@ -44,21 +47,30 @@ impl Break {
         let ask = match (self.what, self.node) {
             (Some(harm), Some(node)) => {
                 let other = self.other;
-                ApiRequest::new("/api/break", &json!(FaultCommand { node, harm, other }))
+                let mut body = json!(FaultCommand { node, harm, other });
+                if let Some(ms) = self.ms {
+                    body["ms"] = ms.into();
+                }
+                ApiRequest::new("/api/break", &body)
             }
             _ => ApiRequest::get("/api/break"),
         };
         // A node that is to be killed can't answer any more; the next one says the same.
         let answer = client.call(0, &ask).await?.ok("break")?;
+        let delays: Delays = serde_json::from_value(answer["delays"].clone()).unwrap_or_default();
         let broken: FaultState = serde_json::from_value(answer).map_err(|error| {
             Failure::Broken(format!(
                 "break: undecodable response, probably from another build: {error}"
             ))
         })?;
         if self.json {
-            return client::print(&json!(broken), false);
+            let mut all = json!(broken);
+            if !delays.is_empty() {
+                all["delays"] = json!(delays);
+            }
+            return client::print(&all, false);
         }
-        for line in lines(&broken) {
+        for line in lines(&broken, &delays) {
             outln!("{line}");
         }
         let nodes = client
@@ -71,7 +83,7 @@ impl Break {
 }
 
 /// What is broken, in words.
-fn lines(broken: &FaultState) -> Vec<String> {
+fn lines(broken: &FaultState, delays: &[(u64, u64, u64)]) -> Vec<String> {
     let harms = broken.nodes.iter().map(|(node, harms)| {
         let harms: Vec<String> = harms
             .iter()
@@ -86,7 +98,10 @@ fn lines(broken: &FaultState) -> Vec<String> {
             false => Some(format!("Node {to} receives nothing from node {from}.")),
         }
     });
-    let lines: Vec<String> = harms.chain(links).collect();
+    let delays = delays
+        .iter()
+        .map(|(a, b, ms)| format!("Round trips between nodes {a} and {b} take {ms} ms longer."));
+    let lines: Vec<String> = harms.chain(links).chain(delays).collect();
     match lines.is_empty() {
         true => vec!["No faults are injected.".to_owned()],
         false => lines,
@@ -104,13 +119,13 @@ mod tests {
             links: [(1, 2), (2, 1), (3, 1)].into(),
         };
         assert_eq!(
-            lines(&broken),
+            lines(&broken, &[]),
             [
                 "Node 2 has injected faults: cut, slow.",
                 "Nodes 1 and 2 can't reach each other.",
                 "Node 1 receives nothing from node 3.",
             ]
         );
-        assert_eq!(lines(&FaultState::default()), ["No faults are injected."]);
+        assert_eq!(lines(&FaultState::default(), &[]), ["No faults are injected."]);
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use ledger::NodeId;
+use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::UnixStream;
 use tokio::sync::watch;
@@ -10,7 +11,12 @@ use tokio::task::JoinSet;
 
 use super::demo::live::LiveSwitch;
 use server::errln;
-use server::fault_injection::{FaultCommand, FaultKind, FaultState, ParentMessage, ParentRequest, json_line};
+use server::fault_injection::{
+    Delays, FaultCommand, FaultKind, FaultState, ParentMessage, ParentRequest, json_line,
+};
+
+const DEFAULT_DELAY_MS: u64 = 50;
+const MAX_DELAY_MS: u64 = 60_000;
 
 /// How a node's process is to be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +48,8 @@ impl Process {
 pub(in crate::cli) struct FaultController {
     nodes: Arc<[NodeId]>,
     broken: watch::Sender<FaultState>,
+    /// Changed before `broken` notifies its receivers.
+    delays: Arc<Mutex<Delays>>,
     /// Requests about live trading arrive on the same channel.
     pub(in crate::cli) live: LiveSwitch,
 }
@@ -51,6 +59,7 @@ impl FaultController {
         FaultController {
             nodes: nodes.collect(),
             broken: watch::Sender::default(),
+            delays: Arc::default(),
             live: LiveSwitch::default(),
         }
     }
@@ -76,7 +85,7 @@ impl FaultController {
     }
 
     /// Does what is asked, and says what is broken then.
-    fn answer(&self, order: Option<FaultCommand>) -> Result<FaultState, String> {
+    fn answer(&self, order: Option<FaultCommand>, ms: Option<u64>) -> Result<FaultState, String> {
         let mut broken = self.broken.borrow().clone();
         let Some(FaultCommand { node, harm, other }) = order else {
             return Ok(broken);
@@ -86,6 +95,14 @@ impl FaultController {
                 let nodes: Vec<String> = self.nodes.iter().map(ToString::to_string).collect();
                 return Err(format!("there is no node {node}, only {}", nodes.join(", ")));
             }
+        }
+        if ms.is_some_and(|ms| harm != FaultKind::Delay || !(1..=MAX_DELAY_MS).contains(&ms)) {
+            return Err(format!(
+                "only a delay takes milliseconds, from 1 to {MAX_DELAY_MS}"
+            ));
+        }
+        if harm == FaultKind::Delay && self.nodes.len() == 1 {
+            return Err(format!("node {node} is the only one, so it has no link to delay"));
         }
         match other {
             None => harm_node(&mut broken, node, harm),
@@ -101,12 +118,30 @@ impl FaultController {
                 "node {node} is the last one running: start another one first"
             ));
         }
+        match harm {
+            FaultKind::Delay => self.set_delay(node, other, ms.or(Some(DEFAULT_DELAY_MS))),
+            FaultKind::Mend => self.set_delay(node, other, None),
+            _ => {}
+        }
         let link = other.map_or(String::new(), |other| {
             format!(", only between it and node {other}")
         });
         errln!("Fault injection on node {node}: {harm:?}{link}.");
         self.broken.send_replace(broken.clone());
         Ok(broken)
+    }
+
+    /// Sets or removes the delay between a node and another one, or all others.
+    fn set_delay(&self, node: NodeId, other: Option<NodeId>, ms: Option<u64>) {
+        let mut delays = self.delays.lock();
+        for &peer in self.nodes.iter() {
+            if peer != node && other.is_none_or(|other| other == peer) {
+                let (low, high) = (node.min(peer), node.max(peer));
+                delays.retain(|(a, b, _)| (*a, *b) != (low, high));
+                delays.extend(ms.map(|ms| (low, high, ms)));
+            }
+        }
+        delays.sort_unstable();
     }
 
     /// Tells a node what is broken, and answers it, until it ends or this is dropped.
@@ -130,7 +165,8 @@ impl FaultController {
                 }
                 order = orders.next_line() => match order {
                     Ok(Some(order)) => match serde_json::from_str(&order) {
-                        Ok(ParentRequest::Fault(order)) => ParentMessage::Answer(self.answer(order)),
+                        Ok(ParentRequest::Fault(order)) => ParentMessage::Answer(self.answer(order, None)),
+                        Ok(ParentRequest::Delay(order, ms)) => ParentMessage::Answer(self.answer(Some(order), Some(ms))),
                         Ok(ParentRequest::Live(command)) => ParentMessage::Live(self.live.answer(command)),
                         Err(error) => ParentMessage::Answer(Err(error.to_string())),
                     },
@@ -138,7 +174,12 @@ impl FaultController {
                     Ok(None) | Err(_) => return,
                 }
             };
-            if out.write_all(&json_line(&reply)).await.is_err() {
+            let delays = ParentMessage::Delays(self.delays.lock().clone());
+            if out
+                .write_all(&[json_line(&delays), json_line(&reply)].concat())
+                .await
+                .is_err()
+            {
                 return;
             }
         }
@@ -149,7 +190,7 @@ fn harm_node(broken: &mut FaultState, node: NodeId, harm: FaultKind) {
     if harm == FaultKind::Mend {
         broken.nodes.remove(&node);
         broken.links.retain(|(from, to)| *from != node && *to != node);
-    } else {
+    } else if harm != FaultKind::Delay {
         broken.nodes.entry(node).or_default().insert(harm);
     }
 }
@@ -164,8 +205,9 @@ fn harm_link(broken: &mut FaultState, node: NodeId, harm: FaultKind, other: Node
         FaultKind::Deaf => broken.links.extend([comes]),
         FaultKind::Mute => broken.links.extend([goes]),
         FaultKind::Mend => broken.links.retain(|link| *link != comes && *link != goes),
-        FaultKind::Slow | FaultKind::Wrong | FaultKind::Stop | FaultKind::Kill => {
-            return Err("a link between two nodes supports only cut, deaf, mute and mend".to_owned());
+        FaultKind::Delay => {}
+        FaultKind::Lose | FaultKind::Slow | FaultKind::Wrong | FaultKind::Stop | FaultKind::Kill => {
+            return Err("a link between two nodes supports only cut, deaf, mute, delay and mend".to_owned());
         }
     }
     Ok(())
@@ -181,7 +223,7 @@ mod tests {
         harm: FaultKind,
         other: Option<NodeId>,
     ) -> Result<FaultState, String> {
-        faults.answer(Some(FaultCommand { node, harm, other }))
+        faults.answer(Some(FaultCommand { node, harm, other }), None)
     }
 
     #[test]
@@ -194,7 +236,11 @@ mod tests {
         for refused in [harm(2, FaultKind::Stop), harm(3, FaultKind::Cut)] {
             assert!(refused.is_err(), "{refused:?}");
         }
-        assert_eq!(faults.answer(None), Ok(broken), "what is refused changes nothing");
+        assert_eq!(
+            faults.answer(None, None),
+            Ok(broken),
+            "what is refused changes nothing"
+        );
         assert_eq!(harm(1, FaultKind::Mend), Ok(FaultState::default()));
         harm(2, FaultKind::Stop).expect("node 1 runs again");
     }

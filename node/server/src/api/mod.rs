@@ -39,7 +39,9 @@ use tokio::time::Instant;
 pub use crate::backend;
 use crate::backend::Backend;
 use crate::base::config::Cluster;
+use crate::fault_injection::lost_response;
 use crate::metrics::Metrics;
+use crate::runtime::http_server::DropConnection;
 use http::error::Denial;
 use http::memory_budget::MemoryBudget;
 use http::spec::Access;
@@ -114,11 +116,19 @@ async fn dispatch(State(state): State<AppState>, request: Request) -> Response {
     let path = request.uri().path().to_owned();
     let found = find(&path, request.method());
     let action = found.as_ref().map_or("unknown", |route| route.name);
-    let result = match found {
-        Ok(route) => respond(&state, route, request).await,
-        Err(error) => Err(error),
+    let loses = state
+        .backend
+        .parent()
+        .is_some_and(|parent| parent.loses_responses());
+    let (result, is_lost) = match found {
+        Ok(route) if loses => lost_response::watch(Box::pin(respond(&state, route, request))).await,
+        Ok(route) => (respond(&state, route, request).await, false),
+        Err(error) => (Err(error), false),
     };
-    let response = result.unwrap_or_else(|error| state.error_response(&error));
+    let mut response = result.unwrap_or_else(|error| state.error_response(&error));
+    if is_lost {
+        response.extensions_mut().insert(DropConnection);
+    }
     state
         .metrics
         .answered(action, response.status().as_u16(), started.elapsed());
@@ -158,6 +168,9 @@ async fn respond(state: &AppState, route: &'static Route, request: Request) -> R
 async fn perform(state: &AppState, route: &'static Route, request: Request) -> Result<ApiResponse, ApiError> {
     if route.access == Access::Write {
         csrf::may_write(request.headers())?;
+        if let Some(hosts) = &state.cluster_nodes.development_hosts {
+            csrf::may_write_unsigned(request.method(), request.headers(), hosts)?;
+        }
     }
     let token = guard::token(&*state.backend, route, request.headers())?;
     let (mut request, consistency) = ApiRequest::read(request, route.params, route.body, state).await?;

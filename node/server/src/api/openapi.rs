@@ -60,6 +60,10 @@ fn schema(text: &str) -> Value {
 /// field is absent rather than null unless it is marked `nullable`, alternatives are exclusive, and numbers have no `format`.
 fn normalize(schema: &mut Schema) {
     schema.remove("format");
+    // Client generators don't take `true` for a schema.
+    if let Some(items @ Value::Bool(true)) = schema.get_mut("items") {
+        *items = json!({});
+    }
     if let Some(alternatives) = schema.remove("anyOf") {
         schema.insert("oneOf".to_owned(), alternatives);
     }
@@ -68,6 +72,9 @@ fn normalize(schema: &mut Schema) {
         return;
     };
     for (name, property) in properties {
+        if *property == true {
+            *property = json!({});
+        }
         let is_nullable = property
             .as_object_mut()
             .and_then(|keys| keys.remove("nullable"))
@@ -106,11 +113,13 @@ pub(crate) fn document() -> Value {
         let responses = json!({ "200": { "description": "success", "content": { media: {} } } });
         paths[path]["get"] = json!({ "summary": about, "tags": ["operation"], "responses": responses });
     }
+    paths["/metrics"]["get"]["responses"]["200"]["content"]["text/plain"] =
+        json!({ "schema": { "type": "string" } });
     paths["/readyz"]["get"]["responses"]["503"] =
         json!({ "description": "not ready; `missing` lists the reasons" });
     let mut events = operation(&events::ROUTE, "get", &mut schemas, &mut errors);
     events["tags"] = json!(["operation"]);
-    events["responses"]["200"] = json!({ "description": "events, until the client disconnects or the node stops", "content": { "text/event-stream": {} } });
+    events["responses"]["200"] = json!({ "description": "events, until the client disconnects or the node stops or is cut off", "content": { "text/event-stream": {} } });
     paths[events::PATH]["get"] = events;
     json!({
         "openapi": "3.1.0",

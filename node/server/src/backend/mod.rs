@@ -25,11 +25,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::archive::ArchiveStatus;
 use crate::audit::kept_log::Part;
-use crate::base::config::Sealing;
+use crate::base::config::{Sealing, Timing};
 use crate::bill::{Draft, Period, Proof, Query, TooLarge};
 use crate::fault_injection::ParentChannel;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
+use crate::runtime::host::HostStatus;
 use crate::runtime::status::{self, LedgerStatus};
 
 #[doc(hidden)]
@@ -314,6 +315,16 @@ pub struct Health {
     pub registry: Arc<Registry>,
     /// The members that this node can't reach, and why.
     pub unreachable: BTreeMap<NodeId, String>,
+    /// The round trip to each member, when it last answered.
+    pub round_trips: BTreeMap<NodeId, Duration>,
+    /// The elections that this node saw in the last ten minutes.
+    pub recent_elections: usize,
+    /// The `[timing]` settings that this node runs with.
+    pub timing: Timing,
+    /// Its machine.
+    pub host: HostStatus,
+    /// How many sets of voters or admins lack an endorsement.
+    pub unendorsed: usize,
     /// The `[seal]` settings that this node runs with.
     pub sealing: Sealing,
     /// The time that a majority's clocks have reached, minus the ledger's time; `None` while too few clocks are known.

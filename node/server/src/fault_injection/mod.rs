@@ -4,14 +4,19 @@
 //! input, which is a socket. A node forwards requests from its page or the command line over the same socket. There is no port,
 //! file or key, so faults can't be injected into a node without such a parent.
 
+mod delay;
 mod disk;
 mod live;
+pub(crate) mod lost_response;
 mod network;
 mod parent_channel;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
 
 use ledger::NodeId;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
@@ -23,7 +28,7 @@ pub use parent_channel::{ParentChannel, ParentMessage, ParentRequest, json_line}
 #[doc(hidden)]
 pub use crate::compat::fault_injection_names::*;
 
-/// A fault of a node. `Cut`, `Deaf`, `Mute` and `Mend` also apply to a single link.
+/// A fault of a node. `Cut`, `Deaf`, `Mute`, `Delay` and `Mend` also apply to a single link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum FaultKind {
@@ -43,7 +48,14 @@ pub enum FaultKind {
     Kill,
     /// Remove all its faults, and start it if it is down
     Mend,
+    /// Lengthen its round trips to the other nodes
+    Delay,
+    /// Commit each new write that it gets over HTTP, then close the connection without a response
+    Lose,
 }
+
+/// The delayed links: the two nodes, lower id first, and the milliseconds that are added to each round trip.
+pub type Delays = Vec<(NodeId, NodeId, u64)>;
 
 /// A request to inject or remove a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,9 +108,17 @@ impl FaultState {
 pub struct ActiveFaults {
     node: NodeId,
     broken: watch::Receiver<FaultState>,
+    delays: Arc<Mutex<Delays>>,
 }
 
 impl ActiveFaults {
+    fn delay(&self, other: Option<NodeId>) -> Duration {
+        let link = other.map(|other| (self.node.min(other), self.node.max(other)));
+        let delays = self.delays.lock();
+        let found = delays.iter().find(|(a, b, _)| Some((*a, *b)) == link);
+        Duration::from_millis(found.map_or(0, |(.., ms)| *ms))
+    }
+
     fn is_slow(&self) -> bool {
         self.broken.borrow().has(self.node, FaultKind::Slow)
     }

@@ -1,4 +1,4 @@
-//! A network that can be partitioned. Data waits until the link heals, as with TCP retransmission.
+//! A network that can be partitioned or delayed. Data waits until the link heals, as with TCP retransmission.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -9,6 +9,7 @@ use ledger::NodeId;
 use raft::{BoxFuture, BoxStream, Listener, Network};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use super::delay::DelayQueue;
 use super::{ActiveFaults, Direction};
 
 /// The network between the nodes. Clients come in where they always do.
@@ -74,6 +75,7 @@ struct CutStream {
     /// While it is cut, what ends when it isn't: for those who read, and for those who write.
     deaf: Option<BoxFuture<'static, ()>>,
     mute: Option<BoxFuture<'static, ()>>,
+    delayed: DelayQueue,
 }
 
 impl CutStream {
@@ -84,6 +86,7 @@ impl CutStream {
             other,
             deaf: None,
             mute: None,
+            delayed: DelayQueue::default(),
         }
     }
 
@@ -111,7 +114,9 @@ impl AsyncRead for CutStream {
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         ready!(self.poll_open(Direction::In, cx));
-        Pin::new(&mut self.inner).poll_read(cx, buf)
+        let this = &mut *self;
+        let delay = this.suffered.delay(this.other);
+        this.delayed.poll_read(Pin::new(&mut this.inner), delay, cx, buf)
     }
 }
 
@@ -166,7 +171,11 @@ mod tests {
         let addr = listener.local_addr();
         let network = CutNetwork {
             inner: TcpNetwork,
-            suffered: ActiveFaults { node: 1, broken },
+            suffered: ActiveFaults {
+                node: 1,
+                broken,
+                delays: Default::default(),
+            },
             clients: String::new(),
             peers: [(addr.clone(), 2)].into(),
         };
@@ -207,7 +216,11 @@ mod tests {
         let (breaking, broken) = watch::channel(FaultState::default());
         let network = CutNetwork {
             inner: TcpNetwork,
-            suffered: ActiveFaults { node: 1, broken },
+            suffered: ActiveFaults {
+                node: 1,
+                broken,
+                delays: Default::default(),
+            },
             clients: String::new(),
             peers: BTreeMap::new(),
         };

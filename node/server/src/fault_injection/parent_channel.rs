@@ -12,7 +12,7 @@ use tokio::net::UnixStream;
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{Mutex, mpsc, watch};
 
-use super::{ActiveFaults, FaultCommand, FaultState, LiveCommand, LiveStatus};
+use super::{ActiveFaults, Delays, FaultCommand, FaultKind, FaultState, LiveCommand, LiveStatus};
 
 /// A message from a node to the parent process, which answers each.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -22,6 +22,8 @@ pub enum ParentRequest {
     Fault(Option<FaultCommand>),
     /// Switches or shows live trading.
     Live(LiveCommand),
+    /// Injects a delay of so many milliseconds.
+    Delay(FaultCommand, u64),
 }
 
 /// A message from the parent process to a node.
@@ -34,13 +36,15 @@ pub enum ParentMessage {
     Suffer(FaultState),
     /// The answer to a request about live trading.
     Live(Result<LiveStatus, String>),
+    /// The delays from now on.
+    Delays(Delays),
 }
 
 const GONE: &str = "`gridseal up` has ended";
 
 /// The channel to this node's parent process.
 #[derive(Clone, Debug)]
-pub struct ParentChannel(Arc<Mutex<Line>>);
+pub struct ParentChannel(Arc<Mutex<Line>>, ActiveFaults);
 
 #[derive(Debug)]
 struct Line {
@@ -63,17 +67,26 @@ impl ParentChannel {
         let (read, out) = UnixStream::from_std(socket)?.into_split();
         let (suffer, broken) = watch::channel(FaultState::default());
         let (answer, answers) = mpsc::channel(1);
-        let parent = ParentChannel(Arc::new(Mutex::new(Line { out, answers })));
-        Ok((
-            parent,
-            ActiveFaults { node, broken },
-            listen(read, suffer, answer),
-        ))
+        let faults = ActiveFaults {
+            node,
+            broken,
+            delays: Arc::default(),
+        };
+        let parent = ParentChannel(Arc::new(Mutex::new(Line { out, answers })), faults.clone());
+        Ok((parent, faults.clone(), listen(read, suffer, faults, answer)))
+    }
+
+    pub(crate) fn loses_responses(&self) -> bool {
+        self.1.broken.borrow().has(self.1.node, FaultKind::Lose)
+    }
+
+    pub(crate) fn delays(&self) -> Delays {
+        self.1.delays.lock().clone()
     }
 
     /// Asks what is broken, once this was done.
-    pub(crate) async fn ask(&self, order: Option<FaultCommand>) -> Result<FaultState, String> {
-        match self.exchange(ParentRequest::Fault(order)).await {
+    pub(crate) async fn ask(&self, request: ParentRequest) -> Result<FaultState, String> {
+        match self.exchange(request).await {
             Some(ParentMessage::Answer(answer)) => answer,
             _ => Err(GONE.to_owned()),
         }
@@ -108,11 +121,17 @@ pub fn json_line(what: &impl Serialize) -> Vec<u8> {
 }
 
 /// Hears the parent until it ends.
-async fn listen(read: OwnedReadHalf, suffer: watch::Sender<FaultState>, answer: mpsc::Sender<ParentMessage>) {
+async fn listen(
+    read: OwnedReadHalf,
+    suffer: watch::Sender<FaultState>,
+    faults: ActiveFaults,
+    answer: mpsc::Sender<ParentMessage>,
+) {
     let mut lines = BufReader::new(read).lines();
     while let Ok(Some(line)) = lines.next_line().await {
         match serde_json::from_str(&line) {
             Ok(ParentMessage::Suffer(broken)) => drop(suffer.send_replace(broken)),
+            Ok(ParentMessage::Delays(delays)) => *faults.delays.lock() = delays,
             Ok(given) => drop(answer.send(given).await),
             Err(error) => tracing::warn!(%error, "undecodable message from the parent process"),
         }

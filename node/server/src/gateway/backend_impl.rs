@@ -16,7 +16,7 @@ use crate::archive::ArchiveStatus;
 use crate::audit::kept_log::Part;
 use crate::backend::{Backend, Health, NodeStatus, Receipt, RequestError};
 use crate::bill::{Period, Proof, TooLarge};
-use crate::fault_injection::ParentChannel;
+use crate::fault_injection::{ParentChannel, lost_response};
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
 use crate::runtime::status::LedgerStatus;
@@ -57,6 +57,12 @@ impl Gateway {
     }
 }
 
+fn note_commit(receipt: &Receipt) {
+    if !receipt.duplicate && receipt.outcome.refusal().is_none() {
+        lost_response::note_commit();
+    }
+}
+
 impl Backend for Gateway {
     fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, RequestError>> {
         Box::pin(async move {
@@ -67,12 +73,13 @@ impl Backend for Gateway {
                 Action::Settle { settlements } if nonce.is_none() && coalescer::merges(&settlements) => {
                     settlements
                 }
-                action => return self.deliver_alone(action, nonce).await,
+                action => return self.deliver_alone(action, nonce).await.inspect(note_commit),
             };
             match self.is_late(&settlements).await {
                 true => self.deliver_alone(Action::Settle { settlements }, nonce).await,
                 false => self.merge(settlements).await,
             }
+            .inspect(note_commit)
         })
     }
 
@@ -91,7 +98,7 @@ impl Backend for Gateway {
                 }
             }
             let (_place, until) = self.begin()?;
-            let receipt = self.deliver(&envelope, until).await?;
+            let receipt = self.deliver(&envelope, until).await.inspect(note_commit)?;
             Ok(self.recall_expired(&envelope, receipt).await)
         })
     }
@@ -177,6 +184,9 @@ impl Backend for Gateway {
         let status = self.inner.replica.status();
         Health {
             changing: status.voters.len() > 1 || status.membership_at > status.committed,
+            timing: self.inner.timing,
+            host: *self.inner.host.lock(),
+            unendorsed: self.inner.unendorsed.count(&self.inner.ledger),
             ..self.prober().health()
         }
     }

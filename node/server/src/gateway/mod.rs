@@ -62,15 +62,18 @@ pub(crate) use read_barrier::start_barrier;
 
 use crate::archive::Archive;
 use crate::backend::waiters::{Slot, Waiters};
+use crate::base::config::Timing;
 use crate::base::seams::Entropy;
 use crate::fault_injection::ParentChannel;
 use crate::keys::last_signed::SignedRange;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
+use crate::runtime::host::HostStatus;
 use crate::runtime::notices::Notices;
 use crate::runtime::status::{self, StatusCell};
 use crate::runtime::supervisor::Supervisor;
+use crate::runtime::unendorsed::Unendorsed;
 
 #[doc(hidden)]
 pub use crate::compat::backend_names::*;
@@ -137,6 +140,9 @@ pub(crate) struct Inner {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) alarms: Alarms,
     pub(crate) notices: Notices,
+    pub(crate) timing: Timing,
+    pub(crate) host: Mutex<HostStatus>,
+    pub(crate) unendorsed: Unendorsed,
     pub(crate) lineage: Lineage,
     /// The blocks that this node computed and signed.
     pub(crate) signed: watch::Receiver<Option<SignedRange>>,
@@ -162,6 +168,14 @@ impl Gateway {
     pub fn enable_fault_injection(&self, parent: ParentChannel) {
         // It has one parent.
         let _ = self.inner.parent.set(parent);
+    }
+
+    /// Sets what the status, its notices and the metrics say about this node's machine, whose clock shows `now`.
+    pub fn report_host(&self, host: HostStatus, now: ledger::Timestamp) {
+        let (node, notices) = (self.inner.replica.status().id, &self.inner.notices);
+        notices.set("disk space", host.disk_notice(node));
+        notices.set("certificate", host.certificate_notice(node, now));
+        *self.inner.host.lock() = host;
     }
 
     pub(crate) async fn read_ledger(&self) -> RwLockReadGuard<'_, Ledger> {

@@ -23,6 +23,7 @@ use super::timestamp::{Clocks, TimePolicy, majority_time, millis};
 use crate::backend::{Health, Registry, RequestError};
 use crate::base::config::Sealing;
 use crate::base::seams::Clock;
+use crate::runtime::link_stats::LinkStats;
 use crate::runtime::status::{CachedCount, StatusCell};
 
 /// How often a member is probed that didn't answer; for the others see [`cadence::probe`].
@@ -63,6 +64,7 @@ struct State {
     answers: BTreeMap<NodeId, Answer>,
     /// Why the last probe failed, if it did.
     unreachable: BTreeMap<NodeId, String>,
+    links: LinkStats,
     /// See [`UPGRADED`].
     upgraded: bool,
     /// Whether the cluster was founded jointly.
@@ -184,7 +186,7 @@ impl PeerProber {
                 self.set_members(&seen);
                 for &node in seen.addrs.keys() {
                     if node != self.node && !self.answered_within(node, rest) && asked.insert(node) {
-                        probes.push(async move { (node, probe(replica, node).await) });
+                        probes.push(async move { (node, self.timed_probe(replica, node).await) });
                     }
                 }
             }
@@ -212,8 +214,16 @@ impl PeerProber {
             .is_some_and(|answer| answer.received.elapsed() < time)
     }
 
+    async fn timed_probe(&self, replica: &Replica, node: NodeId) -> Result<Option<Report>, CallError> {
+        let sent = Instant::now();
+        let report = probe(replica, node).await?;
+        self.state.lock().links.probed(node, sent.elapsed());
+        Ok(report)
+    }
+
     fn set_members(&self, status: &Status) {
         let mut state = self.state.lock();
+        state.links.observe(status);
         state.configs.clone_from(&status.voters);
         state.members = status.addrs.keys().copied().collect();
         state.answers.retain(|node, _| status.addrs.contains_key(node));
@@ -381,6 +391,8 @@ impl PeerProber {
             removed: state.removed,
             registry,
             unreachable: state.unreachable.clone(),
+            round_trips: state.links.round_trips(),
+            recent_elections: state.links.recent_elections(),
             sealing,
             lag_ms: clocks
                 .majority

@@ -3,18 +3,22 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 use std::{fmt, fs};
 
-use rustls::pki_types::PrivateKeyDer;
+use ledger::Timestamp;
+use parking_lot::Mutex;
+use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::pem::{self, PemObject as _};
-use rustls::{Error, ServerConfig};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::{CertificateError, Error, RootCertStore, ServerConfig};
 
 use crate::base::config::HttpsFiles;
 use crate::base::https::{certificates, provider};
 
-/// A certificate with its key, checked to belong together.
+/// A certificate with its key, checked to belong together. Clones share it.
 #[derive(Clone)]
-pub struct HttpsIdentity(pub(crate) Arc<ServerConfig>);
+pub struct HttpsIdentity(Arc<Mutex<(Arc<ServerConfig>, Option<Timestamp>)>>);
 
 impl fmt::Debug for HttpsIdentity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -23,6 +27,30 @@ impl fmt::Debug for HttpsIdentity {
 }
 
 impl HttpsIdentity {
+    pub(crate) fn new(config: ServerConfig, expires: Option<Timestamp>) -> Self {
+        HttpsIdentity(Arc::new(Mutex::new((Arc::new(config), expires))))
+    }
+
+    pub(crate) fn config(&self) -> Arc<ServerConfig> {
+        Arc::clone(&self.0.lock().0)
+    }
+
+    /// When the certificate expires, if that can be read.
+    #[must_use]
+    pub fn expires(&self) -> Option<Timestamp> {
+        self.0.lock().1
+    }
+
+    /// Reads both files again, for new connections.
+    ///
+    /// # Errors
+    /// As [`HttpsIdentity::load`]; the previous certificate then stays in use.
+    pub fn reload(&self, files: &HttpsFiles) -> Result<(), String> {
+        let new = Self::load(files)?;
+        *self.0.lock() = (new.config(), new.expires());
+        Ok(())
+    }
+
     /// Reads both files.
     ///
     /// # Errors
@@ -30,13 +58,14 @@ impl HttpsIdentity {
     pub fn load(files: &HttpsFiles) -> Result<Self, String> {
         let (chain, private) = (certificates(&files.cert)?, private_key(&files.key)?);
         let (cert, key) = (files.cert.display(), files.key.display());
+        let expires = chain.first().and_then(expiry);
         let config = ServerConfig::builder_with_provider(provider())
-            .with_safe_default_protocol_versions()
+            .with_protocol_versions(&[&rustls::version::TLS13])
             .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, private));
         match config {
             Ok(mut config) => {
                 config.alpn_protocols = vec![b"http/1.1".to_vec()];
-                Ok(HttpsIdentity(Arc::new(config)))
+                Ok(HttpsIdentity::new(config, expires))
             }
             Err(Error::InconsistentKeys(_)) => Err(format!(
                 "{key}: this is not the key of the first certificate in {cert}"
@@ -46,6 +75,20 @@ impl HttpsIdentity {
                 "{key}: unusable key ({error}); expected RSA of 2048 to 4096 bits, ECDSA P-256 or P-384, or Ed25519"
             )),
         }
+    }
+}
+
+/// rustls reveals a certificate's expiry only in the error of verifying it at a later time.
+fn expiry(certificate: &CertificateDer<'_>) -> Option<Timestamp> {
+    let (parsed, never) = (
+        certificate.try_into().ok()?,
+        UnixTime::since_unix_epoch(Duration::MAX),
+    );
+    match verify_server_cert_signed_by_trust_anchor(&parsed, &RootCertStore::empty(), &[], never, &[]) {
+        Err(Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) => {
+            Some(Timestamp::ZERO.plus(not_after.as_secs().saturating_mul(1000)))
+        }
+        _ => None,
     }
 }
 

@@ -13,19 +13,22 @@ const NETWORK = {
   cut: ['Cut', other => `cut off from ${other}`],
   deaf: ['Block incoming', other => `receives nothing from ${other}`],
   mute: ['Block outgoing', other => `can’t send to ${other}`],
+  delay: ['Delay', other => `delayed to ${other}`],
 }
 const ITSELF = {
   slow: ['Slow disk', 'slow disk'], wrong: ['Miscalculate', 'miscalculates'], stop: ['Stop', 'stopped'], kill: ['Kill', 'killed'],
+  lose: ['Lose responses', 'loses responses'],
 }
 
 /** What a node suffers, in words. */
-function suffers(node, { nodes, links }) {
+function suffers(node, { nodes, links, delays }) {
   const harms = (nodes[node] ?? []).map(harm => NETWORK[harm]?.[1]('all others') ?? ITSELF[harm][1])
   const ends = way => links.filter(link => link[1 - way] === node).map(link => link[way])
   const [silent, deaf] = [ends(0), ends(1)]
   const both = silent.filter(other => deaf.includes(other))
   const apart = [['cut', both], ['deaf', silent.filter(other => !both.includes(other))], ['mute', deaf.filter(other => !both.includes(other))]]
-  return [...harms, ...apart.filter(([, others]) => others.length).map(([harm, others]) => NETWORK[harm][1](named(others)))]
+  const delayed = delays.filter(([a, b]) => a === node || b === node).map(([a, b, ms]) => `${NETWORK.delay[1](named([a === node ? b : a]))} by ${ms} ms`)
+  return [...harms, ...delayed, ...apart.filter(([, others]) => others.length).map(([harm, others]) => NETWORK[harm][1](named(others)))]
 }
 
 /** To whom each node's network is to be cut: the choice outlasts what is drawn anew. */

@@ -7,6 +7,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use axum::Router;
+use futures::FutureExt as _;
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -47,7 +48,12 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
         let (service, from) = (TowerToHyperService::new(app.clone()), connection.from.clone());
         let service = service_fn(move |mut request: Request<Incoming>| {
             request.extensions_mut().insert(from.clone());
-            service.call(request)
+            service
+                .call(request)
+                .map(|Ok(response)| match response.extensions().get() {
+                    Some(DropConnection) => Err(io::Error::other("an injected fault dropped the response")),
+                    None => Ok(response),
+                })
         });
         let (http, identity) = (http.clone(), listener.https.clone());
         let (mut stopping, open) = (stopping.clone(), connections.subscribe());
@@ -86,6 +92,10 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
     drop(listener);
     connections.closed().await;
 }
+
+/// In a response's extensions: closes the connection instead of sending it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DropConnection;
 
 /// The client's address, stored in each request's extensions.
 #[derive(Clone, Debug)]
@@ -249,7 +259,7 @@ mod tests {
             .with_safe_default_protocol_versions()
             .expect("TLS 1.3")
             .with_no_client_auth();
-        let identity = HttpsIdentity(Arc::new(config.with_cert_resolver(certificates)));
+        let identity = HttpsIdentity::new(config.with_cert_resolver(certificates), None);
         for begun in [&b""[..], b"\x16\x03\x01\x02\x00\x01"] {
             let (mut client, _stop) = connect_to(Some(identity.clone())).await;
             client.write_all(begun).await.expect("it reads");

@@ -1,7 +1,6 @@
 //! The TLS handshake on a connection to the API.
 
 use std::io;
-use std::sync::Arc;
 use std::time::Duration;
 
 use raft::{BoxStream, Stream};
@@ -25,9 +24,7 @@ pub(super) async fn accept(identity: &HttpsIdentity, connection: impl Stream) ->
     let mut connection = BufReader::with_capacity(READ_BYTES, connection);
     let accepting = async {
         if connection.fill_buf().await?.first() == Some(&HANDSHAKE_RECORD) {
-            let stream = TlsAcceptor::from(Arc::clone(&identity.0))
-                .accept(connection)
-                .await?;
+            let stream = TlsAcceptor::from(identity.config()).accept(connection).await?;
             return Ok(Box::new(stream) as BoxStream);
         }
         let response = format!(

@@ -5,13 +5,16 @@ pub mod alarm;
 pub(crate) mod arbiter;
 pub mod events;
 pub(crate) mod feed;
+pub mod host;
 pub(crate) mod http_server;
 mod https;
+pub(crate) mod link_stats;
 pub(crate) mod notices;
 pub(crate) mod read_view;
 pub mod status;
 pub(crate) mod supervisor;
+pub(crate) mod unendorsed;
 
 pub(crate) mod listen {
-    pub(crate) use super::http_server::{ClientAddr as From, IDLE_TIMEOUT as SILENCE};
+    pub(crate) use super::http_server::IDLE_TIMEOUT as SILENCE;
 }

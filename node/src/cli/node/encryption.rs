@@ -30,13 +30,13 @@ pub(super) struct EncryptionFlags {
 }
 
 impl EncryptionFlags {
-    /// `file` is the cluster file, unless the built-in one is used.
+    /// `file` is the cluster file, unless the built-in one is used. Also returns the files of the HTTPS certificate.
     pub(super) fn load(
         &self,
         (cluster, file): (&Cluster, Option<&Path>),
         data: &Path,
         identity: &Identity,
-    ) -> Result<Encryption, Failure> {
+    ) -> Result<(Encryption, Option<HttpsFiles>), Failure> {
         let mut tls = file.map_or(Ok(Tls::default()), Tls::read)?;
         let joint = identity.genesis.is_joint();
         if joint && self.peer_tls.is_some_and(|mode| mode != PeerTlsMode::Required) {
@@ -53,13 +53,14 @@ impl EncryptionFlags {
         }
         let https = files.as_ref().map(HttpsIdentity::load).transpose();
         let key_file = node_key_path(data, identity.node);
-        Ok(Encryption {
+        let encryption = Encryption {
             peers,
             pinned: tls.pinned,
             generation_keys: load_generation_keys(data, &identity.genesis)?,
             spare_keys: (joint || peers != PeerTlsMode::Off).then(|| watch_key_files(key_file)),
             https: https.map_err(Failure::Usage)?,
-        })
+        };
+        Ok((encryption, files))
     }
 }
 

@@ -3,10 +3,13 @@
 mod disk_location;
 mod encryption;
 mod fd_reserve;
+mod host_monitor;
 mod log_filter;
+mod log_queue;
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use clap::Args;
 use raft::{BoxFuture, FileDisk, TcpNetwork};
@@ -17,6 +20,8 @@ use tracing_subscriber::EnvFilter;
 
 use self::encryption::EncryptionFlags;
 use self::fd_reserve::ReservingNetwork;
+use self::host_monitor::HostMonitor;
+use self::log_queue::LogQueue;
 use super::support::cluster_file;
 use super::support::program_name::quoted;
 use super::{ClusterPaths, Failure};
@@ -31,7 +36,10 @@ use server::start::{Home, NodeConfig, StartError, start_encrypted};
 /// For demonstrations: falsifies this node's ledger from that log index on, so that it must fall out.
 const CORRUPT: &str = "GRIDSEAL_TEST_CORRUPT";
 
-/// Run one node. On SIGINT or SIGTERM it transfers leadership, flushes its data and exits.
+/// How long an exiting node waits for a blocked standard error.
+const LAST_LINES: Duration = Duration::from_secs(2);
+
+/// Run one node. On SIGINT or SIGTERM it transfers leadership, flushes its data and exits. On SIGHUP it reloads its HTTPS certificate.
 ///
 /// It logs to standard error; the environment variable GRIDSEAL_LOG sets the filter, for example info,raft=debug.
 #[derive(Debug, Args)]
@@ -59,12 +67,18 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        self.log()?;
+        let log = LogQueue::start(std::io::stderr())
+            .map_err(|error| Failure::Broken(format!("can't set up logging: {error}")))?;
+        self.log(Arc::clone(&log))?;
         // Actors without an arbiter of their own share the node's thread.
-        tokio::task::LocalSet::new().run_until(self.serve()).await
+        let ended = tokio::task::LocalSet::new()
+            .run_until(self.serve(Arc::clone(&log)))
+            .await;
+        log.drain(LAST_LINES);
+        ended.inspect_err(|failure| exit_soon(failure.code()))
     }
 
-    fn log(&self) -> Result<(), Failure> {
+    fn log(&self, queue: Arc<LogQueue>) -> Result<(), Failure> {
         let filter = match std::env::var("GRIDSEAL_LOG") {
             Ok(directives) => EnvFilter::try_new(log_filter::translate(&directives))
                 .map_err(|error| Failure::Usage(format!("GRIDSEAL_LOG={directives:?}: {error}")))?,
@@ -73,9 +87,7 @@ impl Node {
         };
         let lines = tracing_subscriber::fmt()
             .with_env_filter(filter)
-            .with_writer(std::io::stderr)
-            // Else a line that can't be written, on a full disk or with nobody to read it, would be told to the same place, and a
-            // panic follows.
+            .with_writer(queue)
             .log_internal_errors(false)
             .with_ansi(false);
         let installed = if self.log_json {
@@ -86,7 +98,7 @@ impl Node {
         installed.map_err(|error| Failure::Broken(format!("can't set up logging: {error}")))
     }
 
-    async fn serve(self) -> Result<(), Failure> {
+    async fn serve(self, log: Arc<LogQueue>) -> Result<(), Failure> {
         let (cluster, file) = cluster_file::find(self.place.cluster.as_deref())?;
         let actors = file.as_deref().map_or(Ok(Actors::default()), Actors::read)?;
         if cluster.node(self.id).is_none() {
@@ -99,9 +111,9 @@ impl Node {
             )));
         }
         let identity = Identity::load(&self.place.data, self.id, &cluster)?;
-        let encryption = self
-            .encryption
-            .load((&cluster, file.as_deref()), &self.place.data, &identity)?;
+        let (encryption, https_files) =
+            self.encryption
+                .load((&cluster, file.as_deref()), &self.place.data, &identity)?;
         let falsify = match std::env::var(CORRUPT) {
             Ok(index) => Some(ByzantineConfig {
                 from: index
@@ -179,6 +191,13 @@ impl Node {
         };
         let (mut interrupt, mut terminate) =
             (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
+        let monitor = HostMonitor {
+            directory: directory.clone(),
+            cluster_file: file,
+            https: encryption.https.clone().zip(https_files),
+            log,
+            hangup: listen(SignalKind::hangup())?,
+        };
         let unusable = |error: std::io::Error| Failure::Broken(format!("{}: {error}", directory.display()));
         if let Some(state) = disk_location::detect_copy(&directory).map_err(unusable)? {
             restored::mark(Arc::clone(&seams.disk), state)
@@ -196,6 +215,7 @@ impl Node {
             _ = interrupt.recv() => None,
             _ = terminate.recv() => None,
             () = parent_ends => None,
+            never = monitor.run(node.gateway()) => match never {},
             why = node.stopped() => Some(why),
             why = disk_location::lost(&directory) => Some(why),
         };
@@ -206,6 +226,15 @@ impl Node {
             (None, Ok(())) => Ok(()),
         }
     }
+}
+
+/// Ends the process even if printing the reason blocks, so that its supervisor restarts it.
+#[expect(clippy::disallowed_methods, reason = "the runtime ends first")]
+fn exit_soon(code: u8) {
+    std::thread::spawn(move || {
+        std::thread::sleep(LAST_LINES);
+        std::process::exit(code.into())
+    });
 }
 
 /// What the user can mend is wrong usage: settings, a directory or a port that is taken.

@@ -1,5 +1,6 @@
 //! `gridseal status`: a summary of every node's state.
 
+mod links;
 mod problems;
 
 use std::path::PathBuf;
@@ -7,23 +8,25 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
-use self::problems::Problem;
+use self::problems::{Problem, items};
 use super::support::{client, cluster_file};
-use super::{Failure, rules, table};
+use super::{Failure, rules, table, text};
 use server::client::{ApiRequest, ApiResponse, Client};
 use server::outln;
 
 /// How long a node that is behind may apply nothing before it counts as stuck.
 const STUCK: Duration = Duration::from_secs(5);
+/// How long a node may take to notice that a peer is back.
+const REPROBE: Duration = Duration::from_secs(4);
 /// Between two looks at it.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Show each node's status: leader, log position, certified blocks and alarms.
+/// Show each node's status: leader, log position, certified blocks, alarms, free disk and round trips.
 ///
 /// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, or a wrong clock or ledger
-/// time; 3 a node did not respond, can't reach a majority, is stuck behind, or was removed.
+/// time; 3 a node did not respond, can't reach a voter, is stuck behind, or was removed.
 #[derive(Debug, Args)]
 pub(super) struct Status {
     /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
@@ -49,12 +52,7 @@ impl Status {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         let client = self.credentials.client(nodes, Duration::from_secs(2))?;
-        let answers = client.request_all(&ask()).await?;
-        let reports = answers.into_iter().enumerate().map(|(node, answer)| Report {
-            address: client.address(node).to_owned(),
-            status: status(answer),
-        });
-        let reports: Vec<Report> = reports.collect();
+        let reports = survey(&client).await?;
         // Only the cluster file tells which node a silent address is.
         let listed: Vec<u64> = match self.node.is_empty() {
             true => {
@@ -63,17 +61,16 @@ impl Status {
             }
             false => Vec::new(),
         };
-        let statuses: Vec<&Value> = reports
-            .iter()
-            .filter_map(|report| report.status.as_ref().ok())
-            .collect();
-        let problems = problems::find(&statuses, &listed, &stuck(&client, &reports).await);
+        let statuses = statuses(&reports);
+        let mut problems = problems::find(&statuses, &listed, &stuck(&client, &reports).await);
+        problems.extend(links::problems(&statuses));
         if self.json {
             let with_problems = |(place, report): (usize, &Report)| {
                 let mut json = report.to_json();
                 let node = json["status"]["node"].as_u64().or(listed.get(place).copied());
                 let own = problems.iter().filter(|problem| Some(problem.node) == node);
                 json["problems"] = own.map(|problem| problem.text.as_str()).collect();
+                json["notes"] = notes(&Vec::from_iter(&report.status)).into();
                 json
             };
             let list: Vec<Value> = reports.iter().enumerate().map(with_problems).collect();
@@ -90,9 +87,17 @@ impl Status {
                 "blocks to",
                 "signatures",
                 "alarms",
+                "free disk",
+                "round trips",
             ];
-            let right = [true, false, false, true, true, true, true, true, true, false];
-            let rows: Vec<_> = reports.iter().map(Report::row).collect();
+            let right = [
+                true, false, false, true, true, true, true, true, true, false, true, false,
+            ];
+            let mut rows: Vec<_> = reports.iter().map(Report::row).collect();
+            for (row, node) in rows.iter_mut().zip(&listed).filter(|(row, _)| row[0] == "?") {
+                row[0] = node.to_string();
+            }
+            rows.extend(unasked_voters(&statuses, &listed));
             outln!("{}", table::render(&head, &right, &rows));
             if let Some(time) = problems::time(&statuses) {
                 outln!("{time}");
@@ -103,10 +108,8 @@ impl Status {
             for problem in &problems {
                 outln!("{}", problem.text);
             }
-            for status in reports.iter().filter_map(|report| report.status.as_ref().ok()) {
-                for notice in status["notices"].as_array().into_iter().flatten() {
-                    outln!("Note: {}.", notice.as_str().unwrap_or_default());
-                }
+            for note in notes(&statuses) {
+                outln!("Note: {}.", text::printable(&note));
             }
             let mut said = reports.iter().filter_map(|report| report.status.as_ref().ok());
             let newer =
@@ -121,6 +124,63 @@ impl Status {
 
 fn ask() -> ApiRequest {
     ApiRequest::new("cluster.status", &json!({})).local()
+}
+
+fn statuses(reports: &[Report]) -> Vec<&Value> {
+    reports.iter().flat_map(|report| &report.status).collect()
+}
+
+/// Asks all nodes. If all answer and some report broken links, it asks again for a while: a node may just have started.
+async fn survey(client: &Client) -> Result<Vec<Report>, Failure> {
+    let started = Instant::now();
+    loop {
+        let answers = client.request_all(&ask()).await?;
+        let reports = answers.into_iter().enumerate().map(|(node, answer)| Report {
+            address: client.address(node).to_owned(),
+            status: status(answer),
+        });
+        let reports: Vec<Report> = reports.collect();
+        let answered = statuses(&reports);
+        if answered.len() < reports.len()
+            || links::problems(&answered).is_empty()
+            || started.elapsed() > REPROBE
+        {
+            return Ok(reports);
+        }
+        sleep(4 * PAUSE).await;
+    }
+}
+
+/// A row for each voter of the log that the cluster file lacks.
+fn unasked_voters(statuses: &[&Value], listed: &[u64]) -> Vec<Vec<String>> {
+    let newest = statuses.iter().max_by_key(|status| status["applied"].as_u64());
+    let voters = newest
+        .into_iter()
+        .flat_map(|status| items(&status["voters"]))
+        .filter_map(Value::as_u64);
+    let unlisted = voters.filter(|node| !listed.is_empty() && !listed.contains(node));
+    unlisted
+        .map(|node| short_row([&node.to_string(), "not in the cluster file", "not asked"]))
+        .collect()
+}
+
+fn short_row(cells: [&str; 3]) -> Vec<String> {
+    cells.into_iter().chain([""; 9]).map(str::to_owned).collect()
+}
+
+fn notes(statuses: &[&Value]) -> Vec<String> {
+    let notices = statuses.iter().flat_map(|status| items(&status["notices"]));
+    let mut notes: Vec<String> = notices.filter_map(Value::as_str).map(str::to_owned).collect();
+    notes.extend(links::notes(statuses));
+    if statuses
+        .iter()
+        .any(|status| status["unendorsed"].as_u64() > Some(0))
+    {
+        let note = "a change of voters or admins lacks its endorsement, so bills may not verify against the genesis; if this lasts, \
+                    the admins run `gridseal member endorse`";
+        notes.push(note.to_owned());
+    }
+    notes
 }
 
 /// The nodes that lack committed entries and apply none while they are watched.
@@ -218,9 +278,7 @@ impl Report {
 
     fn row(&self) -> Vec<String> {
         let Ok(status) = &self.status else {
-            let mut row = vec!["?".to_owned(), self.address.clone(), "no answer".to_owned()];
-            row.resize(10, String::new());
-            return row;
+            return short_row(["?", &self.address, "no answer"]);
         };
         let figure = |value: &Value| match value {
             Value::Null => "-".to_owned(),
@@ -258,6 +316,10 @@ impl Report {
             figure(&newest["index"]),
             signatures,
             alarms,
+            status["host"]["disk_free_bytes"]
+                .as_f64()
+                .map_or("-".to_owned(), |bytes| format!("{:.1} GB", bytes / 1e9)),
+            links::round_trips(status),
         ]
     }
 }
@@ -298,10 +360,12 @@ mod tests {
                 "9",
                 "8",
                 "3, certified",
-                "none"
+                "none",
+                "-",
+                ""
             ]
         );
-        assert_eq!(calm[1].row().len(), 10);
+        assert_eq!(calm[1].row().len(), 12);
         assert_eq!(
             verdict(&calm, &[]),
             Err(Failure::Unavailable("b:2: refused".to_owned()))

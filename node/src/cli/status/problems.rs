@@ -23,7 +23,7 @@ pub(super) struct Problem {
 }
 
 impl Problem {
-    fn new(node: u64, failure: fn(String) -> Failure, what: &str, remedy: &str) -> Problem {
+    pub(super) fn new(node: u64, failure: fn(String) -> Failure, what: &str, remedy: &str) -> Problem {
         // Parts of it are other nodes' words.
         let printable = |text: String| text.replace(char::is_control, " ");
         Problem {
@@ -215,11 +215,11 @@ fn behind(status: &Value, all: &[&Value]) -> Problem {
     Problem::new(node, Failure::Unavailable, &what, &remedy)
 }
 
-fn id(status: &Value) -> u64 {
+pub(super) fn id(status: &Value) -> u64 {
     status["node"].as_u64().unwrap_or(0)
 }
 
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
+pub(super) fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
 }
 

@@ -1,6 +1,8 @@
 //! Refuses writes that a browser sends without its user's intent: cross-origin requests and prefetches.
 
-use axum::http::HeaderMap;
+use std::net::IpAddr;
+
+use axum::http::{HeaderMap, Method};
 
 use super::error::ApiError;
 
@@ -16,6 +18,51 @@ pub(crate) fn may_write(headers: &HeaderMap) -> Result<(), ApiError> {
         true => Err(ApiError::Prefetch),
         false => Ok(()),
     }
+}
+
+/// The further checks of a node that signs for its clients. `names` are the host names of its cluster file.
+///
+/// Over plain HTTP, except to localhost, a browser sends no `Sec-Fetch-Site`, and with a GET no `Origin`. A foreign page can also
+/// hide its `Referer`, or point its own name at the node (DNS rebinding).
+pub(crate) fn may_write_unsigned(
+    method: &Method,
+    headers: &HeaderMap,
+    names: &[String],
+) -> Result<(), ApiError> {
+    let get = |name| header(headers, name);
+    let host = get("host").unwrap_or_default();
+    let is_own = |url: &str| {
+        let authority = url.split('/').nth(2).unwrap_or_default();
+        // With HTTPS, the certificate vouches for the name.
+        url.starts_with("https://") || is_own_name(host_name(authority), names)
+    };
+    let is_allowed = match (get("origin"), get("referer")) {
+        (Some(origin), _) => is_own(origin),
+        _ if get("sec-fetch-site").is_some() || !method.is_safe() => true,
+        (None, Some(page)) => page.split('/').nth(2) == Some(host) && is_own(page),
+        // Every browser engine names Gecko. Programs that only claim to be Mozilla, such as PowerShell, don't.
+        (None, None) => {
+            !get("user-agent").is_some_and(|agent| agent.contains("Gecko"))
+                && !get("accept").is_some_and(|types| types.starts_with("image/"))
+        }
+    };
+    is_allowed.then_some(()).ok_or(ApiError::ForeignPage)
+}
+
+/// Whether no stranger can point this name at the node.
+fn is_own_name(name: &str, names: &[String]) -> bool {
+    name.parse::<IpAddr>().is_ok()
+        || name.rsplit('.').next() == Some("localhost")
+        || names.iter().any(|own| own.eq_ignore_ascii_case(name))
+}
+
+/// The host of `host:port`, without the brackets of an IPv6 address.
+pub(crate) fn host_name(authority: &str) -> &str {
+    let name = match authority.rsplit_once(':') {
+        Some((name, port)) if port.bytes().all(|digit| digit.is_ascii_digit()) => name,
+        _ => authority,
+    };
+    name.trim_matches(['[', ']'])
 }
 
 /// Whether a browser sends this for a page of another origin. It would hide the response from the page, but the write would happen:

@@ -42,7 +42,9 @@ pub(crate) enum ApiError {
         allowed: &'static [Method],
         method: String,
     },
-    #[error("a web page of another origin may not write here")]
+    #[error(
+        "a web page of another origin may not write here; in a browser, use localhost, or POST from a page at the node's own address"
+    )]
     ForeignPage,
     /// Fault injection is not available.
     #[error("{0}")]

@@ -18,6 +18,7 @@ use crate::api::wire::{self, Hex, outcome};
 use crate::backend::{Backend, RequestError};
 use crate::keys::jwks;
 use crate::runtime::admin_command::{self, AdminOutcome};
+use crate::runtime::host::HostStatus;
 use crate::runtime::status::BlockSummary;
 
 /// Blocks per response.
@@ -144,6 +145,20 @@ pub(super) struct Status<'a> {
     former_members: Vec<NodeId>,
     seal: SealSettings,
     time: TimeStatus<'a>,
+    /// The elections that this node saw in the last ten minutes, including transfers of leadership.
+    recent_elections: usize,
+    timing: TimingSettings,
+    host: HostStatus,
+    /// How many sets of voters or admins lack an endorsement; `cluster.unlinked` lists them.
+    unendorsed: usize,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct TimingSettings {
+    heartbeat_ms: u64,
+    election_min_ms: u64,
+    election_max_ms: u64,
 }
 
 /// Its number is 0 until the cluster is recovered.
@@ -176,6 +191,8 @@ struct Member<'a> {
     key: String,
     peer: Option<&'a String>,
     unreachable: Option<&'a String>,
+    /// From this node, when the member last answered; rounded up.
+    round_trip_ms: Option<u64>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -253,6 +270,10 @@ pub(crate) fn status_json(backend: &dyn Backend) -> Value {
         key: base64url(&key.0),
         peer: registry.addresses.get(node),
         unreachable: health.unreachable.get(node),
+        round_trip_ms: health
+            .round_trips
+            .get(node)
+            .map(|took| took.as_micros().div_ceil(1000) as u64),
     });
     let lineage = backend.lineage();
     let status = Status {
@@ -291,6 +312,14 @@ pub(crate) fn status_json(backend: &dyn Backend) -> Value {
             auto: health.sealing.auto,
             grace_epochs: health.sealing.grace_epochs,
         },
+        recent_elections: health.recent_elections,
+        timing: TimingSettings {
+            heartbeat_ms: health.timing.heartbeat_ms,
+            election_min_ms: health.timing.election_min_ms,
+            election_max_ms: health.timing.election_max_ms,
+        },
+        host: health.host,
+        unendorsed: health.unendorsed,
         time: TimeStatus {
             lag_ms: health.lag_ms,
             skew_ms: health.skew_ms,

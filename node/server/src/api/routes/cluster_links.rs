@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use ledger::log::voters::Voter;
-use ledger::query::trust::Trust;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -11,6 +10,7 @@ use crate::api::http::spec::{ReadScope, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::wire::{Hex, Object};
 use crate::backend::RequestError;
+use crate::runtime::unendorsed::Endorsements;
 
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "cluster.unlinked",
@@ -32,23 +32,12 @@ struct Unlinked {
 }
 
 async fn unlinked(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let (genesis, links, admins, mut voters, current) = {
-        let ledger = request.ledger();
-        let genesis = ledger.genesis().ok_or(RequestError::NoLeader)?.clone();
-        let sets: BTreeSet<&[Voter]> = ledger.voter_sets().collect();
-        let sets: BTreeSet<Vec<Voter>> = sets.into_iter().map(<[Voter]>::to_vec).collect();
-        let current = ledger.voters().0.last().cloned();
-        (
-            genesis,
-            ledger.links(),
-            ledger.access().admins().clone(),
-            sets,
-            current,
-        )
-    };
-    let trust = Trust::of(&genesis, &links).map_err(|why| RequestError::Damaged { why: why.to_string() })?;
-    voters.retain(|set| !trust.has_voters(set));
-    // Admins are endorsed together with a set of voters.
-    voters.extend(current.filter(|_| !trust.has_admins(&admins)));
-    Ok(ApiResponse::json(Unlinked { voters, admins }))
+    let all = Endorsements::of(&request.ledger()).ok_or(RequestError::NoLeader)?;
+    let voters = all
+        .missing()
+        .map_err(|why| RequestError::Damaged { why: why.to_string() })?;
+    Ok(ApiResponse::json(Unlinked {
+        voters,
+        admins: all.admins,
+    }))
 }

@@ -55,8 +55,8 @@ impl ClusterNodes {
         request: &client::ApiRequest,
         token: Option<&str>,
     ) -> Result<Value, String> {
-        match timeout(Self::TIMEOUT, self.client.transmit(place, request, token)).await {
-            Err(_) => Err(format!("no response within {} ms", Self::TIMEOUT.as_millis())),
+        match timeout(self.timeout, self.client.transmit(place, request, token)).await {
+            Err(_) => Err(format!("no response within {} ms", self.timeout.as_millis())),
             Ok(Err(error)) => Err(error.to_string()),
             Ok(Ok(Err(error))) => Err(error),
             Ok(Ok(Ok(response))) => match client::ApiResponse::of(response, self.client.address(place)) {

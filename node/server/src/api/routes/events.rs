@@ -9,6 +9,8 @@
 //!
 //! Where reads are private, each statement and seal is checked against the reader's grants as it is written. The stream ends with a
 //! `denied` event once the token has expired or its key is no longer known.
+//!
+//! A node that is cut off ends the stream with an `unavailable` event, so that the client moves to another node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,6 +45,8 @@ pub(crate) const PATH: &str = "/api/events";
 const LAST_EVENT_ID: &str = "last-event-id";
 /// An idle stream sends its position this often, as a keep-alive.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
+/// How often an idle stream checks that its node has a majority.
+const CHECK_EVERY: Duration = Duration::from_secs(1);
 /// The minimum interval between `epochs` events.
 const EPOCHS_INTERVAL: Duration = Duration::from_secs(1);
 const CHUNK_BYTES: usize = 64 << 10;
@@ -85,6 +89,7 @@ enum Kind {
     Epochs,
     Gap,
     Denied,
+    Unavailable,
 }
 
 const KINDS: [(&str, Kind); 6] = [
@@ -203,6 +208,8 @@ fn listen(
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    // Otherwise nginx holds events back until its buffer is full.
+    headers.insert("x-accel-buffering", HeaderValue::from_static("no"));
     headers.insert(NOW, HeaderValue::from(state.now().get()));
     response
 }
@@ -241,7 +248,7 @@ impl EventWriter {
         self.check_position(&mut listener).await?;
         loop {
             let due = self.changed.map(|_| self.epochs_sent + EPOCHS_INTERVAL);
-            let quiet = self.written + KEEP_ALIVE;
+            let quiet = (self.written + KEEP_ALIVE).min(Instant::now() + CHECK_EVERY);
             let sent = listener.id();
             let item = timeout_at(due.unwrap_or(quiet).min(quiet), listener.next()).await;
             if let Some(error) = self.denial() {
@@ -250,7 +257,7 @@ impl EventWriter {
                 return self.flush(sent).await;
             }
             match item {
-                Err(_) => {}
+                Err(_) => self.check_connected(sent).await?,
                 Ok(None) => return Ok(()),
                 Ok(Some(SubscriptionItem::Gap)) => {
                     self.event(Kind::Gap, &json!({ "applied": listener.position() }));
@@ -285,7 +292,10 @@ impl EventWriter {
         let position = listener.position();
         while position > self.backend.glance().applied {
             match self.backend.barrier().await {
-                Err(RequestError::NoLeader) => self.flush(listener.id()).await?,
+                Err(RequestError::NoLeader) => {
+                    self.flush(listener.id()).await?;
+                    self.check_connected(listener.id()).await?;
+                }
                 Ok(()) if position > self.backend.glance().applied => {
                     listener.skip();
                     break;
@@ -294,6 +304,20 @@ impl EventWriter {
             }
         }
         Ok(())
+    }
+
+    /// Ends the stream if it is idle only because this node gets no entries.
+    async fn check_connected(&mut self, id: EventId) -> Result<(), Disconnected> {
+        let connected = match self.backend.status().silent_for {
+            Some(_) => Err(RequestError::NoLeader),
+            // The node may reach the leader while the leader can't reach it.
+            None if self.written.elapsed() >= KEEP_ALIVE => self.backend.barrier().await,
+            None => Ok(()),
+        };
+        let Err(error) = connected else { return Ok(()) };
+        self.event(Kind::Unavailable, &ApiError::from(error).detail());
+        self.flush(id).await?;
+        Err(Disconnected)
     }
 
     /// Why the reader may no longer listen.
@@ -313,6 +337,7 @@ impl EventWriter {
             Some(_) if !self.filter.wants(kind) => return,
             Some((name, _)) => *name,
             None if kind == Kind::Denied => "denied",
+            None if kind == Kind::Unavailable => "unavailable",
             None => "gap",
         };
         // What is shown has names that are strings, and JSON has no bare line ends.

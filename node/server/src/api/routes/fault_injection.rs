@@ -2,59 +2,77 @@
 //! its live trading.
 //!
 //! Only clients on this machine are accepted, and in a browser only this node's own page. A page of another origin is refused, and so
-//! is one that gets the same origin by DNS rebinding: the `Host` header must name the loopback interface.
+//! is one that gets the same origin by DNS rebinding: the `Host` header must name the loopback interface. A reverse proxy is a
+//! client on this machine too, so forwarded requests are refused.
 
 use std::net::{IpAddr, SocketAddr};
 
 use axum::Json;
+use axum::extract::State;
 use axum::extract::rejection::JsonRejection;
-use axum::extract::{Extension, State};
 use axum::http::header::HOST;
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, StatusCode, Version};
 use axum::response::Response;
+use ledger::NodeId;
 use serde::Deserialize;
 use serde_json::json;
 
 use crate::api::http::{ApiError, AppState, csrf, response};
-use crate::fault_injection::{FaultCommand, LiveCommand, ParentChannel};
-use crate::runtime::listen::From;
+use crate::fault_injection::{FaultCommand, FaultKind, LiveCommand, ParentChannel, ParentRequest};
+use crate::runtime::http_server::ClientAddr;
 
 pub(crate) const PATH: &str = "/api/break";
 pub(crate) const LIVE_PATH: &str = "/api/live";
 
-pub(crate) async fn list(
-    State(state): State<AppState>,
-    from: Option<Extension<From>>,
-    headers: HeaderMap,
-) -> Response {
-    let result = forward(&state, from, &headers, Ok(None)).await;
+pub(crate) async fn list(State(state): State<AppState>, request: Parts) -> Response {
+    let result = forward(&state, &request, Ok(ParentRequest::Fault(None))).await;
     result.unwrap_or_else(|error| state.error_response(&error))
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Injection {
+    node: NodeId,
+    harm: FaultKind,
+    other: Option<NodeId>,
+    ms: Option<u64>,
 }
 
 /// Injects or clears a fault on a node, or on the link between two.
 pub(crate) async fn inject(
     State(state): State<AppState>,
-    from: Option<Extension<From>>,
-    headers: HeaderMap,
-    command: Result<Json<FaultCommand>, JsonRejection>,
+    request: Parts,
+    command: Result<Json<Injection>, JsonRejection>,
 ) -> Response {
-    let expected = "{\"node\": 2, \"harm\": …}, with one of cut, deaf, mute, slow, wrong, stop, kill, mend; and \"other\": 3 for the \
-                    link to that node alone";
-    let command = command.map(|Json(command)| Some(command));
+    let expected = "{\"node\": 2, \"harm\": …}, with one of cut, deaf, mute, delay, lose, slow, wrong, stop, kill, mend; and \"other\": 3 for the \
+                    link to that node alone; a delay takes \"ms\": 300";
+    let command = command.map(
+        |Json(Injection {
+             node,
+             harm,
+             other,
+             ms,
+         })| {
+            let command = FaultCommand { node, harm, other };
+            ms.map_or(ParentRequest::Fault(Some(command)), |ms| {
+                ParentRequest::Delay(command, ms)
+            })
+        },
+    );
     let command = command.map_err(|_| ApiError::invalid("body", "something else".to_owned(), expected));
-    let result = forward(&state, from, &headers, command).await;
+    let result = forward(&state, &request, command).await;
     result.unwrap_or_else(|error| state.error_response(&error))
 }
 
 async fn forward(
     state: &AppState,
-    from: Option<Extension<From>>,
-    headers: &HeaderMap,
-    command: Result<Option<FaultCommand>, ApiError>,
+    request: &Parts,
+    command: Result<ParentRequest, ApiError>,
 ) -> Result<Response, ApiError> {
-    let parent = parent(state, from, headers)?;
+    let parent = parent(state, request)?;
     let faults = parent.ask(command?).await.map_err(ApiError::Unbreakable)?;
-    let body = json!({ "nodes": faults.nodes, "links": faults.links, "here": state.backend.status().node });
+    let body = json!({ "nodes": faults.nodes, "links": faults.links, "delays": parent.delays(), "here": state.backend.status().node });
     Ok(response::json(StatusCode::OK, body, state.now()))
 }
 
@@ -64,19 +82,14 @@ pub(crate) struct Switch {
     on: bool,
 }
 
-pub(crate) async fn show_live(
-    State(state): State<AppState>,
-    from: Option<Extension<From>>,
-    headers: HeaderMap,
-) -> Response {
-    let result = forward_live(&state, from, &headers, Ok(LiveCommand::Show)).await;
+pub(crate) async fn show_live(State(state): State<AppState>, request: Parts) -> Response {
+    let result = forward_live(&state, &request, Ok(LiveCommand::Show)).await;
     result.unwrap_or_else(|error| state.error_response(&error))
 }
 
 pub(crate) async fn switch_live(
     State(state): State<AppState>,
-    from: Option<Extension<From>>,
-    headers: HeaderMap,
+    request: Parts,
     switch: Result<Json<Switch>, JsonRejection>,
 ) -> Response {
     let expected = "{\"on\": true} or {\"on\": false}, as application/json";
@@ -85,33 +98,34 @@ pub(crate) async fn switch_live(
         Ok(Json(Switch { on: false })) => Ok(LiveCommand::Stop),
         Err(_) => Err(ApiError::invalid("body", "something else".to_owned(), expected)),
     };
-    let result = forward_live(&state, from, &headers, command).await;
+    let result = forward_live(&state, &request, command).await;
     result.unwrap_or_else(|error| state.error_response(&error))
 }
 
 async fn forward_live(
     state: &AppState,
-    from: Option<Extension<From>>,
-    headers: &HeaderMap,
+    request: &Parts,
     command: Result<LiveCommand, ApiError>,
 ) -> Result<Response, ApiError> {
-    let parent = parent(state, from, headers)?;
+    let parent = parent(state, request)?;
     let status = parent.live(command?).await.map_err(ApiError::Unbreakable)?;
     Ok(response::json(StatusCode::OK, json!(status), state.now()))
 }
 
 /// The channel to `gridseal up`, if there is one and this client may use it.
-fn parent<'a>(
-    state: &'a AppState,
-    from: Option<Extension<From>>,
-    headers: &HeaderMap,
-) -> Result<&'a ParentChannel, ApiError> {
+fn parent<'a>(state: &'a AppState, request: &Parts) -> Result<&'a ParentChannel, ApiError> {
     let refused = |why: &str| ApiError::Unbreakable(why.to_owned());
-    let from = from.as_ref().map_or("", |Extension(From(from))| from);
+    let headers = &request.headers;
+    let from = request.extensions.get::<ClientAddr>().map_or("", |from| &from.0);
     csrf::may_write(headers)?;
     if !is_loopback(from) || !has_loopback_host(headers) {
         return Err(refused(
             "faults and live trading can be controlled only from this machine, with a loopback host name such as 127.0.0.1",
+        ));
+    }
+    if is_forwarded(request) {
+        return Err(refused(
+            "faults and live trading can't be controlled through a proxy; connect to the node itself, with HTTP/1.1",
         ));
     }
     state.backend.parent().ok_or_else(|| {
@@ -119,6 +133,14 @@ fn parent<'a>(
             "only a development cluster that `gridseal up` started supports fault injection and live trading",
         )
     })
+}
+
+/// An unconfigured nginx adds no header, but forwards with HTTP/1.0.
+fn is_forwarded(request: &Parts) -> bool {
+    let mut names = request.headers.keys().map(|name| name.as_str());
+    request.version < Version::HTTP_11
+        || names
+            .any(|name| matches!(name, "forwarded" | "via" | "x-real-ip") || name.starts_with("x-forwarded-"))
 }
 
 fn is_loopback(from: &str) -> bool {
@@ -132,14 +154,8 @@ fn has_loopback_host(headers: &HeaderMap) -> bool {
         .get(HOST)
         .and_then(|host| host.to_str().ok())
         .unwrap_or_default();
-    let name = match host.rsplit_once(':') {
-        Some((name, port)) if port.bytes().all(|digit| digit.is_ascii_digit()) => name,
-        _ => host,
-    };
-    let address = name
-        .trim_start_matches('[')
-        .trim_end_matches(']')
-        .parse::<IpAddr>();
+    let name = csrf::host_name(host);
+    let address = name.parse::<IpAddr>();
     name.eq_ignore_ascii_case("localhost") || address.is_ok_and(|address| address.is_loopback())
 }
 
@@ -172,6 +188,26 @@ mod tests {
             ("", false),
         ] {
             assert_eq!(is_loopback(from), is, "{from}");
+        }
+    }
+
+    #[test]
+    fn a_proxy_is_recognized_by_its_headers_or_its_version() {
+        for (version, header, expected) in [
+            (Version::HTTP_11, "accept", false),
+            (Version::HTTP_10, "accept", true),
+            (Version::HTTP_11, "X-Forwarded-For", true),
+            (Version::HTTP_11, "Forwarded", true),
+        ] {
+            let request = axum::http::Request::builder()
+                .version(version)
+                .header(header, "x")
+                .body(());
+            assert_eq!(
+                is_forwarded(&request.expect("valid").into_parts().0),
+                expected,
+                "{version:?} {header}"
+            );
         }
     }
 }

@@ -171,3 +171,24 @@ fn what_can_t_be_asked_for_is_refused() {
         );
     }
 }
+
+#[test]
+fn the_stream_of_a_node_that_is_cut_off_or_gets_no_entries_ends() {
+    let (cut_off, stuck) = (Client::new(), Client::new());
+    cut_off.solo.state.lock().status.silent_for = Some(std::time::Duration::from_secs(4));
+    stuck
+        .solo
+        .state
+        .lock()
+        .faults
+        .push_back(crate::backend::RequestError::NoLeader);
+    for client in [cut_off, stuck] {
+        let got = client.get("/api/events?kinds=seal");
+        assert_eq!(got.headers["x-accel-buffering"], "no");
+        let text = got.body.as_str().expect("text");
+        assert!(
+            text.contains("event: unavailable") && text.contains("no_leader") && text.ends_with("id: 1\n\n"),
+            "{text}"
+        );
+    }
+}

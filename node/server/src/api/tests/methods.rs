@@ -167,3 +167,33 @@ fn only_who_means_to_write_writes() {
     }
     assert_eq!(written, 4, "EAF wrote with GET so often");
 }
+
+#[test]
+fn a_page_cannot_write_by_rebinding_or_embedding_and_programs_use_any_name() {
+    let browser = (
+        "user-agent",
+        "Mozilla/5.0 (X11) AppleWebKit/537.36 (KHTML, like Gecko)",
+    );
+    let script = ("user-agent", "Mozilla/5.0 (Windows NT 10.0) PowerShell/7.4");
+    for (method, host, header, status) in [
+        ("POST", "site.test:1", ("origin", "http://site.test:1"), 403),
+        ("GET", "site.test:1", ("referer", "http://site.test:1/"), 403),
+        ("GET", "10.0.0.1:1", ("referer", "http://10.0.0.2/"), 403),
+        ("GET", "node.test:1", ("referer", "https://site.test/"), 403),
+        ("GET", "node.test:1", ("accept", "image/*"), 403),
+        ("GET", "0.0.0.0:1", browser, 403),
+        ("POST", "node.test:1", browser, 200),
+        ("GET", "node.test:1", script, 200),
+        ("GET", "localhost:1", ("sec-fetch-site", "none"), 200),
+        ("GET", "10.0.0.1:1", ("referer", "http://10.0.0.1:1/"), 200),
+        ("POST", "[::1]:1", ("origin", "http://[::1]:1"), 200),
+    ] {
+        let got = Client::new().raw(
+            method,
+            "/api/asset/upsert?assetId=a",
+            &[("host", host), header],
+            "",
+        );
+        assert_eq!(got.status, status, "{method} {host} {header:?}: {}", got.body);
+    }
+}

@@ -1,0 +1,65 @@
+//! What only a node's process can know: free disk space, its certificate, and its log output.
+
+use ledger::Timestamp;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+/// The log alone may grow by this much between two snapshots.
+const LOW_DISK_BYTES: u64 = 500_000_000;
+const RENEW_WITHIN_MS: u64 = 14 * 86_400_000;
+
+/// The state of a node's machine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(inline)]
+#[non_exhaustive]
+pub struct HostStatus {
+    /// The space that the node can still use in its data directory.
+    pub disk_free_bytes: Option<u64>,
+    /// When its HTTPS certificate expires, in milliseconds since 1970.
+    pub certificate_expires: Option<u64>,
+    /// Log lines that were dropped because standard error was blocked.
+    pub dropped_log_lines: u64,
+}
+
+impl HostStatus {
+    pub(crate) fn disk_notice(&self, node: u64) -> Option<String> {
+        (self.disk_free_bytes? < LOW_DISK_BYTES).then(|| {
+            format!("node {node} has less than 500 MB of free disk space, and stops when that is used up")
+        })
+    }
+
+    pub(crate) fn certificate_notice(&self, node: u64, now: Timestamp) -> Option<String> {
+        let expires = self
+            .certificate_expires
+            .filter(|at| *at < now.plus(RENEW_WITHIN_MS).get())?;
+        let verb = if expires < now.get() { "expired" } else { "expires" };
+        let at = jiff::Timestamp::from_millisecond(expires.cast_signed()).ok()?;
+        Some(format!(
+            "the HTTPS certificate of node {node} {verb} at {at}; renew it and send the node SIGHUP"
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn notices_begin_at_their_thresholds() {
+        let host = |free| HostStatus {
+            disk_free_bytes: Some(free),
+            certificate_expires: Some(RENEW_WITHIN_MS),
+            dropped_log_lines: 0,
+        };
+        assert_eq!(host(LOW_DISK_BYTES).disk_notice(1), None);
+        assert!(host(LOW_DISK_BYTES - 1).disk_notice(1).is_some());
+        let notice = |ms| {
+            host(0)
+                .certificate_notice(1, Timestamp::ZERO.plus(ms))
+                .unwrap_or_default()
+        };
+        assert_eq!(notice(0), "");
+        assert!(notice(1).contains("expires at 1970-01-15T00:00:00Z"));
+        assert!(notice(RENEW_WITHIN_MS + 1).contains("expired at"));
+    }
+}

@@ -1,0 +1,67 @@
+//! The sets of voters and admins that the verifier of a bill can't link to the genesis.
+
+use std::collections::BTreeSet;
+
+use ledger::log::voters::{Voter, Voters};
+use ledger::query::trust::{LinkError, Links, Trust};
+use ledger::{Genesis, Ledger, PublicKey};
+use parking_lot::RwLock;
+
+use super::status::CachedCount;
+
+/// A copy of what decides it, so that signatures can be checked without the ledger's lock.
+pub(crate) struct Endorsements {
+    genesis: Genesis,
+    links: Links,
+    voters: BTreeSet<Vec<Voter>>,
+    current: Option<Vec<Voter>>,
+    pub(crate) admins: BTreeSet<PublicKey>,
+}
+
+impl Endorsements {
+    /// `None` before the genesis.
+    pub(crate) fn of(ledger: &Ledger) -> Option<Endorsements> {
+        let sets: BTreeSet<&[Voter]> = ledger.voter_sets().collect();
+        Some(Endorsements {
+            genesis: ledger.genesis()?.clone(),
+            links: ledger.links(),
+            voters: sets.into_iter().map(<[Voter]>::to_vec).collect(),
+            current: ledger.voters().0.last().cloned(),
+            admins: ledger.access().admins().clone(),
+        })
+    }
+
+    /// The sets of voters that need an endorsement.
+    pub(crate) fn missing(&self) -> Result<BTreeSet<Vec<Voter>>, LinkError> {
+        let trust = Trust::of(&self.genesis, &self.links)?;
+        let voters = self.voters.iter().filter(|set| !trust.has_voters(set));
+        // Admins are endorsed together with a set of voters.
+        let for_admins = self.current.iter().filter(|_| !trust.has_admins(&self.admins));
+        Ok(voters.chain(for_admins).cloned().collect())
+    }
+}
+
+/// The voters, the admins and the number of endorsements.
+type Inputs = (Voters, BTreeSet<PublicKey>, usize);
+
+/// How many sets need an endorsement. It is computed again only when its inputs change.
+#[derive(Default)]
+pub(crate) struct Unendorsed(CachedCount<(Option<Inputs>, usize)>);
+
+impl Unendorsed {
+    pub(crate) fn count(&self, ledger: &RwLock<Ledger>) -> usize {
+        let counted = self.0.count(ledger, |ledger, before| {
+            let access = ledger.access();
+            let inputs = Some((
+                ledger.voters().clone(),
+                access.admins().clone(),
+                access.endorsement_count(),
+            ));
+            before.filter(|(known, _)| *known == inputs).unwrap_or_else(|| {
+                let missing = Endorsements::of(ledger).and_then(|all| all.missing().ok());
+                (inputs, missing.map_or(0, |sets| sets.len()))
+            })
+        });
+        counted.1
+    }
+}

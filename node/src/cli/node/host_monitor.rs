@@ -1,0 +1,66 @@
+//! Reports the machine's state to the node, and reloads its certificates on SIGHUP.
+
+use std::convert::Infallible;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::signal::unix::Signal;
+use tokio::time::timeout;
+
+use super::log_queue::LogQueue;
+use crate::cli::support::cluster_file;
+use server::base::config::HttpsFiles;
+use server::base::seams::{Clock as _, SystemClock};
+use server::gateway::Gateway;
+use server::keys::https::HttpsIdentity;
+use server::runtime::host::HostStatus;
+
+const EVERY: Duration = Duration::from_secs(5);
+
+pub(super) struct HostMonitor {
+    pub(super) directory: PathBuf,
+    pub(super) cluster_file: Option<PathBuf>,
+    pub(super) https: Option<(HttpsIdentity, HttpsFiles)>,
+    pub(super) log: Arc<LogQueue>,
+    pub(super) hangup: Signal,
+}
+
+impl HostMonitor {
+    pub(super) async fn run(mut self, gateway: &Gateway) -> Infallible {
+        loop {
+            let directory = self.directory.clone();
+            let space = tokio::task::spawn_blocking(move || rustix::fs::statvfs(directory)).await;
+            let mut host = HostStatus::default();
+            host.disk_free_bytes = space
+                .ok()
+                .and_then(Result::ok)
+                .map(|space| space.f_bavail.saturating_mul(space.f_frsize));
+            host.certificate_expires = self
+                .https
+                .as_ref()
+                .and_then(|(https, _)| Some(https.expires()?.get()));
+            host.dropped_log_lines = self.log.dropped();
+            gateway.report_host(host, SystemClock.now());
+            if timeout(EVERY, self.hangup.recv()).await.is_ok() {
+                self.reload();
+            }
+        }
+    }
+
+    fn reload(&self) {
+        match self.https.as_ref().map(|(https, files)| https.reload(files)) {
+            Some(Ok(())) => tracing::info!("reloaded the HTTPS certificate"),
+            Some(Err(why)) => tracing::error!(
+                why,
+                "can't reload the HTTPS certificate; the previous one stays in use"
+            ),
+            None => tracing::info!("got SIGHUP; this node has no HTTPS certificate to reload"),
+        }
+        if let Some(file) = &self.cluster_file
+            && let Err(why) = cluster_file::find(Some(file))
+        {
+            tracing::error!(%why, "can't reload tls.ca");
+        }
+    }
+}
