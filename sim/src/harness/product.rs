@@ -287,12 +287,19 @@ fn answer_of(outcome: &Outcome) -> String {
             let parties = missing.parties.iter().map(ToString::to_string).collect();
             Answer::Pending(parties, missing.admins as usize).to_string()
         }
+        Outcome::Deferred {
+            missing, valid_from, ..
+        } => {
+            let parties = missing.parties.iter().map(ToString::to_string).collect();
+            Answer::Deferred(parties, valid_from.get()).to_string()
+        }
         Outcome::Rules { rules, .. } => format!("rules {rules}"),
         _ => "done".to_owned(),
     }
 }
 
-fn plain(s: &Statement) -> model::Statement {
+/// A statement in the oracle's type.
+pub(crate) fn plain(s: &Statement) -> model::Statement {
     model::Statement {
         from: s.from.to_string(),
         to: s.to.to_string(),

@@ -15,9 +15,10 @@ use crate::state::archive::{Archive, Groups};
 use crate::state::journal::{Book, SealRecord};
 use crate::state::ledger::Ledger;
 use crate::state::nonce::NonceTable;
+use crate::state::rules_version::Rules;
 use crate::state::snapshot::{
-    BEFORE_ACCESS, BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RULES, Bounds, Captured,
-    OLDEST, SnapshotError, VERSION, decode_stored, inconsistent, restore_seals,
+    BEFORE_ACCESS, BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RULES, BEFORE_SAFEGUARDS,
+    Bounds, Captured, OLDEST, SnapshotError, VERSION, decode_stored, inconsistent, restore_seals,
 };
 use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +36,10 @@ impl Ledger {
     pub fn capture(&self) -> Captured {
         let mut out = Encoder::new();
         let version = match (self.in_force.is_old(), self.readings.is_empty()) {
-            _ if self.access.joint || *self.access != first_rights(self.genesis.as_ref()) => VERSION,
+            _ if *self.safeguards != Default::default() => VERSION,
+            _ if self.access.joint || *self.access != first_rights(self.genesis.as_ref()) => {
+                BEFORE_SAFEGUARDS
+            }
             _ if !self.archive.groups.files.is_empty() => BEFORE_ACCESS,
             _ if !self.generations.recoveries.is_empty() => BEFORE_GROUPS,
             (true, _) => BEFORE_RULES,
@@ -60,6 +64,9 @@ impl Ledger {
                 histories.filter_map(|(number, record)| Some((number, record.history.as_deref()?.clone())));
             histories.collect::<BTreeMap<_, _>>().encode(&mut behind);
         }
+        if self.in_force.rules >= Rules::Three {
+            self.seal_progress.complete.encode(&mut behind);
+        }
         if version > BEFORE_READINGS {
             self.readings.encode(&mut behind);
         }
@@ -71,6 +78,9 @@ impl Ledger {
         }
         if version > BEFORE_ACCESS {
             self.access.encode(&mut behind);
+        }
+        if version > BEFORE_SAFEGUARDS {
+            self.safeguards.encode(&mut behind);
         }
         Captured {
             out,
@@ -152,6 +162,10 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
             ledger.contracts.get_mut(number).history = Some(Box::new(history));
         }
     }
+    if ledger.in_force.rules >= Rules::Three {
+        ledger.seal_progress.complete = Canonical::decode(from)?;
+    }
+    ledger.seal_progress.restored_at(ledger.applied.unwrap_or(0));
     if version > BEFORE_READINGS {
         *ledger.readings = Canonical::decode(from)?;
         if ledger.readings.keys().any(|meter| *meter >= bounds.assets) {
@@ -168,6 +182,17 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
         true => Access::decode(from)?,
         false => first_rights(ledger.genesis.as_ref()),
     };
+    if version > BEFORE_SAFEGUARDS {
+        *ledger.safeguards = Canonical::decode(from)?;
+        if ledger
+            .safeguards
+            .directions
+            .keys()
+            .any(|meter| *meter >= bounds.assets)
+        {
+            return Err(inconsistent("directions"));
+        }
+    }
     if ledger.epochs.keys().any(|epoch| ledger.archive.contains(*epoch)) {
         return Err(inconsistent("archived epochs"));
     }

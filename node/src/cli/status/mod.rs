@@ -171,6 +171,8 @@ fn short_row(cells: [&str; 3]) -> Vec<String> {
 fn notes(statuses: &[&Value]) -> Vec<String> {
     let notices = statuses.iter().flat_map(|status| items(&status["notices"]));
     let mut notes: Vec<String> = notices.filter_map(Value::as_str).map(str::to_owned).collect();
+    let mut seen = std::collections::BTreeSet::new();
+    notes.retain(|note| seen.insert(note.clone()));
     notes.extend(links::notes(statuses));
     if statuses
         .iter()
