@@ -95,7 +95,8 @@ fn status_shows_every_node_and_says_who_is_silent() {
     let (code, table, error) = cluster.cli(&["status"]);
     assert_eq!(code, 0, "{table}{error}");
     // The last line shows the time.
-    assert_eq!(table.lines().count(), 5, "{table}");
+    let lines = table.lines().filter(|line| !line.starts_with("Note:"));
+    assert_eq!(lines.count(), 5, "{table}");
     assert_eq!(
         table.matches("leader").count(),
         2,

@@ -5,6 +5,7 @@ mod clients;
 mod consent;
 mod founding;
 mod reads;
+mod sites;
 
 use ed25519_dalek::SigningKey;
 use ledger::{Action, Epoch, GramsCo2, Role, Settlement, Wh};
