@@ -94,6 +94,9 @@ impl Call {
         if let Some(waiting) = answer.pending() {
             text::note(&as_called(&format!("{}: {waiting}", ask.action)));
         }
+        if ask.action == "access.revoke" && answer.body["valid_from"].is_u64() {
+            text::note("The role is revoked already. Only the removal of its assets from the group waits.");
+        }
         if ask.action == "metering.updateReading" && answer.body["processed"] == false {
             text::note(&format!(
                 "warning: the reading was ignored and nothing was booked, because it is lower than the last one ({} Wh) or not newer. \
