@@ -17,8 +17,6 @@ mod billing;
 mod cadence;
 mod coalescer;
 mod delivery;
-mod duplicates;
-mod entry_builder;
 mod freshness;
 mod inbound_monitor;
 mod majority_monitor;
@@ -30,7 +28,6 @@ mod peer_service;
 mod read_barrier;
 mod resealer;
 mod seal_pacing;
-mod signature_buffer;
 mod timestamp;
 mod visible_index;
 

@@ -12,7 +12,7 @@ use ledger::log::block::Attestation;
 use ledger::{Ledger, NodeId};
 use tokio::time::Instant;
 
-use super::offer::{Answers, Offer};
+use crate::gateway::offer::{Answers, Offer};
 
 /// How long signatures wait for more.
 const PATIENCE: Duration = Duration::from_millis(50);

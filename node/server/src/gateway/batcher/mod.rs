@@ -6,6 +6,10 @@
 //!
 //! The batcher never retries; the caller decides that ([`super::delivery`]).
 
+mod duplicates;
+mod entry_builder;
+mod signature_buffer;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,12 +22,12 @@ use raft::{BoxFuture, CallError, ProposeError, Replica, Role};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
-use super::duplicates::Duplicates;
-use super::entry_builder::{self, BodyKind};
+use self::duplicates::Duplicates;
+use self::entry_builder::{self, BodyKind};
+use self::signature_buffer::Signatures;
 use super::offer::{Answers, NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
-use super::signature_buffer::Signatures;
 use super::timestamp::{Stamper, TimePolicy};
 use crate::runtime::status;
 

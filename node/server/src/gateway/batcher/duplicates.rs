@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures::future::{FutureExt as _, Shared};
 use tokio::sync::oneshot;
 
-use super::offer::{NotProposed, Offer};
+use crate::gateway::offer::{NotProposed, Offer};
 
 /// Smaller offers are cheap to repeat.
 const LARGE_BYTES: usize = 32 << 10;
