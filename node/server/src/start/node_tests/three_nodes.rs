@@ -25,7 +25,7 @@ use crate::start::{Node, NodeConfig, start};
 
 /// Connections are pairs of pipes; an address is a name.
 #[derive(Clone, Default)]
-struct ShadowLedger {
+struct MemoryNetwork {
     listening: Arc<Mutex<BTreeMap<String, mpsc::UnboundedSender<BoxStream>>>>,
     /// Addresses that nobody reaches.
     hidden: Arc<Mutex<BTreeSet<String>>>,
@@ -36,7 +36,7 @@ struct Accepting {
     streams: mpsc::UnboundedReceiver<BoxStream>,
 }
 
-impl Network for ShadowLedger {
+impl Network for MemoryNetwork {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
             let (near, far) = tokio::io::duplex(1 << 20);
@@ -93,7 +93,7 @@ impl Clock for Shifted {
 /// Three nodes, and what they need to start again.
 pub(super) struct Three {
     dir: tempfile::TempDir,
-    network: ShadowLedger,
+    network: MemoryNetwork,
     config: Cluster,
     clocks: [Arc<Shifted>; 3],
     pub(super) genesis: Genesis,
@@ -117,7 +117,7 @@ impl Three {
         let text = format!("epoch_ms = 900000\ndevelopment = true\n{nodes}{more}");
         Three {
             dir: tempfile::tempdir().expect("a directory"),
-            network: ShadowLedger::default(),
+            network: MemoryNetwork::default(),
             config: Cluster::parse("test", &text).expect("a cluster file"),
             clocks: Default::default(),
             genesis: Genesis {
