@@ -29,11 +29,11 @@ use crate::state_machine::{Capture, Committed, Payload, StateMachine};
 use crate::threads::{ChunkStream, Priority, block_in_place, block_in_place_if};
 use crate::types::{Entry, LogId, PeerAddr, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 
-/// A batch of this many payload bytes is applied aside: it takes longer than going there.
+/// Payload bytes from which a batch is applied off the executor, because it outlasts the thread switch.
 const LARGE_BATCH: usize = 16 << 10;
 
-/// A snapshot waits no longer for the machine to be settled once so many entries came since the last one. By bytes it is twice what makes
-/// one due.
+/// Entries since the last snapshot after which the next stops waiting for the state machine to settle. The limit in bytes is
+/// twice the snapshot threshold.
 const PATIENCE_ENTRIES: u64 = 100_000;
 
 /// What openraft hands around as a snapshot's data.
@@ -57,7 +57,7 @@ struct Applied {
     awaited: bool,
 }
 
-/// Feeds the machine. All clones feed the same one.
+/// Applies entries to the state machine. Clones share it.
 #[derive(Clone)]
 pub(crate) struct Applier {
     applied: Arc<FatalOnPanic<Applied>>,
@@ -65,7 +65,7 @@ pub(crate) struct Applier {
     store: SnapshotStore,
     log: LogStore,
     progress: Arc<watch::Sender<Option<u64>>>,
-    /// Told when enough bytes were applied that a snapshot is due.
+    /// Notified when a snapshot is due by size.
     due: Arc<tokio::sync::Notify>,
     due_bytes: u64,
     batch_bytes: usize,
@@ -245,7 +245,7 @@ impl Applier {
         Ok(())
     }
 
-    /// Whether a snapshot would do now; see [`StateMachine::is_settled`].
+    /// Whether a snapshot may be taken now; see [`StateMachine::is_settled`].
     fn is_ripe(&self, applied: &Applied) -> bool {
         let next = |last: Option<LogId>| last.map_or(0, |last| last.index() + 1);
         let covered = next(self.newest.lock().as_ref().and_then(|(meta, _)| meta.last_log_id));
@@ -254,9 +254,7 @@ impl Applier {
             || applied.bytes >= self.due().saturating_mul(2)
     }
 
-    /// After how many bytes of log a snapshot is due. One that has more than twice as many itself would be written rather
-    /// often; one that has fewer saves more of the next start than it costs, for applying a byte of log takes far
-    /// longer than encoding one of the state.
+    /// The snapshot threshold in log bytes. It is at least half the last snapshot's size, which bounds write amplification.
     fn due(&self) -> u64 {
         let newest = self.newest.lock().as_ref().map_or(0, |(_, file)| file.body_bytes);
         self.due_bytes.max(newest / 2)
@@ -387,7 +385,7 @@ impl RaftStateMachine<TypeConfig> for Applier {
     }
 }
 
-/// A captured state on its way to disk, beside the machine, which goes on.
+/// Writes a captured state to disk while the state machine keeps running.
 pub(crate) struct Builder {
     capture: Mutex<Option<(Capture, AttachmentGuard)>>,
     priority: Priority,

@@ -33,7 +33,7 @@ use crate::fatal::FatalReporter;
 pub(crate) const DIR: &str = "archive";
 const DRAFT: &str = ".draft";
 const NAME_BYTES: usize = 128;
-/// Bytes written or synced at once: what is left to sync is what the log's own syncs wait behind.
+/// Bytes per write and sync, limited so that the log's syncs aren't delayed for long.
 const PIECE: usize = 1 << 20;
 
 /// A file that a snapshot refers to.
@@ -41,7 +41,7 @@ const PIECE: usize = 1 << 20;
 pub struct Attachment {
     /// Its name, which belongs to this content alone: letters, digits, `-`, `_` and `.`.
     pub name: String,
-    /// Its length.
+    /// The file's length in bytes.
     pub bytes: u64,
     /// Its SHA-256.
     pub digest: [u8; 32],
@@ -57,7 +57,7 @@ impl Attachment {
         }
     }
 
-    /// Whether it could be the name of a file here, and of no other: peers send names, too.
+    /// Whether the name is safe to use as a file name. Names also come from peers.
     fn is_sane(&self) -> bool {
         let plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
         (1..=NAME_BYTES).contains(&self.name.len())
@@ -81,22 +81,22 @@ pub struct Attachments(Arc<Inner>);
 struct Inner {
     disk: Arc<dyn Disk>,
     drafts: AtomicU64,
-    /// What was found damaged or gone, by name.
+    /// Corrupt or missing files, by name.
     damaged: Mutex<BTreeMap<String, Damage>>,
     /// Told of each change of `damaged`.
     changed: watch::Sender<()>,
     repaired: AtomicU64,
-    /// Names under way, and how often: nobody refers to them durably yet.
+    /// Reference counts of the files in use, which may have no durable reference yet.
     held: Mutex<BTreeMap<String, usize>>,
-    /// Whoever sweeps holds it, and whoever comes to rely on a file that may be there already.
+    /// Held during a sweep, and while taking a reference to a file that may already exist.
     sweeping: tokio::sync::Mutex<()>,
     faults: OnceLock<FatalReporter>,
 }
 
-/// A file that is not what was written.
+/// The repair state of a corrupt or missing file.
 struct Damage {
     attachment: Attachment,
-    /// What is wrong with it, and why nobody gave it once all were asked.
+    /// The defect and, after a failed repair, the members' errors.
     what: String,
     /// When all members had been asked for it last.
     tried: Option<Instant>,
@@ -104,14 +104,14 @@ struct Damage {
     needed: bool,
 }
 
-/// What is wrong with a file that is not there.
+/// The error text for a missing file.
 pub(crate) const MISSING: &str = "missing";
-/// What is wrong with one whose bytes are others.
+/// The error text for a file with the wrong content.
 const DAMAGED: &str = "corrupt: wrong length or SHA-256";
-/// What is wrong with one in a bad sector, or whose rot the file system noticed first.
+/// The error text for a bad sector, or corruption detected by the file system.
 const UNREADABLE: &str = "corrupt: the disk can't read it";
 
-/// How long a guest waits for a file that was just found damaged.
+/// How long a client's read waits for the repair of a newly detected corrupt file.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Who reads an attachment, which determines how long the read waits for a repair.
@@ -132,7 +132,7 @@ pub enum AttachmentError {
     Damaged {
         /// Its name.
         name: String,
-        /// What is wrong with it, and why nobody gave it.
+        /// The defect and, after a failed repair, the members' errors.
         what: String,
     },
     /// The disk failed; the replica stops for it.
@@ -219,13 +219,13 @@ impl Attachments {
         }
     }
 
-    /// Keeps a name from being swept, from before or after any sweep on.
+    /// Waits for any running sweep, then protects the file from deletion.
     async fn hold_between_sweeps(&self, name: &str) -> AttachmentGuard {
         let _between = self.0.sweeping.lock().await;
         self.hold([name.to_owned()])
     }
 
-    /// Writes a file and makes it durable. It stays as long as the hold; refer to it before you drop that.
+    /// Writes a file durably. Refer to it before dropping the guard, or it may be deleted.
     ///
     /// # Errors
     /// What the disk says; the replica stops for it.
@@ -313,7 +313,7 @@ impl Attachments {
         reading.await.map_err(|error| self.fail(error))
     }
 
-    /// Says that a file is not what was written, so that it is fetched again.
+    /// Marks a file as corrupt or missing, so that it is fetched again.
     pub(crate) fn report(&self, attachment: &Attachment, what: &str) {
         let mut damaged = self.0.damaged.lock();
         if damaged.contains_key(&attachment.name) {
@@ -334,7 +334,7 @@ impl Attachments {
         self.0.changed.send_replace(());
     }
 
-    /// Waits until a damaged file is mended, `None`, or all members were asked in vain: what is wrong.
+    /// Waits for a repair. Returns `None` on success, or the error text if no member supplied the file.
     async fn asked_for(&self, attachment: &Attachment) -> Option<String> {
         let mut changed = self.0.changed.subscribe();
         loop {
@@ -348,8 +348,8 @@ impl Attachments {
         }
     }
 
-    /// What is to be mended next: what was not tried yet, and of that what the machine waits for; else what was tried
-    /// longest ago, after a while.
+    /// The next file to repair: untried files first, preferring those the state machine needs, then the least recently tried
+    /// after a delay.
     pub(crate) async fn next_damaged(&self, again: Duration) -> Attachment {
         let mut changed = self.0.changed.subscribe();
         loop {
@@ -545,7 +545,7 @@ impl Draft {
         Ok(self.hold)
     }
 
-    /// Removes what will not be finished. It is only space: what stays behind goes at the next opening.
+    /// Deletes the unfinished file. Leftovers are removed at the next start.
     pub(crate) async fn discard(self) {
         if let Err(error) = self.hold.attachments.0.disk.remove(&self.draft).await {
             tracing::warn!(path = self.draft, %error, "can't remove an unfinished attachment");
@@ -573,7 +573,7 @@ pub(crate) struct OutgoingFile {
 }
 
 impl OutgoingFile {
-    /// The next piece; `None` behind the last.
+    /// The next chunk, or `None` at the end.
     ///
     /// # Errors
     /// What the disk says, or that the file is damaged.

@@ -23,7 +23,7 @@ const BLANK: u8 = 0;
 const APP: u8 = 1;
 const MEMBERSHIP: u8 = 2;
 
-/// Bytes that don't hold what they should.
+/// A decoding error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("malformed {0}")]
 pub(crate) struct Malformed(pub(crate) &'static str);
@@ -190,7 +190,7 @@ pub(crate) fn entry_from_parts(head: Bytes, payload: Bytes) -> Result<Entry, Mal
     Ok(Entry { log_id, payload })
 }
 
-/// What an entry weighs in memory and on the wire; small constants aside.
+/// An entry's approximate size in bytes, in memory and on the wire.
 pub(crate) fn entry_bytes(entry: &Entry) -> usize {
     ENTRY_HEAD_BYTES
         + match &entry.payload {

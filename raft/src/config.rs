@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-/// What all peers know and strangers don't. It is in no log, and never crosses the network itself.
+/// The peers' shared secret. It is never logged or sent.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Secret(pub [u8; 32]);
 
@@ -23,7 +23,7 @@ pub struct Config {
     pub node_id: u64,
     /// The group's identity. Peers, segments and snapshots of another group are refused.
     pub cluster_id: [u8; 32],
-    /// Whoever can't show that he knows it is refused. Default zeros, which everybody knows.
+    /// Peers must prove that they know this secret. The default, all zeros, gives no protection.
     pub secret: Secret,
     /// Where peers connect to, as [`crate::Network::listen`] understands it (`host:port` for TCP; port 0
     /// picks a free one, see [`crate::Replica::listen_addr`]).
@@ -59,7 +59,7 @@ impl Config {
         }
     }
 
-    /// What openraft is told, or what makes no sense.
+    /// Validates the settings and converts them to openraft's.
     pub(crate) fn to_openraft(&self) -> Result<openraft::Config, String> {
         let Timing {
             heartbeat,
@@ -123,22 +123,22 @@ impl Config {
 /// Syncs of 50 ms don't count: a request renews the timer when it arrives, not when it is on disk.
 #[derive(Debug, Clone)]
 pub struct Timing {
-    /// Between two heartbeats of a leader. Default 50 ms.
+    /// The leader's heartbeat interval. Default 50 ms.
     pub heartbeat: Duration,
-    /// Shortest silence before an election, beyond `election_max`. Default 250 ms.
+    /// The minimum election timeout, which starts after a lease of `election_max`. Default 250 ms.
     pub election_min: Duration,
-    /// Longest silence before an election, beyond itself. Default 350 ms.
+    /// The maximum election timeout, and the length of the leader's lease. Default 350 ms.
     pub election_max: Duration,
-    /// Until a peer must have accepted a connection and said hello. Default 500 ms.
+    /// The timeout for connecting, including the handshake. Default 500 ms.
     pub connect: Duration,
-    /// Until a peer must have answered the oldest open append, not counting the time in which it is being sent; covers
-    /// its sync. Default 2 s: long enough for a slow disk, while liveness is watched by the heartbeats, not by this.
+    /// The timeout for the oldest outstanding append, including the peer's sync but not the transmission. Default 2 s, to allow
+    /// for slow disks; failures are detected by heartbeats.
     pub append: Duration,
-    /// Until one chunk of a snapshot must be accepted, and the last one installed. Default 10 s.
+    /// The timeout for sending one snapshot chunk, and for installing after the last. Default 10 s.
     pub snapshot_chunk: Duration,
-    /// After which [`crate::Replica::propose`] answers `Unknown`. Default 5 s.
+    /// The timeout after which [`crate::Replica::propose`] returns `Unknown`. Default 5 s.
     pub propose: Duration,
-    /// After which [`crate::Replica::read_barrier`] gives up. Default 2 s.
+    /// The timeout of [`crate::Replica::read_barrier`]. Default 2 s.
     pub read: Duration,
 }
 

@@ -91,7 +91,7 @@ impl DiskPins {
         }
     }
 
-    /// The disk in a pin that was begun and not awaited: whoever says hello may have no time left for our disk.
+    /// The disk id in a pin whose write was interrupted by a handshake timeout.
     async fn begun(&self, peer: u64) -> io::Result<Option<u128>> {
         let names = self.disk.list(DIR).await?;
         let mut pins = names.iter().filter_map(|name| parse(name));
@@ -148,7 +148,7 @@ mod tests {
         DiskPins::open(Arc::new(disk.clone()), FatalReporter::new()).await
     }
 
-    /// Whoever says hello has a deadline, and our disk may be slow.
+    /// A handshake may time out while a slow disk writes the pin.
     #[tokio::test]
     async fn a_peer_that_was_being_pinned_when_its_time_was_up_has_one_disk_all_the_same() {
         for polls in 0..20 {

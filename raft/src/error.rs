@@ -13,7 +13,7 @@ pub struct FatalError {
 }
 
 impl FatalError {
-    /// Of a disk that failed; if it is full, that can be helped.
+    /// Wraps a disk error, with advice if the disk is full.
     pub(crate) fn disk(error: &io::Error) -> FatalError {
         let remedy = match error.kind() {
             io::ErrorKind::StorageFull => ": free some disk space and restart the node",
@@ -50,7 +50,7 @@ impl fmt::Display for FatalErrorKind {
 /// Why a replica did not start. Nothing was changed on disk, except that an empty one may have been set up.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// A setting makes no sense.
+    /// A setting is invalid.
     #[error("configuration: {0}")]
     Config(String),
     /// Another process holds the directory.
@@ -61,7 +61,7 @@ pub enum StartError {
     Listen {
         /// The address asked for.
         addr: String,
-        /// What the network said.
+        /// The underlying error.
         source: io::Error,
     },
     /// The disk failed, is damaged, or belongs to another node or cluster.
@@ -87,9 +87,9 @@ pub enum ProposeError {
     /// Certainly not proposed: a payload is larger than [`crate::LogPolicy::max_payload_bytes`].
     #[error("a payload of {bytes} bytes is larger than the {limit} allowed")]
     TooLarge {
-        /// Its size.
+        /// The payload's size in bytes.
         bytes: usize,
-        /// The limit.
+        /// The maximum size in bytes.
         limit: usize,
     },
     /// Some or all of it may commit, now or later: leadership was lost or the deadline passed.
@@ -163,7 +163,7 @@ pub enum CallError {
     Unreachable {
         /// The peer.
         peer: u64,
-        /// What happened.
+        /// The cause of the failure.
         message: String,
     },
     /// The deadline passed. The peer may have the request.

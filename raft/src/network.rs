@@ -43,11 +43,10 @@ pub trait Listener: Send + 'static {
     fn local_addr(&self) -> String;
 }
 
-/// Silence after which a connection's other end is asked whether it is still there.
+/// The idle time before TCP keepalive probes start.
 const KEEPALIVE: Duration = Duration::from_secs(60);
 
-/// Nothing is held back; and an end that is gone without a word (a power cut, a vanished laptop) is noticed within some minutes
-/// even by those who only listen, or its connection would stay for good.
+/// Disables Nagle's algorithm and enables keepalive, so that a connection to a vanished peer closes within minutes.
 fn prepare(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     sockopt::set_socket_keepalive(stream, true)?;

@@ -83,14 +83,14 @@ fn start(priority: Priority, compute: impl FnOnce() + Send + 'static) -> io::Res
     started.map_err(|error| io::Error::new(error.kind(), format!("can't start a thread: {error}")))
 }
 
-/// Pieces that may be made ahead of whoever takes them.
+/// The maximum number of chunks buffered ahead of the consumer.
 const AHEAD: usize = 4;
 
 /// The output of a background computation, streamed in chunks so that it is never in memory all at once.
 pub(crate) struct ChunkStream {
-    /// Made already.
+    /// Chunks that are already computed.
     made: VecDeque<Bytes>,
-    /// To come, until the end is said.
+    /// Receives the remaining chunks, followed by `None`.
     coming: Option<mpsc::Receiver<Option<Bytes>>>,
 }
 
@@ -120,7 +120,7 @@ impl ChunkStream {
         })
     }
 
-    /// The next piece; `None` behind the last.
+    /// The next chunk, or `None` at the end.
     ///
     /// # Errors
     /// The computation panicked.

@@ -34,7 +34,7 @@ pub struct FileDisk {
     writable: bool,
 }
 
-/// What was asked of a disk.
+/// A disk's I/O counters.
 #[derive(Debug, Default)]
 struct Counted {
     syncs: AtomicU64,
@@ -77,7 +77,7 @@ impl FileDisk {
 }
 
 thread_local! {
-    /// Whether this thread is a log's writer, which nobody else waits behind.
+    /// Whether this is a log writer's dedicated thread, which may block.
     static MAY_BLOCK: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -92,7 +92,7 @@ async fn blocking<T: Send + 'static>(op: impl FnOnce() -> io::Result<T> + Send +
     }
 }
 
-/// Adds the path to what the file system says.
+/// Adds the path to an I/O error.
 fn at(path: &Path) -> impl FnOnce(io::Error) -> io::Error + '_ {
     move |e| io::Error::new(e.kind(), format!("{}: {e}", path.display()))
 }
@@ -115,8 +115,8 @@ fn create_durably(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Does what needs a descriptor, and waits a while for one where all are taken: that is no fault of the disk's. Only opening fails for
-/// that reason, so no failed sync is tried again.
+/// Runs an operation, retrying for a while if file descriptors are exhausted. Only opening fails that way, so a failed sync is
+/// never retried.
 async fn patiently<T: Send + 'static>(
     path: PathBuf,
     op: impl Fn(&Path) -> io::Result<T> + Copy + Send + 'static,

@@ -65,7 +65,7 @@ pub trait Disk: Send + Sync + 'static {
     /// What the file system says; see the module on failed syncs.
     fn sync_dir<'a>(&'a self, dir: &'a str) -> BoxFuture<'a, io::Result<()>>;
 
-    /// What was asked of this disk so far. Zeros where nobody counts.
+    /// This disk's I/O counters; zeros if the implementation has none.
     fn work(&self) -> DiskWork {
         DiskWork::default()
     }
@@ -81,7 +81,7 @@ pub trait Disk: Send + Sync + 'static {
     }
 }
 
-/// What durability costs: everything that was asked of a disk since it was opened.
+/// The syncs and writes of a disk since it was opened.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DiskWork {
     /// Syncs, of files and of directories.

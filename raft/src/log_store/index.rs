@@ -23,7 +23,7 @@ pub(super) enum Found {
     OnDisk(LogId, FrameLocation),
 }
 
-/// The entries behind `purged`, without a gap, and the votes and marks beside them.
+/// The consecutive entries after `purged`, with the vote and the commit mark.
 pub(super) struct Index {
     pub(super) vote: Option<Vote>,
     pub(super) committed: Option<LogId>,
@@ -125,7 +125,7 @@ impl Index {
         self.purged = Some(upto);
     }
 
-    /// The last entry that may go if about `bytes` are to stay up to `last`; none, if there are no more.
+    /// The last index to purge so that about `bytes` remain up to `last`; `None` if the log is within that size.
     pub(super) fn beyond(&self, last: u64, bytes: usize) -> Option<u64> {
         let mut kept = 0usize;
         let slots = self.slots.range(..self.position(last.saturating_add(1)));
@@ -135,7 +135,7 @@ impl Index {
         })
     }
 
-    /// Entries are on disk: they may leave memory when it runs short.
+    /// Records the disk locations of entries, which may then be evicted from the cache.
     pub(super) fn written(&mut self, places: Vec<(LogId, FrameLocation)>) {
         for (log_id, place) in places {
             // It may have been truncated or purged meanwhile, and replaced.

@@ -40,7 +40,7 @@ pub(crate) struct LogStore {
     chunk_bytes: usize,
 }
 
-/// What is told of a disk that failed.
+/// The callback for a disk failure.
 pub(crate) type OnPoison = Box<dyn Fn(&io::Error) + Send>;
 
 impl LogStore {
@@ -82,7 +82,7 @@ impl LogStore {
         })
     }
 
-    /// The last entry that may go if about `bytes` are to stay up to `last`; none, if there are no more.
+    /// The last index to purge so that about `bytes` remain up to `last`; `None` if the log is within that size.
     pub(crate) fn beyond(&self, last: u64, bytes: usize) -> Option<u64> {
         self.index.lock().beyond(last, bytes)
     }
@@ -104,7 +104,7 @@ impl LogStore {
         (index.vote, index.committed)
     }
 
-    /// Whose log it is.
+    /// The cluster, node and disk that the log belongs to.
     pub(crate) fn identity(&self) -> &Identity {
         &self.identity
     }

@@ -15,12 +15,12 @@ use crate::error::ReadError;
 use crate::runtime::SeededSpawner;
 use crate::types::TypeConfig;
 
-/// Waiters that fit the queue before askers have to wait.
+/// The capacity of the request queue.
 const QUEUE: usize = 4096;
 
 type Waiter = oneshot::Sender<Result<u64, ReadError>>;
 
-/// The queue of those who wait.
+/// The queue of read barrier requests.
 pub(super) struct Barrier(mpsc::Sender<Waiter>);
 
 impl Barrier {

@@ -23,8 +23,8 @@ const CHECKS: u32 = 3;
 pub(super) struct CheckQuorum(Arc<AtomicBool>);
 
 impl CheckQuorum {
-    /// Looks every `election_max`. What counts is how often, not how long ago: a process that was stopped for a while finds
-    /// nothing new either.
+    /// Checks every `election_max`. It counts checks rather than elapsed time, so that a process pause isn't taken for a lost
+    /// quorum.
     pub(super) fn watch(
         seeds: &SeededSpawner,
         raft: Raft<TypeConfig, Applier>,

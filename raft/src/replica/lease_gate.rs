@@ -19,16 +19,16 @@ pub(super) struct LeaseGate {
     raft: Raft<TypeConfig, Applier>,
     turn: Mutex<()>,
     lease: Duration,
-    /// After so long without an answer of a majority nobody waits: it may never come.
+    /// Proposals stop waiting after this long without a response from a majority.
     patience: Duration,
 }
 
-/// How a leader stands.
+/// The state of the leader's lease.
 #[derive(Debug, PartialEq, Eq)]
 enum Lease {
     /// openraft takes proposals, or says itself why it doesn't.
     Open,
-    /// It doesn't take any before a majority has answered, for which one can wait until then.
+    /// The lease has lapsed. Proposals may wait for its renewal until this deadline.
     Closed(Instant),
 }
 
@@ -62,7 +62,7 @@ impl LeaseGate {
         }
     }
 
-    /// `since` is when the first look was: a new leader may have heard of nobody yet.
+    /// `since` is the time of the first check, for a new leader that has no responses yet.
     fn look(&self, metrics: &RaftMetrics<TypeConfig>, since: Instant) -> Lease {
         let votes_alone = metrics.membership_config.voter_ids().count() < 2;
         if metrics.state != ServerState::Leader || votes_alone {

@@ -90,9 +90,9 @@ struct Inner {
     status: watch::Receiver<Status>,
     faults: FatalReporter,
     applied: watch::Receiver<Option<u64>>,
-    /// A wish to stop; the supervisor hears it.
+    /// Asks the supervisor to shut down.
     stop: mpsc::Sender<()>,
-    /// Whether the supervisor is through.
+    /// Whether the shutdown is complete.
     stopped: watch::Receiver<bool>,
     listen: String,
     started_empty: bool,
@@ -353,7 +353,7 @@ impl Replica {
         })
     }
 
-    /// Has openraft append payloads; who has the next turn may do so once it has them. `None` if it takes none for now.
+    /// Submits payloads to openraft, then admits the next proposal. `None` if openraft currently accepts none.
     async fn write(
         &self,
         payloads: &[Bytes],
@@ -442,7 +442,7 @@ impl Replica {
         self.0.context.withheld.send_replace(true);
     }
 
-    /// Whether it was told to, as it changes.
+    /// Watches whether snapshots are withheld.
     pub fn watch_withheld(&self) -> watch::Receiver<bool> {
         self.0.context.withheld.subscribe()
     }
@@ -605,8 +605,7 @@ impl Replica {
         supervisor::to_status(&metrics, *self.0.applied.borrow())
     }
 
-    /// Every change of the status, the newest only: of leader and members at once, of progress within some
-    /// hundredths of a second.
+    /// Watches the status. Leader and membership changes appear immediately, progress within tens of milliseconds.
     pub fn watch_status(&self) -> watch::Receiver<Status> {
         self.0.status.clone()
     }
@@ -621,8 +620,7 @@ impl Replica {
         self.0.faults.watch()
     }
 
-    /// Stops the replica as if its log had failed: for whoever keeps something else on the same disk that a node can't
-    /// do without.
+    /// Stops the replica as if its log had failed. For callers that keep other essential data on the same disk.
     pub fn disk_failed(&self, error: &io::Error) {
         self.0.faults.disk(error);
     }
@@ -679,7 +677,7 @@ type MembershipResult = Result<
     RaftError<TypeConfig, ClientWriteError<TypeConfig>>,
 >;
 
-/// What openraft stopped for, in our words.
+/// Converts openraft's fatal error.
 fn fault_of(fatal: &Fatal<TypeConfig>) -> FatalError {
     let kind = if matches!(fatal, Fatal::StorageError(_)) {
         FatalErrorKind::Disk

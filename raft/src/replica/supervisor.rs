@@ -34,7 +34,7 @@ pub(super) fn snapshot_by_size(seeds: &SeededSpawner, raft: Raft<TypeConfig, App
     });
 }
 
-/// Has openraft drop log, and remembers how much; clones remember the same.
+/// Requests log purges and remembers the requested index. Clones share it.
 #[derive(Clone)]
 pub(super) struct Purge {
     raft: Raft<TypeConfig, Applier>,
@@ -55,8 +55,8 @@ impl Purge {
         self.raft.trigger().purge_log(index).await
     }
 
-    /// Drops what is left of that. openraft keeps what a leader is still sending, and forgets about it once that node leads no more; it
-    /// listens only to whoever asks for more than before, hence one entry more.
+    /// Completes a deferred purge. openraft forgets it when the node loses leadership and ignores repeated requests, so this asks
+    /// for one more entry.
     async fn the_rest(&self) -> Result<(), Fatal<TypeConfig>> {
         match self.asked.load(Ordering::Relaxed) {
             // Nothing was to go.
@@ -66,9 +66,9 @@ impl Purge {
     }
 }
 
-/// Entries that stay at most for peers that are some way behind, or being sent an older snapshot: each takes some memory.
+/// The maximum number of entries retained for peers that lag or are receiving an older snapshot. Each costs memory.
 const HELD_ENTRIES: u64 = 500_000;
-/// Bytes that do, as a multiple of those that stay for everyone.
+/// The maximum bytes retained for such peers, as a multiple of `keep_bytes`.
 const HELD_TIMES: usize = 4;
 
 /// Drops log behind each new snapshot but for what should stay, by count and by size, and what peers will need that are being sent an
@@ -137,11 +137,11 @@ pub(super) fn purge_behind_snapshots(
     });
 }
 
-/// How long progress gathers before the status is made anew.
+/// The minimum interval between status updates that only report progress.
 const PROGRESS: Duration = Duration::from_millis(20);
 
-/// Keeps the status up to date, and reports it when openraft stops by itself. Who leads and who is a member is told
-/// at once. Progress, which changes several times an entry, is told now and then: each time wakes all who watch.
+/// Updates the status, and reports if openraft stops. Leader and membership changes are published immediately; progress is
+/// throttled, because each update wakes all watchers.
 pub(super) fn mirror_status(
     seeds: &SeededSpawner,
     raft: &Raft<TypeConfig, Applier>,
@@ -225,7 +225,7 @@ pub(super) fn forget_removed(
     });
 }
 
-/// What openraft and the applier show, in our words.
+/// Builds the status from openraft's metrics and the applied index.
 pub(super) fn to_status(metrics: &RaftMetrics<TypeConfig>, applied: Option<u64>) -> Status {
     let membership = metrics.membership_config.membership();
     let index = |log_id: &Option<crate::types::LogId>| log_id.map(|log_id| log_id.index());
@@ -258,7 +258,7 @@ pub(super) fn to_status(metrics: &RaftMetrics<TypeConfig>, applied: Option<u64>)
     }
 }
 
-/// Starts the task that holds the directory and ends everything: when told to, or for a fault.
+/// Starts the task that holds the directory lock and shuts the replica down on request or after a fatal error.
 pub(super) fn start(
     raft: Raft<TypeConfig, Applier>,
     seeds: SeededSpawner,
@@ -299,7 +299,7 @@ mod tests {
 
     use super::*;
 
-    /// Whoever finishes a change that its leader left half-way must see that it is not finished.
+    /// A new leader must see an unfinished membership change in order to complete it.
     #[test]
     fn both_sets_of_voters_are_shown_while_they_change() {
         let sets = [BTreeSet::from([1, 2, 3]), BTreeSet::from([2, 3, 4])];

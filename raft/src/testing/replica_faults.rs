@@ -425,7 +425,7 @@ pub(super) async fn founded(links: &Links, count: u64, journal: &Journal) -> Vec
     replicas
 }
 
-/// What a leader has taken into its log may be done long after whoever asked has given up, so nobody may be told that it was not.
+/// An appended entry may commit after the caller's timeout, so it must not be reported as failed.
 #[tokio::test(start_paused = true)]
 async fn what_finds_no_majority_in_time_may_still_be_done() {
     let (links, journal) = (Links::default(), Journal::default());

@@ -22,7 +22,7 @@ use crate::threads::{ChunkStream, Priority};
 use crate::types::{Entry, LeaderId, LogId, SnapshotMeta};
 use crate::{Capture, Committed, RestoreError, StateMachine};
 
-/// The shelf on a disk, and the newest snapshot on it.
+/// Opens the snapshot store and its newest snapshot.
 async fn open(disk: &MemoryDisk) -> (SnapshotStore, Option<(SnapshotMeta, SnapshotFile)>) {
     let shared: Arc<dyn crate::Disk> = Arc::new(disk.clone());
     let attachments = Attachments::new(Arc::clone(&shared));

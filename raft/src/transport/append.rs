@@ -25,9 +25,9 @@ use crate::codec;
 use crate::network::BoxStream;
 use crate::types::{LogId, PeerAddr, TypeConfig};
 
-/// Requests under way to one peer. Two full batches keep the pipe filled; small ones need some more.
+/// The maximum number of requests in flight to one peer. Two full batches fill the pipeline; small ones need more.
 const WINDOW: usize = 32;
-/// Payload bytes under way to one peer, unless a single request is larger.
+/// The maximum payload bytes in flight to one peer, unless a single request is larger.
 const WINDOW_BYTES: usize = 8 << 20;
 
 pub(super) type AppendResult = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
@@ -76,7 +76,7 @@ impl AppendLane {
     }
 }
 
-/// One stream of appends to a peer. Dropped with questions open, it takes its connection with it, unless the only one was a heartbeat.
+/// One stream of appends to a peer. Dropping it with requests outstanding closes the connection, except for a single heartbeat.
 pub(super) struct Session<'s, S> {
     lane: &'s mut AppendLane,
     requests: S,
@@ -95,11 +95,11 @@ pub(super) struct Session<'s, S> {
 struct InFlight {
     /// Its payload bytes.
     bytes: usize,
-    /// The entry at which the peer's log is the leader's once it has taken the request.
+    /// The peer's last matching log id once it accepts the request.
     end: Option<LogId>,
 }
 
-/// What a session came to.
+/// The result of polling a session.
 enum Event {
     Response(StreamAppendResult<TypeConfig>),
     /// All requests were answered and no more will come.
@@ -108,7 +108,7 @@ enum Event {
 
 enum SessionError {
     TimedOut,
-    /// The peer is further behind than the log may stay for it. Without a request under way openraft drops that, and sends a snapshot.
+    /// The peer lags beyond the log's retention limit. With no request in flight, openraft purges the log and sends a snapshot.
     Behind,
     Io(io::Error),
 }
@@ -369,7 +369,7 @@ where
 pub(super) struct Requests {
     first: Option<AppendEntriesRequest<TypeConfig>>,
     frames: Frames<ReadHalf<BoxStream>>,
-    /// Hears why there are no more.
+    /// Reports why the stream ended.
     ended: Option<oneshot::Sender<io::Result<()>>>,
     /// Ends with the task that writes answers.
     served: oneshot::Receiver<()>,

@@ -27,9 +27,9 @@ use crate::codec::Reader;
 use crate::error::CallError;
 use crate::service::Service;
 
-/// Questions queued or open at one peer before callers have to wait.
+/// The number of queued or outstanding requests per peer at which callers must wait.
 const WINDOW: usize = 1024;
-/// How often a connection looks for questions that nobody will answer any more.
+/// The interval between checks for requests that will get no response.
 const REVIEW: Duration = Duration::from_millis(250);
 
 /// The interval between keep-alives while a request is being received or handled.
@@ -211,7 +211,7 @@ fn numbered(number: u64, content: Bytes) -> [Bytes; 2] {
     [head.freeze(), content]
 }
 
-/// Answers the questions of one peer until it closes.
+/// Serves a peer's requests until it disconnects.
 ///
 /// # Errors
 /// What broke the connection.

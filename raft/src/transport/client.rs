@@ -29,7 +29,7 @@ use crate::applier::SnapshotData;
 use crate::codec;
 use crate::types::{PeerAddr, Snapshot, TypeConfig, Vote};
 
-/// Questions of the control lane.
+/// Request kinds of the control lane.
 pub(super) const VOTE: u8 = 1;
 pub(super) const PRE_VOTE: u8 = 2;
 pub(super) const TRANSFER: u8 = 3;
@@ -77,7 +77,7 @@ pub(crate) struct PeerClient {
 }
 
 impl PeerClient {
-    /// Dials, asks one question of the control lane, and closes.
+    /// Sends one request on the control lane and returns the response.
     async fn control<Q: Serialize, A: DeserializeOwned>(
         &self,
         kind: u8,

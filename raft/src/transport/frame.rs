@@ -13,9 +13,9 @@ use crate::network::BoxStream;
 use crate::tls::NodeKey;
 
 const HEAD_BYTES: usize = 8;
-/// Room made for one read.
+/// Buffer bytes reserved for one read.
 const READ_BYTES: usize = 64 << 10;
-/// Shorter bodies are copied out of that room, or each entry that stays in memory would keep all of it.
+/// Shorter bodies are copied out of the read buffer, so that a cached entry doesn't keep the whole buffer alive.
 const COPY_BYTES: usize = READ_BYTES / 4;
 /// Pieces handed to one vectored write.
 const PIECES: usize = 32;
@@ -165,7 +165,7 @@ impl<S: AsyncWrite + Unpin> Frames<S> {
         std::future::poll_fn(|cx| self.poll_flush(cx)).await
     }
 
-    /// Says that nothing follows.
+    /// Shuts down the writing side.
     pub(super) fn poll_shutdown(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_shutdown(cx)
     }

@@ -15,7 +15,7 @@ use super::dial::dial;
 use super::hello::Lane;
 use crate::status::Status;
 
-/// Until those who could not be reached are tried again.
+/// The delay before unreachable members are tried again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Exchanges a hello with a peer.

@@ -20,7 +20,7 @@ use crate::types::{LogId, TypeConfig, Vote};
 pub(crate) struct Acknowledged(Mutex<Option<(Vote, Option<LogId>)>>);
 
 impl Acknowledged {
-    /// This node has answered a leader that it has his log up to there.
+    /// Records that this node has acknowledged the leader's log up to `matching`.
     pub(super) fn note(&self, vote: Vote, matching: Option<LogId>) {
         let mut acknowledged = self.0.lock();
         match &mut *acknowledged {

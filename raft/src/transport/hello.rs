@@ -24,7 +24,7 @@ pub(super) const SUPPORTED: RangeInclusive<u16> = 4..=4;
 const TLS_VERSION: u16 = 5;
 /// The disk and the MAC, with which a hello ends.
 const PROOF_BYTES: usize = 16 + 32;
-/// From this one on a hello says two versions, the oldest and the newest.
+/// The first protocol version whose hello carries a range of versions.
 const FIRST_RANGE: u16 = 4;
 /// The refusal sent to a peer without the secret.
 const WRONG_SECRET: &str = "wrong peers' secret: the two nodes have different ones";
@@ -193,7 +193,7 @@ fn common(theirs: &RangeInclusive<u16>, ours: &RangeInclusive<u16>) -> Result<u1
     ))
 }
 
-/// The version that both will speak, the lane, and which node with which disk it is that says this hello.
+/// Validates a hello. Returns the negotiated version, the lane, and the sender's node and disk ids.
 pub(super) fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16, Lane, u64, u128), String> {
     let mut reader = Reader::new(hello);
     let magic = reader.take(MAGIC.len(), "magic").map_err(|e| e.to_string())?;

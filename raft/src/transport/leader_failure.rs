@@ -21,11 +21,11 @@ use super::hello::Lane;
 use crate::applier::Applier;
 use crate::types::{LeaderId, TypeConfig, Vote};
 
-/// The longest wait before one pre-vote. Long beside a vote's sync, so that two followers seldom ask at once.
+/// The maximum delay before a pre-vote. Much longer than a vote's sync, so that followers rarely collide.
 const DELAY: Duration = Duration::from_millis(30);
-/// How often to look whether somebody listens, while connections break.
+/// The maximum number of probes of the leader's port while connections keep breaking.
 const CHECKS: usize = 20;
-/// Between two looks.
+/// The interval between probes.
 const BETWEEN_LOOKS: Duration = Duration::from_millis(5);
 /// How a connection breaks that was accepted by an ending process.
 const BROKEN: [io::ErrorKind; 3] = [
@@ -81,8 +81,8 @@ fn leads(raft: &Raft<TypeConfig, Applier>, peer: u64) -> Option<(Vote, String)> 
     Some((vote, addr.0.clone()))
 }
 
-/// Whether the other end says that nobody listens; what never answers says nothing. A process that is just ending
-/// may close its connections before its port: what is accepted then, and breaks before a word, is dialed again.
+/// Whether the peer refuses connections; a timeout doesn't count. A connection that breaks at once is retried, since an exiting
+/// process may close its port last.
 async fn is_gone(context: &Context, peer: u64, addr: &str) -> bool {
     for _ in 0..CHECKS {
         match dial(context, peer, addr, Lane::Control).await {

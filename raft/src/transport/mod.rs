@@ -131,7 +131,7 @@ pub(crate) struct Context {
     pub(crate) withheld: tokio::sync::watch::Sender<bool>,
     /// What the snapshots cover that peers are being sent: the log behind that must stay, or they would need the next one.
     pub(crate) sending: tokio::sync::watch::Sender<Vec<u64>>,
-    /// Up to here log stays for nobody, however slow he is.
+    /// The log up to this index is not retained for lagging peers.
     pub(crate) floor: AtomicU64,
     pub(crate) attachments: Attachments,
     pub(crate) faults: FatalReporter,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// How long a peer may be out of reach without a word: others are started a moment later, or anew.
+/// How long a peer may be unreachable before that is logged, to allow for late starts and restarts.
 const LONG: Duration = Duration::from_secs(5);
 
 /// The peers that are unreachable or refuse this node.

@@ -22,7 +22,7 @@ use crate::codec::{self, Reader};
 use crate::snapshot::{Draft, SnapshotFile, SnapshotStore};
 use crate::types::{SnapshotMeta, Vote};
 
-/// Bytes of a snapshot that are installed in a millisecond at the least.
+/// The lowest expected speed of installing a snapshot, in bytes per millisecond.
 const INSTALLED_A_MS: u64 = 4 << 10;
 
 /// Attachments named in one frame; in tests so few that more frames follow.

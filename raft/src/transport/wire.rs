@@ -90,17 +90,17 @@ pub(super) fn decode_append_answer(frame: Bytes) -> Result<StreamAppendResult<Ty
     Ok(answer)
 }
 
-/// A good answer: 0 and what it holds.
+/// A success response: 0, then the content.
 pub(super) fn good(content: Bytes) -> [Bytes; 2] {
     [Bytes::from_static(&[0]), content]
 }
 
-/// A bad answer: 1 and what failed.
+/// An error response: 1, then the message.
 pub(super) fn failed(what: &str) -> [Bytes; 2] {
     [Bytes::from_static(&[1]), Bytes::copy_from_slice(what.as_bytes())]
 }
 
-/// What an answer holds, or what failed.
+/// Decodes a response into its content or error message.
 pub(super) fn open(answer: Bytes) -> Result<Bytes, String> {
     let mut reader = Reader::new(answer);
     match reader.u8("answer") {

@@ -15,7 +15,7 @@ pub(crate) const FRAME_OVERHEAD: usize = HEAD_BYTES + 1;
 const HEAD_END: u8 = 0xF7;
 const BODY_END: u8 = 0xE7;
 
-/// What a disk loses or keeps as a whole.
+/// The size of an atomic disk write, in bytes.
 const SECTOR: u64 = 512;
 
 /// The head of a frame, once its crc was found right.

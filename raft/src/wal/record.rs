@@ -26,7 +26,7 @@ pub(crate) enum Record {
     Checkpoint(Checkpoint),
     Vote(Vote),
     Entry(Entry),
-    /// The last entry that stays; none stays without one.
+    /// Removes the entries after this one, or all if `None`.
     Truncate(Option<LogId>),
     Committed(LogId),
     Purge(LogId),

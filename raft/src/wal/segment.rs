@@ -25,8 +25,7 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// What the crcs of a segment's frames begin with, so that no bytes that merely pass through this log,
-    /// such as another node's frames in a payload, can pass for its own.
+    /// The CRC seed of a segment's frames, so that foreign frames inside a payload can't be mistaken for this log's.
     pub(crate) fn salt(&self, segment: u64) -> u32 {
         crc32c_append(crc32c(&self.disk.to_be_bytes()), &segment.to_be_bytes())
     }

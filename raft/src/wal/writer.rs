@@ -23,17 +23,17 @@ use crate::types::{Entry, LogId, TypeConfig, Vote};
 /// Bytes gathered for one batch before it is written; more is left for the next.
 const BATCH_BYTES: usize = 8 << 20;
 
-/// Bytes of entries that may wait for the disk. A leader needs no disk of its own to go on, as the others are a majority: one that
-/// is slower than the others' would fill its memory. Held up here, it sends no heartbeats either, and another one is elected.
+/// The maximum bytes of entries waiting to be written. Followers can commit without the leader's disk, so a slow leader would run
+/// out of memory. Blocked here, it stops sending heartbeats and is replaced.
 const UNWRITTEN_BYTES: u32 = 64 << 20;
 
 /// Zeros written and synced at once when a segment is prepared.
 const PREPARE_BYTES: u64 = 1 << 20;
 
-/// How long a commit mark may wait for a batch to ride on, about.
+/// Roughly how long a commit mark waits for a batch before it is written alone.
 const COMMIT_LINGER: Duration = Duration::from_millis(100);
 
-/// One change to make durable, and whom to tell.
+/// A request to the writer.
 pub(crate) enum Op {
     Vote(Vote, oneshot::Sender<io::Result<()>>),
     /// Entries, and the room that they take until they are written.
@@ -42,9 +42,9 @@ pub(crate) enum Op {
         IOFlushed<TypeConfig>,
         #[expect(dead_code, reason = "it is given back when it is dropped")] OwnedSemaphorePermit,
     ),
-    /// The last entry that stays.
+    /// Removes the entries after this one.
     Truncate(Option<LogId>),
-    /// The last entry that goes.
+    /// Removes the entries up to and including this one.
     Purge(LogId),
     /// Answers when all before it is durable.
     Flush(oneshot::Sender<io::Result<()>>),
@@ -52,10 +52,10 @@ pub(crate) enum Op {
     Close(oneshot::Sender<io::Result<()>>),
 }
 
-/// What the log is told when entries have been written, so that they need not stay in memory.
+/// The callback for written entries, which may then be evicted from the cache.
 pub(crate) type OnWritten = Box<dyn Fn(Vec<(LogId, FrameLocation)>) + Send>;
 
-/// What the owner is told when the disk has failed.
+/// The callback for a disk failure.
 pub(crate) type OnPoison = Box<dyn Fn(&io::Error) + Send>;
 
 /// The writing end of the log.
@@ -88,9 +88,9 @@ struct Spare {
     file: Arc<dyn DiskFile>,
 }
 
-/// Why there is no such file.
+/// Why a spare segment could not be prepared.
 enum Unprepared {
-    /// There was no room, say, or no descriptor. There may be when the segment is needed.
+    /// A possibly temporary failure, such as a lack of space or file descriptors.
     Refused(io::Error),
     /// A sync failed: the disk is not to be trusted any more.
     Unsynced(io::Error),
@@ -103,8 +103,8 @@ impl From<Unprepared> for io::Error {
     }
 }
 
-/// The newest commit mark, beside the queue: it rides on the next batch and must wake nobody. It stands behind all
-/// changes that were queued before it, for a mark must not be on disk before what it marks.
+/// The newest commit mark, kept outside the queue so that it doesn't wake the writer. It is ordered after the changes queued
+/// before it, so that it never reaches the disk before its entries.
 type Marks = Arc<Mutex<Mark>>;
 
 #[derive(Default)]
@@ -115,12 +115,12 @@ struct Mark {
     committed: Option<(u64, LogId)>,
 }
 
-/// The queue to the writer, which ends with the last of them, or when it is told to close.
+/// A handle to the writer's queue. The writer stops when it is closed or the last handle is dropped.
 #[derive(Clone)]
 pub(crate) struct WriterHandle {
     queue: mpsc::UnboundedSender<Op>,
     marks: Marks,
-    /// What may be queued of entries still, in bytes.
+    /// The remaining queue capacity for entries, in bytes.
     room: Arc<Semaphore>,
 }
 
@@ -142,7 +142,7 @@ impl WriterHandle {
             .map_err(|_| io::Error::other("the log's writer has stopped"))
     }
 
-    /// Says what is committed; only the newest counts.
+    /// Sets the commit mark, replacing the previous one.
     pub(crate) fn committed(&self, log_id: LogId) -> io::Result<()> {
         let mut marks = self.marks.lock();
         marks.committed = Some((marks.sent, log_id));
@@ -250,7 +250,7 @@ impl Writer {
         }
     }
 
-    /// Writes one batch, syncs it, and tells.
+    /// Writes and syncs one batch, then notifies the waiters.
     async fn write(&mut self, ops: Vec<Op>) -> io::Result<()> {
         let result = self
             .write_records(&ops)
@@ -414,7 +414,7 @@ impl Writer {
 /// A batch in the making.
 struct Batch {
     buffer: BytesMut,
-    /// Where it will begin.
+    /// The batch's offset in the segment.
     base: u64,
     seq: u64,
     segment: Arc<Segment>,
@@ -449,7 +449,7 @@ async fn prepare(disk: Arc<dyn Disk>, id: u64, bytes: u64) -> Result<Spare, Unpr
     Ok(Spare { path, file })
 }
 
-/// What is queued already, up to a batch, or up to a wish to close, which ends the queue.
+/// Drains the queue, up to a full batch or a close request.
 fn gather(
     first: Op,
     queue: &mut mpsc::UnboundedReceiver<Op>,
