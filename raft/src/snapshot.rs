@@ -36,9 +36,9 @@ use crate::types::SnapshotMeta;
 pub(crate) const DIR: &str = "snapshot";
 const MAGIC: &[u8; 8] = b"GRIDSNP\x02";
 const HEAD_BYTES: usize = 8 + 32 + 8 + 4 + 8 + 4 + 4;
-/// Bytes written or synced at once: what is left to sync is what the log's own syncs wait behind.
+/// Bytes per write and sync, limited so that the log's syncs aren't delayed for long.
 const PIECE: usize = 1 << 20;
-/// More than the attachments of any sane number, some 100 bytes each.
+/// The maximum size of a snapshot's metadata. Each attachment takes about 100 bytes.
 const MAX_META_BYTES: usize = 256 << 20;
 
 /// A whole snapshot in a file.
@@ -92,7 +92,7 @@ pub(crate) struct Draft {
     encoded_meta: Vec<u8>,
     attachments: Arc<[Attachment]>,
     file: Arc<dyn DiskFile>,
-    /// Whether it has become a snapshot: whoever began it may have to know when it is out of his hands.
+    /// Set once the draft has become a snapshot. Shared, so that its creator can check after handing it over.
     pub(crate) finished: Arc<AtomicBool>,
 }
 
@@ -151,7 +151,7 @@ pub(crate) struct SnapshotStore {
     pub(crate) attachments: Attachments,
     cluster: [u8; 32],
     node: u64,
-    /// Numbers the drafts: a sender that tries again must not write into what it began before.
+    /// Numbers the drafts, so that a retried transfer gets a new file.
     drafts: Arc<AtomicU64>,
 }
 
@@ -193,8 +193,7 @@ impl SnapshotStore {
         Ok((store, Some(found)))
     }
 
-    /// Removes the snapshots that the one up to this index stands for. One that is received may be done at the same time as one that is
-    /// built, and remove them as well.
+    /// Removes the snapshots superseded by the one at `index`. A concurrent build or installation may be removing them too.
     async fn remove_before(&self, index: Option<u64>) -> io::Result<()> {
         for name in self.disk.list(DIR).await? {
             if covered(&name).is_some_and(|older| older < index) {
@@ -258,7 +257,7 @@ impl SnapshotStore {
         ))
     }
 
-    /// Begins a snapshot. Where its length and checksum are known they are `announced`, and hold it to them.
+    /// Starts a snapshot. If a length and checksum are `announced`, the body must match them.
     ///
     /// # Errors
     /// What the disk says.
@@ -288,7 +287,7 @@ impl SnapshotStore {
         })
     }
 
-    /// What stands before the body.
+    /// Encodes the header.
     fn head(&self, draft: &Draft) -> io::Result<Bytes> {
         let meta = &draft.encoded_meta;
         let mut head = BytesMut::with_capacity(HEAD_BYTES + meta.len());
@@ -303,14 +302,14 @@ impl SnapshotStore {
         Ok(head.freeze())
     }
 
-    /// Removes a draft that will not be finished. It is only space: what stays behind goes at the next opening.
+    /// Deletes an unfinished draft. Leftovers are removed at the next start.
     pub(crate) async fn discard(&self, path: &str) {
         if let Err(error) = self.disk.remove(path).await {
             tracing::warn!(path, %error, "can't remove an unfinished snapshot");
         }
     }
 
-    /// Removes a snapshot that nothing can be restored from, for good.
+    /// Durably removes a snapshot that could not be restored.
     ///
     /// # Errors
     /// What the disk says.
@@ -319,7 +318,7 @@ impl SnapshotStore {
         self.disk.sync_dir(DIR).await
     }
 
-    /// Removes what a snapshot that holds stands for.
+    /// Removes the snapshots that this one supersedes.
     ///
     /// # Errors
     /// What the disk says.

@@ -18,7 +18,7 @@ pub struct Committed {
     /// That leader. A term may see a second leader with a higher id supersede the first before it committed
     /// anything (openraft orders leaders by term and id), so the pair names a leadership, not the term alone.
     pub leader: u64,
-    /// What it carries.
+    /// The entry's content.
     pub payload: Payload,
 }
 
@@ -34,14 +34,13 @@ pub enum Payload {
     Membership(Vec<BTreeSet<u64>>),
 }
 
-/// Hands the bytes of a state, piece by piece, to whoever wants them.
+/// Encodes a state, passing each chunk to a callback.
 pub type Encode = dyn FnOnce(&mut dyn FnMut(Bytes)) + Send;
 
 /// A state captured at one log index, still to be encoded.
 pub struct Capture {
-    /// Called away from the machine, while apply goes on; so it must own what it needs (a clone of persistent maps,
-    /// or bytes already made).
-    /// It gives the state's bytes piece by piece to the function that it is handed, and may have to wait there.
+    /// Encodes the state, passing each chunk to a callback that may block. It runs while entries are applied, so it must own its
+    /// data.
     pub encode: Box<Encode>,
     /// The files that the state refers to, all of them durable.
     pub attachments: Vec<Attachment>,
@@ -57,24 +56,24 @@ impl Capture {
     }
 }
 
-/// A snapshot that the machine can't take over.
+/// The state machine can't be restored from a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct RestoreError(pub String);
 
-/// What committed bytes mean.
+/// The application's replicated state, to which committed entries are applied.
 ///
 /// The same entries in the same order must give the same state on every node: no clock, no randomness, no
 /// I/O, no panic on any bytes. A refusal is a result like any other; `apply` can't fail.
 pub trait StateMachine: Send + 'static {
-    /// Waits until the machine can take more entries: one that must tidy up first bounds its memory so. `None` if there is
-    /// nothing to wait for, as nearly always. What it waits for must not need any entry to be applied.
+    /// Backpressure: returns a future that resolves when the state machine can take more entries, or `None` if it already can.
+    /// The future must not depend on further entries being applied.
     fn room(&mut self) -> Option<BoxFuture<'static, ()>> {
         None
     }
 
-    /// Gets ready to apply these entries, which come next, and nothing else before them: what the state keeps in files
-    /// is fetched from there, since `apply` can't wait. `None` if there is nothing to wait for, as nearly always.
+    /// Loads the data that the next batch needs from files, since `apply` can't do I/O. Returns `None` if there is nothing to
+    /// load.
     ///
     /// An error of the future stops the replica.
     fn prepare(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, io::Result<()>>> {
@@ -93,8 +92,8 @@ pub trait StateMachine: Send + 'static {
         0
     }
 
-    /// Whether the last applied entry is a good one to end a snapshot at. Whoever is sent a snapshot never applies what it covers, so a
-    /// machine says no while every member should still do that by itself. The snapshot waits, but not for ever: log must go some day.
+    /// Whether a snapshot should end at the last applied entry. A member that installs a snapshot skips its entries, so return
+    /// `false` while every member should still apply them. The snapshot is postponed only up to a limit.
     fn is_settled(&self) -> bool {
         true
     }
@@ -110,7 +109,7 @@ pub trait StateMachine: Send + 'static {
     /// The bytes are not a snapshot of this machine: the replica stops with a machine fault.
     fn restore(&mut self, snapshot: Bytes, index: u64) -> Result<(), RestoreError>;
 
-    /// Where the files lie that its snapshots refer to. Asked once, at the start.
+    /// The store of the files that snapshots refer to. Called once, at startup.
     fn attachments(&self) -> Option<Attachments> {
         None
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::types::PeerAddr;
 
-/// The part that a node plays.
+/// A node's Raft role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Role {
     /// Receives the log, has no vote.
@@ -30,7 +30,7 @@ pub struct Status {
     pub leader: Option<u64>,
     /// The newest term it has seen.
     pub term: u64,
-    /// Its part.
+    /// This node's role.
     pub role: Role,
     /// Last entry in its log, synced or not.
     pub last_log: Option<u64>,
@@ -55,8 +55,8 @@ pub struct Status {
 }
 
 impl Status {
-    /// On the leader: the other voter that has most of the log. Of several that have as much it is another one each term, because
-    /// whoever was to lead before may reach this node and no other.
+    /// On the leader: the most up-to-date other voter. Ties rotate by term, because the previous choice may be able to reach only
+    /// this node.
     pub(crate) fn heir(&self) -> Option<u64> {
         let others = self.voters.iter().flatten().filter(|voter| **voter != self.id);
         // How much of the log each has, least first.

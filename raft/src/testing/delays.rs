@@ -33,7 +33,7 @@ async fn alone_on(
     replica
 }
 
-/// The one voter of a group, node1, and a learner, node2, whose ways are these.
+/// A single voter, node1, and a learner, node2, connected by `links`.
 async fn with_learner(links: &Links, config: Config) -> (Replica, Replica) {
     let (network, disk) = (Arc::new(links.of("node1")), MemoryDisk::default());
     let leader = alone_on(network, config, &disk, &Journal::default()).await;
@@ -223,7 +223,7 @@ async fn whoever_orders_a_snapshot_gets_one_that_covers_what_was_applied() {
     assert!(covered >= Some(last), "{covered:?} of {last}");
 }
 
-/// Not that it has the first entry: whoever has nearly all of a short log may be given a vote.
+/// Reporting index 0 instead could get it promoted while the log is short.
 #[tokio::test(start_paused = true)]
 async fn a_member_that_never_answered_is_shown_with_nothing() {
     let replica = alone(config(1), &MemoryDisk::default(), &Journal::default()).await;
@@ -300,7 +300,7 @@ impl StateMachine for Full {
     }
 }
 
-/// Whoever stopped answering the others then would be missed, and with one more away the group would stand still.
+/// If it stopped responding, one more failure would cost the group its quorum.
 #[tokio::test(start_paused = true)]
 async fn a_member_whose_machine_has_no_room_takes_part_all_the_same() {
     let machine = Full {
@@ -420,7 +420,7 @@ async fn log_does_not_stay_for_a_member_that_falls_ever_further_behind() {
     assert!(purged > Some(last - 100), "{purged:?} of {last}");
 }
 
-/// Whoever gave up in the middle would begin anew, and never come to the end.
+/// A timeout during transmission would restart the append forever.
 #[tokio::test(start_paused = true)]
 async fn an_append_may_take_many_times_as_long_as_its_answer() {
     let links = Links::slow(Duration::from_millis(5));

@@ -46,9 +46,9 @@ struct State {
     operations: u64,
     fail_at: Option<(u64, Failure)>,
     crashed: bool,
-    /// The directory whose files take for ever.
+    /// The directory whose file operations are blocked.
     held: Option<&'static str>,
-    /// What every sync of a file takes.
+    /// The duration of each file sync.
     sync_takes: Duration,
     /// Files with a bad sector.
     bad: BTreeSet<usize>,
@@ -322,7 +322,7 @@ impl Drop for Guard {
 }
 
 struct MemoryFile {
-    /// By which it was opened.
+    /// The path it was opened with.
     path: String,
     disk: MemoryDisk,
     inode: usize,

@@ -67,12 +67,12 @@ impl Listener for Pipe {
 pub(crate) struct Links {
     network: MemoryNetwork,
     closed: Arc<watch::Sender<BTreeSet<(String, String)>>>,
-    /// What each piece takes.
+    /// The latency of each chunk.
     delay: Duration,
 }
 
 impl Links {
-    /// Ways on which each piece takes this long.
+    /// Links with the given latency.
     pub(crate) fn slow(delay: Duration) -> Links {
         Links {
             delay,
@@ -100,7 +100,7 @@ impl Links {
         });
     }
 
-    /// Carries bytes until either end is gone. Pieces are on their way together: a long way is not a narrow one.
+    /// Forwards bytes until either end closes. Chunks travel concurrently, so latency doesn't limit bandwidth.
     async fn carry(
         self,
         way: (String, String),

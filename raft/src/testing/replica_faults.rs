@@ -396,7 +396,7 @@ async fn a_member_that_was_away_is_met_when_it_comes() {
         .expect("the follower has met the third");
 }
 
-/// Has whoever leads these replicas write something; returns who it was, and the index.
+/// Writes through the current leader. Returns its id and the entry's index.
 pub(super) async fn write(replicas: &[&Replica], text: &'static str) -> (u64, u64) {
     let writing = async {
         loop {
@@ -411,7 +411,7 @@ pub(super) async fn write(replicas: &[&Replica], text: &'static str) -> (u64, u6
     timeout(PATIENCE, writing).await.expect("someone leads")
 }
 
-/// So many members on these ways, which all write to one journal.
+/// Founds a group of `count` members on `links` that share one journal.
 pub(super) async fn founded(links: &Links, count: u64, journal: &Journal) -> Vec<Replica> {
     let mut replicas = Vec::new();
     for id in 1..=count {

@@ -277,7 +277,7 @@ async fn a_file_stays_until_the_last_who_holds_it_lets_go() {
     }
 }
 
-/// Whoever lets go of a file refers to it by then, which a sweep that is under way may have missed.
+/// A running sweep may miss the reference that replaces a dropped guard.
 #[tokio::test]
 async fn a_file_that_is_let_go_of_during_a_sweep_stays() {
     let disk = MemoryDisk::default();
@@ -466,7 +466,7 @@ async fn a_disk_that_fails_while_a_snapshot_is_received_stops_the_replica() {
     assert!(hit > 3, "{hit} failures hit a draft");
 }
 
-/// Whoever has said that it has a snapshot has it: the leader sends what follows from then on, and would never send it again.
+/// The leader never resends an acknowledged snapshot, so it must be durable by then.
 #[tokio::test(start_paused = true)]
 async fn a_member_that_crashes_while_it_takes_a_snapshot_gets_it_again() {
     let (disk, _) = saved(7).await;
