@@ -7,14 +7,14 @@ use crate::log::refusal::Refusal;
 use crate::state::ledger::Ledger;
 
 impl Ledger {
-    /// What was asked under an envelope's name, by its digest, and what it was answered; while that is remembered.
+    /// The action digest and outcome recorded for an envelope id, while they are retained.
     pub fn remembered(&self, id: &EnvelopeRef) -> Option<(Digest, &Outcome)> {
         let known = self.nonces.entries().get(id)?;
         Some((known.action, known.outcome.get()))
     }
 
-    /// Whether an envelope would be let in at the ledger's present time, were it not a retry: what a node checks before it
-    /// proposes one.
+    /// Checks whether an envelope would be admitted at the ledger's current time, ignoring retries. Nodes call this before
+    /// proposing.
     ///
     /// # Errors
     /// The refusal that applying it would answer.

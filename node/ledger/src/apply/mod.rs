@@ -98,14 +98,14 @@ impl Ledger {
         }
     }
 
-    /// Tells who votes from the Raft entry at `index` on: one set, or two while the membership changes.
+    /// Applies the Raft membership entry at `index`: one voter set, or two in a joint configuration.
     pub fn apply_membership(&mut self, index: u64, configs: Vec<BTreeSet<NodeId>>) {
         if self.begin(index, Timestamp::ZERO).is_some() {
             self.membership.set(configs);
         }
     }
 
-    /// Tells of a Raft entry at `index` that concerns nobody here.
+    /// Applies the blank Raft entry at `index`.
     pub fn apply_blank(&mut self, index: u64) {
         self.begin(index, Timestamp::ZERO);
     }

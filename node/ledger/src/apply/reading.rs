@@ -10,7 +10,7 @@ use crate::model::settlement::beyond;
 use crate::state::ledger::{ApplyContext, Ledger};
 
 impl Ledger {
-    /// Takes down a reading, and books what has flowed since the one before. One that isn't newer, or is lower, changes nothing.
+    /// Records a reading and books the energy since the previous one. A reading that isn't newer, or is lower, changes nothing.
     pub(crate) fn update_reading(
         &mut self,
         work: &mut ApplyContext,

@@ -30,7 +30,7 @@ impl Ledger {
         Ok(began)
     }
 
-    /// A node says which rules its build knows.
+    /// Records the newest rules version that a node supports.
     pub(crate) fn know_rules(
         &mut self,
         work: &ApplyContext,

@@ -10,7 +10,8 @@ use std::ops::Bound;
 const LATE_MS: u64 = 45 * 24 * 60 * 60 * 1000;
 
 impl Ledger {
-    /// From which epoch on a change of terms holds: the given one, or what is usual. `None` where terms hold for all epochs.
+    /// The first epoch of a change of terms: `given`, or else the default from `usual`. `None` under rules 1, where terms apply
+    /// to all epochs.
     pub(crate) fn valid_from(
         &self,
         given: Option<Epoch>,
@@ -28,7 +29,7 @@ impl Ledger {
         Epoch::new(epoch.min(EPOCHS - 1)).unwrap_or_default()
     }
 
-    /// From when on something new of an asset holds: after the newest epoch that it has sealed.
+    /// The epoch after the asset's newest sealed one; 0 if it has no seal.
     pub(crate) fn after_sealed(&self, asset: Handle) -> Epoch {
         let live = self.epochs.iter().rev();
         let sealed = live
@@ -48,8 +49,8 @@ impl Ledger {
         sealed.max(archived).map_or(Epoch::default(), after)
     }
 
-    /// From when on a change of an asset holds: after the newest epoch in which it has any statement, and not before now if it has some of
-    /// late, since readings come late.
+    /// The epoch after the asset's newest one with a statement. For a recently active asset it is at least the current epoch,
+    /// since readings arrive late.
     pub(crate) fn after_booked(&self, asset: Handle) -> Epoch {
         // Looking for the statements of an asset that has none would go through all epochs.
         if self.assets.links(asset).booked().is_none() {
@@ -69,7 +70,7 @@ impl Ledger {
         }
     }
 
-    /// From when on another rule of an asset holds.
+    /// The default first epoch of an asset's new balancing rule.
     pub(crate) fn rule_begins(&self, asset: Option<Handle>) -> Epoch {
         match asset {
             None => Epoch::default(),

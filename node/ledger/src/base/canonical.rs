@@ -38,7 +38,7 @@ pub enum DecodeError {
     /// There are bytes after the value.
     #[error("{bytes} bytes follow the value")]
     Trailing {
-        /// How many.
+        /// The number of trailing bytes.
         bytes: usize,
     },
     /// A value that exists in no canonical encoding.
@@ -98,17 +98,17 @@ impl Encoder {
         }
     }
 
-    /// What was collected.
+    /// The encoded bytes.
     pub fn into_bytes(self) -> Vec<u8> {
         self.bytes
     }
 
-    /// What was collected so far.
+    /// The bytes encoded so far.
     pub fn as_bytes(&self) -> &[u8] {
         &self.bytes
     }
 
-    /// Forgets what was collected and keeps the memory.
+    /// Clears the buffer and keeps its capacity.
     pub fn clear(&mut self) {
         self.bytes.clear();
     }
@@ -189,7 +189,7 @@ impl<'a> Decoder<'a> {
         self.rest.len()
     }
 
-    /// Says that nothing more is expected.
+    /// Checks that all input was consumed.
     ///
     /// # Errors
     /// [`DecodeError::Trailing`] if there is.
@@ -242,8 +242,7 @@ impl<'a> Decoder<'a> {
         Ok(u64::from_be_bytes(self.array()?))
     }
 
-    /// The number of elements of a list. Every element takes at least one byte, so a count beyond the remaining
-    /// bytes is a lie.
+    /// Reads a list's length. Every element takes at least one byte, so a length above the remaining bytes is invalid.
     ///
     /// # Errors
     /// [`DecodeError`] if it lies.
@@ -575,12 +574,12 @@ macro_rules! string_enum {
             /// All of them.
             pub const ALL: &'static [$t] = &[$($t::$variant),*];
 
-            /// How it is spelled.
+            /// The variant's name.
             pub const fn as_str(self) -> &'static str {
                 match self { $($t::$variant => $word),* }
             }
 
-            /// What this spells, if anything.
+            /// Parses a variant's name.
             pub fn parse(word: &str) -> Option<$t> {
                 match word { $($word => Some($t::$variant),)* _ => None }
             }

@@ -8,21 +8,21 @@ pub enum IdError {
     /// Nothing at all.
     #[error("{what} must not be empty")]
     Empty {
-        /// Which kind of name.
+        /// The kind of identifier.
         what: &'static str,
     },
     /// More than 128 characters.
     #[error("{what} has {characters} characters; at most 128 are allowed")]
     TooLong {
-        /// Which kind of name.
+        /// The kind of identifier.
         what: &'static str,
-        /// How many there are.
+        /// The length in characters.
         characters: usize,
     },
     /// A control character.
     #[error("{what} contains the control character U+{character:04X}")]
     Control {
-        /// Which kind of name.
+        /// The kind of identifier.
         what: &'static str,
         /// The first such character.
         character: u32,
@@ -30,7 +30,7 @@ pub enum IdError {
     /// A label that starts with a dot.
     #[error("{what} must not start with `.`: such labels are reserved")]
     Reserved {
-        /// Which kind of name.
+        /// The kind of identifier.
         what: &'static str,
     },
 }

@@ -18,7 +18,7 @@ type Middle<T> = [Option<Box<Page<T>>>; FAN];
 /// The values of 64 handles in a row.
 #[derive(Clone, Debug)]
 struct Page<T> {
-    /// Which of them are there.
+    /// A bitmap of the occupied slots.
     present: u64,
     values: [T; FAN],
 }

@@ -2,22 +2,22 @@
 //!
 //! Most journals hold a few statements. A few hold thousands, and their sums must not be recomputed on every read.
 
-/// How many numbers a list holds in place: enough for a meter with a contract or two.
+/// The inline capacity: enough for a meter with a contract or two.
 const FEW: usize = 7;
-/// From so many numbers on a list is long: a tally takes as much memory as a few statements.
+/// The length from which a list keeps a tally, which takes as much memory as a few statements.
 pub(crate) const LONG: usize = 16;
 
 /// A list of numbers; a long one keeps a tally of some kind beside it.
 #[derive(Clone, Debug)]
 pub enum SmallList<T> {
-    /// In place, without a tally.
+    /// Stored inline, without a tally.
     Few {
-        /// How many.
+        /// The number of elements.
         len: u8,
         /// The first `len` of these.
         numbers: [u32; FEW],
     },
-    /// Elsewhere.
+    /// Stored on the heap.
     Many(Box<Spilled<T>>),
 }
 
@@ -25,7 +25,7 @@ pub enum SmallList<T> {
 #[derive(Clone, Debug)]
 pub struct Spilled<T> {
     numbers: Vec<u32>,
-    /// Of a long one.
+    /// The tally of a long list.
     tally: Option<Box<T>>,
 }
 

@@ -17,7 +17,7 @@ pub const EPOCHS: u64 = 1 << 40;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{value} is out of range: {unit} must be from {min} to {max}")]
 pub struct OutOfRange {
-    /// What was asked for.
+    /// The rejected value.
     pub value: i128,
     /// The unit's name, in the plural.
     pub unit: &'static str,
@@ -95,7 +95,7 @@ macro_rules! figure {
 }
 
 figure!(
-    /// Energy in whole watt-hours. In statements never negative: direction is said by `from` and `to`.
+    /// Energy in whole watt-hours. Never negative in statements, where `from` and `to` give the direction.
     Wh,
     "watt-hours"
 );

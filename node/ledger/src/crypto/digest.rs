@@ -13,7 +13,7 @@ pub struct Digest(pub [u8; 32]);
 pub type ClusterId = Digest;
 
 impl Digest {
-    /// What stands where there is no predecessor.
+    /// The placeholder for a missing predecessor.
     pub const ZERO: Digest = Digest([0; 32]);
 
     /// Reads 64 hexadecimal digits.
@@ -63,7 +63,7 @@ pub(crate) fn digest_of_version(kind: &str, version: u8, fill: impl FnOnce(&mut 
     hash_padded(blocks, length)
 }
 
-/// What SHA-256 begins with.
+/// SHA-256's initial hash value.
 const BEGINNING: [u32; 8] = [
     0x6a09_e667,
     0xbb67_ae85,

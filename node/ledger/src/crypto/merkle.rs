@@ -110,7 +110,7 @@ impl Canonical for Frontier {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Path {
-    /// Which leaf, from 0.
+    /// The leaf's index, from 0.
     pub leaf_index: u64,
     /// The siblings, from the leaf upwards.
     pub hashes: Vec<Digest>,

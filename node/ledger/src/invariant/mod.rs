@@ -32,11 +32,11 @@ pub struct Violation {
     pub invariant: &'static str,
     /// The entry after which it was found.
     pub index: u64,
-    /// What was found.
+    /// A description of the violation.
     pub detail: String,
 }
 
-/// What was seen so far.
+/// Checks the invariants against the history observed so far.
 #[derive(Debug, Default)]
 pub struct InvariantChecker {
     /// Each journal's sealed prefix.

@@ -8,7 +8,7 @@ use crate::model::statement::{KindName, Statement};
 use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
-/// Says of how many assets the premise held. The caller has checked that no rule changed since the epoch's first
+/// Returns the number of assets for which the premise held. The caller has checked that no rule changed since the epoch's first
 /// statement.
 pub(super) fn check(ledger: &Ledger, epoch: Epoch) -> Result<u64, String> {
     let mut checked = 0;

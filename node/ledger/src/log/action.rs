@@ -23,7 +23,7 @@ pub enum Action {
     /// Makes an asset, or changes one.
     UpsertAsset {
         asset: AssetId,
-        /// Its type; not given leaves it.
+        /// The asset's type; `None` keeps the current one.
         kind: Option<String>,
         /// Replaces the rule; not given leaves it.
         rule: Option<Rule>,
@@ -32,9 +32,9 @@ pub enum Action {
     },
     /// Makes a contract.
     AddContract {
-        /// What is agreed.
+        /// The contract's terms.
         terms: Terms,
-        /// Where it begins.
+        /// The initial status.
         status: Status,
         /// Its place in the merit order.
         priority: i64,
@@ -42,18 +42,18 @@ pub enum Action {
     /// Confirms, suspends, activates or cancels one.
     ChangeContract {
         contract: ContractId,
-        /// What to do.
+        /// The status change.
         change: Change,
     },
     /// Gives the listed contracts of an asset the priorities 1, 2, 3…; others keep theirs.
     SetMeritOrder {
         asset: AssetId,
-        /// In the order wanted.
+        /// The contracts in their new order.
         contracts: Vec<ContractId>,
     },
     /// Books settlements, all or none, then seals what their `autoseal` asks for.
     Settle {
-        /// In this order.
+        /// The settlements, in booking order.
         settlements: Vec<Settlement>,
     },
     /// Takes down a list of meters for batches to refer to.
@@ -73,12 +73,12 @@ pub enum Action {
         /// Only this asset and what is downstream of it.
         under: Option<AssetId>,
     },
-    /// Says how many of whose approvals an asset's seals need; 0 of none lifts it.
+    /// Sets the auditors and the number of approvals that an asset's seals need. Zero approvals and no auditors remove the rule.
     SetAuditRule {
-        /// Whose seals.
+        /// The audited asset.
         asset: AssetId,
         approvals: u32,
-        /// Of these.
+        /// The keys that may approve.
         auditors: BTreeSet<PublicKey>,
     },
     /// An auditor (the signer) approves the next seal of `(asset, epoch)`.
@@ -88,7 +88,7 @@ pub enum Action {
     RegisterNode {
         node: NodeId,
         key: PublicKey,
-        /// Where its peers reach it.
+        /// The node's peer address.
         peer: Option<String>,
     },
     /// Gives a member a vote, once it is one in Raft.
@@ -98,7 +98,7 @@ pub enum Action {
     /// Under rules 2: [`Action::UpsertAsset`] whose rule holds from an epoch on.
     UpsertAssetFrom {
         asset: AssetId,
-        /// Its type; not given leaves it.
+        /// The asset's type; `None` keeps the current one.
         kind: Option<String>,
         /// Replaces the rule from that epoch on; not given leaves it.
         rule: Option<Rule>,
@@ -110,7 +110,7 @@ pub enum Action {
     /// Under rules 2: [`Action::ChangeContract`] from an epoch on.
     ChangeContractFrom {
         contract: ContractId,
-        /// What to do.
+        /// The status change.
         change: Change,
         /// The first epoch that it holds for.
         valid_from: Epoch,
@@ -118,33 +118,32 @@ pub enum Action {
     /// Under rules 2: [`Action::SetMeritOrder`] from an epoch on.
     SetMeritOrderFrom {
         asset: AssetId,
-        /// In the order wanted.
+        /// The contracts in their new order.
         contracts: Vec<ContractId>,
         /// The first epoch that it holds for.
         valid_from: Epoch,
     },
-    /// Under rules 2: what meters drew under a label in an epoch, less than 0 for what they fed in, all or none. Books what that is more or
-    /// less than what is there.
+    /// Under rules 2: atomically sets meters' totals per label and epoch (negative for feed-in), and books the differences.
     SetTotals {
-        /// In this order; `consumption` is what was drawn.
+        /// The totals, in booking order; `consumption` is the energy drawn.
         totals: Vec<Settlement>,
     },
     /// Under rules 2: the same by the meters' places in a roster.
     SetRosterTotals {
-        /// Which; `consumption` is what was drawn.
+        /// The totals; `consumption` is the energy drawn.
         batch: RosterBatch,
     },
-    /// A meter's counter was read: what has flowed since the reading before is booked.
+    /// Records a meter reading and books the energy since the previous one.
     UpdateReading {
         meter: AssetId,
         /// When; at the time of the entry if not given.
         time: Option<Timestamp>,
-        /// What it showed.
+        /// The meter reading.
         reading: Wh,
-        /// It wasn't read: this is a stage on the way to a reading that is too far from the last one for one entry.
+        /// Whether this is an interpolated step towards a reading that spans too many epochs for one entry.
         stage: bool,
     },
-    /// A node says up to which rules its build knows them. Signed with the node's own key.
+    /// Announces the newest rules version that a node supports. Signed with the node's own key.
     KnowRules {
         node: NodeId,
         /// The newest rules that it knows.

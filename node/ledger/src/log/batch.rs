@@ -33,7 +33,7 @@ canonical_struct!(AssetUpsert {
 /// The creation of one contract.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewContract {
-    /// What is agreed.
+    /// The contract's terms.
     pub terms: Terms,
     /// Its initial status.
     pub status: Status,

@@ -14,11 +14,11 @@ use std::sync::Arc;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Header {
-    /// Which cluster.
+    /// The cluster's id.
     pub cluster: ClusterId,
     /// The index of the log entry that made the seals.
     pub index: u64,
-    /// How many seals; at least 1.
+    /// The number of seals; at least 1.
     pub count: u32,
     /// The Merkle root over their digests, in the order in which they were made.
     pub root: Digest,
@@ -64,7 +64,7 @@ impl Header {
 /// A node's signature under a header, as it stands in the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attestation {
-    /// Who signs.
+    /// The signing node.
     pub node: NodeId,
     /// The index of the block's entry.
     pub index: u64,
@@ -84,7 +84,7 @@ canonical_struct!(Attestation {
 /// A block and who signed it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Block {
-    /// What is signed.
+    /// The signed header.
     pub header: Header,
     /// The header's digest.
     pub digest: Digest,

@@ -8,7 +8,7 @@ use crate::log::block::Attestation;
 use crate::log::envelope::{Envelope, Nonce};
 use crate::log::genesis::Genesis;
 
-/// The first byte of every entry: the version of the layout. Only what an older build can't know stands under a higher one.
+/// The layout version, which is an entry's first byte. Only entries that older builds can't read use a higher one.
 pub const VERSION: u8 = 1;
 /// The highest version that this build knows. Version 2 came with rules 2; every node that speaks version 4 of the peers' protocol reads it,
 /// so it may be written at any time. A higher one may be written only to found a cluster, or once all members' builds read it.
@@ -16,21 +16,21 @@ pub const NEWEST: u8 = 4;
 /// The version of [`Body::Jump`].
 pub const JUMP_VERSION: u8 = 3;
 
-/// One entry: the leader's time stamp and what happened.
+/// A log entry: the leader's timestamp and a body.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// The leader's time. The ledger's own never runs backwards, whatever stands here.
     pub at: Timestamp,
-    /// What happened.
+    /// The entry's content.
     pub body: Body,
 }
 
-/// What can happen.
+/// The content of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Body {
     /// The cluster begins; only as the first entry.
     Genesis {
-        /// With this.
+        /// The cluster's initial configuration.
         genesis: Genesis,
     },
     /// Clients ask, in this order.
@@ -43,7 +43,7 @@ pub enum Body {
         /// Each on its own.
         attestations: Vec<Attestation>,
     },
-    /// Time passes.
+    /// Advances the ledger's time.
     Tick {},
     /// The cluster begins under later rules than the first; only as the first entry.
     GenesisWithRules {
@@ -127,8 +127,8 @@ impl Entry {
         self.to_bytes()
     }
 
-    /// The version of an entry that this build doesn't know: whoever meets one must stop there. Versions are below 32; other bytes are no
-    /// entry, and refused by every build alike.
+    /// The entry's version if this build doesn't support it; the caller must then stop. Versions are below 32; every build
+    /// refuses other bytes as malformed.
     pub fn unknown_version(bytes: &[u8]) -> Option<u8> {
         bytes
             .first()

@@ -6,18 +6,18 @@ use crate::crypto::digest::{ClusterId, Digest};
 use crate::crypto::key::{PublicKey, Signature};
 use crate::log::action::Action;
 
-/// `not_after` may lie at most this far ahead of the ledger's time, in milliseconds.
+/// The maximum lead of `not_after` over the ledger's time, in milliseconds.
 pub const LIFETIME_MS: u64 = 15 * 60 * 1000;
 
 /// 128 random bits of the client's.
 pub type Nonce = [u8; 16];
 
-/// What makes an envelope the same one.
+/// Identifies an envelope across retries.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EnvelopeRef {
-    /// Who signed.
+    /// The signer's key.
     pub signer: PublicKey,
-    /// Which of theirs.
+    /// Distinguishes the signer's envelopes.
     pub nonce: Nonce,
 }
 
@@ -32,13 +32,13 @@ impl std::fmt::Debug for EnvelopeRef {
 /// A signed action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Envelope {
-    /// Who asks.
+    /// The signer's key.
     pub signer: PublicKey,
     /// Makes it happen once.
     pub nonce: Nonce,
-    /// From then on it is refused.
+    /// The expiry time.
     pub not_after: Timestamp,
-    /// What is asked.
+    /// The requested action.
     pub action: Action,
     /// Over [`Envelope::signing_bytes`].
     pub signature: Signature,

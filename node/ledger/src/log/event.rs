@@ -31,7 +31,7 @@ pub enum Event {
     },
     /// A contract was made or changed otherwise than by a booking; its full state afterwards.
     ContractSet {
-        /// As it now is.
+        /// The contract after the change.
         contract: Contract,
     },
     /// Under rules 2: an asset's rule was replaced from an epoch on.
@@ -74,7 +74,7 @@ pub enum Event {
         /// The reading before.
         last: Option<Reading>,
         reading: Reading,
-        /// How long epochs last.
+        /// The epoch length in milliseconds.
         epoch_ms: u64,
     },
     /// A roster was taken down.
@@ -93,7 +93,7 @@ pub enum Event {
         /// The position of the first statement.
         first: u32,
         count: u32,
-        /// What they have together, as booked: in watt-hours, whichever way they flow, and in grams of CO2.
+        /// The booked totals: absolute energy in watt-hours, and CO2 in grams.
         sums: (i128, i128),
     },
     /// `(asset, epoch)` was sealed. The approvals it used are spent.
@@ -103,7 +103,7 @@ pub enum Event {
     CourseRestored {
         contract: ContractId,
         status: ByEpoch<Status>,
-        /// From here on it is cancelled.
+        /// The first epoch in which the contract is cancelled.
         end: Option<Epoch>,
         priority: ByEpoch<i64>,
     },
@@ -119,7 +119,7 @@ pub enum Event {
     /// Only from [`crate::Ledger::export`]: a statement that was open when the export was made, or any of an epoch that follows rules 2. It
     /// comes after the sealed parts of its epoch, in booking order.
     OpenRestored {
-        /// Of whatever kind.
+        /// The statement, of any kind.
         statement: Statement,
         /// Whether it is past the watermark of its `from`, and of its `to`. Never of the root.
         open: [bool; 2],
@@ -168,9 +168,9 @@ impl Sealed {
 /// All that a balancing actor needs of a journal's sealed part to go on from here.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JournalImage {
-    /// Whose.
+    /// The journal's asset.
     pub asset: AssetId,
-    /// In which epoch.
+    /// The journal's epoch.
     pub epoch: Epoch,
     /// The newest seal and its digest.
     pub newest: (Arc<Seal>, Digest),

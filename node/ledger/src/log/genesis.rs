@@ -20,7 +20,7 @@ const NO_LOG_TAG: &[u8; 4] = b"drop";
 /// Follows the rules in the salt of any other cluster that keeps its log.
 const KEEP_LOG_TAG: &[u8; 8] = b"gs:audit";
 
-/// What a cluster begins with.
+/// A cluster's initial configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Genesis {
     /// Random, so that no two clusters have one id. Its first 12 bytes may name the first rules ([`Genesis::with_rules`]).
@@ -33,7 +33,7 @@ pub struct Genesis {
     pub nodes: Vec<(NodeId, PublicKey)>,
     /// The first admins. Each may do everything, unless the cluster is [jointly founded](Genesis::is_joint).
     pub admins: Vec<PublicKey>,
-    /// Whose envelopes stand for unsigned development requests.
+    /// The keys that sign on behalf of unsigned development requests.
     pub gateways: Vec<PublicKey>,
     /// Whether unsigned requests are taken at all; a production setting refuses such a genesis.
     pub development: bool,
@@ -106,7 +106,7 @@ impl Genesis {
         }
     }
 
-    /// What is wrong with it, if anything.
+    /// The validation error, if any.
     pub fn fault(&self) -> Option<&'static str> {
         let ids: std::collections::BTreeSet<_> = self.nodes.iter().map(|(node, _)| node).collect();
         let keys: std::collections::BTreeSet<_> = self.nodes.iter().map(|(_, key)| key).collect();

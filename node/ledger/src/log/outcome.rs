@@ -12,7 +12,7 @@ use crate::model::roster::RosterId;
 use crate::model::seal::SealRef;
 use std::sync::Arc;
 
-/// What an action answered. `index` is the log index of the entry that did it.
+/// The result of an action. `index` is the log index of the entry that applied it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub enum Outcome {
@@ -29,7 +29,7 @@ pub enum Outcome {
     /// A contract was made or changed.
     Contract {
         index: u64,
-        /// As it then was.
+        /// The contract after the action.
         contract: Contract,
     },
     /// A merit order was set.
@@ -44,25 +44,25 @@ pub enum Outcome {
         /// The position of the first statement.
         first: u32,
         count: u32,
-        /// What became of each `autoseal`, in order.
+        /// The result of each `autoseal`, in order.
         autoseals: Vec<Autoseal>,
     },
     /// A roster was taken down, or was there already.
     Roster {
-        /// Where it was asked for.
+        /// The log index.
         index: u64,
         /// Its name.
         roster: RosterId,
     },
     /// `(asset, epoch)` was sealed or corrected.
     Sealed {
-        /// Where; also the block's index.
+        /// The log index, which is also the block's index.
         index: u64,
         seal: SealRef,
     },
     /// An epoch was sealed as far as it could be.
     EpochSealed {
-        /// Where; also the block's index, if any seal was made.
+        /// The log index, which is also the block's index if any seal was made.
         index: u64,
         /// The seals, in order.
         seals: Arc<[SealRef]>,
@@ -74,7 +74,7 @@ pub enum Outcome {
     /// An approval was taken down.
     Approved {
         index: u64,
-        /// How many count now.
+        /// The number of valid approvals so far.
         approvals: u32,
     },
     /// Under rules 2: an asset was made or changed.
@@ -88,7 +88,7 @@ pub enum Outcome {
     /// Under rules 2: a contract was made or changed.
     ContractFrom {
         index: u64,
-        /// As it then is in that epoch.
+        /// The contract in that epoch, after the action.
         contract: Contract,
         /// The first epoch that the change holds for.
         valid_from: Epoch,
@@ -106,9 +106,9 @@ pub enum Outcome {
         index: u64,
         /// The position of the first statement.
         first: u32,
-        /// How many statements.
+        /// The number of statements booked.
         count: u32,
-        /// How many totals differed from what was there.
+        /// The number of totals that changed.
         booked: u32,
         /// How many of those were late for a side.
         late: u32,
@@ -122,10 +122,10 @@ pub enum Outcome {
         /// Whether it was taken down: it was newer and not lower.
         processed: bool,
     },
-    /// Rules were adopted, or a node said which it knows.
+    /// Rules were adopted, or a node announced the version it supports.
     Rules {
         index: u64,
-        /// Which are in force.
+        /// The rules version in force.
         rules: u32,
     },
     /// A node's key was registered or revoked.
@@ -233,15 +233,15 @@ impl Missing {
 /// An asset that a whole-epoch sealing left open.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Held {
-    /// Which.
+    /// The asset left open.
     pub asset: AssetId,
-    /// Why.
+    /// The reason it could not be sealed.
     pub refusal: Refusal,
 }
 
 canonical_struct!(Held { asset, refusal });
 
-/// What became of a settlement's `autoseal`.
+/// The result of a settlement's `autoseal`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Autoseal {
     /// The settlement's place in its batch.

@@ -24,9 +24,9 @@ pub enum Refusal {
     /// The rule would make an asset its own upstream.
     #[error("the rule of `{asset}` would close a cycle through `{through}`")]
     RuleCycle {
-        /// Whose rule.
+        /// The asset whose rule was to be set.
         asset: AssetId,
-        /// Which of its upstreams leads back.
+        /// The upstream that closes the cycle.
         through: AssetId,
     },
     /// The root has no rule.
@@ -35,7 +35,7 @@ pub enum Refusal {
     /// The root reports no settlements.
     #[error("the root can't be a meter")]
     RootIsNoMeter {},
-    /// The root trades with nobody.
+    /// The root can't be a party to a contract.
     #[error("the root can't be a party to a contract")]
     RootIsNoParty {},
     /// The root is never sealed.
@@ -54,7 +54,7 @@ pub enum Refusal {
     #[error("contract `{contract}` does not belong to `{asset}`")]
     ForeignContract {
         contract: ContractId,
-        /// Whose merit order was to be set.
+        /// The asset whose merit order was to be set.
         asset: AssetId,
     },
     /// A contract stands in a merit order twice.
@@ -69,14 +69,14 @@ pub enum Refusal {
     /// There is a seal already.
     #[error("{seal} already exists, digest {digest}")]
     AlreadySealed {
-        /// The newest.
+        /// The newest seal.
         seal: SealRef,
         digest: Digest,
     },
     /// Assets below have unsealed statements.
     #[error("downstream of `{asset}` epoch {epoch} is still open: {}", list(assets))]
     DownstreamOpen {
-        /// Whose downstream.
+        /// The asset to be sealed.
         asset: AssetId,
         epoch: Epoch,
         /// Up to 16 of them, in id order.
@@ -85,12 +85,12 @@ pub enum Refusal {
     /// An audit rule wants more approvals.
     #[error("`{asset}` epoch {epoch} has {have} of {want} approvals")]
     ApprovalMissing {
-        /// Whose seal.
+        /// The asset to be sealed.
         asset: AssetId,
         epoch: Epoch,
-        /// How many count.
+        /// The number of valid approvals.
         have: u32,
-        /// How many are needed.
+        /// The number of approvals required.
         want: u32,
     },
     /// There is no seal to correct.
@@ -102,7 +102,7 @@ pub enum Refusal {
     /// An asset's metadata is too large.
     #[error("the metadata would take {bytes} bytes; at most 4096 are allowed")]
     MetadataTooLarge {
-        /// How many, after merging.
+        /// The metadata's size in bytes, after merging.
         bytes: u64,
     },
     /// An audit rule wants more approvals than it names auditors.
@@ -111,7 +111,7 @@ pub enum Refusal {
     /// The signer audits nothing here.
     #[error("the signer is not an auditor of `{asset}`")]
     NotAuditor {
-        /// Whose seal was to be approved.
+        /// The asset whose seal was to be approved.
         asset: AssetId,
     },
     /// No such node.
@@ -123,7 +123,7 @@ pub enum Refusal {
     /// Only an admin may do this.
     #[error("only an admin may do this; the admins appoint admins with `access.setAdmins`")]
     NotAdmin {},
-    /// Nobody knows the signer.
+    /// The signer's key is not registered.
     #[error("the signer is unknown to this cluster")]
     UnknownSigner {},
     /// The signature is not the signer's over this envelope.
@@ -132,7 +132,7 @@ pub enum Refusal {
     /// The envelope came too late.
     #[error("the envelope expired at {not_after}; the ledger time is {now}")]
     Expired {
-        /// Its last moment.
+        /// The envelope's expiry time.
         not_after: Timestamp,
         /// The ledger's time.
         now: Timestamp,
@@ -140,7 +140,7 @@ pub enum Refusal {
     /// The envelope is good for too long.
     #[error("not_after is {not_after}, more than 15 minutes after {now}")]
     NotAfterTooFar {
-        /// Its last moment.
+        /// The envelope's expiry time.
         not_after: Timestamp,
         /// The ledger's time.
         now: Timestamp,
@@ -167,10 +167,10 @@ pub enum Refusal {
     #[error("node {node} signed {signed} for entry {index}, but the header is {header}")]
     HeaderDiffers {
         node: NodeId,
-        /// Which block.
+        /// The block's index.
         index: u64,
         signed: Digest,
-        /// What is right here.
+        /// The digest of this ledger's header.
         header: Digest,
     },
     /// An attestation by a node that did not vote then, or had no key.
@@ -183,7 +183,7 @@ pub enum Refusal {
     #[error("node {node} has already attested entry {index}")]
     AlreadyAttested {
         node: NodeId,
-        /// Which block.
+        /// The block's index.
         index: u64,
     },
     /// A node that was removed can't come back under its id.
@@ -195,7 +195,7 @@ pub enum Refusal {
     /// Rules are never taken back.
     #[error("rules {rules} are in force; older rules can't be adopted")]
     RulesGoForward {
-        /// Which are in force.
+        /// The rules version in force.
         rules: u32,
     },
     /// Not every voter's build knows the rules.
@@ -204,12 +204,12 @@ pub enum Refusal {
         numbers(nodes)
     )]
     RulesUnknownTo {
-        /// Which were asked for.
+        /// The requested rules version.
         rules: u32,
-        /// Whose voters' builds don't know them.
+        /// The voters that have not announced support for it.
         nodes: Vec<NodeId>,
     },
-    /// What is asked for belongs to later rules.
+    /// The action requires a later rules version.
     #[error("this needs rules {needed}; an admin adopts them with `cluster.adoptRules`")]
     RulesTooOld { needed: u32 },
     /// The allocation rejected the epoch's terms. No accepted action leads there, so the ledger is damaged and nodes raise an alarm.

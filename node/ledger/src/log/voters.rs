@@ -16,7 +16,7 @@ pub use crate::base::id::NodeId;
 /// A node that votes, with the key it signs with, if it has one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Voter {
-    /// Which node.
+    /// The node's id.
     pub node: NodeId,
     /// Its key; one without counts among the voters but can't sign.
     pub key: Option<PublicKey>,
@@ -81,8 +81,8 @@ pub fn quorum(n: usize) -> usize {
     (n + faulty) / 2 + 1
 }
 
-/// Who should be a member and vote. Raft's membership follows it, under the leader's hand; what counts for
-/// certificates is what Raft has reached ([`Voters`]).
+/// The desired membership, towards which the leader moves Raft's. Certificates use the membership that Raft has reached
+/// ([`Voters`]).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
     /// Nodes that joined after the genesis, with the address at which their peers reach them.
@@ -113,7 +113,7 @@ pub struct Member {
 
 canonical_struct!(Member { node, key, peer });
 
-/// Who votes now, and which keys nodes have.
+/// The current voters and the nodes' keys.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Membership {
     configs: Vec<BTreeSet<NodeId>>,
@@ -125,7 +125,7 @@ pub(crate) struct Membership {
 }
 
 impl Membership {
-    /// The genesis' nodes are known, and vote unless Raft has said who does.
+    /// Registers the genesis nodes. They become the voters unless a Raft membership was already applied.
     pub(crate) fn begin(&mut self, nodes: &[(NodeId, PublicKey)]) {
         self.keys = nodes.iter().copied().collect();
         self.members.voters = self.keys.keys().copied().collect();

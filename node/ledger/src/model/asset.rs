@@ -22,7 +22,7 @@ pub(crate) type Handle = u32;
 /// The root's number.
 pub(crate) const ROOT_HANDLE: Handle = 0;
 
-/// What is known of an asset.
+/// An asset's description and rules.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Asset {
     /// Its name.
@@ -52,7 +52,7 @@ canonical_struct!(Asset {
 #[derive(Clone, Debug)]
 pub struct Record {
     pub(crate) asset: Asset,
-    /// Whose rules name it.
+    /// The assets whose rules name this one as an upstream.
     pub(crate) downstream: BTreeSet<Handle>,
     /// The contracts that it owns, by number.
     pub(crate) contracts: SmallVec<[u32; 4]>,
@@ -82,7 +82,7 @@ impl Record {
     }
 }
 
-/// What every settlement looks up and changes, apart from the rest so that a million assets of it fit into the caches.
+/// The fields that every settlement touches, stored separately for cache locality.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Links {
     from: Handle,
@@ -118,17 +118,17 @@ impl Links {
         }
     }
 
-    /// Whom a deficit is drawn from, if the rule names someone.
+    /// The upstream that covers a deficit, if the rule names one.
     pub(crate) fn from(self) -> Option<Handle> {
         (self.from != NOBODY).then_some(self.from)
     }
 
-    /// Whom a surplus is delivered to, if the rule names someone.
+    /// The upstream that takes a surplus, if the rule names one.
     pub(crate) fn to(self) -> Option<Handle> {
         (self.to != NOBODY).then_some(self.to)
     }
 
-    /// Whether its rule names nobody.
+    /// Whether the rule names no upstream.
     pub(crate) fn is_free(self) -> bool {
         self.from().or(self.to()).is_none()
     }
@@ -156,7 +156,7 @@ impl Links {
 #[derive(Clone, Debug)]
 pub(crate) struct Assets {
     records: Chunks<Record>,
-    /// Of the same assets.
+    /// Each asset's links, by handle.
     links: Vec<Links>,
     /// The upstreams of those whose rule isn't the same in all epochs.
     dated: Shared<BTreeMap<Handle, ByEpoch<Links>>>,
@@ -218,7 +218,7 @@ impl Assets {
         &self.records
     }
 
-    /// What a snapshot says of them, as it is now; the records are shared, not copied.
+    /// Captures the assets for a snapshot. The records are shared, not copied.
     pub(crate) fn capture(&self) -> (Chunks<Record>, Vec<Links>) {
         (self.records.clone(), self.links.clone())
     }
@@ -302,7 +302,7 @@ impl Assets {
         }
     }
 
-    /// Its upstreams somewhere in these epochs, the last of which isn't one of them, each with its own.
+    /// The asset's upstreams within a half-open range of epochs, each with the range in which it applies.
     pub(crate) fn links_within(&self, handle: Handle, epochs: (u64, u64)) -> Vec<(Links, (u64, u64))> {
         match self.dated.get(&handle) {
             None => vec![(self.links(handle), epochs)],
@@ -315,7 +315,7 @@ impl Assets {
         &self.dated
     }
 
-    /// Takes those back from a snapshot; `false` if they name what isn't there.
+    /// Restores per-epoch upstreams from a snapshot. Returns `false` if they refer to unknown assets.
     pub(crate) fn restore_dated(&mut self, dated: BTreeMap<Handle, ByEpoch<Links>>) -> bool {
         let count = self.links.len();
         let known = |handle: Handle| (handle as usize) < count;

@@ -8,12 +8,12 @@ use crate::crypto::key::PublicKey;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// So many approvals of these.
+/// The approvals that an asset's seals require.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditRule {
-    /// How many; 0 is none needed.
+    /// The number of approvals required; may be 0.
     pub approvals: u32,
-    /// Of these.
+    /// The keys that may approve.
     pub auditors: BTreeSet<PublicKey>,
 }
 

@@ -12,10 +12,10 @@ use serde::{Deserialize, Serialize};
 /// with `to: root` produces, a meter without a rule consumes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {
-    /// Whom a deficit is drawn from.
+    /// The upstream that covers a deficit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<AssetId>,
-    /// Whom a surplus is delivered to.
+    /// The upstream that takes a surplus.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<AssetId>,
 }
@@ -23,12 +23,12 @@ pub struct Rule {
 canonical_struct!(Rule { from, to });
 
 impl Rule {
-    /// Whom a deficit is drawn from, the root if nobody is named.
+    /// The upstream that covers a deficit; the root by default.
     pub fn upstream_from(&self) -> AssetId {
         self.from.clone().unwrap_or_else(|| ROOT.clone())
     }
 
-    /// Whom a surplus is delivered to, the root if nobody is named.
+    /// The upstream that takes a surplus; the root by default.
     pub fn upstream_to(&self) -> AssetId {
         self.to.clone().unwrap_or_else(|| ROOT.clone())
     }

@@ -59,7 +59,7 @@ impl<T> ByEpoch<T> {
 }
 
 impl<T: PartialEq> ByEpoch<T> {
-    /// Sets the value from an epoch on, whatever was said of later ones.
+    /// Sets the value from an epoch on, replacing the values of later epochs.
     pub fn set(&mut self, from: Epoch, value: T) {
         self.values.retain(|(known, _)| *known < from);
         // Clients say the same again and again.

@@ -45,10 +45,10 @@ pub enum Delivery {
 }
 
 impl Delivery {
-    /// Those of rules 1.
+    /// The delivery modes of rules 1.
     pub const ALL: &'static [Delivery] = &[Delivery::AsAvailable, Delivery::Matched, Delivery::Firm];
 
-    /// How it is spelled.
+    /// The mode's name.
     pub const fn as_str(self) -> &'static str {
         match self {
             Delivery::AsAvailable => "as_available",
@@ -58,7 +58,7 @@ impl Delivery {
         }
     }
 
-    /// What this spells, if anything; a share isn't part of the word.
+    /// Parses a mode's name, which doesn't include a share.
     pub fn parse(word: &str) -> Option<Delivery> {
         let all = Delivery::ALL.iter().copied();
         all.chain([Delivery::Shared { share: None }])
@@ -78,7 +78,7 @@ impl serde::Serialize for Delivery {
     }
 }
 
-/// Its word; behind `shared` the share, optional.
+/// Encoded as the name, followed for `shared` by the optional share.
 impl Canonical for Delivery {
     fn encode(&self, out: &mut Encoder) {
         out.text(self.as_str());
@@ -98,11 +98,11 @@ impl Canonical for Delivery {
 }
 
 string_enum!(
-    /// Where a contract stands.
+    /// A contract's status.
     Status: "status" {
         /// Awaits the partner's confirmation.
         Proposed = "proposed",
-        /// Is served.
+        /// The contract takes part in allocation.
         Active = "active",
         /// Is not served for now.
         Suspended = "suspended",
@@ -123,7 +123,7 @@ pub struct Terms {
     pub asset: AssetId,
     /// The other party.
     pub partner: AssetId,
-    /// Who sells.
+    /// Whether the owner sells or buys.
     pub direction: Direction,
     /// How the quantity is found.
     pub delivery: Delivery,
@@ -139,7 +139,7 @@ pub struct Terms {
     pub valid_from: Option<Epoch>,
     /// The last epoch it is valid in; for ever if missing.
     pub valid_until: Option<Epoch>,
-    /// Of one kilowatt-hour, in millionths of the currency.
+    /// The price per kilowatt-hour, in millionths of the currency.
     pub price: MicroCurrency,
 }
 
@@ -193,13 +193,13 @@ impl Terms {
 /// A contract as it stands.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contract {
-    /// What was agreed.
+    /// The agreed terms.
     pub terms: Terms,
-    /// Where it stands.
+    /// The contract's status.
     pub status: Status,
     /// Its place in the merit order of its owner: the lowest is served first.
     pub priority: i64,
-    /// What it has booked in its life, in watt-hours.
+    /// The energy booked over all epochs, in watt-hours.
     pub balanced: i128,
 }
 
@@ -232,7 +232,7 @@ string_enum!(
 );
 
 impl Change {
-    /// The status this leads to from `status`; `None` where it is refused. Asking for what already is, is fine.
+    /// The status after this change, or `None` if it isn't allowed from `status`. Repeating a change is allowed.
     pub fn from(self, status: Status) -> Option<Status> {
         match (self, status) {
             (Change::Confirm, Status::Proposed | Status::Active) => Some(Status::Active),
@@ -263,11 +263,11 @@ impl AsRef<Contract> for Record {
     }
 }
 
-/// What differs between epochs of a contract.
+/// The parts of a contract that vary by epoch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct TermsHistory {
     pub(crate) status: ByEpoch<Status>,
-    /// From here on it is cancelled. Only another cancellation moves that.
+    /// The first epoch in which the contract is cancelled. Only another cancellation changes it.
     pub(crate) end: Option<Epoch>,
     pub(crate) priority: ByEpoch<i64>,
 }
@@ -296,7 +296,7 @@ impl Record {
         }
     }
 
-    /// Where it stands in its owner's merit order in an epoch, under rules 1.
+    /// The sort key in the owner's merit order of an epoch, under rules 1.
     pub(crate) fn rank_in(&self, epoch: Epoch) -> (i64, &ContractId) {
         (self.priority_in(epoch), &self.contract.terms.id)
     }

@@ -12,13 +12,13 @@ string_enum!(
     Reason: "reason" {
         /// The partner's epoch was sealed before.
         PartnerSealed = "partner_sealed",
-        /// Its caps leave nothing.
+        /// The contract's caps are exhausted.
         Fulfilled = "fulfilled",
         /// There is nothing to sell, to buy, or no room for it.
         Exhausted = "exhausted",
-        /// What could be booked is less than the least load.
+        /// The available energy is below the minimum load.
         BelowLoadMin = "below_load_min",
-        /// Under rules 2: it isn't valid any more, and what it had was taken back.
+        /// Under rules 2: the contract is no longer valid, and its deliveries were reversed.
         Ended = "ended",
     }
 );
@@ -46,7 +46,7 @@ pub struct Take {
     pub reason: Option<Reason>,
 }
 
-/// Where a contract stands in its owner's merit order: by priority, then by id in byte order.
+/// A contract's sort key in the merit order: priority, then id in byte order.
 pub fn rank(contract: &Contract) -> (i64, &ContractId) {
     (contract.priority, &contract.terms.id)
 }

@@ -19,17 +19,17 @@ pub const AHEAD_MS: u64 = 24 * 60 * 60 * 1000;
 pub struct Reading {
     /// When the counter was read.
     pub time: Timestamp,
-    /// What it showed.
+    /// The meter reading.
     pub reading: Wh,
-    /// What has flowed by day since the first reading.
+    /// The day-tariff energy since the first reading.
     pub by_day: Wh,
     /// And by night.
     pub by_night: Wh,
-    /// What has flowed since the reading before.
+    /// The energy since the previous reading.
     pub consumption: Wh,
     /// The CO2 of that.
     pub co2eq: GramsCo2,
-    /// It is only a stage on the way to a reading, which counts on from here.
+    /// Whether this is an interpolated step towards a later reading.
     pub stage: bool,
 }
 
@@ -62,7 +62,7 @@ impl Reading {
         self.time < time && self.reading <= reading
     }
 
-    /// What has flowed when the counter showed this, by day and by night.
+    /// The day and night energy up to the given reading.
     pub(crate) fn flowed(&self, time: Timestamp, reading: Wh) -> [i128; 2] {
         let flowed = reading.wide() - self.reading.wide();
         tariff::split(flowed, self.time.get(), time.get())
@@ -104,7 +104,7 @@ impl Reading {
     }
 }
 
-/// Spreads what flowed by day and by night over the time between two moments: what flowed in each epoch, by tariff.
+/// Distributes the day and night energy of a time span over its epochs, by tariff.
 fn spread(flowed: [i128; 2], from: u64, to: u64, epoch_ms: u64) -> BTreeMap<(Epoch, usize), i128> {
     let lasts = tariff::lasts(from, to).map(i128::from);
     let (mut parts, mut passed, mut given) = (BTreeMap::new(), [0; 2], [0; 2]);

@@ -32,7 +32,7 @@ pub fn roster_id(meters: &[AssetId]) -> RosterId {
 /// Settlements of one epoch under one label, by the places of their meters in a roster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RosterBatch {
-    /// Which roster.
+    /// The roster's id.
     pub roster: RosterId,
     /// The time unit in which all of them were measured.
     pub epoch: Epoch,
@@ -84,7 +84,7 @@ impl Rows {
         self.bytes.extend_from_slice(&row.co2eq.to_be_bytes());
     }
 
-    /// How many.
+    /// The number of rows.
     pub fn len(&self) -> usize {
         self.bytes.len() / ROW
     }

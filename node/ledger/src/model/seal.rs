@@ -19,9 +19,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Served {
-    /// Which contract.
+    /// The contract's id.
     pub contract: ContractId,
-    /// How much it booked.
+    /// The energy booked.
     pub energy: Wh,
     /// Under rules 2: what it has in the epoch, while `energy` is what was booked since the version before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -51,9 +51,9 @@ pub struct Seal {
     pub previous: Digest,
     /// The RFC 6962 root over the digests of those statements.
     pub root: Digest,
-    /// Whom a deficit is drawn from.
+    /// The upstream that covers a deficit.
     pub upstream_from: AssetId,
-    /// Whom a surplus is delivered to.
+    /// The upstream that takes a surplus.
     pub upstream_to: AssetId,
     /// Step 2, over the part of the journal past the watermark before, and before any contract.
     pub residual: Wh,
@@ -198,11 +198,11 @@ impl std::fmt::Display for SealRef {
 /// A contract's turn in the merit order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Turn {
-    /// Which contract.
+    /// The contract's id.
     pub contract: ContractId,
     /// What was seen of the partner at this moment, everything booked before this turn included.
     pub partner: PartnerView,
-    /// How much it took.
+    /// The energy allocated to the contract.
     pub taken: Wh,
     /// Why nothing, where it took nothing.
     pub reason: Option<Reason>,
@@ -210,7 +210,7 @@ pub struct Turn {
     pub booked: Option<(Statement, Statement)>,
 }
 
-/// What a sealing starts from. All of it is plain data of one asset in one epoch.
+/// The input for sealing one asset in one epoch.
 #[derive(Clone, Debug)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct Opening<'a> {
@@ -221,9 +221,9 @@ pub struct Opening<'a> {
     pub version: u32,
     /// The digest of the version before; zeros for version 0.
     pub previous: Digest,
-    /// Whom a deficit is drawn from.
+    /// The upstream that covers a deficit.
     pub upstream_from: AssetId,
-    /// Whom a surplus is delivered to.
+    /// The upstream that takes a surplus.
     pub upstream_to: AssetId,
     /// The balance of the journal up to the watermark.
     pub sealed: Balance,
@@ -240,7 +240,7 @@ pub struct Opening<'a> {
     pub first: StatementId,
 }
 
-/// What a sealing comes to.
+/// The result of sealing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Closed {
     /// The content.

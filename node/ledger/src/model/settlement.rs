@@ -64,7 +64,7 @@ pub(crate) fn sides(links: Links, meter: Handle, consumption: i64) -> (MeterSide
     }
 }
 
-/// Where a settlement flows: on which side the meter stands and who stands on the other.
+/// The meter's side of a settlement, and the asset on the other side.
 ///
 /// With `to` the meter delivers to it, else with `from` it draws from it, else it draws from the root. A negative
 /// amount swaps the sides.

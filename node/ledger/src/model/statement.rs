@@ -64,7 +64,7 @@ impl MeterSide {
 }
 
 string_enum!(
-    /// The four kinds, without what belongs to them.
+    /// The four statement kinds, without their data.
     KindName: "kind" {
         /// Measured.
         Metered = "metered",
@@ -82,7 +82,7 @@ string_enum!(
 pub enum Kind {
     /// A settlement; the meter on this side owns it.
     Metered {
-        /// Where the meter stands.
+        /// The meter's side of the statement.
         meter: MeterSide,
         /// As given by the meter operator.
         label: Label,
@@ -91,7 +91,7 @@ pub enum Kind {
     Residual,
     /// A residual under rules 2.
     Closing {
-        /// Where the asset stands whose closing booked it.
+        /// The side of the asset whose closing booked the statement.
         by: MeterSide,
         /// It undoes what the asset's own meter moved, instead of handing on what others did.
         net: bool,
@@ -100,7 +100,7 @@ pub enum Kind {
     Contract {
         /// Under which contract.
         contract: ContractId,
-        /// What it costs.
+        /// The monetary value.
         value: MicroCurrency,
     },
     /// Step 5 of sealing: the same energy between the owner and its upstream, without value.
@@ -113,21 +113,21 @@ pub enum Kind {
 /// One booking.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Statement {
-    /// When it was booked.
+    /// The statement's position in the log.
     pub id: StatementId,
-    /// Who delivered.
+    /// The delivering asset.
     pub from: AssetId,
-    /// Who received.
+    /// The receiving asset.
     pub to: AssetId,
     /// The time unit it belongs to.
     pub epoch: Epoch,
-    /// How much, never negative.
+    /// The energy; never negative.
     pub energy: Wh,
     /// The CO2 it carries, signed.
     pub co2eq: GramsCo2,
-    /// Why.
+    /// The statement's kind.
     pub kind: Kind,
-    /// Under rules 2: it takes back what another one had too much, so it runs the other way.
+    /// Under rules 2: whether this reverses an earlier excess, and so runs in the opposite direction.
     pub back: bool,
 }
 
@@ -185,7 +185,7 @@ impl Statement {
         }
     }
 
-    /// What it costs: 0 on a counter, nothing on statements without a contract.
+    /// The monetary value: 0 for a counter statement, `None` without a contract.
     pub fn value(&self) -> Option<MicroCurrency> {
         match self.kind {
             Kind::Contract { value, .. } => Some(value),
@@ -271,14 +271,14 @@ impl StatementFields<'_> {
     }
 }
 
-/// A metered statement's fields, to be hashed without making one: journals are long, and nobody wants their statements.
+/// A metered statement's borrowed fields, for hashing long journals without building each statement.
 #[derive(Clone, Copy, Debug)]
 pub struct Metered<'a> {
-    /// When it was booked.
+    /// The statement's position in the log.
     pub id: StatementId,
-    /// Who delivered.
+    /// The delivering asset.
     pub from: &'a AssetId,
-    /// Who received.
+    /// The receiving asset.
     pub to: &'a AssetId,
     /// The time unit it belongs to.
     pub epoch: Epoch,
@@ -286,7 +286,7 @@ pub struct Metered<'a> {
     pub energy: i64,
     /// In grams.
     pub co2eq: i64,
-    /// Where the meter stands.
+    /// The meter's side of the statement.
     pub meter: MeterSide,
     /// As given by the meter operator.
     pub label: &'a Label,

@@ -13,18 +13,18 @@ const ENDS: u64 = 22 * HOUR;
 /// Grams of CO2 a kWh.
 const INTENSITY: i128 = 380;
 
-/// How many milliseconds before `time` are day, since 1970.
+/// The milliseconds of day tariff between 1970 and `time`.
 fn day_before(time: u64) -> u64 {
     time / DAY * (ENDS - BEGINS) + (time % DAY).clamp(BEGINS, ENDS) - BEGINS
 }
 
-/// How long it is day and night between two moments, in milliseconds.
+/// The milliseconds of day and night tariff in a time span.
 pub(crate) fn lasts(from: u64, to: u64) -> [u64; 2] {
     let day = day_before(to) - day_before(from);
     [day, to.saturating_sub(from) - day]
 }
 
-/// What flows by day and by night of what flows between two moments, so that both add up to it.
+/// Splits a time span's energy into day and night parts that add up exactly.
 pub fn split(energy: i128, from: u64, to: u64) -> [i128; 2] {
     let [day, night] = lasts(from, to).map(i128::from);
     // The larger remainder gets what is left; of two halves the day's.

@@ -96,25 +96,25 @@ pub enum VerifyError {
     /// Seal and header belong to different clusters.
     #[error("the header at {index} belongs to a different cluster than the seal")]
     Cluster {
-        /// Which header.
+        /// The header's block index.
         index: u64,
     },
     /// A header doesn't continue the one before.
     #[error("the header at {index} does not follow the header before it")]
     Chain {
-        /// Which header.
+        /// The header's block index.
         index: u64,
     },
     /// The JWS covers something else.
     #[error("the certificate's payload is not the header at {index}")]
     Payload {
-        /// Which header.
+        /// The header's block index.
         index: u64,
     },
     /// The voters are not those of the header.
     #[error("the voters do not hash to the `voters` of the header at {index}")]
     Voters {
-        /// Which header.
+        /// The header's block index.
         index: u64,
     },
     /// A voter's key isn't on the verifier's list.
@@ -128,12 +128,12 @@ pub enum VerifyError {
     Listed {
         /// At the index of which header.
         index: u64,
-        /// Who votes.
+        /// The voters.
         voters: BTreeSet<NodeId>,
         /// Who is listed and does not vote, or votes with another key.
         listed: BTreeSet<NodeId>,
     },
-    /// A signature is not what it claims to be.
+    /// A signature is invalid.
     #[error("signature {place} (from 0) is invalid: {fault}")]
     Signature { place: usize, fault: &'static str },
     /// Too few sign.
@@ -141,10 +141,10 @@ pub enum VerifyError {
         "{signed} of {voters} voters signed; {needed} are needed. Signatures arrive shortly after sealing: fetch the proof again"
     )]
     Quorum {
-        /// How many signatures count.
+        /// The number of valid signatures.
         signed: usize,
         voters: usize,
-        /// How many it takes.
+        /// The number of signatures required.
         needed: usize,
     },
 }

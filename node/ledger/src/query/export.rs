@@ -34,7 +34,7 @@ pub struct Export {
 }
 
 impl Ledger {
-    /// What recreates the memory of everything.
+    /// Exports the state needed to rebuild the shadow ledger.
     pub fn export(&self) -> Export {
         let rosters = self.rosters.iter();
         let books = self.epochs.iter();
@@ -49,8 +49,7 @@ impl Ledger {
         }
     }
 
-    /// What recreates the memory of one epoch, such as one that was loaded: what contracts booked in it, its journals, and
-    /// approvals.
+    /// Exports one epoch for the shadow ledger: contract bookings, journals and approvals.
     pub fn export_epoch(&self, epoch: Epoch) -> Export {
         let book = self.epochs.get(&epoch);
         Export {

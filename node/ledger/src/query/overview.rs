@@ -15,23 +15,23 @@ use std::collections::BTreeMap;
 /// Assets from one to the next upstream; a longer way is a circle.
 const DEEPEST: usize = 64;
 
-/// How far an epoch is.
+/// An epoch's sealing progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EpochState {
-    /// Which.
+    /// The epoch's number.
     pub epoch: Epoch,
     /// Its figures; `None` of an epoch in the archive, in which everything is sealed and certified.
     pub figures: Option<EpochFigures>,
 }
 
-/// What an epoch in memory has.
+/// The counts of an epoch that is in memory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EpochFigures {
     /// Statements.
     pub statements: usize,
     /// Seals, all versions.
     pub seals: usize,
-    /// Those of them that correct another one.
+    /// The number of seals that are corrections.
     pub corrections: usize,
     /// Assets with statements that no seal covers.
     pub open: usize,
@@ -44,12 +44,12 @@ pub struct EpochFigures {
 pub enum Party {
     /// An asset with everything below it.
     Asset {
-        /// Which.
+        /// The asset's id.
         asset: AssetId,
         /// Whether there is something below it.
         is_group: bool,
     },
-    /// So many assets that moved less.
+    /// The number of remaining assets, which moved less energy.
     Others(usize),
     /// Whatever isn't below the group.
     Outside,
@@ -89,7 +89,7 @@ impl Ledger {
         wanted.take(limit).map(|epoch| self.epoch_state(epoch)).collect()
     }
 
-    /// How far an epoch is.
+    /// An epoch's sealing progress.
     pub fn epoch_state(&self, epoch: Epoch) -> EpochState {
         let figures = self.epochs.get(&epoch).map(|book| EpochFigures {
             statements: book.statements.len(),
@@ -169,8 +169,7 @@ impl Ledger {
         (delivered.into_iter().map(name).collect(), count)
     }
 
-    /// What an asset, with everything below it, got from others in an epoch, and what it gave them: with each of them only the difference
-    /// counts.
+    /// The energy that an asset's subtree received and delivered in an epoch, netted per counterparty.
     pub fn exchanged(&self, epoch: Epoch, asset: &AssetId) -> (i128, i128) {
         let journal = self
             .assets

@@ -17,7 +17,7 @@ use std::ops::Bound;
 pub struct JournalView {
     /// Its statements, in booking order: all, or a page of them.
     pub statements: Vec<Statement>,
-    /// How many of all the newest seal covers; 0 if there is none.
+    /// The number of statements that the newest seal covers; 0 without a seal.
     pub watermark: usize,
     /// The newest seal's version, if there is one.
     pub version: Option<u32>,
@@ -28,9 +28,9 @@ pub struct JournalView {
 pub struct BalanceView {
     /// Up to the watermark.
     pub sealed: Balance,
-    /// Past it.
+    /// The balance after the watermark.
     pub open: Balance,
-    /// Both.
+    /// The balance of the whole journal.
     pub all: Balance,
     /// Whether there is a seal.
     pub is_sealed: bool,
@@ -240,7 +240,7 @@ impl Ledger {
         all.into_iter()
     }
 
-    /// Those of them that lie in memory.
+    /// The epochs that are in memory.
     pub fn resident_epochs(&self) -> impl DoubleEndedIterator<Item = Epoch> {
         self.epochs
             .iter()

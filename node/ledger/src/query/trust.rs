@@ -24,7 +24,7 @@ pub struct Links {
     pub recoveries: Vec<Recovery>,
 }
 
-/// The link at this position, from 0, is not what it claims to be.
+/// The link at this position, from 0, is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LinkError {
     /// It is another action, or its signature is invalid.

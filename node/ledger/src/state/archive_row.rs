@@ -15,9 +15,9 @@ pub struct Row {
     pub index: u64,
     /// Its position within that.
     pub position: u32,
-    /// Who delivers.
+    /// The delivering asset's number.
     pub from: u32,
-    /// Who receives.
+    /// The receiving asset's number.
     pub to: u32,
     /// In watt-hours.
     pub energy: i64,
@@ -31,7 +31,7 @@ pub struct Row {
     pub subject: u32,
 }
 
-/// In a row's kind: it takes back.
+/// The bit in a row's kind that marks a reversal.
 const BACK: u8 = 16;
 
 impl Row {
@@ -63,8 +63,7 @@ impl Row {
         }
     }
 
-    /// The same as those see it who add up what was delivered: what takes back is less than 0 of what it takes back. Done twice it is
-    /// as it was.
+    /// Converts a reversal to negative amounts in the original direction, so that rows can be summed. It is its own inverse.
     #[must_use]
     pub fn signed(self) -> Row {
         match self.kind & BACK {

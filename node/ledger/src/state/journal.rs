@@ -58,7 +58,7 @@ pub(crate) struct Journal {
 /// A journal as it is looked at: most are one statement's number.
 pub(crate) type JournalRef<'a> = List<'a, Journal>;
 
-/// What is kept up to date of a long journal, so that sealing it costs what came last.
+/// Running totals of a long journal, so that sealing only processes its newest statements.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tally {
     /// The balance of the open part.
@@ -171,8 +171,7 @@ impl Journal {
         );
     }
 
-    /// Hashes of what isn't hashed yet a little, if the journal is long: never much at once, though a journal was short so
-    /// far or came from a snapshot.
+    /// Hashes a limited number of a long journal's unhashed statements, to spread the cost of sealing.
     fn hash_ahead(&mut self, leaf: impl FnMut(u32) -> Digest) {
         if let Some((numbers, tally)) = self.entries.tally_mut() {
             let done = usize::try_from(tally.ahead.len()).unwrap_or(usize::MAX);
@@ -214,10 +213,10 @@ fn extend(frontier: &mut Frontier, numbers: &[u32], mut leaf: impl FnMut(u32) ->
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Book {
     pub(crate) statements: Statements,
-    /// Of its metered statements.
+    /// The labels of the metered statements.
     pub(crate) labels: Labels,
     pub(crate) journals: MultiMap<Journal>,
-    /// Whose journals have an unsealed part.
+    /// The assets whose journals have unsealed statements.
     pub(crate) open: RadixMap<()>,
     /// Approvals for the next seals.
     pub(crate) approvals: BTreeMap<Handle, BTreeSet<PublicKey>>,
@@ -227,7 +226,7 @@ pub(crate) struct Book {
     pub(crate) corrections: usize,
     /// The index of the newest block with one of them.
     pub(crate) newest_block: u64,
-    /// Those of its first seal.
+    /// The rules version of the epoch's first seal.
     pub(crate) rules: Option<Rules>,
 }
 

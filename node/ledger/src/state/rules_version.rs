@@ -64,7 +64,7 @@ impl Rules {
         }
     }
 
-    /// On which side a meter stands, who delivers and who receives, when so much was measured.
+    /// The meter's side, the delivering asset and the receiving asset for a measured value.
     pub(crate) fn sides(self, links: Links, meter: Handle, consumption: i64) -> (MeterSide, Handle, Handle) {
         match self {
             Rules::One => settlement::sides(links, meter, consumption),
@@ -91,7 +91,7 @@ pub struct Order {
 }
 
 impl Order {
-    /// Of two contracts; equal ones are served in the order in which they were made.
+    /// Compares two contracts. Ties are served in creation order.
     pub(crate) fn compare(self, a: &contract::Record, b: &contract::Record) -> Ordering {
         match self.rules {
             Rules::One => a.rank_in(self.epoch).cmp(&b.rank_in(self.epoch)),

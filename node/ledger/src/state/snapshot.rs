@@ -58,13 +58,13 @@ pub(crate) const OLDEST: u8 = 2;
 /// Why bytes are no snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    /// Of another version.
+    /// The format version is not supported.
     #[error("the snapshot has version {found}; this program reads versions {OLDEST} to {VERSION}")]
     Version {
-        /// Which.
+        /// The snapshot's version.
         found: u8,
     },
-    /// Damaged.
+    /// The checksum doesn't match.
     #[error("the snapshot is corrupt: checksum mismatch")]
     Checksum,
     /// The checksum fits, but the fields don't decode.
@@ -73,7 +73,7 @@ pub enum SnapshotError {
     /// The fields contradict each other.
     #[error("the snapshot is inconsistent: {what}")]
     Inconsistent {
-        /// Where.
+        /// The inconsistent part.
         what: &'static str,
     },
 }

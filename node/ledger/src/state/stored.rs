@@ -16,12 +16,12 @@ pub(crate) struct Stored {
     pub(crate) from: Handle,
     pub(crate) to: Handle,
     pub(crate) tag: Tag,
-    /// It takes back what another one had too much.
+    /// Whether the statement is a reversal.
     pub(crate) back: bool,
 }
 
 impl Stored {
-    /// The energy of what it adds to, less than 0 where it takes back.
+    /// The energy, negated for a reversal.
     pub(crate) fn signed(&self) -> i128 {
         i128::from(if self.back { -self.energy } else { self.energy })
     }

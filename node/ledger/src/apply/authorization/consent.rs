@@ -14,7 +14,7 @@ use crate::model::seal_policy::SealPolicy;
 use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
-/// What an action needs.
+/// The consent that an action requires.
 #[derive(Debug, Default)]
 pub(super) struct Consent {
     /// The sides of a contract, whose operators must sign.
@@ -26,7 +26,7 @@ pub(super) struct Consent {
 }
 
 impl Ledger {
-    /// What an action needs that its author's role allows.
+    /// The consent required for an action that its author's role allows.
     pub(super) fn consent(&self, author: &PublicKey, action: &Action) -> Result<Consent, Refusal> {
         Ok(match action {
             Action::UpsertAssets { .. } | Action::AddContracts { .. } => {

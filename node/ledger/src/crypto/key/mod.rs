@@ -26,8 +26,7 @@ impl PublicKey {
         })
     }
 
-    /// Takes this key's signature over `message` for good because this process has just made it, so that it need not verify what
-    /// it signed itself. Others do.
+    /// Caches a signature that this process has just made as valid, to skip verifying it locally.
     pub fn has_signed(&self, message: &[u8], signature: &Signature) {
         verified::or_else(self, message, signature, || true);
     }

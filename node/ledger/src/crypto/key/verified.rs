@@ -8,13 +8,12 @@ use super::{PublicKey, Signature};
 use crate::crypto::digest::{Digest, finish, hasher};
 use std::sync::{Mutex, PoisonError};
 
-/// How many are remembered, in 512 KiB, which all nodes of a simulation share; each new one takes the place of one with the
-/// same last bits.
+/// The slots of the direct-mapped cache (512 KiB), which all nodes of a simulation share.
 const PLACES: usize = 1 << 14;
 
 static PLACED: Mutex<Vec<Digest>> = Mutex::new(Vec::new());
 
-/// Says what `verify` says, without asking it again about a signature that was found good.
+/// Calls `verify`, unless the signature is cached as valid.
 pub(crate) fn or_else(
     key: &PublicKey,
     message: &[u8],

@@ -129,14 +129,14 @@ pub(crate) struct Queue {
     /// By rank.
     members: Vec<Member>,
     links: Vec<Rank>,
-    /// Ready, and nobody's partner any more. Each comes here at most once.
+    /// Ready members that no longer wait as a contract partner. Each is added at most once.
     free: BinaryHeap<Reverse<Rank>>,
-    /// Ready, and somebody's partner when it became so.
+    /// Members that were still waiting as a contract partner when they became ready.
     bound: BinaryHeap<Reverse<Rank>>,
 }
 
 impl Queue {
-    /// A queue of these, each once. An asset that is somebody's partner waits for him.
+    /// Queues each asset once. A contract's partner waits for its owner.
     pub(crate) fn new<P: Iterator<Item = Handle>>(
         ledger: &Ledger,
         epoch: Epoch,
@@ -210,7 +210,7 @@ impl Queue {
         }
     }
 
-    /// Who has his turn next. He is done before another is asked for.
+    /// The next asset to seal. It must be finished before the next call.
     pub(crate) fn next(&mut self) -> Option<(Rank, Handle)> {
         let rank = self.next_rank()?;
         Some((rank, self.members[rank as usize].handle))
@@ -242,7 +242,7 @@ impl Queue {
         }
     }
 
-    /// One less for whom a linked member waits.
+    /// Decrements a linked member's count of pending dependencies.
     fn count_off(&mut self, link: usize, waits_for: fn(&mut Member) -> &mut u32) {
         let rank = self.links[link];
         let left = waits_for(&mut self.members[rank as usize]);

@@ -68,8 +68,8 @@ impl Ledger {
         }
     }
 
-    /// Books what contracts and counters lack, owner by owner, whose oldest contract is the oldest first. Where it is known who may lack
-    /// something, only they are looked at.
+    /// Books the outstanding contract and counter statements, by owner in order of their oldest contract. If the affected owners
+    /// are known, only they are checked.
     fn book_trades(
         &mut self,
         work: &mut ApplyContext,

@@ -49,7 +49,7 @@ pub(crate) struct Postings {
     places: BTreeMap<Posting, usize>,
 }
 
-/// So many postings are looked through.
+/// The maximum number of postings that are searched linearly.
 const FEW: usize = 16;
 
 /// The summary of an asset's journal.
@@ -76,7 +76,7 @@ pub(crate) struct Draft {
 }
 
 impl Ledger {
-    /// What the journal of an asset says in an epoch.
+    /// An asset's account in an epoch, computed from its journal.
     pub(crate) fn account(&self, asset: Handle, epoch: Epoch) -> Account {
         let mut account = Account::default();
         let Some((book, journal)) = self.journal_of(asset, epoch) else {

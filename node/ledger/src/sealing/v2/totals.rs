@@ -17,7 +17,7 @@ use allocation::flows::EnergyCo2;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// What so many statements add up to can be taken back by one.
+/// The sum of up to this many statements can always be reversed by a single one.
 const FEW: u64 = MAX_FIGURE.unsigned_abs() / MAX_SETTLEMENT.unsigned_abs() - 1;
 
 fn out_of_range(figure: &str) -> Refusal {
@@ -141,7 +141,7 @@ impl Ledger {
         Ok(drafts)
     }
 
-    /// Books what one total lacks; says whether a side is sealed already.
+    /// Books the difference to one total. Returns whether either side is already sealed.
     fn set_total(&mut self, work: &mut ApplyContext, total: &Settlement) -> Result<bool, OutOfRange> {
         let epoch = total.epoch;
         let meter = self.named(work, &total.meter);

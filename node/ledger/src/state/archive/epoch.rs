@@ -37,7 +37,7 @@ impl ArchivedEpoch {
         }
     }
 
-    /// Which.
+    /// The epoch's number.
     pub fn epoch(&self) -> Epoch {
         self.epoch
     }
@@ -57,7 +57,7 @@ impl ArchivedEpoch {
         self.book.sealed
     }
 
-    /// Finds out what letting go of it takes. Costs the length of the book.
+    /// Collects the data needed to evict the epoch, in time linear in its size.
     #[must_use]
     pub fn scan(mut self) -> ArchivedEpoch {
         for stored in self.book.statements.iter() {

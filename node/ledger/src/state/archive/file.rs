@@ -8,7 +8,7 @@ use crate::crypto::digest::Digest;
 pub struct ArchiveFile {
     /// Its name.
     pub name: String,
-    /// Its length.
+    /// The file's length in bytes.
     pub bytes: u64,
     /// Its SHA-256.
     pub digest: Digest,

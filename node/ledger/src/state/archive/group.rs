@@ -18,7 +18,7 @@ use std::sync::Arc;
 pub struct Slice {
     /// Its offset in the file.
     pub offset: u64,
-    /// Its length.
+    /// The length in bytes.
     pub bytes: u64,
     /// The length of the epoch's table, with which it starts. Only the last slice has more: the file's footer.
     pub table_bytes: u64,

@@ -39,7 +39,7 @@ impl Ledger {
         Arc::make_mut(self.epochs.entry(epoch))
     }
 
-    /// What the numbers in a book's statements mean.
+    /// The symbol table for a book's statements.
     pub(crate) fn symbols<'a>(&'a self, book: &'a Book) -> SymbolTable<'a> {
         SymbolTable {
             assets: self.assets.records(),

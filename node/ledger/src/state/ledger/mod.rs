@@ -91,7 +91,7 @@ pub struct Ledger {
     pub(crate) prepared: Prepared,
 }
 
-/// What an entry did.
+/// The result of applying an entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Applied {
     /// Its log index.
@@ -112,27 +112,27 @@ pub struct Applied {
     pub certified: Vec<u64>,
 }
 
-/// What an envelope got.
+/// The result of one envelope.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EnvelopeResult {
-    /// Which envelope.
+    /// The envelope's id.
     pub envelope: EnvelopeRef,
-    /// The digest of what it asked for.
+    /// The digest of its action.
     pub action: Digest,
-    /// Whether it was let in: if not, the refusal is this very envelope's and says nothing of another with the same name.
+    /// Whether the envelope was admitted. If not, the refusal doesn't apply to other envelopes with the same id.
     pub let_in: bool,
-    /// What it got.
+    /// The outcome, which may be a refusal.
     pub outcome: Outcome,
     /// Whether it is a retry that did nothing and got the first one's outcome.
     pub duplicate: bool,
 }
 
-/// What an attestation got.
+/// The result of one attestation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AttestationResult {
-    /// Who signed.
+    /// The signing node.
     pub node: NodeId,
-    /// Which block.
+    /// The block's index.
     pub index: u64,
     /// Whether the signature was kept.
     pub result: Result<(), Refusal>,
@@ -211,7 +211,7 @@ impl Ledger {
         self.membership.keys()
     }
 
-    /// Keys that were taken away from nodes. They are nobody's any more.
+    /// The revoked node keys.
     pub fn revoked_keys(&self) -> &BTreeSet<PublicKey> {
         self.membership.revoked()
     }

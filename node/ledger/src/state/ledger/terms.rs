@@ -24,7 +24,7 @@ impl Ledger {
         self.in_force.known.get(&node).copied().unwrap_or(1)
     }
 
-    /// The voters that haven't said that they know these rules.
+    /// The voters that have not announced support for this rules version.
     pub fn unaware_of(&self, rules: u32) -> Vec<NodeId> {
         let voters = self.membership.voters().0.iter().flatten();
         let unaware = voters.map(|voter| voter.node);
@@ -86,7 +86,7 @@ impl Ledger {
         }
     }
 
-    /// The assets whose rule in an epoch isn't the one that was said last, each with that of the epoch.
+    /// The assets whose rule in `epoch` differs from the most recently set one, each with its rule in that epoch.
     pub fn other_rules_in(&self, epoch: Epoch) -> BTreeMap<AssetId, Rule> {
         let dated = self.assets.dated().iter();
         let others = dated.filter(|(handle, by_epoch)| *by_epoch.at(epoch) != self.assets.links(**handle));
@@ -98,7 +98,7 @@ impl Ledger {
             .collect()
     }
 
-    /// Whom an asset draws a deficit from in an epoch, and whom it delivers a surplus to.
+    /// An asset's upstreams in an epoch: for a deficit, then for a surplus.
     pub fn upstreams_in(&self, id: &AssetId, epoch: Epoch) -> [AssetId; 2] {
         let upstreams = match self.assets.handle(id.as_str()) {
             None => [ROOT_HANDLE; 2],
