@@ -21,7 +21,7 @@ pub use crate::compat::byzantine_names::*;
 pub struct ByzantineConfig {
     /// The first log index.
     pub from: u64,
-    /// What is wrong.
+    /// The kind of misbehaviour.
     pub what: Misbehaviour,
 }
 
@@ -36,7 +36,7 @@ impl ByzantineConfig {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Misbehaviour {
-    /// Its ledger books one watt-hour more in every settlement, and takes down every new contract as a little dearer.
+    /// The ledger adds one watt-hour to every settlement and slightly raises every new contract's price.
     #[default]
     Books,
     /// Its ledger books rightly, and the first seal of every block shows one watt-hour more that came in, in the seal's digest and

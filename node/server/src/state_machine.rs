@@ -44,9 +44,9 @@ pub(crate) struct Machine {
     pub(crate) ledger: Arc<RwLock<Ledger>>,
     /// Serves queries during long steps.
     pub(crate) view: ReadView,
-    /// Where the ledger stands, for whoever can't wait for it.
+    /// The ledger's status, readable without its lock.
     pub(crate) status_cell: StatusCell,
-    /// Where it tells what happened.
+    /// The node's event stream.
     pub(crate) events: Events,
     pub(crate) waiters: Arc<Waiters>,
     pub(crate) actors: mpsc::UnboundedSender<ApplyEvent>,
@@ -79,7 +79,7 @@ impl Machine {
         }
     }
 
-    /// Applies an entry; says whether blocks became certified by it.
+    /// Applies an entry. Returns whether it certified any blocks.
     fn entry(&mut self, ledger: &mut Ledger, index: u64, bytes: &Bytes) -> bool {
         let entry = match self.decode(index, bytes) {
             Ok(entry) => entry,
@@ -277,7 +277,7 @@ impl StateMachine for Machine {
         std::mem::take(&mut self.sealing_work)
     }
 
-    /// Once all blocks are certified: a node signs only what it computed, and a snapshot takes that from it.
+    /// True once all blocks are certified. A node signs only blocks it computed, so it can't sign those in an installed snapshot.
     fn is_settled(&self) -> bool {
         let ledger = self.ledger.read();
         ledger.head().is_none_or(|block| block.certified)

@@ -12,7 +12,7 @@ use ledger::{ClusterId, Digest};
 
 use super::mismatch;
 
-/// What follows.
+/// The result of checking a recomputed block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     /// This header is the node's own result: it may be signed.
@@ -43,8 +43,8 @@ impl Attestation {
         }
     }
 
-    /// The memory begins anew after the entry at `index`, behind the block whose header has this digest (zeros: before all blocks).
-    /// What an actor of before still reports of what came until then is not verified here.
+    /// Restarts after the entry at `index` and the header with digest `head` (zeros before the first block). Late reports about
+    /// earlier entries are not verified.
     pub(crate) fn restart(&mut self, index: u64, head: Digest) {
         (self.left, self.head) = (index, head);
     }

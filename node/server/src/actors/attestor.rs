@@ -24,7 +24,7 @@ pub(crate) struct Contradiction {
     pub(crate) message: String,
 }
 
-/// The memory begins anew after this entry, behind this header.
+/// The shadow ledger restarts after this entry and header.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct Restart {

@@ -15,12 +15,12 @@ use super::recompute::{Hashed, PendingSeals, ShadowLedger};
 #[derive(Message)]
 #[rtype(result = "Result<(), Gone>")]
 pub(crate) enum Work {
-    /// An entry as it stands in the log, and what the ledger made of it.
+    /// A log entry and the result of applying it.
     Entry {
         entry: Arc<Entry>,
         applied: Arc<Applied>,
     },
-    /// Some of what recreates the memory after this entry, or an epoch of it.
+    /// A chunk of the events that rebuild the shadow ledger, or one epoch of it, as of this entry.
     Restored { index: u64, events: Vec<Event> },
     /// An epoch of a snapshot, to be rebuilt when an entry touches it.
     Defer { epoch: Epoch, export: Box<Export> },
@@ -110,7 +110,7 @@ impl Handler<Work> for Balancing {
     }
 }
 
-/// Has an actor end, as a panic would.
+/// Stops an actor, as a panic would.
 #[cfg(test)]
 #[derive(Message)]
 #[rtype(result = "()")]

@@ -24,7 +24,7 @@ pub(super) fn between(own: &impl Serialize, claimed: &impl Serialize) -> String 
     said.collect::<Vec<_>>().join("; ")
 }
 
-/// Statements, shortly.
+/// Formats statements briefly.
 pub(super) fn list<'a>(statements: impl IntoIterator<Item = &'a Statement>) -> String {
     let said = statements.into_iter().map(|statement| {
         let Statement {

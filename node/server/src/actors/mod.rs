@@ -43,7 +43,7 @@ use crate::runtime::alarm::Alarms;
 use crate::runtime::feed::{ApplyEvent, Backlog};
 use crate::runtime::supervisor::Supervisor;
 
-/// What those who sign and seal are started with.
+/// The dependencies of the signer and the scheduler.
 pub(crate) struct Setup {
     pub(crate) supervisor: Supervisor,
     pub(crate) node: NodeId,
@@ -80,7 +80,8 @@ pub(crate) fn start_recomputing(
     verified
 }
 
-/// Starts those who sign and seal. Must be called on a `LocalSet` like [`start_recomputing`]; they end with it, or when the gateway is gone.
+/// Starts the signer and the scheduler. Must be called on a `LocalSet` like [`start_recomputing`]; they stop with it or with the
+/// gateway.
 pub(crate) fn start(setup: Setup) {
     let signer = signer::Signer {
         node: setup.node,

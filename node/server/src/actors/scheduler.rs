@@ -14,7 +14,7 @@ use ledger::{Action, AssetId, Epoch, Outcome, ROOT, Timestamp};
 use crate::base::config::Sealing;
 use crate::gateway::{Backend as _, Gateway};
 
-/// How often it looks.
+/// The interval between checks for due epochs.
 const EVERY: Duration = Duration::from_secs(2);
 /// Epochs proposed at one look; the rest waits for the next.
 const MOST: usize = 64;
@@ -31,7 +31,7 @@ pub(crate) struct Scheduler {
     auto: bool,
     /// Epochs that were proposed, and still have something open.
     tried: BTreeMap<Epoch, Tried>,
-    /// Whether proposals of the last look are still under way.
+    /// Whether proposals from the last check are still in flight.
     busy: bool,
 }
 
@@ -142,8 +142,7 @@ impl Scheduler {
     }
 }
 
-/// Of all epochs that are due, with what is open in each, those to be proposed at this look. What is held in many old ones keeps
-/// no newer one waiting.
+/// Selects the due epochs to propose now. Blocked old epochs don't starve newer ones.
 fn fresh(tried: &mut BTreeMap<Epoch, Tried>, open: &BTreeMap<Epoch, Vec<AssetId>>) -> Vec<Epoch> {
     tried.retain(|epoch, _| open.contains_key(epoch));
     open.iter()

@@ -25,7 +25,7 @@ const BATCH: usize = 1024;
 /// Before an offer that found no leader is repeated.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// What the signer works with.
+/// The signer's state and dependencies.
 pub(crate) struct Signer {
     pub(crate) node: NodeId,
     pub(crate) key: SigningKey,
@@ -34,7 +34,7 @@ pub(crate) struct Signer {
     pub(crate) gateway: Gateway,
     pub(crate) alarms: Alarms,
     pub(crate) signed: watch::Sender<Option<SignedRange>>,
-    /// For demonstrations: whether it signs what nobody computed.
+    /// For demonstrations: makes the signer misbehave.
     pub(crate) falsify: Option<ByzantineConfig>,
 }
 

@@ -171,7 +171,7 @@ fn notes(table: &str, cluster: ClusterId, epoch: Epoch) -> Vec<(&'static str, St
     ]
 }
 
-/// What numbers mean: those that stand in an epoch's statements.
+/// The names of the numbers used in an epoch's statements.
 #[derive(Default)]
 pub(super) struct Names {
     assets: NumberTable<Text>,
@@ -179,7 +179,7 @@ pub(super) struct Names {
 }
 
 impl Names {
-    /// Meets the numbers. Takes as long as there are statements, and asks nobody.
+    /// Collects the numbers in use, in linear time and without locking the ledger.
     pub(super) fn meet(epochs: &[ArchivedEpoch]) -> Names {
         let mut names = Names::default();
         for row in epochs.iter().flat_map(ArchivedEpoch::rows) {
@@ -192,7 +192,7 @@ impl Names {
         names
     }
 
-    /// Learns what they mean. Asks the ledger for a moment at a time.
+    /// Resolves the numbers, locking the ledger only briefly each time.
     pub(super) fn learn(&mut self, ledger: &RwLock<Ledger>) {
         self.assets.learn(ledger, |ledger, number| {
             let id = ledger.asset_numbered(number);

@@ -57,23 +57,23 @@ pub(crate) struct Archive {
     planned: AtomicBool,
     /// Epochs came back for the entries at hand, which may leave them as they were.
     loaded: AtomicBool,
-    /// The archivist moves out what can go, so that there will be room.
+    /// Whether the archiver is evicting epochs.
     at_work: AtomicBool,
-    /// There is no room for more entries before something has gone. Only while the archivist is at work; whoever changes
-    /// either holds the ledger, or has ended the archivist.
+    /// Whether entries must wait for an eviction. Set only while `at_work` is; both change only under the ledger's lock or after
+    /// the archiver has stopped.
     full: watch::Sender<bool>,
     /// Epochs that are in files now, and leave memory as soon as no entry is about to be applied.
     leaving: Mutex<Option<PendingEviction>>,
-    /// How many epochs lie in files, and the files' bytes.
+    /// The number of archived epochs, and their files' size in bytes.
     archived: CachedCount<(u64, u64)>,
     loads: AtomicU64,
     thaws: AtomicU64,
     waits: AtomicU64,
-    /// What assets exchanged, by the file that says so and the asset's number: charts ask for the same again and again.
+    /// Cached energy exchanges, by file digest and asset number. Charts request them repeatedly.
     exchanged: Mutex<BTreeMap<(Digest, u32), (i128, i128)>>,
 }
 
-/// How many of those are remembered.
+/// The capacity of the exchange cache, in entries.
 const REMEMBERED: usize = 10_000;
 
 /// Archived epochs with the same files that wait to be evicted from memory.
@@ -84,10 +84,10 @@ struct PendingEviction {
     told: oneshot::Sender<usize>,
 }
 
-/// What an archive has, for those who watch the node.
+/// Archive statistics for monitoring.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ArchiveStatus {
-    /// Epochs that lie in files.
+    /// The number of archived epochs.
     pub epochs: u64,
     /// The files' bytes.
     pub bytes: u64,
@@ -137,12 +137,12 @@ impl Archive {
         }
     }
 
-    /// Where its files lie.
+    /// The store of the archive's files.
     pub(crate) fn attachments(&self) -> &Attachments {
         &self.attachments
     }
 
-    /// How it stands.
+    /// The current statistics.
     pub(crate) fn status(&self) -> ArchiveStatus {
         let (damaged, mended) = self.attachments.health();
         let count = |ledger: &Ledger, _| {
@@ -387,7 +387,7 @@ impl Archive {
     }
 }
 
-/// What can't be read, for whom nothing else is left than to stop.
+/// Converts a read error for callers that must stop on it.
 fn stops(why: AttachmentError) -> io::Error {
     match why {
         AttachmentError::Disk(error) => error,

@@ -42,7 +42,7 @@ pub trait Backend: Send + Sync + 'static {
     /// gets the first outcome; without, the gateway makes a fresh one.
     fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, RequestError>>;
 
-    /// Orders what a client signed, and waits until it is applied here.
+    /// Submits a client's signed envelope and waits until it is applied on this node.
     fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, RequestError>>;
 
     /// Waits until the ledger here shows all that was acknowledged anywhere before the call.
@@ -61,7 +61,7 @@ pub trait Backend: Send + Sync + 'static {
         status::read(self.ledger())
     }
 
-    /// Where the ledger stands. In a node it never waits for the ledger, which may be held for seconds.
+    /// The ledger's status. A node returns it without waiting for the ledger's lock, which may be held for seconds.
     fn glance(&self) -> LedgerStatus {
         LedgerStatus::of(&self.ledger().read())
     }
@@ -71,11 +71,10 @@ pub trait Backend: Send + Sync + 'static {
         self.ledger().read().access().is_joint()
     }
 
-    /// Fetches what an epoch's journals are read from, if it is in the archive. It stays for a while, not for ever.
+    /// Loads an epoch into the read cache if it is archived. It may be evicted again later.
     fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), RequestError>>;
 
-    /// What an asset got from others in an epoch that may lie in the archive, and what it gave them, as [`Ledger::exchanged`] says. Reads only
-    /// that. `None` if nobody can read it.
+    /// [`Ledger::exchanged`] for an epoch that may be archived, reading only the data needed. `None` if it can't be read.
     fn exchanged<'a>(&'a self, _epoch: Epoch, _asset: &'a AssetId) -> BoxFuture<'a, Option<(i128, i128)>> {
         Box::pin(std::future::ready(None))
     }
@@ -99,14 +98,14 @@ pub trait Backend: Send + Sync + 'static {
         Box::pin(std::future::ready(Ok(None)))
     }
 
-    /// What happens here, for those who listen. Nothing, where nobody tells.
+    /// The node's event stream; empty by default.
     fn events(&self) -> Events {
         let events = Events::default();
         events.end();
         events
     }
 
-    /// Who started this node, if it lets it be broken on purpose.
+    /// The channel to the parent process, if fault injection is enabled.
     fn parent(&self) -> Option<&ParentChannel> {
         None
     }
@@ -124,7 +123,7 @@ pub trait Backend: Send + Sync + 'static {
     /// What the archive holds.
     fn archive(&self) -> ArchiveStatus;
 
-    /// Where the node stands; cheap, and never waits.
+    /// The node's status. Cheap and non-blocking.
     fn status(&self) -> NodeStatus;
 
     /// What the node knows of members, keys and clocks. Doesn't wait for the ledger.
@@ -161,14 +160,14 @@ pub trait Backend: Send + Sync + 'static {
     fn nonce(&self) -> Nonce;
 }
 
-/// What became of an action.
+/// The result of a submitted action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Receipt {
     /// The index of the log entry that had it.
     pub index: u64,
     /// The place of its envelope in that entry, from 0.
     pub position: u32,
-    /// What the ledger answered, refusals included.
+    /// The ledger's outcome, which may be a refusal.
     pub outcome: Outcome,
     /// Whether it was answered before, and nothing was done now.
     pub duplicate: bool,
@@ -184,7 +183,7 @@ pub enum RequestError {
         "no leader is known: too few nodes are reachable, or an election is in progress; reads with consistency=local still work"
     )]
     NoLeader,
-    /// Certainly without effect: too much is under way.
+    /// The node is overloaded. The request had no effect.
     #[error("too many requests are in flight")]
     Busy {
         /// When to try again.
@@ -211,9 +210,9 @@ pub enum RequestError {
     /// Certainly without effect: it is about more archived epochs than may come back into memory for one request.
     #[error("the request touches {needed} archived epochs, and the limit is {most}; send it in parts")]
     TooManyArchived {
-        /// How many it is about.
+        /// The number of archived epochs that the request touches.
         needed: usize,
-        /// How many may be.
+        /// The maximum number per request.
         most: usize,
     },
     /// Certainly without effect: this needs archived epochs back in memory, and there is no room for them, because others
@@ -226,7 +225,7 @@ pub enum RequestError {
         /// When to try again.
         retry_after: Duration,
     },
-    /// What was asked for lies in a file that is damaged or gone here; the node asks the others for it.
+    /// The data is in a corrupt or missing file, which the node is fetching from its peers.
     #[error("{why}")]
     Damaged {
         /// Which file, and what is wrong with it.
@@ -294,7 +293,7 @@ pub enum ChangeRefusal {
         /// The id that was named.
         node: NodeId,
     },
-    /// Nobody could dial the address.
+    /// The address can't be dialled.
     #[error("the address of node {node} is not of the form host:port")]
     BadAddress {
         /// The node that was to have it.
@@ -349,7 +348,7 @@ impl Registry {
     }
 }
 
-/// Where a node stands.
+/// A node's current status.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeStatus {
     /// This node.
@@ -379,12 +378,12 @@ pub struct NodeStatus {
     pub pending: usize,
     /// Log entries that the balancing actors have not worked off yet.
     pub backlog: u64,
-    /// What was asked of the disk since the start.
+    /// Disk I/O since the node started.
     pub disk: DiskWork,
 }
 
 impl NodeStatus {
-    /// Who leads. Without a majority nobody does, whatever the node remembers.
+    /// The leader, or `None` while no majority responds.
     pub fn current_leader(&self) -> Option<NodeId> {
         self.leader.filter(|_| self.silent_for.is_none())
     }

@@ -53,11 +53,11 @@ impl Waiting {
 /// Identifies the requests that an outcome completes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Completion<'a> {
-    /// The name.
+    /// The envelope's id.
     pub(crate) envelope: &'a EnvelopeRef,
-    /// Whoever waits for the envelope with this signature.
+    /// Matches the waiters for the envelope with this signature.
     pub(crate) signature: Option<&'a Signature>,
-    /// Whoever asked for the action with this digest.
+    /// Matches the waiters for the action with this digest.
     pub(crate) action: Option<&'a Digest>,
 }
 
@@ -163,7 +163,7 @@ impl Waiters {
         all.collect()
     }
 
-    /// How many requests have a place.
+    /// The number of registered requests.
     pub(crate) fn len(&self) -> usize {
         self.places.load(Ordering::Relaxed)
     }

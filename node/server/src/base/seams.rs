@@ -15,7 +15,7 @@ pub trait Clock: Send + Sync + 'static {
 
 /// Randomness for nonces and ids. Never used for keys, which are made once by `gridseal keys`.
 pub trait Entropy: Send + Sync + 'static {
-    /// Fills `bytes` with bits that nobody can guess (in simulation: that the seed decides).
+    /// Fills `bytes` with secure random data, or seeded data in a simulation.
     fn fill(&self, bytes: &mut [u8]);
 
     /// 128 random bits.

@@ -50,9 +50,9 @@ use ledger::{Action, Nonce, Timestamp};
 #[doc(hidden)]
 pub use crate::compat::stream_protocol_names::*;
 
-/// What stands in the `Upgrade` header.
+/// The value of the `Upgrade` header.
 pub const PROTOCOL: &str = "gridseal-stream/1";
-/// Where the stream begins.
+/// The stream endpoint's path.
 pub const PATH: &str = "/api/stream";
 
 /// Bytes of a frame's length.
@@ -67,11 +67,11 @@ const FAILED: u8 = 2;
 /// A frame's content, and under which number it was asked or is answered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Frame {
-    /// What it is.
+    /// The frame's type.
     pub kind: u8,
     /// The client's number.
     pub number: u64,
-    /// The rest.
+    /// The payload.
     pub content: Bytes,
 }
 
@@ -84,9 +84,9 @@ pub enum FrameError {
     /// Longer than the node takes.
     #[error("invalid frame of {bytes} bytes; the maximum is {limit}")]
     TooLong {
-        /// What was announced.
+        /// The declared length in bytes.
         bytes: usize,
-        /// What may be.
+        /// The maximum length in bytes.
         limit: usize,
     },
 }
@@ -171,7 +171,7 @@ impl StreamRequest {
         }
     }
 
-    /// Reads a frame's content, if it is a question; what it carries is not looked into.
+    /// Decodes a request frame without inspecting its payload.
     pub fn read(frame: Frame) -> Option<StreamRequest> {
         let mut content = frame.content;
         match frame.kind {
@@ -199,26 +199,26 @@ impl StreamRequest {
 /// A node's response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StreamResponse {
-    /// It is in the ledger.
+    /// The request was applied.
     Done {
         /// The index of its log entry.
         index: u64,
         /// The position of its first statement.
         first: u32,
-        /// How many statements.
+        /// The number of statements booked.
         count: u32,
         /// The ledger's time after it.
         now: Timestamp,
     },
-    /// It is not, or nobody knows (status 504).
+    /// The request failed, or its outcome is unknown (status 504).
     Failed {
-        /// HTTP's.
+        /// The HTTP status code.
         status: u16,
         /// The ledger's time.
         now: Timestamp,
-        /// For programs.
+        /// The machine-readable error code.
         code: String,
-        /// For people.
+        /// The human-readable message.
         message: String,
     },
 }

@@ -25,9 +25,9 @@ pub struct Proof {
     pub(super) format: String,
     /// A verifier compares it with its own.
     pub genesis: Genesis,
-    /// Whose bill.
+    /// The billed asset.
     pub asset: AssetId,
-    /// For when.
+    /// The billing period.
     pub period: Period,
     /// The newest certified block; 0 if there is none.
     pub as_of: u64,

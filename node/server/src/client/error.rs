@@ -1,15 +1,15 @@
 //! Errors of a client call.
 
-/// What a call can come to besides its answer.
+/// Why a call failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// The cluster said no: the refusal in words.
+    /// The cluster refused the request, with this message.
     #[error("{0}")]
     Refused(String),
     /// There is no such request.
     #[error("{0}")]
     Impossible(String),
-    /// Nobody answered; a write may have taken effect all the same.
+    /// No node responded. A write may still have taken effect.
     #[error("{0}")]
     NoAnswer(String),
 }

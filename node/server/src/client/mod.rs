@@ -65,7 +65,7 @@ const LONG: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub struct Client {
     nodes: Vec<Endpoint>,
-    /// How long to go on trying.
+    /// The total time allowed for retries.
     patience: Duration,
     progress: Option<Progress>,
     credentials: Credentials,
@@ -120,7 +120,7 @@ impl Client {
         self.nodes.len()
     }
 
-    /// Whether it knows none, and so can ask nobody.
+    /// Whether the client has no nodes to contact.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.nodes.is_empty()

@@ -18,7 +18,7 @@ pub struct ApiRequest {
     pub content_type: &'static str,
     /// Makes a write exactly-once across retries.
     pub key: Option<String>,
-    /// Whether the answering node may answer from what it has.
+    /// Whether the node may respond from its local, possibly stale state.
     pub local: bool,
 }
 

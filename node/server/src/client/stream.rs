@@ -18,7 +18,7 @@ use super::connector;
 use crate::base::config::split_scheme;
 use crate::base::stream_protocol::{self, PATH, PROTOCOL, StreamRequest, StreamResponse};
 
-/// Questions that wait to be written before whoever asks has to wait.
+/// The capacity of the send queue; callers wait when it is full.
 const QUEUE: usize = 4_096;
 /// Longest answer that is taken.
 const MAX_RESPONSE: usize = 256 << 10;
@@ -33,7 +33,7 @@ pub struct StreamClient {
 
 type ResponseSender = oneshot::Sender<StreamResponse>;
 
-/// Who waits for which number. `None` once the connection has ended.
+/// The waiting callers by request number. `None` once the connection has closed.
 type Open = Arc<Mutex<Option<BTreeMap<u64, ResponseSender>>>>;
 
 impl StreamClient {
@@ -84,8 +84,7 @@ impl StreamClient {
             .await
     }
 
-    /// Says what meters drew in their epochs, all or none: `consumption` is what was drawn. With a nonce a retry doesn't undo what others
-    /// said meanwhile.
+    /// Atomically sets meters' totals; `consumption` is the energy drawn. With a nonce, a retry doesn't overwrite later updates.
     ///
     /// # Errors
     /// The connection ended: the outcome is unknown.
@@ -94,7 +93,7 @@ impl StreamClient {
             .await
     }
 
-    /// Orders what is signed already.
+    /// Submits a signed envelope.
     ///
     /// # Errors
     /// The connection ended: the outcome is unknown.
@@ -115,7 +114,7 @@ impl StreamClient {
     }
 }
 
-/// Reads the head of the node's answer, and returns what came behind it.
+/// Reads the response's head and returns the bytes that followed it.
 async fn switched(io: &mut (impl AsyncRead + Unpin)) -> io::Result<BytesMut> {
     let mut inbox = BytesMut::new();
     let end = loop {

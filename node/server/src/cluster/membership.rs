@@ -14,7 +14,7 @@ use raft::{PeerAddr, Replica, Role, Status};
 use crate::gateway::{Backend as _, Gateway, has_majority, roll_call};
 use crate::runtime::status;
 
-/// How often a leader compares.
+/// The interval at which the leader compares Raft's membership with the desired one.
 const EVERY: Duration = Duration::from_millis(250);
 /// Entries that a node may lack when it is given its vote.
 const LAG: u64 = 1_000;
@@ -30,7 +30,7 @@ pub(crate) enum Step {
     Remove(NodeId),
 }
 
-/// The next step from where Raft stands to what is wanted; `None` if it stands there.
+/// The next step towards the desired membership; `None` once it is reached.
 pub(crate) fn next(wanted: &Members, status: &Status) -> Option<Step> {
     // A leader that is no member any more only waits until its removal is committed. openraft 0.10.0-alpha.37 would take
     // another change from it, and fails an assertion of its own over that.

@@ -10,15 +10,15 @@ use ledger::{Action, PublicKey};
 
 use crate::gateway::{Backend as _, Gateway};
 
-/// How often it looks whether there is something to say.
+/// The interval between checks whether an announcement is due.
 const EVERY: Duration = Duration::from_millis(500);
 
-/// What there is to do.
+/// The announcer's next step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Next {
     /// Announce what this build knows.
     Announce,
-    /// The log doesn't know this node's key yet, or another voter hasn't said what it knows.
+    /// This node's key isn't registered yet, or another voter hasn't announced its version.
     Wait,
     /// An admin can adopt them.
     Notify,

@@ -10,14 +10,14 @@ use tokio::time::sleep;
 
 use super::ActiveFaults;
 
-/// How much longer.
+/// The latency that a slow disk adds.
 const DELAY: Duration = Duration::from_millis(200);
 
 /// The disk of a node.
 pub struct SlowDisk<D> {
-    /// The real one.
+    /// The wrapped disk.
     pub inner: D,
-    /// Says when it is slow.
+    /// The active faults, which determine whether the disk is slow.
     pub suffered: ActiveFaults,
 }
 

@@ -49,9 +49,9 @@ pub enum FaultKind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FaultCommand {
-    /// To whom.
+    /// The target node.
     pub node: NodeId,
-    /// What.
+    /// The kind of fault.
     pub harm: FaultKind,
     /// Only to the link between the two.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -13,13 +13,13 @@ use super::{ActiveFaults, Direction};
 
 /// The network between the nodes. Clients come in where they always do.
 pub struct CutNetwork<N> {
-    /// The real one.
+    /// The wrapped network.
     pub inner: N,
-    /// Says what is cut.
+    /// The active faults, which determine the links that are cut.
     pub suffered: ActiveFaults,
-    /// Where clients come in.
+    /// The listen address for clients.
     pub clients: String,
-    /// Where the nodes are. Whoever dials sees to a link that is cut: only he knows whom he speaks to.
+    /// Node ids by address. The dialling side enforces a cut link, since only it knows the other end.
     pub peers: BTreeMap<String, NodeId>,
 }
 

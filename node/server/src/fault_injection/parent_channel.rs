@@ -30,7 +30,7 @@ pub enum ParentRequest {
 pub enum ParentMessage {
     /// To an order, or to none: what is broken by now, or why not.
     Answer(Result<FaultState, String>),
-    /// What is broken from now on.
+    /// Sets the active faults.
     Suffer(FaultState),
     /// The answer to a request about live trading.
     Live(Result<LiveStatus, String>),

@@ -44,7 +44,7 @@ fn share(epochs: impl Iterator<Item = u64>) -> Result<u32, usize> {
 }
 
 impl Gateway {
-    /// Whether any of these settlements is of an archived epoch. Such travel alone: what they need is bounded by request.
+    /// Whether any settlement is for an archived epoch. Such requests aren't merged, because the archive budget is per request.
     pub(super) async fn is_late(&self, settlements: &[Settlement]) -> bool {
         let ledger = self.read_ledger().await;
         let is_archived = |settlement: &Settlement| ledger.archived_bytes(settlement.epoch).is_some();

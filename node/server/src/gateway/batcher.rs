@@ -26,7 +26,7 @@ use super::signature_buffer::Signatures;
 use super::timestamp::{Stamper, TimePolicy};
 use crate::runtime::status;
 
-/// Batches under way at once. Two keep disk and network busy in turn; more only queue.
+/// The maximum number of batches in flight, so that disk and network work overlap.
 const IN_FLIGHT: usize = 3;
 /// Bytes of one batch, unless a single offer has more.
 const BATCH_BYTES: usize = 1 << 20;
@@ -52,7 +52,7 @@ pub(crate) struct Batcher {
     pub(crate) alarmed: watch::Receiver<bool>,
 }
 
-/// A batch under way: who waits for it, and what became of it.
+/// A batch in flight, which resolves to its waiters and its result.
 type Flight = BoxFuture<'static, (Answers, Result<(), NotProposed>)>;
 
 /// BodyKind of one batch.

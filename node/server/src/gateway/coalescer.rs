@@ -24,7 +24,7 @@ use tokio::time::Instant;
 
 use super::{Deadlines, Gateway, Receipt, RequestError};
 
-/// Merged envelopes under way at once: one is being synced while the next is being sent.
+/// The maximum number of merged envelopes in flight: one is synced while the next is sent.
 const IN_FLIGHT: usize = 2;
 /// A request with more settlements is worth a signature of its own.
 const SMALL: usize = 256;
@@ -82,7 +82,7 @@ impl Coalescer {
         }
     }
 
-    /// What fits into one envelope, of those who have patience left; with nothing left, who carried is done.
+    /// Takes as many unexpired requests as fit into one envelope. `None` ends the calling task's turn.
     fn take(&self, now: Instant) -> Option<Vec<Waiting>> {
         let mut state = self.0.lock();
         let mut taken = Vec::new();
@@ -109,7 +109,7 @@ impl Coalescer {
     }
 }
 
-/// Of its canonical form.
+/// The size of a settlement's canonical encoding, in bytes.
 fn bytes_of(settlement: &Settlement) -> usize {
     2 + settlement.meter.as_str().len() + 8 + 8 + 2 + settlement.label.as_str().len() + 8 + 1
 }
@@ -140,7 +140,7 @@ impl Gateway {
             .unwrap_or(Err(RequestError::Unknown))
     }
 
-    /// Carries away what waits, envelope by envelope, until nothing does.
+    /// Delivers the queued requests, one envelope at a time, until the queue is empty.
     async fn carry(&self) {
         while let Some(mut taken) = self.inner.coalescer.take(Instant::now()) {
             let deadlines = || taken.iter().map(|waiting| waiting.deadline);

@@ -169,7 +169,7 @@ impl Gateway {
         self.deliver_alone(action, Some(nonce)).await
     }
 
-    /// What a node says of itself: signed with its own key, offered until applied.
+    /// Signs an action with the node's own key and offers it until it is applied.
     pub(crate) async fn act_as_node(&self, action: Action) -> Result<Receipt, RequestError> {
         // It takes none of the clients' places: each of the node's few tasks has one request at a time.
         self.check_member()?;

@@ -96,7 +96,7 @@ pub struct Gateway {
     inner: Arc<Inner>,
 }
 
-/// What a gateway is made of.
+/// The gateway's shared state.
 pub(crate) struct Inner {
     pub(crate) replica: Replica,
     pub(crate) ledger: Arc<RwLock<Ledger>>,
@@ -130,7 +130,7 @@ pub(crate) struct Inner {
     pub(crate) offers: mpsc::Sender<Offer>,
     pub(crate) readers: mpsc::Sender<read_barrier::Reader>,
     pub(crate) entropy: Arc<dyn Entropy>,
-    /// Asked only for what it counts.
+    /// Used only for its I/O counters.
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) alarms: Alarms,
     pub(crate) notices: Notices,
@@ -143,7 +143,7 @@ pub(crate) struct Inner {
     pub(crate) ready_at: watch::Sender<Option<u64>>,
     /// Admin commands that this process has received.
     pub(crate) seen_commands: SeenCommands,
-    /// How long a client waits.
+    /// The request timeout.
     pub(crate) patience: Duration,
 }
 
@@ -177,7 +177,7 @@ impl Gateway {
         &self.inner.peers.prober
     }
 
-    /// A place among the requests under way, and when the client's patience ends.
+    /// Reserves a request slot and computes the request's deadlines.
     fn begin(&self) -> Result<(Slot, Deadlines), RequestError> {
         self.check_member()?;
         let place = self.inner.waiters.place().ok_or(RequestError::Busy {

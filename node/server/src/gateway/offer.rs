@@ -8,13 +8,13 @@ use crate::backend::ChangeRefusal;
 /// Signed, canonically encoded items to propose. The caller has checked that they decode.
 #[derive(Debug)]
 pub(crate) struct Offer {
-    /// Of `ledger::Envelope`s.
+    /// Encoded `ledger::Envelope`s.
     pub(crate) envelopes: Vec<Bytes>,
-    /// Of `ledger::log::block::Attestation`s.
+    /// Encoded `ledger::log::block::Attestation`s.
     pub(crate) attestations: Vec<Bytes>,
     /// It came from another node. It is never forwarded again, or two nodes that take each other for the leader would loop.
     pub(crate) forwarded: bool,
-    /// What became of it.
+    /// Reports the result of proposing.
     pub(crate) answer: oneshot::Sender<Result<(), NotProposed>>,
 }
 

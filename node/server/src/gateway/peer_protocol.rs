@@ -65,13 +65,13 @@ pub(crate) struct Progress {
 /// The answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Response {
-    /// Committed, and applied on the leader, but for what it would not let in.
+    /// Committed and applied on the leader, except for items that it did not admit.
     Proposed,
     /// The read point.
     ReadPoint(u64),
     /// Certainly not proposed: ask someone else.
     NotLeader,
-    /// Certainly not proposed: too much is under way, or this node would not let any of it in as things stand here.
+    /// Not proposed: the node is overloaded, or would currently admit none of the items.
     Busy,
     /// Certainly not proposed: more bytes than an entry may have.
     TooLarge,

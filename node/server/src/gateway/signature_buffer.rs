@@ -22,9 +22,9 @@ const PATIENCE: Duration = Duration::from_millis(50);
 pub(super) struct Signatures {
     /// With the newest block that each is about.
     offers: Vec<(u64, Offer)>,
-    /// Who has signed the block of which entry.
+    /// The signing nodes, by block index.
     signers: BTreeMap<u64, BTreeSet<NodeId>>,
-    /// When the oldest came.
+    /// The arrival time of the oldest buffered signature.
     since: Option<Instant>,
 }
 
@@ -44,13 +44,13 @@ impl Signatures {
         self.offers.is_empty()
     }
 
-    /// When they go, whoever else has signed by then.
+    /// The deadline for proposing the buffered signatures.
     pub(super) fn wait_until(&self) -> Instant {
         self.since.unwrap_or_else(Instant::now) + PATIENCE
     }
 
-    /// On the leader: who need wait no longer, since all that he signed is certified; and what goes into the log now, because
-    /// it certifies something or has waited long enough.
+    /// On the leader: returns the waiters whose blocks are already certified, and the offers to propose now because they complete
+    /// a certificate or have waited long enough.
     pub(super) fn sort_out(&mut self, ledger: &Ledger) -> (Answers, Option<Vec<Offer>>) {
         let certified = ledger.certified();
         let needless = self
@@ -163,7 +163,7 @@ mod tests {
         }
     }
 
-    /// How many need wait no longer, and how many go.
+    /// The numbers of released waiters and of offers to propose.
     fn sort_out(signatures: &mut Signatures, ledger: &Ledger) -> (usize, usize) {
         let (needless, due) = signatures.sort_out(ledger);
         (needless.len(), due.map_or(0, |due| due.len()))

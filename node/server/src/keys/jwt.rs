@@ -25,9 +25,9 @@ pub const MAX_TOKEN: usize = 8 << 10;
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Claims {
-    /// Of which asset.
+    /// The sealed asset.
     pub asset_id: String,
-    /// In which epoch.
+    /// The sealed epoch.
     pub epoch: u64,
     /// The upstream with which it was balanced.
     pub upstream: String,
@@ -45,7 +45,7 @@ pub struct Claims {
     pub digest: String,
     /// The log index of its block.
     pub block: u64,
-    /// Whose seal; also the audience.
+    /// The cluster's id, which is also the audience.
     pub cluster: String,
     /// When the token was issued, by the ledger's time, in seconds since 1970.
     pub iat: u64,
@@ -71,7 +71,7 @@ pub fn issue(claims: &Claims, key: &PublicKey, sign: impl FnOnce(&[u8]) -> Signa
 /// A token taken apart.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Token {
-    /// What it says.
+    /// The token's claims.
     pub payload: Value,
     /// Its key's thumbprint, if the header is one of ours.
     pub kid: Option<String>,

@@ -56,8 +56,8 @@ impl SignedRange {
         }
     }
 
-    /// With the next header that was verified. Behind a gap (a snapshot was installed) it begins anew: what lies in it
-    /// this node never computed.
+    /// Extends the range by the next verified header. After a gap (an installed snapshot) a new range starts, since this node
+    /// never computed the skipped blocks.
     pub(crate) fn and(before: Option<SignedRange>, header: &Header) -> SignedRange {
         let next = SignedRange {
             first: header.index,

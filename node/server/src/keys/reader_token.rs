@@ -45,7 +45,7 @@ pub enum TokenError {
     /// It was made for another cluster.
     #[error("the token is for another cluster")]
     ForeignCluster,
-    /// Its time is over.
+    /// The token has expired.
     #[error("the token has expired; make a new one with `gridseal token`")]
     Expired,
     /// It would be valid for too long.

@@ -21,7 +21,7 @@ pub use crate::compat::admin_command_names::*;
 pub const TYP_ORDER: &str = "gridseal-order+jws";
 /// Longest order that is looked at, in bytes.
 const MAX_ORDER: usize = 2 << 10;
-/// How far ahead an order's end may lie, in milliseconds.
+/// The maximum remaining lifetime of a command, in milliseconds.
 pub const LIFETIME_MS: u64 = 60_000;
 
 /// What the node should do.
@@ -45,14 +45,14 @@ pub struct AdminCommand {
     pub cluster: ClusterId,
     pub node: NodeId,
     pub order: AdminTask,
-    /// Until when, by the ledger's time.
+    /// The expiry, in ledger time.
     pub not_after: Timestamp,
-    /// Tells it from others: any text of the admin's.
+    /// Any text that makes the command unique.
     pub nonce: String,
 }
 
 impl AdminCommand {
-    /// Tells it from all others.
+    /// The digest that identifies the command.
     pub fn digest(&self) -> Digest {
         // Plain data always has a JSON form.
         ledger::crypto::digest::digest("order", &serde_json::to_vec(self).unwrap_or_default())
@@ -71,7 +71,7 @@ pub enum AdminOutcome {
 /// Why a command was not executed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdminError {
-    /// It was given before.
+    /// The command was already received.
     #[error("this admin command was already received")]
     Repeated,
     /// Leadership is not this node's to hand over.
@@ -80,10 +80,10 @@ pub enum AdminError {
         /// Who leads, if that is known.
         leader: Option<NodeId>,
     },
-    /// It can't be done as told.
+    /// The command can't be carried out.
     #[error("{0}")]
     Impossible(String),
-    /// It may or may not be done: the status tells.
+    /// The outcome is unknown; check the status.
     #[error("the outcome is unknown: {0}")]
     Unknown(String),
     /// The node shuts down.

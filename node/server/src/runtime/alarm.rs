@@ -45,7 +45,7 @@ impl Alarms {
         }
     }
 
-    /// Raises one.
+    /// Raises an alarm.
     pub fn raise(&self, index: u64, message: impl Into<String>) {
         let message = message.into();
         {

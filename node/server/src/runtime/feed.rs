@@ -18,7 +18,7 @@ const REQUESTS: u64 = 8;
 
 /// What the state machine sends to the actors, in log order.
 pub(crate) enum ApplyEvent {
-    /// An entry as it stands in the log, and what the ledger made of it.
+    /// A log entry and the result of applying it.
     Applied {
         entry: Arc<Entry>,
         applied: Arc<Applied>,
@@ -29,7 +29,7 @@ pub(crate) enum ApplyEvent {
     Restored(RestorePoint),
     /// An epoch left memory for the archive, after the entry at `index`.
     Evicted { index: u64, epoch: Epoch },
-    /// An epoch came back from the archive, after the entry at `index`: what recreates the memory of it.
+    /// An epoch was loaded from the archive after the entry at `index`, and must be rebuilt in the shadow ledger.
     Loaded {
         index: u64,
         epoch: Epoch,
@@ -49,7 +49,7 @@ pub(crate) struct RestorePoint {
     pub(crate) index: u64,
     /// The digest of the newest block's header; zeros if there is none.
     pub(crate) head: Digest,
-    /// What recreates the memory.
+    /// The state from which the shadow ledger is rebuilt.
     pub(crate) export: Export,
 }
 
@@ -66,7 +66,7 @@ impl ApplyEvent {
 }
 
 impl RestorePoint {
-    /// As a ledger stands.
+    /// Captures the ledger's current state.
     pub(crate) fn of(ledger: &Ledger) -> Self {
         RestorePoint {
             index: ledger.applied().unwrap_or(0),
@@ -76,14 +76,14 @@ impl RestorePoint {
     }
 }
 
-/// How much waits for the actors, and a wait until it is less.
+/// Tracks the work queued for the actors, for backpressure.
 #[derive(Debug)]
 pub(crate) struct Backlog {
     /// Bytes of entries that may wait.
     most: u64,
     messages: AtomicU64,
     bytes: AtomicU64,
-    /// Nobody works it off any more.
+    /// Whether the consumer has stopped.
     over: AtomicBool,
     less: Notify,
     /// The actors wait while this is true.
@@ -91,8 +91,8 @@ pub(crate) struct Backlog {
 }
 
 impl Backlog {
-    /// One for requests of at most so many bytes. Somebody must work it off before anything waits for room: a start applies what the log
-    /// has, which may be much more than fits, before it does anything else.
+    /// A backlog sized for requests of up to `body_bytes`. Start its consumer first: replaying the log at startup may exceed its
+    /// capacity.
     pub(crate) fn new(body_bytes: usize) -> Arc<Self> {
         Arc::new(Backlog {
             most: MOST.min(REQUESTS.saturating_mul(body_bytes as u64)),
@@ -110,7 +110,7 @@ impl Backlog {
         self.bytes.fetch_add(bytes, Ordering::Release);
     }
 
-    /// It was worked off.
+    /// Records that a message was processed.
     pub(crate) fn done(&self, bytes: u64) {
         self.messages.fetch_sub(1, Ordering::Relaxed);
         self.bytes.fetch_sub(bytes, Ordering::Release);

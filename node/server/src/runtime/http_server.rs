@@ -21,8 +21,8 @@ use tokio::time::{Sleep, sleep};
 use super::https;
 use crate::keys::https::HttpsIdentity;
 
-/// Connections at once; the next one waits in the backlog until one ends, without a word. As many as requests may
-/// wait by default: a thousand clients of one node leave room for those who ask how it is.
+/// The maximum number of open connections; further ones wait in the listen backlog. Equal to the default limit of waiting
+/// requests.
 const CONNECTIONS: usize = 4096;
 
 /// How long a client may take to send a request's head or a stream's next request. Longer than clients usually keep idle connections.
@@ -91,7 +91,7 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
 #[derive(Clone, Debug)]
 pub(crate) struct ClientAddr(pub(crate) Arc<str>);
 
-/// Where clients come in.
+/// The listener for client connections.
 pub(crate) struct HttpListener {
     inner: Box<dyn raft::Listener>,
     places: Arc<Semaphore>,
@@ -137,7 +137,7 @@ impl HttpListener {
     }
 }
 
-/// A connection that gives its place back when it ends, and ends if nobody takes what it writes.
+/// A connection that releases its slot when it closes, and fails if the client stops reading.
 pub(crate) struct Connection {
     stream: BoxStream,
     from: ClientAddr,

@@ -34,14 +34,14 @@ pub struct LedgerStatus {
     pub newest: Option<BlockSummary>,
     /// The number of the rules in force.
     pub rules: u32,
-    /// The voters that haven't said that they know the newest rules.
+    /// The voters that have not announced support for the newest rules.
     pub unaware: Vec<NodeId>,
 }
 
 /// A block's header and signature count.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BlockSummary {
-    /// What is signed.
+    /// The signed header.
     pub header: Header,
     /// The header's digest.
     pub digest: Digest,
@@ -52,7 +52,7 @@ pub struct BlockSummary {
 }
 
 impl LedgerStatus {
-    /// As a ledger stands.
+    /// Captures the ledger's current status.
     pub fn of(ledger: &Ledger) -> LedgerStatus {
         LedgerStatus {
             cluster: ledger.cluster(),
@@ -68,7 +68,7 @@ impl LedgerStatus {
 }
 
 impl BlockSummary {
-    /// Of a block.
+    /// Summarises a block.
     pub fn of(block: &Block) -> BlockSummary {
         BlockSummary {
             header: block.header.clone(),

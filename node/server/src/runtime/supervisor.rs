@@ -163,7 +163,7 @@ mod tests {
         Supervisor::new(alarms, StatusCell::new(), Arc::default())
     }
 
-    /// What it says once it says something.
+    /// Waits for an alarm and returns its message.
     async fn alarm(supervisor: &Supervisor) -> String {
         let mut raised = supervisor.alarms.watch();
         let raised = tokio::time::timeout(2 * SHUTDOWN_GRACE, raised.wait_for(|raised| *raised)).await;

@@ -33,7 +33,7 @@ pub enum StartError {
     /// The group could not be formed.
     #[error("can't form the group: {0}")]
     Form(raft::ChangeError),
-    /// What was signed can't be read.
+    /// The record of signed headers can't be read.
     #[error("can't read the last-signed record: {0}")]
     Record(io::Error),
     /// The node has run before, with another disk.
@@ -60,7 +60,7 @@ pub enum StartError {
     Listen {
         /// The address.
         addr: String,
-        /// What the network said.
+        /// The underlying error.
         source: io::Error,
     },
 }

@@ -51,12 +51,12 @@ use crate::runtime::supervisor::Supervisor;
 use crate::state_machine::Machine;
 use crate::{actors, api};
 
-/// Offers that wait for the batcher; beyond, whoever offers waits.
+/// The capacity of the batcher's queue; senders wait when it is full.
 const OFFERS: usize = 4096;
-/// How long a node that is to stop still answers.
+/// The grace period for open requests at shutdown.
 const LAST_ANSWERS: Duration = Duration::from_secs(2);
 
-/// What one node is told.
+/// A node's configuration.
 #[derive(Clone, Debug)]
 pub struct NodeConfig {
     /// Its id.
@@ -69,9 +69,9 @@ pub struct NodeConfig {
     pub node_key: SigningKey,
     /// Signs what this node proposes by itself, and in a development cluster unsigned requests.
     pub gateway_key: Option<SigningKey>,
-    /// Whoever doesn't know it is no peer.
+    /// The shared secret that authenticates peers.
     pub peers_secret: raft::Secret,
-    /// For demonstrations: in what this node is wrong.
+    /// For demonstrations: how this node misbehaves.
     pub falsify: Option<ByzantineConfig>,
 }
 
@@ -544,7 +544,7 @@ async fn finish(
 }
 
 impl Node {
-    /// What its HTTP edge asks, for whoever runs it in the same process.
+    /// The gateway behind the HTTP API, for in-process callers.
     pub fn gateway(&self) -> &Gateway {
         &self.gateway
     }
@@ -615,7 +615,7 @@ fn is_founder(id: NodeId, genesis: &Genesis, lineage: &Lineage) -> bool {
     lineage.0.is_empty() && genesis.nodes.iter().any(|(founder, _)| *founder == id)
 }
 
-/// Where the founders are. The cluster file has the last word on that: who has moved changes it there, on every node.
+/// The founders' peer addresses. The cluster file takes precedence, so a move must be entered there on every node.
 fn founders(cluster: &Cluster, genesis: &Genesis) -> BTreeMap<u64, PeerAddr> {
     let ids: BTreeSet<NodeId> = genesis.nodes.iter().map(|(id, _)| *id).collect();
     let founders = cluster.nodes.iter().filter(|member| ids.contains(&member.id));

@@ -30,11 +30,11 @@ pub(crate) struct Line {
     pub(crate) subject: Subject,
 }
 
-/// What a statement adds to a line, less than nothing where it takes back.
+/// A statement's effect on a line; negative for a reversal.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Change {
     pub(crate) line: Line,
-    /// Whose line it is.
+    /// The asset that owns the line.
     pub(crate) by: AssetNum,
     pub(crate) mix: EnergyCo2,
 }
@@ -57,13 +57,13 @@ pub(crate) struct Lines {
     places: BTreeMap<Line, usize>,
 }
 
-/// So many lines are looked through.
+/// The maximum number of lines that are searched linearly.
 const FEW: usize = 16;
 
 /// Bookings of contracts: the contract's age and the energy.
 pub(crate) type Traded = SmallVec<[(u32, i128); 1]>;
 
-/// What came past the watermark.
+/// The totals after the watermark.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Open {
     /// What others moved in, less what they moved out.

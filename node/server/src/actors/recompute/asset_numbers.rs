@@ -5,7 +5,7 @@ use ledger::{AssetId, ROOT};
 
 /// The number of a name.
 pub(crate) type AssetNum = u32;
-/// The root's.
+/// The root's asset number.
 pub(crate) const ROOT_NUM: AssetNum = 0;
 
 /// Names by number, and numbers by name.

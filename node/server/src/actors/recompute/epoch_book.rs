@@ -48,7 +48,7 @@ struct Journal {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OpenPart(SmallList<Tally>);
 
-/// What is kept up to date of a long open part, so that recomputing its seal costs what came last.
+/// Running totals of a long open part, so that recomputing its seal only processes the newest statements.
 #[derive(Clone, Debug, Default)]
 struct Tally {
     balance: Balance,

@@ -82,7 +82,7 @@ pub(super) fn event_count(action: &Action) -> usize {
     }
 }
 
-/// Whether an event tells of something that was agreed, and not of what the ledger computed.
+/// Whether an event records agreed terms rather than a computed result.
 fn is_agreed(event: &Event) -> bool {
     matches!(
         event,
@@ -325,7 +325,7 @@ mod tests {
         (entry, applied)
     }
 
-    /// The same told otherwise.
+    /// Altered versions of an event.
     fn altered(event: &Event) -> Vec<Event> {
         match event {
             Event::RuleSet { asset, .. } => vec![Event::RuleSet {

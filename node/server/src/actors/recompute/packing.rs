@@ -11,7 +11,7 @@ use super::asset_numbers::AssetNum;
 use super::epoch_book::{EpochBook, Hashes, SealedPart};
 use super::rules_version::Rules;
 
-/// About what an asset with a meter and a contract takes.
+/// The approximate bytes of an asset with a meter and a contract.
 const RECORD_BYTES: usize = 224;
 
 /// Energy and CO2.

@@ -29,7 +29,7 @@ impl Rules {
         }
     }
 
-    /// Whom an asset draws from, and whom it delivers to.
+    /// An asset's upstreams: for a deficit, then for a surplus.
     pub(crate) fn upstreams(self, Links { from, to }: Links) -> [AssetNum; 2] {
         let [from, to] = match self {
             Rules::One => [from, to],
@@ -38,7 +38,7 @@ impl Rules {
         [from.unwrap_or(ROOT_NUM), to.unwrap_or(ROOT_NUM)]
     }
 
-    /// On which side a meter stands when it reports this, and who stands on the other.
+    /// The meter's side for a measured value, and the asset on the other side.
     pub(crate) fn side(self, links: Links, consumption: i64) -> (MeterSide, AssetNum) {
         let fed = links.to.is_some() == (consumption >= 0);
         match self {

@@ -123,7 +123,7 @@ fn nowhere(batch: &RosterBatch, place: u32) -> String {
     )
 }
 
-/// What the settlements of a batch have together, in watt-hours, whichever way they flow, and in grams.
+/// A batch's totals: absolute energy in watt-hours, and CO2 in grams.
 fn sums_of(batch: &RosterBatch) -> (i128, i128) {
     batch.rows.iter().fold((0, 0), |(energy, co2), row| {
         let (more, co2eq) = (row.consumption.unsigned_abs(), row.co2eq);

@@ -82,7 +82,7 @@ impl ShadowLedger {
         }
     }
 
-    /// Takes down what recreates the memory from a snapshot, or that of one epoch from the archive.
+    /// Applies an event that rebuilds the state from a snapshot, or one epoch from the archive.
     ///
     /// # Errors
     /// It contradicts what is known.
@@ -300,7 +300,7 @@ impl ShadowLedger {
     }
 }
 
-/// Who delivers and who receives, where the meter stands on this side.
+/// The delivering and the receiving asset, given the meter's side.
 pub(super) fn sides(side: MeterSide, meter: AssetNum, other: AssetNum) -> [AssetNum; 2] {
     match side {
         MeterSide::From => [meter, other],

@@ -20,7 +20,7 @@ pub(crate) type Ages = SmallVec<[u32; 4]>;
 pub(crate) struct Terms {
     /// By asset.
     links: Vec<Links>,
-    /// Of those whose rule isn't the same in all epochs.
+    /// The upstreams of assets whose rule varies by epoch.
     dated: BTreeMap<AssetNum, ByEpoch<Links>>,
     audits: BTreeMap<AssetNum, AuditRule>,
     /// By age, the oldest first.
@@ -83,7 +83,7 @@ pub(crate) struct ContractState {
     pub(crate) owner: AssetNum,
     pub(crate) partner: AssetNum,
     status: ByEpoch<Status>,
-    /// From here on it is cancelled.
+    /// The first epoch in which the contract is cancelled.
     end: Option<Epoch>,
     priority: ByEpoch<i64>,
 }

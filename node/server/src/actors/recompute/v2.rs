@@ -117,7 +117,7 @@ impl ShadowLedger {
         }
     }
 
-    /// What contracts and counters lack when a whole epoch is sealed, owner by owner, whose oldest contract is the oldest first.
+    /// The outstanding contract and counter statements when a whole epoch is sealed, by owner in order of their oldest contract.
     pub(super) fn trades(
         &mut self,
         cursor: &mut EntryCursor<'_>,

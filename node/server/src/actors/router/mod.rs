@@ -20,7 +20,7 @@ use super::balancing::{Balancing, Work};
 use super::hasher::{Gone, Team};
 use crate::runtime::feed::{ApplyEvent, Backlog, RestorePoint};
 
-/// So many of an export's events are made and handed out before the next: some megabytes.
+/// The events per chunk of an export; a few megabytes.
 const RESTORED_AT_ONCE: usize = 8192;
 
 /// Deaths of the actor that are made good.
@@ -114,7 +114,7 @@ impl Router {
         self.restore(origin.index, &origin.export).await
     }
 
-    /// Gives the memory what an export tells, a little at a time.
+    /// Sends an export to the shadow ledger in chunks.
     async fn restore(&mut self, index: u64, export: &Export) -> Result<(), Gone> {
         let mut events = export.events();
         loop {
@@ -126,7 +126,7 @@ impl Router {
         }
     }
 
-    /// Whether the memory began with a later entry, and so knows what is told of this one.
+    /// Whether the shadow ledger was restored from a state that already includes this entry.
     fn is_known(&self, index: u64) -> bool {
         self.known.is_some_and(|known| index < known)
     }
@@ -139,7 +139,7 @@ impl Router {
         }
     }
 
-    /// Gives the memory an epoch back. One that began anew after the same entry may know it already, so it forgets it first.
+    /// Reloads an epoch into the shadow ledger. It is dropped first, because a restart may already have loaded it.
     async fn loaded(&mut self, index: u64, epoch: Epoch, export: &Export) -> Result<(), Gone> {
         if self.is_known(index) {
             return Ok(());

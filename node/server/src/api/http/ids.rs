@@ -22,7 +22,7 @@ pub(crate) enum Kind {
 }
 
 impl Kind {
-    /// Of what a parameter has ids, if it has any.
+    /// The kind of id that a parameter holds, if any.
     fn of(parameter: &str) -> Option<Kind> {
         match parameter {
             "assetId" | "partnerId" | "meterId" | "under" | "balancerule" | "scope" => Some(Kind::Asset),

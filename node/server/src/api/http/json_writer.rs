@@ -75,13 +75,13 @@ impl JsonWriter {
         self.text.push(bracket);
     }
 
-    /// Writes an item of a list, or what belongs to a name.
+    /// Writes an array element or a member's value.
     pub(crate) fn item(&mut self, value: &impl Serialize) {
         self.separate();
         self.put(value);
     }
 
-    /// Writes a name; what belongs to it comes next.
+    /// Writes a member's name; its value must follow.
     pub(crate) fn name(&mut self, name: &str) {
         self.separate();
         self.put(&name);

@@ -13,9 +13,9 @@ use crate::backend::RequestError;
 
 /// Bytes are counted in these.
 const UNIT: usize = 1 << 10;
-/// What takes less isn't counted.
+/// Reservations below this many bytes aren't counted.
 const SMALL: usize = 64 << 10;
-/// How long a request waits: clients give up later, and are told when to come again.
+/// The maximum wait for memory. Shorter than clients' timeouts, so that they learn when to retry.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Debug)]

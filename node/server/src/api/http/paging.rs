@@ -50,7 +50,7 @@ impl Page {
         })
     }
 
-    /// Which of so many these are.
+    /// The page's range within a list of `len` items.
     pub(crate) fn of(self, len: usize) -> Range<usize> {
         let begin = self.offset.min(len);
         begin..self.offset.saturating_add(self.limit).min(len)

@@ -94,7 +94,7 @@ impl Params {
         self.declared.iter().find(|param| param.name == name)
     }
 
-    /// What helps with a value that isn't taken, beside what is expected.
+    /// An additional hint for a rejected value.
     fn help(&self, name: &str, value: &Json) -> String {
         match self.declared(name) {
             Some(param) if [schema::EPOCH, schema::DATED].contains(&param.schema) => {

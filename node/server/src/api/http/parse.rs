@@ -45,7 +45,7 @@ impl ParseError {
         }
     }
 
-    /// The same, and what else helps.
+    /// Appends a hint to the error.
     pub(crate) fn and(self, help: &str) -> ParseError {
         match self {
             ParseError::Expected(what) => ParseError::Expected(what + help),
@@ -242,7 +242,7 @@ pub(crate) fn money(json: &Json) -> Result<MicroCurrency, ParseError> {
     MicroCurrency::new(rounded(-MAX_FIGURE, MAX_FIGURE)(json)?).or_else(expected)
 }
 
-/// How many, at most; more is clamped, not refused.
+/// Parses a page size, clamping it to `limit`.
 pub(crate) fn page(limit: usize) -> impl Fn(&Json) -> Result<usize, ParseError> {
     move |json| {
         // Many languages write large numbers as `1e+21`. What is that large is whole, and nearly is near enough.

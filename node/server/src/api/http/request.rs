@@ -340,7 +340,7 @@ pub(crate) fn half(digest: &ledger::Digest) -> Nonce {
     nonce
 }
 
-/// Whether a form is none: curl says of any body that it is one.
+/// Whether a body declared as a form looks like JSON. curl declares every body as a form by default.
 fn looks_like_json(body: &[u8]) -> bool {
     matches!(body.trim_ascii_start().first(), Some(b'{' | b'['))
 }

@@ -58,17 +58,17 @@ pub(crate) enum ReadScope {
     KnownKey,
     /// A known key, and the handler shows only what [`super::ApiRequest::reader`] may read.
     Filtered,
-    /// Whoever may read the asset in the parameter `assetId`.
+    /// Keys that may read the asset in the parameter `assetId`.
     Asset,
     /// As `Asset` if that parameter is given, else as `All`.
     AssetOrAll,
-    /// Whoever may read or meters the asset in this parameter. The handler shows the role `metering` no trades.
+    /// Keys that may read or meter the asset in this parameter. The handler hides trades from the role `metering`.
     Meter(&'static str),
-    /// Whoever may read a side of the contract in the parameter `contractId`.
+    /// Keys that may read a side of the contract in the parameter `contractId`.
     Contract,
-    /// Whoever may read `*`.
+    /// Keys that may read `*`.
     All,
-    /// Whoever has this role on `*`.
+    /// Keys with this role on `*`.
     Role(Role),
 }
 

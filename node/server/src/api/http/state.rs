@@ -20,9 +20,9 @@ use crate::metrics::Metrics;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
     pub(crate) body_bytes: usize,
-    /// Most settlements.
+    /// The maximum number of settlements in a batch.
     pub(crate) batch: usize,
-    /// How long an epoch lasts. No limit, but what those of new settlements follow from.
+    /// The epoch length in milliseconds, from which the valid epochs of new settlements follow.
     pub(crate) epoch_ms: i64,
 }
 

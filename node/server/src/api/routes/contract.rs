@@ -92,7 +92,7 @@ const PROPOSE: &[Param] = &{
     );
     all
 };
-/// Of `status` in [`ADD`].
+/// The position of `status` in [`ADD`].
 const STATUS_PLACE: usize = 5;
 
 const ADD_REFUSALS: &[&str] = &[
@@ -365,7 +365,7 @@ fn note(made: &Contract, partners: Listing<Record>) -> Option<String> {
     (!notes.is_empty()).then(|| notes.join(". "))
 }
 
-/// How the quantity is found, and which share is whose.
+/// Parses the delivery mode and share.
 fn delivery(params: &Params) -> Result<Delivery, ApiError> {
     let delivery = params.optional("delivery", word(DELIVERIES, Delivery::as_str))?;
     let share = params.optional("share", parse::share)?;

@@ -220,7 +220,7 @@ struct EventWriter {
     last_event: usize,
     /// When something was last handed on.
     written: Instant,
-    /// The first and the last epoch that changed and weren't told of.
+    /// The first and last epoch with unreported changes.
     changed: Option<(Epoch, Epoch)>,
     epochs_sent: Instant,
 }

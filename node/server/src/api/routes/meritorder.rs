@@ -60,7 +60,7 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     }))
 }
 
-/// EAF's clients send whole contracts; what counts is which.
+/// Reads a contract's id. EAF's clients send whole contracts.
 fn named(json: &Json) -> Result<ContractId, ParseError> {
     const WHAT: &str = "a contract id, or a contract with its `contractId`";
     match json {

@@ -68,7 +68,7 @@ fn wants_stream(headers: &HeaderMap) -> bool {
     filter.is_some_and(|filter| filter.trim().eq_ignore_ascii_case(PROTOCOL))
 }
 
-/// What became of one request: its number, its bytes, and the response.
+/// A completed request: its number, its size in bytes and the response.
 type Completed = (u64, usize, StreamResponse);
 
 struct Connection<S> {
@@ -80,7 +80,7 @@ struct Connection<S> {
     open_bytes: usize,
     /// No request follows: the client has closed its side, or sent what is no frame.
     last: bool,
-    /// Bytes that came and went since the silence began anew.
+    /// Bytes transferred since the idle timer was reset.
     moved: usize,
     /// Over when no request has been open for too long.
     silence: Pin<Box<Sleep>>,

@@ -206,7 +206,7 @@ pub(crate) enum AnyWritten<'a> {
 pub(crate) enum Submitted {
     /// One, of this epoch: its statements are shown.
     Single(Epoch),
-    /// So many; of totals also in which epochs.
+    /// The number of settlements and, for totals, their epochs.
     Many(usize, BTreeSet<Epoch>),
 }
 
@@ -396,7 +396,7 @@ fn changed_from(outcome: &Outcome) -> Option<Epoch> {
     }
 }
 
-/// The ledger, to show what was just done. If it can't be shown, nothing must say that it was not done.
+/// The ledger, for rendering a completed write. An error here must not suggest that the write failed.
 async fn ledger_at(backend: &dyn Backend, epoch: Epoch) -> Result<RwLockReadGuard<'_, Ledger>, ApiError> {
     let visible = request::ledger_at(backend, epoch).await;
     visible.map_err(|_| ApiError::Request(RequestError::Unknown))

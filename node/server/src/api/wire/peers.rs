@@ -22,7 +22,7 @@ use super::records::Sum;
 use crate::api::http::ApiError;
 use crate::api::http::json_writer::JsonWriter;
 
-/// Pairs of peers that are told apart.
+/// The maximum number of peer pairs that are broken down.
 const MOST_PAIRS: usize = 10_000;
 
 #[derive(Serialize, JsonSchema)]
@@ -101,7 +101,7 @@ fn peer_of<'a>(energy: i128, those: &'a BTreeMap<AssetId, i128>, weights: &[i128
     }
 }
 
-/// Splits `total` in proportion to the weights, exactly. Nothing to weigh by: nobody gets anything.
+/// Splits `total` exactly in proportion to the weights. Without any weight, nothing is distributed.
 pub(crate) fn shares(total: i128, weights: &[i128]) -> Vec<i128> {
     let sum: i128 = weights.iter().sum();
     if sum <= 0 {

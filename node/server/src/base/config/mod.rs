@@ -22,7 +22,7 @@ use serde::Deserialize;
 /// The text of the cluster file that ships with the product.
 pub const SHIPPED: &str = include_str!("../../../cluster.toml");
 
-/// What messages call it.
+/// The built-in configuration's name in messages.
 const BUILT_IN: &str = "built-in cluster.toml";
 
 /// A validated cluster file.
@@ -36,15 +36,15 @@ pub struct Cluster {
     pub development: bool,
     /// The nodes, by ascending id; ids and addresses are unique, and there is at least one node.
     pub nodes: Vec<Member>,
-    /// How patient the nodes are.
+    /// Timeouts and intervals.
     pub timing: Timing,
     /// The replicated log.
     pub log: Log,
-    /// What one request, and all of them, may ask for.
+    /// Request limits.
     pub limits: Limits,
     /// Sealing by the scheduler.
     pub seal: Sealing,
-    /// What leaves memory.
+    /// When epochs move to the archive.
     pub archive: Archiving,
 }
 
@@ -57,15 +57,15 @@ pub struct Member {
     pub api: String,
     /// `host:port` where the other nodes reach it.
     pub peer: String,
-    /// `host:port` where it listens for HTTP; `api` unless said otherwise.
+    /// The HTTP listen address, as `host:port`. Defaults to `api`.
     pub bind_api: String,
-    /// `host:port` where it listens for peers; `peer` unless said otherwise.
+    /// The peer listen address, as `host:port`. Defaults to `peer`.
     pub bind_peer: String,
     /// Whether it is a founder, named in the genesis. Others joined later.
     pub genesis: bool,
 }
 
-/// How patient the nodes are, milliseconds.
+/// Timeouts and intervals, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Timing {
@@ -73,7 +73,7 @@ pub struct Timing {
     pub heartbeat_ms: u64,
     /// Least time without a heartbeat after which a follower stands for election.
     pub election_min_ms: u64,
-    /// The most.
+    /// The maximum election timeout.
     pub election_max_ms: u64,
     /// How long a request waits for its outcome before the answer is "unknown" (504).
     pub request_ms: u64,
@@ -97,7 +97,7 @@ pub struct Log {
     pub batch_bytes: usize,
 }
 
-/// What one request, and all of them together, may ask for.
+/// Limits per request and across all requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Limits {
@@ -107,7 +107,7 @@ pub struct Limits {
     pub batch: usize,
     /// Most requests waiting for their outcome on one node.
     pub pending: usize,
-    /// Memory that all requests under way may take together, bytes.
+    /// The memory budget of all requests in flight, in bytes.
     pub memory_bytes: usize,
 }
 
@@ -158,7 +158,7 @@ fn read_text(path: &Path) -> Result<String, ConfigError> {
     })
 }
 
-/// What leaves memory.
+/// When epochs move from memory to the archive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Archiving {

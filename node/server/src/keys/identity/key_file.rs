@@ -14,7 +14,7 @@ use super::IdentityError;
 /// First word of a key file, so that no other file is taken for one.
 pub(super) const KEY_MAGIC: &str = "gridseal-ed25519-secret-v1";
 
-/// Fills a buffer with bits that nobody can guess.
+/// Fills a buffer with secure random data.
 pub type Fill<'a> = &'a mut dyn FnMut(&mut [u8]) -> io::Result<()>;
 
 /// The key in `path`, made first if there is no such file.

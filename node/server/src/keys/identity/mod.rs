@@ -45,7 +45,7 @@ pub struct Identity {
     pub node_key: SigningKey,
     /// Signs what this node seals by itself, and in a development cluster what clients send unsigned.
     pub gateway_key: Option<SigningKey>,
-    /// Whoever doesn't know it is no peer.
+    /// The shared secret that authenticates peers.
     pub peers_secret: raft::Secret,
 }
 

@@ -20,9 +20,9 @@ use crate::runtime::alarm::Alarms;
 #[doc(hidden)]
 pub use crate::compat::events_names::*;
 
-/// Memory that is kept, in bytes: nearly, for what an entry did is only estimated.
+/// The approximate memory limit for retained events, in bytes.
 const MOST: usize = 16 << 20;
-/// What an entry takes, and each of its events.
+/// The estimated bytes of an entry, and of each of its events.
 const ENTRY: usize = 512;
 const EVENT: usize = 512;
 
@@ -33,9 +33,9 @@ pub enum NodeEvent {
     Applied(Arc<Applied>),
     /// This node knows another leader, or a new term of the same.
     Leader {
-        /// Who leads, if anybody does.
+        /// The leader, if there is one.
         leader: Option<NodeId>,
-        /// In which term.
+        /// The Raft term.
         term: u64,
     },
     /// This node raised an alarm.
@@ -56,7 +56,7 @@ impl NodeEvent {
 pub enum SubscriptionItem {
     /// The next thing that happened.
     Happened(NodeEvent),
-    /// What happened since the last is not known here any more. What comes next happens after this.
+    /// Some events are no longer retained. The subscription continues after them.
     Gap,
 }
 
@@ -67,7 +67,7 @@ pub struct Events(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     buffer: Mutex<Buffer>,
-    /// How many things have happened; changes with each.
+    /// The event count, which subscribers watch.
     count: watch::Sender<u64>,
 }
 
@@ -75,7 +75,7 @@ struct Shared {
 struct Buffer {
     latest: VecDeque<NodeEvent>,
     bytes: usize,
-    /// How many have happened, those included that aren't kept.
+    /// The total number of events, including discarded ones.
     count: u64,
     /// Of entries up to this index nothing is kept.
     forgotten: u64,
@@ -110,7 +110,7 @@ impl Buffer {
 }
 
 impl Events {
-    /// Takes down what happened.
+    /// Records an event.
     pub fn put(&self, event: NodeEvent) {
         let count = {
             let mut buffer = self.0.buffer.lock();
@@ -141,7 +141,7 @@ impl Events {
         self.0.buffer.lock().rollback = after;
     }
 
-    /// The ledger was replaced by one that has applied entries up to `index`: nobody here knows what they did.
+    /// Records that the ledger was replaced by one at `index`. The skipped entries have no events here.
     pub(crate) fn skip_to(&self, index: u64, state: Digest) {
         let count = {
             let mut buffer = self.0.buffer.lock();
@@ -273,7 +273,7 @@ impl Subscription {
         self.next = u64::MAX;
     }
 
-    /// What happened next, once something has; `None` when the node ends. Safe to cancel.
+    /// Waits for the next item; `None` when the node stops. Cancel-safe.
     pub async fn next(&mut self) -> Option<SubscriptionItem> {
         loop {
             self.changed.mark_unchanged();

@@ -27,7 +27,7 @@ use crate::start::{Node, NodeConfig, start};
 #[derive(Clone, Default)]
 struct MemoryNetwork {
     listening: Arc<Mutex<BTreeMap<String, mpsc::UnboundedSender<BoxStream>>>>,
-    /// Addresses that nobody reaches.
+    /// Addresses that refuse connections.
     hidden: Arc<Mutex<BTreeSet<String>>>,
 }
 
@@ -277,7 +277,7 @@ pub(super) async fn within<T>(what: &str, future: impl Future<Output = T>) -> T 
     }
 }
 
-/// Polls what nothing tells of.
+/// Polls a condition that has no notification.
 pub(super) async fn reached(what: &str, condition: impl Fn() -> bool) {
     let polling = async {
         while !condition() {
@@ -300,7 +300,7 @@ pub(super) async fn act(node: &Node, action: Action) -> Receipt {
     receipt
 }
 
-/// What a node serves over HTTP.
+/// A node's HTTP router.
 pub(super) fn edge(node: &Node) -> axum::Router {
     crate::api::router(Arc::new(node.gateway().clone()), &Cluster::shipped())
 }
@@ -321,7 +321,7 @@ pub(super) async fn asked(edge: &axum::Router, path: &str) -> (u16, String) {
     )
 }
 
-/// A ledger that another thread holds, as it does who seals a large epoch, until this is dropped or somebody has waited for long.
+/// Holds the ledger's lock on another thread, as sealing a large epoch does, until dropped or timed out.
 pub(super) struct Held {
     over: Option<std::sync::mpsc::Sender<()>>,
     holder: Option<std::thread::JoinHandle<()>>,

@@ -250,7 +250,7 @@ impl Both {
         }
     }
 
-    /// The memory begins anew.
+    /// Rebuilds the shadow ledger.
     fn restore(&mut self) -> Result<(), String> {
         self.memory = ShadowLedger::new(self.ledger.cluster());
         let mut export = self.ledger.export();

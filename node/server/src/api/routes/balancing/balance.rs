@@ -102,9 +102,9 @@ enum AnyBalance<'a> {
 /// What an open balance calls its energy.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Energy {
-    /// What went out, less what came in.
+    /// Outflow minus inflow.
     Net,
-    /// What came from the upstream, less what went there, once it is sealed.
+    /// Energy from the upstream minus energy to it, after sealing.
     Upstream,
 }
 

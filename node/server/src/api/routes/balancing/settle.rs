@@ -135,7 +135,7 @@ fn with_autoseal(params: &Params) -> Result<Settlement, ApiError> {
     Ok(settlement)
 }
 
-/// What becomes of settlements.
+/// How settlements are booked.
 #[derive(Clone, Copy)]
 struct Mode {
     read: fn(&Params) -> Result<Settlement, ApiError>,
@@ -143,13 +143,13 @@ struct Mode {
     packed: fn(RosterBatch) -> Action,
 }
 
-/// They are added to what is there.
+/// Adds the values to the existing totals.
 const ADD: Mode = Mode {
     read: with_autoseal,
     listed: |settlements| Action::Settle { settlements },
     packed: |batch| Action::SettleRoster { batch },
 };
-/// They are what should be there.
+/// Replaces the existing totals.
 const SET: Mode = Mode {
     read: |params| settlement(params, "drawn"),
     listed: |totals| Action::SetTotals { totals },
