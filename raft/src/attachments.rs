@@ -83,7 +83,7 @@ struct Inner {
     drafts: AtomicU64,
     /// Corrupt or missing files, by name.
     damaged: Mutex<BTreeMap<String, Damage>>,
-    /// Told of each change of `damaged`.
+    /// Notified whenever `damaged` changes.
     changed: watch::Sender<()>,
     repaired: AtomicU64,
     /// Reference counts of the files in use, which may have no durable reference yet.

@@ -14,8 +14,8 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Everything that one replica must be told. [`Config::new`] fills in defaults that suit three nodes on
-/// one busy machine as well as five on a local network.
+/// A replica's settings. [`Config::new`] fills in defaults that suit three nodes on one busy machine as well as five on a local
+/// network.
 #[derive(Debug, Clone)]
 pub struct Config {
     /// This node's id within the group. An id belongs to one disk for good: a node that lost its disk

@@ -430,8 +430,8 @@ impl Replica {
         self.0.caller.call(peer, &addr.0, request, deadline).await
     }
 
-    /// Tells where members are now, in place of the addresses under which they were added. An address in [`Config::addresses`] is tried
-    /// as well. Replaces what the last call told; open connections stay.
+    /// Sets the members' current addresses, overriding those they were added with and those of the last call. An address in
+    /// [`Config::addresses`] is tried as well. Open connections are kept.
     pub fn register_addresses(&self, addresses: BTreeMap<u64, String>) {
         self.0.context.registered.set(addresses);
     }

@@ -272,7 +272,7 @@ async fn one_snapshot_by_size_is_no_reason_for_the_next() {
     assert_eq!(replica.status().snapshot, first);
 }
 
-/// A journal that has no room for more as long as it is told so.
+/// A journal whose backpressure the test controls.
 #[derive(Clone)]
 struct Full {
     journal: Journal,
