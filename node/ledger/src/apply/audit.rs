@@ -36,7 +36,7 @@ impl Ledger {
         Ok(Outcome::AuditRule { index: work.index })
     }
 
-    /// Takes down that `auditor` approves the next seal of `(asset, epoch)`.
+    /// Records that `auditor` approves the next seal of `(asset, epoch)`.
     pub(crate) fn approve(
         &mut self,
         work: &mut ApplyContext,

@@ -13,7 +13,7 @@ use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 impl Ledger {
-    /// Takes down a list of meters. Giving one again changes nothing.
+    /// Registers a list of meters. Idempotent.
     pub(crate) fn add_roster(
         &mut self,
         work: &mut ApplyContext,

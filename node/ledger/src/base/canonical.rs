@@ -91,7 +91,7 @@ impl Encoder {
         Encoder::default()
     }
 
-    /// An empty one that takes so many bytes without growing.
+    /// An empty encoder with a capacity of `bytes`.
     pub fn with_capacity(bytes: usize) -> Self {
         Encoder {
             bytes: Vec::with_capacity(bytes),

@@ -56,7 +56,7 @@ pub enum Action {
         /// The settlements, in booking order.
         settlements: Vec<Settlement>,
     },
-    /// Takes down a list of meters for batches to refer to.
+    /// Registers a list of meters for batches to refer to.
     AddRoster {
         /// In the order in which batches count them, from 0.
         meters: Arc<[AssetId]>,
@@ -171,7 +171,7 @@ pub enum Action {
     },
     /// Gives a key a role.
     Grant { grant: Grant },
-    /// Takes back exactly this grant.
+    /// Revokes exactly this grant.
     Revoke { grant: Grant },
     /// Replaces the set of admins.
     SetAdmins { admins: BTreeSet<PublicKey> },

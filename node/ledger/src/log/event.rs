@@ -77,7 +77,7 @@ pub enum Event {
         /// The epoch length in milliseconds.
         epoch_ms: u64,
     },
-    /// A roster was taken down.
+    /// A roster was registered.
     RosterAdded {
         /// Its name.
         roster: RosterId,

@@ -47,7 +47,7 @@ pub enum Outcome {
         /// The result of each `autoseal`, in order.
         autoseals: Vec<Autoseal>,
     },
-    /// A roster was taken down, or was there already.
+    /// A roster was registered, or already existed.
     Roster {
         /// The log index.
         index: u64,
@@ -71,7 +71,7 @@ pub enum Outcome {
     },
     /// An audit rule was set.
     AuditRule { index: u64 },
-    /// An approval was taken down.
+    /// An approval was recorded.
     Approved {
         index: u64,
         /// The number of valid approvals so far.
@@ -119,7 +119,7 @@ pub enum Outcome {
         meter: AssetId,
         /// The meter's last reading. Of one that changed nothing, the one before it.
         reading: Reading,
-        /// Whether it was taken down: it was newer and not lower.
+        /// Whether the reading was recorded: it was newer and not lower.
         processed: bool,
     },
     /// Rules were adopted, or a node announced the version it supports.

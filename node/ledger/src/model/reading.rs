@@ -62,7 +62,7 @@ impl Reading {
         self.time < time && self.reading <= reading
     }
 
-    /// The day and night energy up to the given reading.
+    /// The day and night energy between this reading and the given one.
     pub(crate) fn flowed(&self, time: Timestamp, reading: Wh) -> [i128; 2] {
         let flowed = reading.wide() - self.reading.wide();
         tariff::split(flowed, self.time.get(), time.get())

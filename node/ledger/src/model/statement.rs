@@ -131,7 +131,7 @@ pub struct Statement {
     pub back: bool,
 }
 
-/// Before the kind's word in the canonical bytes of a statement that takes back.
+/// The prefix of a reversal's kind in the canonical encoding.
 const BACK: &str = "back ";
 
 impl Statement {

@@ -171,7 +171,7 @@ impl Ledger {
         self.journal_page(asset, epoch, 0, usize::MAX)
     }
 
-    /// A journal with at most `limit` of its statements, from `offset` on. Whoever reads holds the ledger: no others are made.
+    /// A journal with at most `limit` statements from `offset`. Only those are built, since the reader holds the ledger's lock.
     pub fn journal_page(
         &self,
         asset: &AssetId,
@@ -240,7 +240,7 @@ impl Ledger {
         all.into_iter()
     }
 
-    /// The epochs that are in memory.
+    /// The epochs with statements that are in memory.
     pub fn resident_epochs(&self) -> impl DoubleEndedIterator<Item = Epoch> {
         self.epochs
             .iter()

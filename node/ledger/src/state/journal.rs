@@ -67,7 +67,7 @@ pub(crate) struct Tally {
     ahead: Frontier,
 }
 
-/// Long journals are hashed as they grow: with each statement that comes, so many, until all are. Short ones are hashed when they are sealed.
+/// The statements of a long journal that are hashed per append. Short journals are hashed when sealed.
 const HASHED_AT_ONCE: usize = 3;
 
 /// The sealed part of a journal.

@@ -115,7 +115,7 @@ struct Packed {
     position: u32,
     from: Handle,
     to: Handle,
-    /// The subject's number, and above it the kind's; the highest bit says that it takes back.
+    /// The subject's number in the low bits, then the kind. The highest bit marks a reversal.
     tag: u32,
 }
 

@@ -36,12 +36,12 @@ use std::sync::{Arc, Weak};
 /// Selects the epochs to evict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EvictionPolicy {
-    /// Those that are older than so many epochs. Age is counted from the newest epoch in which anything is booked, but
-    /// never from one after the ledger's now.
+    /// Epochs older than this many are evicted. Age counts from the newest epoch with a booking, or the current epoch if that is
+    /// earlier.
     pub after_epochs: u64,
-    /// And the oldest, while more than so many seals are in memory,
+    /// The oldest epochs are also evicted while more than this many seals are in memory.
     pub keep_seals: usize,
-    /// or more than so many statements of epochs with seals.
+    /// The same limit for the statements of epochs with seals.
     pub keep_statements: usize,
 }
 

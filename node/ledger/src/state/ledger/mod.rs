@@ -302,7 +302,7 @@ impl ApplyContext {
         id
     }
 
-    /// Makes room for so many changes.
+    /// Reserves capacity for `events` events.
     pub(crate) fn make_room(&mut self, events: usize) {
         self.applied.events.reserve(events);
     }
