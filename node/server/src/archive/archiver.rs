@@ -38,8 +38,8 @@ impl Archive {
         }
     }
 
-    /// Runs until something fails, for which the replica stops: without an archivist memory would have no bound. `ready_at` tells what was committed when the node
-    /// started, once that is known: until it is applied, a node has more urgent things to do.
+    /// Archives until an error occurs, which stops the replica because memory would be unbounded. `ready_at` is the commit index
+    /// at startup, once known; catching up to it takes priority.
     pub(super) async fn run(&self, ready_at: watch::Receiver<Option<u64>>) -> io::Error {
         let _guard = ArchiverGuard(self);
         loop {

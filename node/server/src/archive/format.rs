@@ -91,7 +91,7 @@ const SEALS: &str = "message seal {
     optional binary frontier;
 }";
 
-/// Names are fetched from the ledger so many at a time, so that it is never held for long.
+/// The number of names resolved per lock of the ledger, to keep each lock short.
 const NAMED: usize = 1024;
 
 /// What a statement and a seal take in their files, at most, nearly always.

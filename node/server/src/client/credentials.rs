@@ -39,7 +39,7 @@ pub(crate) trait Signer: Send + Sync {
         state: &'a mut CallState,
     ) -> BoxFuture<'a, Attempt>;
 
-    /// A reader token that is valid for so many milliseconds.
+    /// A reader token that is valid for `lifetime_ms`.
     fn token<'a>(&'a self, client: &'a Client, lifetime_ms: u64) -> BoxFuture<'a, Result<String, Error>>;
 }
 

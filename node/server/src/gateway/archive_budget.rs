@@ -27,7 +27,7 @@ pub(super) fn needed(ledger: &Ledger, action: &Action) -> Result<u32, RequestErr
     })
 }
 
-/// How many shares epochs with so many bytes need. One epoch always fits.
+/// The shares needed by epochs of the given sizes in bytes. One epoch always fits.
 ///
 /// # Errors
 /// How many of them would fit, if not all do.

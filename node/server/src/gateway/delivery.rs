@@ -27,9 +27,8 @@ const SHORTENED_MS: u64 = 120_000;
 impl Gateway {
     /// Delivers an action in an envelope of the gateway's own, and gives the action back.
     ///
-    /// What is signed here lives as long as the ledger lets it, by the ledger's time as this node knows it. If the node is
-    /// behind by more than that, or has no ledger yet, or time jumps meanwhile, the envelope
-    /// is not let in, and goes again, under the same nonce, with the time at which it was refused.
+    /// Signs and delivers an action with the longest lifetime allowed, by this node's view of the ledger's time. If the envelope
+    /// is refused as untimely, it is resent with the same nonce, based on the time of the refusal.
     pub(super) async fn deliver_own(
         &self,
         action: Action,
@@ -227,7 +226,7 @@ impl Gateway {
     }
 }
 
-/// Whether an envelope was not let in because of its time.
+/// Whether an envelope was refused because of its expiry time.
 fn is_untimely(receipt: &Receipt) -> bool {
     matches!(
         receipt.outcome.refusal(),

@@ -275,7 +275,7 @@ mod tests {
         sign_envelope(signer, genesis().cluster(), [nonce; 16], until, action)
     }
 
-    /// A ledger at time 1000, whose epochs 1 and 2 lie in files too large for one request.
+    /// A ledger at time 1000 whose archived epochs 1 and 2 are too large for one request.
     fn with_archive() -> Ledger {
         let ((key, public), mut ledger) = (key(), Ledger::new());
         let at = Timestamp::new(1_000).expect("a moment");

@@ -23,8 +23,8 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// A reader that waits for a read point.
 pub(crate) type Reader = oneshot::Sender<Result<u64, RequestError>>;
 
-/// Runs rounds until no one can ask any more. Each asks this node if it leads, else its leader; one that fails is followed by the next, and
-/// who has waited for `patience` by then is told that there is no leader.
+/// Runs barrier rounds against the leader until the queue closes. Failed rounds are retried; requests older than `patience` then
+/// get a no-leader error.
 async fn run(
     mut readers: mpsc::Receiver<Reader>,
     replica: Replica,

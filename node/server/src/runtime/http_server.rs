@@ -207,7 +207,7 @@ mod tests {
         }
     }
 
-    /// Connects to a server that answers `GET /` after a second; whoever stops it waits until it has ended.
+    /// Connects to a server that responds to `GET /` after a second. The returned closure stops it and waits for its end.
     async fn connect() -> (DuplexStream, impl AsyncFnOnce()) {
         connect_to(None).await
     }

@@ -143,7 +143,7 @@ impl ShadowLedger {
         Ok(Some(made))
     }
 
-    /// A statement of one of `asset`'s lines, without id and value: one that takes back where the energy is less than nothing.
+    /// A statement for one of `asset`'s lines, without id and value. Negative energy makes it a reversal.
     pub(super) fn made(
         &self,
         asset: AssetNum,

@@ -263,7 +263,7 @@ impl EpochBook {
         self.approvals.get(&asset).cloned().unwrap_or_default()
     }
 
-    /// Takes down an approval.
+    /// Records an approval.
     pub(crate) fn approve(&mut self, asset: AssetNum, auditor: PublicKey) {
         self.approvals.entry(asset).or_default().insert(auditor);
     }

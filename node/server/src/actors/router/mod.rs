@@ -126,12 +126,12 @@ impl Router {
         }
     }
 
-    /// Whether the shadow ledger was restored from a state that already includes this entry.
+    /// Whether the shadow ledger was restored at a later index, and so already includes this entry.
     fn is_known(&self, index: u64) -> bool {
         self.known.is_some_and(|known| index < known)
     }
 
-    /// Lets the memory forget an epoch.
+    /// Drops an epoch from the shadow ledger.
     async fn evicted(&mut self, index: u64, epoch: Epoch) -> Result<(), Gone> {
         match self.is_known(index) {
             true => Ok(()),

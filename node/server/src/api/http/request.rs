@@ -26,7 +26,7 @@ use crate::backend::{Backend, Receipt, RequestError};
 /// The header that makes an unsigned request exactly-once.
 pub(crate) const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
-/// A body that is understood takes so many times the memory of its text: a settlement of 75 bytes takes about a kilobyte.
+/// The memory of a parsed body as a multiple of its text: a settlement of 75 bytes takes about a kilobyte.
 const PARSED_SIZE_FACTOR: usize = 16;
 
 /// What a client sent, parsed. It needs no node, so a client that signs builds its action from the same thing.

@@ -162,9 +162,10 @@ fn read_text(path: &Path) -> Result<String, ConfigError> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Archiving {
-    /// Sealed epochs that are older than so many go into files.
+    /// Sealed epochs older than this many are archived.
     pub after_epochs: u64,
-    /// And the oldest, while more than so many seals are in memory, or will be once a large epoch is sealed.
+    /// The oldest epochs are also archived while more than this many seals are in memory, or will be once a large epoch is
+    /// sealed.
     pub keep_seals: usize,
     /// And the oldest, while more statements of sealed epochs than this are in memory.
     pub keep_statements: usize,

@@ -79,7 +79,7 @@ impl Listener for Accepting {
     }
 }
 
-/// The machine's clock, so many milliseconds ahead.
+/// The system clock plus an offset in milliseconds.
 #[derive(Default)]
 struct Shifted(AtomicI64);
 

@@ -230,7 +230,7 @@ struct Both {
 }
 
 impl Both {
-    /// Applies an entry; the memory must come to the same block.
+    /// Applies an entry; the shadow ledger must compute the same block.
     fn apply(&mut self, body: Body) -> Result<(), String> {
         self.apply_entry(&Entry {
             at: Timestamp::ZERO,
