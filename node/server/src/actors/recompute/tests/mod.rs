@@ -230,7 +230,7 @@ struct Both {
 }
 
 impl Both {
-    /// Applies an entry; the memory must come to the same block.
+    /// Applies an entry; the shadow ledger must compute the same block.
     fn apply(&mut self, body: Body) -> Result<(), String> {
         self.apply_entry(&Entry {
             at: Timestamp::ZERO,
@@ -250,7 +250,7 @@ impl Both {
         }
     }
 
-    /// The memory begins anew.
+    /// Rebuilds the shadow ledger.
     fn restore(&mut self) -> Result<(), String> {
         self.memory = ShadowLedger::new(self.ledger.cluster());
         let mut export = self.ledger.export();
